@@ -18,13 +18,13 @@ use tokio::sync::Semaphore;
 use uuid::Uuid;
 
 use crate::admin::{AdminGate, AdminToken, KnowsErrands};
+use crate::calls::CALLS;
 use crate::connection::accept::Door;
 use crate::connection::tls::{Encryption, TlsError, TlsOptions};
 use crate::connection::{Admission, Connections, Readiness};
 use crate::edge::Edge;
 use crate::failure::Failure;
 use crate::grid::{CommandKeys, Grid};
-use crate::limits::{SEND_AWAY_MS_MAX, SEND_AWAY_PAUSE_MS, SENT_AWAY_PER_S, SHUTDOWN_TIMEOUT_MS};
 use crate::observe::{Metrics, MetricsText, PurchaseNote, Purchases, ServedRequests};
 use crate::people::{Identity, KeysError, Mailboxes, Mode};
 use crate::shared::{Shared, time_zone};
@@ -35,6 +35,15 @@ use crate::tickets::payments::TakesPayments;
 use crate::tickets::phones::{self, PassNews};
 use crate::topics::Hub;
 use crate::waiting::{self, Lobby};
+
+/// A gateway that others replace sends about so many clients away a second...
+const SENT_AWAY_PER_S: u64 = 1_000;
+/// ... and all of them within this time, some every [`SEND_AWAY_PAUSE_MS`].
+const SEND_AWAY_MS_MAX: u64 = 2_000;
+/// See [`SEND_AWAY_MS_MAX`].
+const SEND_AWAY_PAUSE_MS: u64 = 10;
+/// All connections together get this long to end when the gateway stops.
+const SHUTDOWN_TIMEOUT_MS: u64 = 5_000;
 
 /// Where a gateway lives.
 #[derive(Debug)]
@@ -160,7 +169,8 @@ impl Gateway {
         let metrics_token = metrics_token.map(read_metrics_token).transpose()?;
         let house = Arc::new(house(&settings, &ticket_key)?);
         let edge = Arc::new(Edge::new(&settings, u64::from_le_bytes(seed)));
-        let metrics = Arc::new(Metrics::new(&settings.objectives));
+        let calls: Vec<_> = CALLS.iter().map(|call| (call.name, call.is_flat)).collect();
+        let metrics = Arc::new(Metrics::new(&settings.objectives, &calls));
         let tasks = Tasks::default();
         let seat_interval_ms = settings.seat_update_interval_ms;
         let hub = Hub::new((&grid, &edge, &metrics), &tasks, seat_interval_ms);

@@ -19,10 +19,14 @@ use xxhash_rust::xxh3;
 
 use crate::cache::Cache;
 use crate::failure::Failure;
-use crate::limits::{AUCTIONS_CACHED_MAX, LAYOUTS_CACHED_MAX};
 
 pub(crate) use command_key::{CommandKey, CommandKeys};
 pub(crate) use event_layout::{Document, EventLayout, SectionLayout};
+
+/// Auctions whose currency is remembered.
+const AUCTIONS_CACHED_MAX: usize = 65_536;
+/// Events whose layout is remembered; a venue of 20,000 seats takes about 250 kB.
+const LAYOUTS_CACHED_MAX: usize = 128;
 
 /// What an answer of the grid reflects.
 #[derive(Clone, Copy, Debug)]

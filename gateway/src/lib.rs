@@ -28,7 +28,6 @@ mod failure;
 pub mod fuzzing;
 mod gateway;
 mod grid;
-mod limits;
 mod observe;
 mod pages;
 mod people;

@@ -275,9 +275,10 @@ impl JsonSchema for Money {
                 "amount": {
                     "type": "string",
                     "description": "Decimal text with exactly the currency's minor digits.",
+                    "pattern": "^-?[0-9]+(\\.[0-9]+)?$",
                     "examples": ["12.50"]
                 },
-                "currency": {"type": "string", "description": "An ISO 4217 code.", "examples": ["EUR"]}
+                "currency": {"type": "string", "description": "An ISO 4217 code.", "pattern": "^[A-Z]{3}$", "examples": ["EUR"]}
             }
         })
     }
@@ -289,22 +290,21 @@ fn read_code<E: Error>(code: &str) -> Result<Currency, E> {
 }
 
 /// A currency that people read by its code; for `#[serde(with = "code")]`.
-pub(crate) mod code {
+pub mod code {
     use super::{Cow, Currency, Deserialize, Deserializer, Serialize, Serializer, read_code};
 
-    pub(crate) fn serialize<S: Serializer>(
-        currency: &Currency,
-        serializer: S,
-    ) -> Result<S::Ok, S::Error> {
+    /// # Errors
+    /// The serializer's.
+    pub fn serialize<S: Serializer>(currency: &Currency, serializer: S) -> Result<S::Ok, S::Error> {
         match serializer.is_human_readable() {
             true => currency.code().serialize(serializer),
             false => currency.serialize(serializer),
         }
     }
 
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
-        deserializer: D,
-    ) -> Result<Currency, D::Error> {
+    /// # Errors
+    /// Where it is no known currency.
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Currency, D::Error> {
         match deserializer.is_human_readable() {
             true => read_code(&Cow::<str>::deserialize(deserializer)?),
             false => Currency::deserialize(deserializer),

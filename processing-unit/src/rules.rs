@@ -25,3 +25,6 @@ pub const RULES_TICKETS: u16 = 9;
 pub const RULES_DESK: u16 = 10;
 /// A lot has details that are stored by name.
 pub const RULES_DETAILS: u16 = 11;
+
+/// The newest that this build knows.
+pub(crate) const RULES_NEWEST: u16 = RULES_DETAILS;

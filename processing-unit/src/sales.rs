@@ -42,7 +42,7 @@ impl Sales {
                 let buyer = self.box_office.buyer_of(*event_id, *hold_id);
                 buyer.map(|buyer| (*event_id, buyer))
             }
-            Command::CreateEvent { .. } | Command::Release { .. } => None,
+            _ => None,
         };
         let reply = self.box_office.apply(context, command)?;
         if let Some((event_id, buyer)) = bought

@@ -12,11 +12,10 @@ use grid_core::{
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-use crate::auction::Details;
 use crate::domains::{self, Domains};
 use crate::messages::{Change, Context};
 use crate::named::Named;
-use crate::rules::{RULES_2026, RULES_DETAILS, RULES_ESTIMATE, RULES_MONEY, RULES_WAITING_ROOM};
+use crate::rules::{RULES_MONEY, RULES_NEWEST, RULES_WAITING_ROOM};
 use crate::slots::SlotsView;
 use crate::{auction, box_office, waiting_room};
 
@@ -135,7 +134,7 @@ impl SpaceView for UnitView {
 }
 
 impl Space for Unit {
-    const RULES: u16 = RULES_DETAILS;
+    const RULES: u16 = RULES_NEWEST;
     type Command = Command;
     type Reply = Reply;
     type Change = Change;
@@ -150,13 +149,8 @@ impl Space for Unit {
 
     fn is_known(rules: u16, command: &Command) -> bool {
         match command {
-            Command::Auction(auction::Command::CreateAuction { auction, .. }) => {
-                let of_details = auction.item.details().map_or(0, Details::since);
-                let of_estimate = auction.item.estimate().map_or(0, |_| RULES_ESTIMATE);
-                rules >= of_details.max(of_estimate)
-            }
-            Command::BoxOffice(box_office::Command::ConfirmPaid { .. }) => rules >= RULES_2026,
-            Command::Auction(_) | Command::BoxOffice(_) => true,
+            Command::Auction(command) => rules >= command.since(),
+            Command::BoxOffice(command) => rules >= command.since(),
             Command::WaitingRoom(_) => rules >= RULES_WAITING_ROOM,
             Command::Domain(Named(command)) => rules >= command.order.since(),
         }

@@ -45,5 +45,6 @@ export const answers = (sent: { [Path in keyof Answers]: Answer<paths[Path]> }):
 type Events = declared.AuctionEvents & declared.EventEvents & Pick<declared.ClientEvents, "goodbye">;
 export const events = (sent: { [Name in keyof Events]: Schemas[`${Name}_message`]["data"] }): Events => sent;
 
-type Snapshots = Schemas["snapshot_message"]["data"];
+type Watched = { auction_id: string } | { event_id: string } | { topic: "own" | "desk" };
+type Snapshots = Extract<Schemas["snapshot_message"], Watched>["data"];
 export const snapshots = (sent: Snapshots): declared.Auction | declared.EventSnapshot | Wallets | DeskNow => sent;

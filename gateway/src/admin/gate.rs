@@ -11,8 +11,10 @@ use processing_unit::Unit;
 use tokio::sync::Semaphore;
 
 use super::token::AdminToken;
-use crate::limits::HISTORIES_MAX;
 use crate::people::Bearer;
+
+/// Histories that one node reads for operators at a time; the next is asked to come again.
+const HISTORIES_MAX: usize = 1;
 
 /// Refusals are logged at most this often; all are counted.
 const LOG_INTERVAL: Duration = Duration::from_secs(1);

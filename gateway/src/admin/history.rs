@@ -22,9 +22,15 @@ use super::history_line::{HistoryChange, HistoryEnd, HistoryLine};
 use crate::connection::http::{self, Problem};
 use crate::failure::Failure;
 use crate::grid::Grid;
-use crate::limits::{HISTORY_CHUNK_BYTES, HISTORY_CHUNKS_MAX, HISTORY_STALL_TIMEOUT_MS};
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
+
+/// A history is sent in pieces of about this size.
+const HISTORY_CHUNK_BYTES: usize = 64 << 10;
+/// Pieces of a history that wait for the client; reading then rests.
+const HISTORY_CHUNKS_MAX: usize = 4;
+/// A client that takes nothing of its history for this long gets no more of it.
+const HISTORY_STALL_TIMEOUT_MS: u64 = 30_000;
 
 /// Tells the changes of the auction or event after the log entry `?after=`, or from the first on.
 pub(super) async fn history(

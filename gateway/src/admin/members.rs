@@ -11,7 +11,7 @@ use grid::{
 use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 
-use crate::connection::http::{Known, Problem, Sent, ok};
+use crate::connection::http::{Body, Known, Problem, ok};
 use crate::failure::{Detail, Failure};
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
@@ -90,7 +90,7 @@ struct Changed {
 }
 
 /// The options of an order; each order uses those it knows.
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Order {
     dry_run: bool,
@@ -171,7 +171,7 @@ pub(super) async fn change(
     State(shared): State<Arc<Shared>>,
     known: Known,
     Path((node, action)): Path<(String, String)>,
-    body: Sent,
+    body: Body,
 ) -> Result<Response, Problem> {
     known.must_manage("only a manager gives such orders")?;
     let node: NodeId = node

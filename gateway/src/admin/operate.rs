@@ -12,11 +12,15 @@ use grid_core::{PartitionId, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt;
 
-use crate::connection::http::{self, Problem, Sent, ok};
+use crate::connection::http::{self, Problem, ok};
 use crate::failure::Failure;
-use crate::limits::{OPERATION_TIMEOUT_MS, SNAPSHOT_CHUNK_BYTES};
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
+
+/// How long an operator's order may take before its outcome is no longer waited for.
+const OPERATION_TIMEOUT_MS: u64 = 120_000;
+/// A snapshot is sent in pieces of this size.
+const SNAPSHOT_CHUNK_BYTES: usize = 256 << 10;
 
 const SNAPSHOT_INDEX: &str = "x-snapshot-index";
 
@@ -27,7 +31,7 @@ struct OwnNode {
 }
 
 /// Whose replica is meant.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Target {
     node: NodeId,
@@ -54,7 +58,7 @@ fn refused(error: &OperationError) -> Failure {
 }
 
 /// The replica that an order is about: the partition's in the address, on the node of the body.
-async fn replica(partition: &str, body: Sent) -> Result<(PartitionId, NodeId), Failure> {
+async fn replica(partition: &str, body: http::Body) -> Result<(PartitionId, NodeId), Failure> {
     let partition = http::partition(partition)?;
     let Target { node } = body.json().await?;
     Ok((partition, node))
@@ -77,7 +81,7 @@ pub(super) async fn node(State(shared): State<Arc<Shared>>) -> Result<Response, 
 pub(super) async fn rebuild(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
-    body: Sent,
+    body: http::Body,
 ) -> Result<Response, Problem> {
     let (partition, node) = replica(&id, body).await?;
     let rebuilt = shared
@@ -92,7 +96,7 @@ pub(super) async fn rebuild(
 pub(super) async fn take_snapshot(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
-    body: Sent,
+    body: http::Body,
 ) -> Result<Response, Problem> {
     let (partition, node) = replica(&id, body).await?;
     let index = shared
@@ -108,7 +112,7 @@ pub(super) async fn take_snapshot(
 }
 
 /// Which snapshot is meant.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(super) struct Moment {
     /// The state of a moment that has yet to come, in milliseconds since the Unix epoch.
     at: Option<u64>,

@@ -12,12 +12,12 @@ use serde::Serialize;
 use uuid::Uuid;
 
 use crate::auctions;
-use crate::auctions::bids;
+use crate::auctions::questions::ask_bids;
 use crate::calls;
 use crate::connection::http::{self, Listing, Problem, ok_at};
 use crate::convert;
 use crate::failure::Failure;
-use crate::protocol::view::Page;
+use crate::protocol::page::Page;
 use crate::shared::Shared;
 
 #[derive(Serialize)]
@@ -49,14 +49,14 @@ pub(super) async fn bidders(
     Listing(list): Listing,
 ) -> Result<Response, Problem> {
     let auction_id = AuctionId(http::id(&id)?);
-    let asked = (list.after_number()?, list.limit());
-    let (bids, reflected) = bids::ask(&shared.grid, auction_id, asked, Read::Linearizable).await?;
+    let asked = (list.after.get()?, list.limit.get());
+    let (bids, reflected) = ask_bids(&shared.grid, auction_id, asked, Read::Linearizable).await?;
     let bidders = bids.iter().map(|bid| Bidder {
         number: bid.number,
         bid_id: bid.bid_id.0,
         bidder_id: bid.bidder.0,
     });
-    let page = Page::of(bidders.collect(), list.limit(), |bidder| bidder.number);
+    let page = Page::of(bidders.collect(), list.limit.get(), |bidder| bidder.number);
     ok_at(&page, reflected)
 }
 
@@ -69,8 +69,8 @@ pub(super) async fn holders(
     let event_id = EventId(http::id(&id)?);
     let query = box_office::Query::Holds {
         event_id,
-        after: list.after_number::<SeatIndex>()?,
-        limit: list.limit(),
+        after: list.after.get::<SeatIndex>()?,
+        limit: list.limit.get(),
     };
     let partition = shared.grid.layout.partition_of(event_id.0);
     let asked = shared
@@ -100,7 +100,7 @@ pub(super) async fn holders(
     });
     let first_seat = |holder: &Holder| holder.seats.first().copied().unwrap_or_default();
     ok_at(
-        &Page::of(holders.collect(), list.limit(), first_seat),
+        &Page::of(holders.collect(), list.limit.get(), first_seat),
         reflected,
     )
 }
@@ -112,8 +112,8 @@ pub(super) async fn items(
     Listing(list): Listing,
 ) -> Result<Response, Problem> {
     let query = auction::Query::Items {
-        after: list.after_id()?.map(ItemId),
-        limit: list.limit(),
+        after: list.after.get()?.map(ItemId),
+        limit: list.limit.get(),
     };
     let partition = http::partition(&partition)?;
     let asked = shared
@@ -124,7 +124,7 @@ pub(super) async fn items(
     };
     let views = items.into_iter().map(auctions::item).collect();
     ok_at(
-        &Page::of(views, list.limit(), |item| item.item_id),
+        &Page::of(views, list.limit.get(), |item| item.item_id),
         reflected,
     )
 }
@@ -144,7 +144,7 @@ pub(super) async fn records(
     Path(partition): Path<String>,
     Listing(list): Listing,
 ) -> Result<Response, Problem> {
-    let first = list.after_number::<u16>()?.unwrap_or(0);
+    let first = list.after.get::<u16>()?.unwrap_or(0);
     let query = Query::Domain(Named(Question::Records { first }));
     let partition = http::partition(&partition)?;
     let asked = shared

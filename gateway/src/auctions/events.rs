@@ -84,13 +84,9 @@ pub(crate) fn auction_event(
                 extensions: *extensions,
             },
         ),
-        Change::AuctionEnded { outcome: ended, .. } => (
-            "auction_ended",
-            Data::Ended {
-                outcome: outcome(ended, currency),
-                own,
-            },
-        ),
+        Change::AuctionEnded { outcome: ended, .. } => {
+            ("auction_ended", Data::Ended(outcome(ended, currency, own)))
+        }
         Change::AuctionCancelled { .. } => ("auction_cancelled", Data::Cancelled {}),
     })
 }

@@ -1,19 +1,81 @@
 //! What clients do to items, auctions and bids.
 
+use axum::http::Method;
 use grid_core::Slot;
 use processing_unit::auction::{self, ItemChoice};
 use processing_unit::{AuctionId, BidId, Command, Currency, ItemId, Reply};
+use schemars::JsonSchema;
+use serde::Serialize;
 use uuid::Uuid;
 
 use super::refusals::auction_refusal;
-use super::{new_auction, new_item, views};
-use crate::calls::{Asker, Operation, minted, minted_id};
+use super::terms::{new_auction, new_item};
+use super::views;
+use crate::calls::{Asked, Call, Operation, Who, minted, minted_id};
 use crate::convert;
 use crate::failure::Failure;
-use crate::grid::Grid;
-use crate::protocol::amount::AmountText;
-use crate::protocol::body::{AuctionBody, ItemBody};
-use crate::protocol::view::ReplyData;
+use crate::protocol::amount::{AmountText, MoneyView};
+use crate::protocol::body::{AuctionBody, BidBody, ItemBody};
+use crate::protocol::schema::Time;
+use crate::protocol::view::{Empty, OutcomeView};
+
+pub(crate) fn calls() -> Vec<Call> {
+    let post = |path| (Method::POST, path);
+    vec![
+        Call::new("create_item", post("/v1/items"), Who::Seller, create_item)
+            .says("Makes a new item of the caller.")
+            .logged_as("offer")
+            .creates(),
+        Call::new("create_auction", post("/v1/auctions"), Who::Seller, create)
+            .says("Makes a new auction of the caller.")
+            .logged_as("offer")
+            .creates(),
+        Call::new(
+            "start_auction",
+            post("/v1/auctions/{id}/start"),
+            Who::Seller,
+            start,
+        )
+        .says("Opens an auction now.")
+        .logged_as("run_auction"),
+        Call::new(
+            "close_auction",
+            post("/v1/auctions/{id}/close"),
+            Who::Seller,
+            close,
+        )
+        .says("Ends an auction now.")
+        .logged_as("run_auction")
+        .draining(),
+        Call::new(
+            "cancel_auction",
+            post("/v1/auctions/{id}/cancel"),
+            Who::Seller,
+            cancel,
+        )
+        .says("Ends an auction without selling anything.")
+        .logged_as("run_auction")
+        .draining(),
+        Call::new(
+            "place_bid",
+            post("/v1/auctions/{id}/bids"),
+            Who::Bidder,
+            place_bid,
+        )
+        .says("Places a bid.")
+        .adds()
+        .or_put()
+        .flat(),
+        Call::new(
+            "withdraw_bid",
+            (Method::DELETE, "/v1/auctions/{id}/bids/{bid_id}"),
+            Who::Bidder,
+            withdraw_bid,
+        )
+        .says("Takes a bid back, where the auction allows it.")
+        .flat(),
+    ]
+}
 
 impl<'a> Operation<'a> {
     /// Without a currency, a refusal's amounts are left out.
@@ -33,133 +95,168 @@ impl<'a> Operation<'a> {
     }
 }
 
-/// What a host or manager does to an auction.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum AuctionStep {
-    Start,
-    Close,
-    Cancel,
+#[derive(Serialize, JsonSchema)]
+struct ItemCreated {
+    item_id: Uuid,
 }
 
-/// `canonical` is the client's body with its fields in a fixed order.
-pub(crate) async fn create_item(
-    grid: &Grid,
-    asker: Asker<'_>,
-    body: ItemBody,
-    canonical: &str,
-) -> Result<ReplyData, Failure> {
-    let key = asker.key(grid)?;
+async fn create_item(asked: Asked<'_>, (): (), body: ItemBody) -> Result<ItemCreated, Failure> {
+    let key = asked.by.key(asked.grid())?;
     let item_id = minted_id(key, b"item");
     let command = auction::Command::CreateItem {
-        owner: asker.user(),
+        owner: asked.by.user(),
         item: Box::new(new_item(item_id, body)),
     };
-    let operation = Operation::create(grid, key, "create_item", item_id, canonical);
+    let operation = Operation::create(
+        asked.grid(),
+        key,
+        "create_item",
+        item_id,
+        &asked.canonical()?,
+    );
     match operation.auction(command, None).await? {
-        auction::Reply::ItemCreated { item_id } => Ok(ReplyData::Item { item_id: item_id.0 }),
+        auction::Reply::ItemCreated { item_id } => Ok(ItemCreated { item_id: item_id.0 }),
         _ => Err(Failure::unexpected("an item was created")),
     }
 }
 
-/// See [`create_item`].
-pub(crate) async fn create_auction(
-    grid: &Grid,
-    asker: Asker<'_>,
+#[derive(Serialize, JsonSchema)]
+struct AuctionCreated {
+    auction_id: Uuid,
+    item_id: Uuid,
+}
+
+async fn create(
+    asked: Asked<'_>,
+    (): (),
     mut body: AuctionBody,
-    canonical: &str,
-) -> Result<ReplyData, Failure> {
-    let key = asker.key(grid)?;
+) -> Result<AuctionCreated, Failure> {
+    let key = asked.by.key(asked.grid())?;
     let (item_id, item) = match (body.item_id, body.item.take()) {
         (Some(item_id), None) => (item_id, ItemChoice::Existing(ItemId(item_id))),
         (None, Some(item)) => {
             let item_id = minted_id(key, b"item");
-            let item = new_item(item_id, item);
-            (item_id, ItemChoice::New(item))
+            (item_id, ItemChoice::New(new_item(item_id, item)))
         }
-        _ => {
-            return Err(Failure::bad_request("either `item_id` or `item` is needed"));
-        }
+        _ => return Err(Failure::bad_request("either `item_id` or `item` is needed")),
     };
     let auction_id = Slot::of(item_id).mint(minted(key, b"auction"));
     let auction = new_auction(auction_id, item, body)?;
-    let has_estimate = auction.item.estimate().is_some();
+    let newest = auction.item.details().map(|_| "these details of a lot");
+    let newest = newest.or(auction.item.estimate().map(|_| "estimates"));
     let command = auction::Command::CreateAuction {
-        host: asker.user(),
+        host: asked.by.user(),
         auction: Box::new(auction),
     };
-    let operation = Operation::create(grid, key, "create_auction", auction_id, canonical);
-    let created = operation.auction(command, None).await;
-    let created = created.map_err(|failure| match has_estimate {
-        true => failure.too_new("estimates"),
-        false => failure,
-    });
-    match created? {
-        auction::Reply::AuctionCreated {
-            auction_id,
-            item_id,
-        } => Ok(ReplyData::Auction {
+    let canonical = asked.canonical()?;
+    let operation = Operation::create(asked.grid(), key, "create_auction", auction_id, &canonical);
+    match (operation.auction(command, None).await, newest) {
+        (
+            Ok(auction::Reply::AuctionCreated {
+                auction_id,
+                item_id,
+            }),
+            _,
+        ) => Ok(AuctionCreated {
             auction_id: auction_id.0,
             item_id: item_id.0,
         }),
-        _ => Err(Failure::unexpected("an auction was created")),
+        (Ok(_), _) => Err(Failure::unexpected("an auction was created")),
+        (Err(failure), Some(what)) => Err(failure.too_new(what)),
+        (Err(failure), None) => Err(failure),
     }
 }
 
-pub(crate) async fn step_auction(
-    grid: &Grid,
-    asker: Asker<'_>,
-    auction_id: Uuid,
-    step: AuctionStep,
-) -> Result<ReplyData, Failure> {
-    let (by, id) = (asker.caller.actor(), AuctionId(auction_id));
-    let on = |name| Operation::on(grid, asker, name, auction_id);
-    let (operation, command) = match step {
-        AuctionStep::Start => (on("start")?, auction::Command::Start { auction_id: id, by }),
-        AuctionStep::Close => (
-            on("close")?.draining(),
-            auction::Command::Close { auction_id: id, by },
-        ),
-        AuctionStep::Cancel => (
-            on("cancel")?.draining(),
-            auction::Command::Cancel { auction_id: id, by },
-        ),
+/// How an auction stands after its host or a manager has done something to it.
+#[derive(Serialize, JsonSchema)]
+struct AuctionChanged {
+    #[schemars(extend("enum" = ["open", "ended", "cancelled"]))]
+    status: &'static str,
+    /// Of one that has ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    outcome: Option<OutcomeView>,
+}
+
+async fn start(asked: Asked<'_>, id: Uuid, (): ()) -> Result<AuctionChanged, Failure> {
+    let (auction_id, by) = (AuctionId(id), asked.by.caller.actor());
+    change(
+        asked,
+        ("start", id),
+        auction::Command::Start { auction_id, by },
+    )
+    .await
+}
+
+async fn close(asked: Asked<'_>, id: Uuid, (): ()) -> Result<AuctionChanged, Failure> {
+    let (auction_id, by) = (AuctionId(id), asked.by.caller.actor());
+    change(
+        asked,
+        ("close", id),
+        auction::Command::Close { auction_id, by },
+    )
+    .await
+}
+
+async fn cancel(asked: Asked<'_>, id: Uuid, (): ()) -> Result<AuctionChanged, Failure> {
+    let (auction_id, by) = (AuctionId(id), asked.by.caller.actor());
+    change(
+        asked,
+        ("cancel", id),
+        auction::Command::Cancel { auction_id, by },
+    )
+    .await
+}
+
+async fn change(
+    asked: Asked<'_>,
+    (name, id): (&str, Uuid),
+    command: auction::Command,
+) -> Result<AuctionChanged, Failure> {
+    let (status, outcome) = match asked.on(name, id)?.auction(command, None).await? {
+        auction::Reply::Started => ("open", None),
+        auction::Reply::Cancelled => ("cancelled", None),
+        auction::Reply::Closed { outcome } => {
+            let currency = asked.grid().auction_currency(AuctionId(id)).await?;
+            ("ended", Some(views::outcome(&outcome, currency, false)))
+        }
+        _ => return Err(Failure::unexpected("an auction was changed")),
     };
-    match operation.auction(command, None).await? {
-        auction::Reply::Started => Ok(ReplyData::Status { status: "open" }),
-        auction::Reply::Cancelled => Ok(ReplyData::Status {
-            status: "cancelled",
-        }),
-        auction::Reply::Closed { outcome } => Ok(ReplyData::Closed {
-            status: "ended",
-            outcome: views::outcome(&outcome, grid.auction_currency(id).await?),
-        }),
-        _ => Err(Failure::unexpected("an auction was stepped")),
-    }
+    Ok(AuctionChanged { status, outcome })
 }
 
-pub(crate) async fn place_bid(
-    grid: &Grid,
-    asker: Asker<'_>,
-    auction_id: Uuid,
-    amount: &AmountText,
-) -> Result<ReplyData, Failure> {
-    let id = AuctionId(auction_id);
-    let currency = grid.auction_currency(id).await?;
-    let amount = convert::minor(amount, currency)?;
+#[derive(Serialize, JsonSchema)]
+struct BidPlaced {
+    bid_id: Uuid,
+    rank: u32,
+    amount: MoneyView,
+    minimum_next: MoneyView,
+    #[schemars(with = "Time")]
+    end_time: String,
+}
+
+async fn place_bid(asked: Asked<'_>, id: Uuid, bid: BidBody) -> Result<BidPlaced, Failure> {
+    let mut amount =
+        AmountText::read(&bid.amount).map_err(|error| Failure::bad_request(error.to_string()))?;
+    amount.currency = amount.currency.or(bid.currency);
+    let currency = asked.grid().auction_currency(AuctionId(id)).await?;
+    let amount = convert::minor(&amount, currency)?;
     let command = auction::Command::PlaceBid {
-        auction_id: id,
-        bidder: asker.user(),
+        auction_id: AuctionId(id),
+        bidder: asked.by.user(),
         amount,
     };
-    let operation = Operation::on(grid, asker, "place_bid", auction_id)?.number(amount);
-    match operation.auction(command, Some(currency)).await? {
+    let placing = asked
+        .on("place_bid", id)?
+        .number(amount)
+        .auction(command, Some(currency));
+    match placing.await? {
         auction::Reply::BidPlaced {
             bid_id,
             amount,
             rank,
             minimum_next,
             end_time,
-        } => Ok(ReplyData::Bid {
+        } => Ok(BidPlaced {
             bid_id: bid_id.0,
             rank,
             amount: convert::money(amount, currency),
@@ -170,20 +267,19 @@ pub(crate) async fn place_bid(
     }
 }
 
-pub(crate) async fn withdraw_bid(
-    grid: &Grid,
-    asker: Asker<'_>,
-    auction_id: Uuid,
-    bid_id: Uuid,
-) -> Result<ReplyData, Failure> {
+async fn withdraw_bid(
+    asked: Asked<'_>,
+    (id, bid_id): (Uuid, Uuid),
+    (): (),
+) -> Result<Empty, Failure> {
     let command = auction::Command::WithdrawBid {
-        auction_id: AuctionId(auction_id),
+        auction_id: AuctionId(id),
         bid_id: BidId(bid_id),
-        by: asker.caller.actor(),
+        by: asked.by.caller.actor(),
     };
-    let operation = Operation::on(grid, asker, "withdraw_bid", auction_id)?.id(bid_id);
+    let operation = asked.on("withdraw_bid", id)?.id(bid_id);
     match operation.auction(command, None).await? {
-        auction::Reply::BidWithdrawn => Ok(ReplyData::Empty {}),
+        auction::Reply::BidWithdrawn => Ok(Empty {}),
         _ => Err(Failure::unexpected("a bid was withdrawn")),
     }
 }

@@ -77,7 +77,7 @@ pub(crate) fn new_auction(
         .transpose()?;
     Ok(auction::NewAuction {
         auction_id: AuctionId(auction_id),
-        item: item.estimated(estimate),
+        item: item.estimated(estimate).detailed(body.details),
         title,
         category: body.category,
         currency,

@@ -7,7 +7,8 @@ use processing_unit::{Currency, UserId};
 use crate::convert::{alias, money, status, time};
 use crate::protocol::view;
 
-pub(crate) fn outcome(outcome: &Outcome, currency: Currency) -> view::OutcomeView {
+/// `own` marks it for its winner.
+pub(crate) fn outcome(outcome: &Outcome, currency: Currency, own: bool) -> view::OutcomeView {
     match *outcome {
         Outcome::Sold {
             bid_id,
@@ -19,6 +20,7 @@ pub(crate) fn outcome(outcome: &Outcome, currency: Currency) -> view::OutcomeVie
             winner: alias(number),
             amount: money(amount, currency),
             bid_id: bid_id.0,
+            own,
         },
         Outcome::NotSold { reason } => view::OutcomeView::NotSold {
             sold: false,
@@ -27,6 +29,7 @@ pub(crate) fn outcome(outcome: &Outcome, currency: Currency) -> view::OutcomeVie
                 NotSoldReason::ReserveNotMet => "reserve_not_met",
                 NotSoldReason::Passed => "passed",
             },
+            own,
         },
     }
 }
@@ -67,6 +70,7 @@ pub(crate) fn auction(auction: auction::AuctionView, viewer: Option<UserId>) -> 
             low: money(estimate.low, currency),
             high: money(estimate.high, currency),
         }),
+        details: terms.item.details().cloned(),
         start_time: time(terms.start_time),
         end_time: time(auction.end_time),
         extensions: auction.extensions,
@@ -79,7 +83,9 @@ pub(crate) fn auction(auction: auction::AuctionView, viewer: Option<UserId>) -> 
             auction::WithdrawalPolicy::Forbidden => "forbidden",
             auction::WithdrawalPolicy::WhileOpen => "while_open",
         },
-        outcome: auction.outcome.map(|ended| outcome(&ended, currency)),
+        outcome: auction
+            .outcome
+            .map(|ended| outcome(&ended, currency, false)),
     }
 }
 

@@ -1,62 +1,112 @@
 //! Something that clients do, as a line of the table says it.
 
+use std::any::TypeId;
 use std::fmt;
 
-use axum::extract::Query;
-use axum::http::Uri;
-use processing_unit::UserId;
-use processing_unit::domains::{Order, Question};
-use schemars::{JsonSchema, Schema, SchemaGenerator};
+use axum::http::{Method, StatusCode};
+use futures_util::future::BoxFuture;
+use grid::{CommandClass, Read};
+use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
+use serde_json::value::{RawValue, to_raw_value};
 
-use super::documents;
+use super::asked::{Answer, Asked};
+use super::operation::Asker;
+use super::sent::{Address, Sent, fields_of};
+use crate::failure::Failure;
+use crate::grid::Reflected;
+use crate::people::authorisation::{Action, Who};
+use crate::protocol::code::ErrorCode;
+use crate::protocol::page::Paging;
+use crate::protocol::schema::{self, Describe};
+use crate::protocol::shape::BODY_BYTES_MAX;
+use crate::protocol::slips::Purpose;
+use crate::shared::Shared;
 
-/// Who may do something.
+/// What a request counts for in the rates of its address and its user: as many requests as it costs about as much as.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Who {
-    /// Also those who are not known.
-    Anybody,
-    /// Whoever is known, to see what is theirs, also by a link in a mail.
-    Owner,
-    /// Whoever is known, with their own.
-    Known,
-    /// Hosts, for their own events, managers and admins.
-    Seller,
-    /// The same, and those who stand at the doors.
-    Steward,
-    /// Managers and admins.
-    Staff,
+pub(crate) enum Price {
+    One,
+    /// A list that asks each partition.
+    AllPartitions,
+    /// Any other list: one for each hundred entries that are asked for.
+    Entries,
+}
+
+impl Price {
+    pub(crate) fn of(self, sent: Sent<'_>) -> u64 {
+        match self {
+            Self::One => 1,
+            Self::AllPartitions => 10,
+            // What cannot be read is refused.
+            Self::Entries => {
+                let list = sent.read::<Paging>();
+                list.map_or(1, |list| list.limit.get().div_ceil(100) as u64)
+            }
+        }
+    }
+}
+
+/// What came of a call that was carried out.
+#[derive(Debug)]
+pub(crate) struct Answered {
+    pub(crate) json: Box<RawValue>,
+    pub(crate) reflected: Option<Reflected>,
+    /// The fields that came with it, and that nobody read.
+    pub(crate) unread: Vec<String>,
+}
+
+type Work<'a> = BoxFuture<'a, Result<Answered, Failure>>;
+type Begin = dyn for<'a> Fn(&Call, Asked<'a>, &[String], Sent<'_>) -> Result<Work<'a>, Failure>
+    + Send
+    + Sync;
+
+/// `async fn(Asked, address, sent) -> Result<answer, Failure>`, for a request of any lifetime.
+pub(crate) trait Serve<'a, I, S, A>: Fn(Asked<'a>, I, S) -> Self::Work {
+    type Work: Future<Output = Result<A, Failure>> + Send + 'a;
+}
+
+impl<'a, I, S, A, F, W> Serve<'a, I, S, A> for F
+where
+    F: Fn(Asked<'a>, I, S) -> W,
+    W: Future<Output = Result<A, Failure>> + Send + 'a,
+{
+    type Work = W;
 }
 
 /// Something that clients do.
-#[derive(Clone, Copy)]
 pub struct Call {
     /// The `type` of its WebSocket message, and what `grid call` is given.
     pub name: &'static str,
-    /// Its address: `POST` for what changes something, `GET` for a question.
+    /// `GET` for a question.
+    pub method: Method,
+    /// Its address, with what it is about in braces.
     pub path: &'static str,
-    /// Who may.
-    pub who: Who,
-    /// Whether it ends what was begun, and so is let in when there is too much.
-    pub(crate) is_draining: bool,
-    pub(super) does: Does,
-    /// What comes back.
-    pub(super) answer: fn(&mut SchemaGenerator) -> Schema,
-}
-
-#[derive(Clone, Copy)]
-pub(super) enum Does {
-    Order {
-        read: fn(&str) -> serde_json::Result<Order>,
-        sent: fn(&mut SchemaGenerator) -> Schema,
-    },
-    Ask(fn(UserId) -> Question),
-    /// A question with fields of its own: in the address's query, or in a message's `data`.
-    Inquire {
-        read: fn(&str) -> serde_json::Result<Question>,
-        read_query: fn(&Uri) -> Result<Question, String>,
-        sent: fn(&mut SchemaGenerator) -> Schema,
-    },
+    /// What messages and `grid call` name those parts, in their order.
+    pub address: Vec<String>,
+    /// Its place in the table.
+    pub(crate) number: usize,
+    pub(crate) action: Action,
+    /// Of a good answer.
+    pub(crate) status: StatusCode,
+    pub(crate) class: CommandClass,
+    pub(crate) price: Price,
+    /// The longest JSON that comes with it.
+    pub(crate) bytes_max: usize,
+    /// Whether `PUT` does the same as its own method.
+    pub(crate) takes_put: bool,
+    /// Whether a message may have its fields beside `type`, and not in `data`.
+    pub(crate) is_flat: bool,
+    /// Whether its answer says what it reflects.
+    pub(crate) is_positioned: bool,
+    /// Whether slips are refused beside `type`, too.
+    is_strict: bool,
+    purpose: Purpose,
+    summary: Option<&'static str>,
+    pub(super) sent: Option<Describe>,
+    pub(super) answer: Describe,
+    begin: Box<Begin>,
 }
 
 impl fmt::Debug for Call {
@@ -73,102 +123,199 @@ impl PartialEq for Call {
 
 impl Eq for Call {}
 
-fn read<T: DeserializeOwned + Into<U>, U>(text: &str) -> serde_json::Result<U> {
-    serde_json::from_str::<T>(text).map(Into::into)
-}
-
-fn read_query<T: DeserializeOwned + Into<Question>>(uri: &Uri) -> Result<Question, String> {
-    let read = Query::<T>::try_from_uri(uri);
-    read.map(|Query(asked)| asked.into())
-        .map_err(|error| error.body_text())
-}
-
-fn describe<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
-    generator.subschema_for::<T>()
-}
-
+/// The lines of the table.
 impl Call {
-    /// One that gets an `A`.
-    const fn new<A: JsonSchema>(
+    /// One that `serve` carries out. `route` is a method and an address; where nothing is sent, `S` is `()`.
+    pub(crate) fn new<I, S, A, F>(
         name: &'static str,
-        path: &'static str,
+        (method, path): (Method, &'static str),
         who: Who,
-        does: Does,
-    ) -> Self {
+        serve: F,
+    ) -> Self
+    where
+        I: Address,
+        S: DeserializeOwned + JsonSchema + 'static,
+        A: Answer + 'static,
+        F: for<'a> Serve<'a, I, S, A> + Send + Sync + 'static,
+    {
+        let takes_something = TypeId::of::<S>() != TypeId::of::<()>();
+        let begin: Box<Begin> = Box::new(move |call, asked, address, sent| {
+            let no_id = || Failure::bad_request("an id of what it is about is no UUID");
+            let address = I::read(address).ok_or_else(no_id)?;
+            let (sent, unread) = call.read(sent)?;
+            let work = serve(asked, address, sent);
+            Ok(Box::pin(async move { written(&work.await?, unread) }))
+        });
         Self {
             name,
+            method,
             path,
-            who,
-            is_draining: false,
-            does,
-            answer: describe::<A>,
+            address: fields_of(path),
+            number: 0,
+            action: Action {
+                // Looking around is one thing in the logs of refusals.
+                name: if who == Who::Watcher {
+                    Action::WATCH.name
+                } else {
+                    name
+                },
+                who,
+            },
+            status: StatusCode::OK,
+            class: CommandClass::New,
+            price: Price::One,
+            bytes_max: BODY_BYTES_MAX,
+            takes_put: false,
+            is_flat: false,
+            is_positioned: A::IS_POSITIONED,
+            is_strict: false,
+            purpose: Purpose::Act,
+            summary: None,
+            sent: takes_something.then_some(schema::describe::<S>),
+            answer: schema::describe::<A::Described>,
+            begin,
         }
     }
 
-    /// A command that sends an `S` and gets an `A`.
-    pub(super) const fn order<S, A>(name: &'static str, path: &'static str, who: Who) -> Self
-    where
-        S: DeserializeOwned + Into<Order> + JsonSchema,
-        A: JsonSchema,
-    {
-        let does = Does::Order {
-            read: read::<S, Order>,
-            sent: describe::<S>,
-        };
-        Self::new::<A>(name, path, who, does)
-    }
-
-    /// A question that gets an `A`.
-    pub(super) const fn question<A: JsonSchema>(
-        name: &'static str,
-        path: &'static str,
-        who: Who,
-        ask: fn(UserId) -> Question,
-    ) -> Self {
-        let does = Does::Ask(ask);
-        Self::new::<A>(name, path, who, does)
-    }
-
-    /// A question that sends an `S` and gets an `A`.
-    pub(super) const fn inquiry<S, A>(name: &'static str, path: &'static str, who: Who) -> Self
-    where
-        S: DeserializeOwned + Into<Question> + JsonSchema,
-        A: JsonSchema,
-    {
-        let does = Does::Inquire {
-            read: read::<S, Question>,
-            read_query: read_query::<S>,
-            sent: describe::<S>,
-        };
-        Self::new::<A>(name, path, who, does)
-    }
-
-    /// The same as one that ends what was begun.
-    pub(super) const fn draining(mut self) -> Self {
-        self.is_draining = true;
+    /// What it does, where the description of what is sent does not say it.
+    pub(crate) const fn says(mut self, summary: &'static str) -> Self {
+        self.summary = Some(summary);
         self
     }
 
-    /// Whether it changes something.
-    #[must_use]
-    pub const fn is_order(&self) -> bool {
-        matches!(self.does, Does::Order { .. })
+    /// The name under which the logs of refusals have it, together with others.
+    pub(crate) const fn logged_as(mut self, name: &'static str) -> Self {
+        self.action.name = name;
+        self
     }
 
-    /// What a client sends, as JSON Schema; `None` where there is nothing to send.
+    /// It adds something: `201`.
+    pub(crate) const fn adds(mut self) -> Self {
+        self.status = StatusCode::CREATED;
+        self
+    }
+
+    /// It makes something whose terms stay.
+    pub(crate) const fn creates(mut self) -> Self {
+        self.purpose = Purpose::Create;
+        self.adds()
+    }
+
+    /// It ends what was begun, and so is let in when there is too much.
+    pub(crate) const fn draining(mut self) -> Self {
+        self.class = CommandClass::Draining;
+        self
+    }
+
+    pub(crate) const fn priced(mut self, price: Price) -> Self {
+        self.price = price;
+        self
+    }
+
+    pub(crate) const fn at_most(mut self, bytes: usize) -> Self {
+        self.bytes_max = bytes;
+        self
+    }
+
+    pub(crate) const fn or_put(mut self) -> Self {
+        self.takes_put = true;
+        self
+    }
+
+    /// Its message has its fields beside `type`.
+    pub(crate) const fn flat(mut self) -> Self {
+        self.is_flat = true;
+        self
+    }
+
+    /// The same where a field that is left out changes what happens.
+    pub(crate) const fn strictly_flat(mut self) -> Self {
+        self.is_strict = true;
+        self.flat()
+    }
+}
+
+impl Call {
+    /// Whether it changes something.
     #[must_use]
-    pub fn sent(&self) -> Option<serde_json::Value> {
-        match self.does {
-            Does::Order { sent, .. } | Does::Inquire { sent, .. } => Some(documents::whole(sent)),
-            Does::Ask(_) => None,
-        }
+    pub fn is_command(&self) -> bool {
+        self.method != Method::GET
+    }
+
+    /// Who may.
+    #[must_use]
+    pub const fn who(&self) -> Who {
+        self.action.who
+    }
+
+    /// Whether anything is read of what comes with it.
+    pub(crate) const fn takes_something(&self) -> bool {
+        self.sent.is_some()
+    }
+
+    /// What a client sends, with what the address says, as JSON Schema; `None` where there is nothing to send.
+    #[must_use]
+    pub fn sent(&self) -> Option<Value> {
+        schema::with_address(self.sent.map(schema::whole), &self.address)
     }
 
     /// What it does, in a sentence.
     #[must_use]
     pub fn summary(&self) -> String {
-        let described = self.sent().unwrap_or_else(|| documents::whole(self.answer));
-        let text = described["description"].as_str().unwrap_or_default();
-        text.split("\n\n").next().unwrap_or_default().to_owned()
+        let described = schema::whole(self.sent.unwrap_or(self.answer));
+        let text = self.summary.or(described["description"].as_str());
+        let first = text.unwrap_or_default().split("\n\n").next();
+        first.unwrap_or_default().to_owned()
     }
+
+    /// What a message says in place of the address.
+    pub(crate) fn address_in(&self, sent: Sent<'_>) -> Result<Vec<String>, Failure> {
+        sent.address(&self.address)
+    }
+
+    /// Carries it out for somebody who may.
+    pub(crate) async fn carry_out(
+        &self,
+        (shared, by): (&Shared, Asker<'_>),
+        (address, sent): (&[String], Sent<'_>),
+        fresh: Read,
+    ) -> Result<Answered, Failure> {
+        let json = sent.json();
+        if json.len() > self.bytes_max {
+            let text = format!("that is too long: at most {} bytes", self.bytes_max);
+            return Err(Failure::new(ErrorCode::MessageTooLarge, text));
+        }
+        let asked = Asked {
+            shared,
+            by,
+            name: self.name,
+            is_draining: self.class == CommandClass::Draining,
+            json,
+            fresh,
+        };
+        (self.begin)(self, asked, address, sent)?.await
+    }
+
+    pub(crate) fn read<S>(&self, sent: Sent<'_>) -> Result<(S, Vec<String>), Failure>
+    where
+        S: DeserializeOwned + JsonSchema,
+    {
+        let sent = match sent {
+            _ if !self.takes_something() => Sent::Data("null"),
+            Sent::Query(_) => sent,
+            Sent::Message(_) if !self.is_strict => sent,
+            _ => return sent.read_all(self.purpose, &self.address),
+        };
+        Ok((sent.read()?, Vec::new()))
+    }
+}
+
+fn written(answer: &impl Answer, unread: Vec<String>) -> Result<Answered, Failure> {
+    let json = to_raw_value(answer.view());
+    Ok(Answered {
+        json: json
+            .map_err(|_| Failure::new(ErrorCode::Internal, "the answer cannot be written"))?,
+        reflected: answer.reflected(),
+        unread,
+    })
 }

@@ -10,7 +10,6 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use super::operation::Operation;
-use super::table::Watched;
 use crate::failure::{Detail, Failure};
 use crate::grid::{CommandKey, Grid};
 use crate::protocol::code::ErrorCode;
@@ -58,19 +57,6 @@ pub(crate) async fn execute(
     }
 }
 
-/// What a topic is about, as it stands for somebody at or after a cursor.
-pub(crate) async fn as_it_stands(
-    grid: &Grid,
-    by: Actor,
-    (watched, id): (&Watched, Uuid),
-    registered: Cursor,
-) -> Result<(Value, Cursor), Failure> {
-    let asked = (watched.begins)(id).asked_by(by);
-    let (answer, position) = answer(grid, id, asked, Read::AtLeast(registered)).await?;
-    check_allowed(&answer)?;
-    Ok((plain(&answer), position))
-}
-
 /// Whether whoever asked may have the answer.
 pub(super) fn check_allowed(answer: &Answer) -> Result<(), Failure> {
     let forbidden = match answer {
@@ -84,7 +70,8 @@ pub(super) fn check_allowed(answer: &Answer) -> Result<(), Failure> {
     Err(Failure::new(ErrorCode::Forbidden, forbidden))
 }
 
-/// What a value says, without the names of the variants around it. Those begin with a capital; fields never do.
+/// What a value says, without the names of the variants around it. Those begin with a capital; fields never do, and nothing that
+/// is told is a map with keys of its own: a test of the documents sees to that.
 pub(crate) fn plain(value: &impl Serialize) -> Value {
     let mut value = serde_json::to_value(value).unwrap_or(Value::Null);
     loop {

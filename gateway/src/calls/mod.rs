@@ -1,26 +1,34 @@
-//! What clients do in the domains that are declared once: one table, of which everything else is made.
+//! What clients do: one table, of which everything else is made.
 //!
 //! ```text
-//!   CALLS ──┬─► HTTP addresses, WebSocket messages, who may, metrics, fingerprints
+//!   CALLS ──┬─► HTTP addresses, WebSocket messages, who may, prices, metrics
 //!           ├─► `grid call`, with its help
 //!           └─► /openapi.json, /asyncapi.json, calls.d.ts (`documents`)
 //! ```
 //!
-//! A line names the struct that a client sends and the one that it gets; the structs say what is in them. What is
-//! generic is small: reading one struct, and describing it. All calls are served by one function (`serve`).
+//! A line names a function. The types of that say what a client sends and what it gets, and are read, written and described
+//! here. Most calls need no function of their own: what is sent is a command or question of a domain as it stands (`declared`).
 
+mod asked;
 mod call;
+mod declared;
+#[cfg(test)]
 mod documents;
 mod domains;
 mod offered;
 mod operation;
-mod serve;
+mod prepared;
+mod sent;
 mod table;
+mod watched;
 
-pub use call::{Call, Who};
-pub(crate) use domains::{answer, as_it_stands, execute, on_own_behalf, plain, refused};
+pub use crate::people::authorisation::Who;
+pub(crate) use asked::{Asked, At};
+pub use call::Call;
+pub(crate) use call::{Answered, Price};
+pub(crate) use domains::{answer, execute, on_own_behalf, plain, refused};
 pub(crate) use offered::not_offered;
 pub(crate) use operation::{Asker, Operation, minted, minted_id};
-pub(crate) use serve::{carry_out, routes};
+pub(crate) use sent::Sent;
 pub use table::{CALLS, named};
-pub(crate) use table::{OWN, watched};
+pub(crate) use watched::{as_it_stands, watched};

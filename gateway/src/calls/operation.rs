@@ -27,6 +27,11 @@ impl Asker<'_> {
         self.caller.user
     }
 
+    /// Whose own things are marked in what they see.
+    pub(crate) fn viewer(&self) -> Option<UserId> {
+        (!self.caller.is_guest).then_some(self.caller.user)
+    }
+
     pub(crate) fn key(&self, grid: &Grid) -> Result<CommandKey, Failure> {
         grid.command_key(self.caller.user, self.key)
     }

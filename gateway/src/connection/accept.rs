@@ -22,17 +22,29 @@ use tokio::sync::Semaphore;
 use super::http::{problem, router};
 use super::tls::{self, Encryption};
 use super::upgrade::ConnectionPermit;
+use crate::edge::PLACE_RETRY_AFTER_MS;
 use crate::edge::Peer;
 use crate::edge::exchange::{Exchanges, TimedSocket};
 use crate::edge::handshakes::Handshake;
 use crate::failure::{Detail, Failure};
-use crate::limits::{
-    ACCEPT_RETRY_MS, HEADERS_MAX, HTTP_BUFFER_BYTES_MAX, KEEP_ALIVE_MS, PLACE_RETRY_AFTER_MS,
-    PROXY_KEEP_ALIVE_MS,
-};
 use crate::people::PeerAddress;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
+
+/// How long a connection is kept for its next request, as long as half of the gateway's places are free. Balancers
+/// keep theirs for 60 s (those of AWS and Azure, and nginx) or 90 s (what is written in Go) unless told otherwise.
+/// Whoever closes first must be they: what they send on a connection that this side is just closing is lost, and
+/// their client is told 502.
+const KEEP_ALIVE_MS: u64 = 100_000;
+/// The same for trusted proxies, which are few and known: Google's balancers keep theirs for 600 s, whatever they are
+/// told.
+const PROXY_KEEP_ALIVE_MS: u64 = 620_000;
+/// Headers of one request.
+const HEADERS_MAX: usize = 64;
+/// Buffer of one HTTP connection, in bytes; also the longest request line with its headers.
+const HTTP_BUFFER_BYTES_MAX: usize = 32 << 10;
+/// The accept loop pauses this long when the system has no sockets left.
+const ACCEPT_RETRY_MS: u64 = 50;
 
 /// A socket that clients come in by.
 #[derive(Debug)]

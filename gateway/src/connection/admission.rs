@@ -10,8 +10,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use grid::CommandClass;
 
 use crate::failure::Failure;
-use crate::limits::WORK_RETRY_AFTER_MS;
 use crate::protocol::code::ErrorCode;
+
+/// What a client is told to wait when the gateway has too much to do.
+const WORK_RETRY_AFTER_MS: u64 = 250;
 
 /// What is under way.
 #[derive(Debug)]

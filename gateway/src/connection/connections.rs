@@ -7,9 +7,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 
 use crate::edge::Chance;
-use crate::limits::{RECONNECT_MS_SPREAD_MIN, RECONNECTS_PER_S};
 use crate::people::{Caller, Identity};
 use crate::topics::{EndReason, Outlet};
+
+/// The clients of a gateway that stops come back spread over so long that the others let in about so many a
+/// second...
+const RECONNECTS_PER_S: u64 = 4_000;
+/// ... and over no less than this.
+const RECONNECT_MS_SPREAD_MIN: u64 = 50;
 
 /// The open connections of this gateway, at most `connections_max`.
 #[derive(Debug, Default)]

@@ -4,9 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use grid::CommandClass;
+use serde::Serialize;
+use serde_json::json;
 
 use super::session::Session;
 use super::work;
+use crate::calls::{Who, watched};
 use crate::convert::now;
 use crate::failure::Failure;
 use crate::observe::RequestKind;
@@ -14,9 +18,10 @@ use crate::people::authorisation::Action;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::message;
 use crate::protocol::pace::Pace;
-use crate::protocol::request::{BadMessage, Envelope, Request};
+use crate::protocol::request::{BadMessage, Called, Envelope, Request};
 use crate::protocol::topic::Topic;
-use crate::protocol::view::ReplyData;
+use crate::protocol::view::Empty;
+use crate::protocol::waiting::JOIN_QUEUE;
 use crate::topics::{AskedPast, Subscriber};
 
 impl Session {
@@ -44,8 +49,7 @@ impl Session {
                 self.in_flight.push(Box::pin(work));
             }
             Request::Ping => {
-                let timestamp = now().as_millis();
-                let data = ReplyData::Pong { timestamp };
+                let data = json!({"timestamp": now().as_millis()});
                 self.reply(RequestKind::Ping, envelope.id.as_deref(), &data);
             }
             Request::Subscribe {
@@ -66,17 +70,22 @@ impl Session {
                 // What was queued of the topic goes before the reply.
                 self.drain_queue();
                 let id = envelope.id.as_deref();
-                self.reply(RequestKind::Unsubscribe, id, &ReplyData::Empty {});
+                self.reply(RequestKind::Unsubscribe, id, &Empty {});
             }
             _ => {
-                let class = work::class_of(&envelope.request);
+                let called = match &envelope.request {
+                    Request::Call(called) => Some(called),
+                    _ => None,
+                };
+                let class = called.map_or(CommandClass::New, |called| called.call.class);
                 let permit = match self.shared.admission.admit(class, text.len()) {
                     Ok(permit) => permit,
                     Err(failure) => {
                         return self.refuse(kind, envelope.id.as_deref(), failure);
                     }
                 };
-                if let Request::JoinQueue { event_id } = envelope.request {
+                let joining = called.filter(|called| called.call.name == JOIN_QUEUE);
+                if let Some(event_id) = joining.and_then(Called::event) {
                     let key = (self.caller.user, self.number);
                     self.queues.enter(&self.shared.lobby, event_id, key);
                 }
@@ -97,13 +106,35 @@ impl Session {
 
     /// Whether its address and user may ask for so much, and for this.
     fn let_in(&self, request: &Request) -> Result<(), Failure> {
-        self.shared.edge.message(&self.quota)?;
+        let (action, called) = match request {
+            Request::Call(called) => (called.call.action, Some(called)),
+            Request::Subscribe {
+                topic: Topic::Declared(kind, _),
+                ..
+            } => {
+                let who = watched(kind).map_or(Who::Known, |kind| kind.who);
+                (
+                    Action {
+                        name: "watch_own",
+                        who,
+                    },
+                    None,
+                )
+            }
+            Request::Subscribe { .. } => (Action::WATCH, None),
+            // Each command of a batch is looked at by itself.
+            Request::Unsubscribe { .. }
+            | Request::Ping
+            | Request::Authenticate { .. }
+            | Request::Batch(_) => (Action::KEEP_CONNECTION, None),
+        };
+        let price = called.map_or(1, |called| called.call.price.of(called.sent()));
+        self.shared.edge.message(&self.quota, price)?;
         let (caller, address) = (Some(&self.caller), self.caller.address);
-        let action = Action::of(request);
         let allowed = self.shared.identity.authorise(caller, address, action);
         allowed.inspect_err(|failure| {
             let purchases = &self.shared.purchases;
-            purchases.note_role(caller, action, request.event(), failure);
+            purchases.note_role(caller, action, called.and_then(Called::event), failure);
         })
     }
 
@@ -143,7 +174,7 @@ impl Session {
             .unregister(topic, (self.caller.user, self.number));
     }
 
-    fn reply(&mut self, kind: RequestKind, id: Option<&str>, data: &ReplyData) {
+    fn reply(&mut self, kind: RequestKind, id: Option<&str>, data: &impl Serialize) {
         let result = Ok::<_, Failure>(());
         self.shared.metrics.finished(kind, &result, Duration::ZERO);
         self.socket.say(&message::reply(id, data));

@@ -15,10 +15,16 @@ use tokio_tungstenite::tungstenite::{Error, Message, Utf8Bytes};
 
 use super::transport::ConnectionSocket;
 use crate::failure::Failure;
-use crate::limits::{GOODBYE_TIMEOUT_MS, LINGER_BYTES_MAX, LINGER_TIMEOUT_MS};
 use crate::protocol::code::ErrorCode;
 use crate::protocol::message;
 use crate::topics::EndReason;
+
+/// The longest that a goodbye may take.
+const GOODBYE_TIMEOUT_MS: u64 = 4_000;
+/// After the goodbye, what the client still sends is read and dropped for this long.
+const LINGER_TIMEOUT_MS: u64 = 1_000;
+/// See [`LINGER_TIMEOUT_MS`]: at most this many bytes.
+const LINGER_BYTES_MAX: usize = 4 << 20;
 
 /// Why a connection ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

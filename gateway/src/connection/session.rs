@@ -25,13 +25,19 @@ use super::transport::{ConnectionSocket, Transport};
 use super::work::Done;
 use crate::edge::{Quota, Rate, RateLimit};
 use crate::failure::Failure;
-use crate::limits::{MESSAGE_PAUSE, MESSAGES_BURST_MAX, WRITE_TIMEOUT_MS};
 use crate::observe::RequestKind;
 use crate::people::Caller;
 use crate::protocol::message;
 use crate::shared::Shared;
 use crate::topics::{EndReason, Outlet};
 use crate::waiting::Queues;
+
+/// Messages that one connection may send at once after a pause ...
+const MESSAGES_BURST_MAX: u64 = 4_000;
+/// ... and then one each time that so long has passed: 2,000 a second.
+const MESSAGE_PAUSE: Duration = Duration::from_micros(500);
+/// A client that takes nothing for this long is a slow consumer.
+const WRITE_TIMEOUT_MS: u64 = 20_000;
 
 /// What one connection may send.
 const MESSAGES: RateLimit = RateLimit::burst(MESSAGES_BURST_MAX, MESSAGE_PAUSE);

@@ -19,8 +19,15 @@ use tokio_tungstenite::tungstenite::{Error, Message};
 
 use super::farewell::Ending;
 use super::transport::ConnectionSocket;
-use crate::limits::{CONTROL_BUFFER_BYTES, READ_BUFFER_BYTES, WRITE_BATCH_BYTES_MAX};
 use crate::protocol::frame::Frame;
+
+/// Read buffer of a WebSocket, in bytes; every connection keeps one. Longer messages get a longer one.
+const READ_BUFFER_BYTES: usize = 2 << 10;
+/// Pings, pongs and the goodbye are handed to the system at this many bytes.
+const CONTROL_BUFFER_BYTES: usize = 1 << 10;
+/// What waits for a client is written together up to this many bytes, so that many short answers cost one
+/// call of the system; a longer message goes alone.
+const WRITE_BATCH_BYTES_MAX: usize = 16 << 10;
 
 pub(super) struct Socket {
     stream: WebSocketStream<ConnectionSocket>,

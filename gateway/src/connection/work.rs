@@ -3,25 +3,21 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use grid::{CommandClass, REQUEST_LOG};
+use grid::{REQUEST_LOG, Read};
 use tokio::time::Instant;
 use tracing::Instrument;
 
 use super::admission::WorkPermit;
-use crate::auctions;
-use crate::calls::{self, Asker};
+use crate::calls::{Answered, Asker};
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::people::Caller;
-use crate::protocol::body::ConfirmBody;
 use crate::protocol::message;
-use crate::protocol::request::{Envelope, Request, Token};
+use crate::protocol::request::{Called, Envelope, Request, Token};
 use crate::protocol::topic::Topic;
-use crate::protocol::view::ReplyData;
-use crate::seats;
+use crate::protocol::view::Empty;
 use crate::shared::Shared;
 use crate::topics::{AskedPast, Opening, Subscriber};
-use crate::waiting;
 
 /// What came of a request.
 #[derive(Debug)]
@@ -45,28 +41,10 @@ pub(crate) fn kind_of(request: &Request) -> RequestKind {
     match request {
         Request::Subscribe { .. } => RequestKind::Subscribe,
         Request::Unsubscribe { .. } => RequestKind::Unsubscribe,
-        Request::PlaceBid { .. } => RequestKind::PlaceBid,
-        Request::WithdrawBid { .. } => RequestKind::WithdrawBid,
-        Request::HoldSeats { .. } => RequestKind::HoldSeats,
-        Request::ConfirmHold { .. } => RequestKind::ConfirmHold,
-        Request::ReleaseHold { .. } => RequestKind::ReleaseHold,
-        Request::JoinQueue { .. } => RequestKind::JoinQueue,
-        Request::LeaveQueue { .. } => RequestKind::LeaveQueue,
         Request::Ping => RequestKind::Ping,
         Request::Authenticate { .. } => RequestKind::Authenticate,
-        Request::Call { .. } => RequestKind::Call,
+        Request::Call(called) => RequestKind::Call(called.call.number),
         Request::Batch(_) => RequestKind::Batch,
-    }
-}
-
-/// Whether a request begins something, or ends what was begun.
-pub(crate) fn class_of(request: &Request) -> CommandClass {
-    match request {
-        Request::ConfirmHold { .. } | Request::ReleaseHold { .. } | Request::LeaveQueue { .. } => {
-            CommandClass::Draining
-        }
-        Request::Call { call, .. } if call.is_draining => CommandClass::Draining,
-        _ => CommandClass::New,
     }
 }
 
@@ -106,66 +84,31 @@ async fn answer(shared: &Shared, caller: Caller, envelope: Envelope) -> Bytes {
     let started = Instant::now();
     let Envelope { id, key, request } = envelope;
     let kind = kind_of(&request);
+    let Request::Call(called) = request else {
+        return message::error(id.as_deref(), &Failure::unexpected("a call was expected"));
+    };
     let asker = Asker {
         caller,
         key: key.as_deref(),
     };
-    let span = tracing::debug_span!(target: REQUEST_LOG, "request", id = id.as_deref(), ?kind);
-    let result = dispatch(shared, asker, request).instrument(span).await;
+    let span = tracing::debug_span!(target: REQUEST_LOG, "request", id = id.as_deref(), kind = called.call.name);
+    let result = carry_out(shared, asker, &called).instrument(span).await;
     shared.metrics.finished(kind, &result, started.elapsed());
     match &result {
-        Ok(data) => message::reply(id.as_deref(), data),
+        Ok(answered) => message::reply(id.as_deref(), &answered.json),
         Err(failure) => message::error(id.as_deref(), failure),
     }
 }
 
-async fn dispatch(
+async fn carry_out(
     shared: &Shared,
     asker: Asker<'_>,
-    request: Request,
-) -> Result<ReplyData, Failure> {
-    match request {
-        Request::PlaceBid { auction_id, amount } => {
-            auctions::place_bid(&shared.grid, asker, auction_id, &amount).await
-        }
-        Request::WithdrawBid { auction_id, bid_id } => {
-            auctions::withdraw_bid(&shared.grid, asker, auction_id, bid_id).await
-        }
-        Request::HoldSeats {
-            event_id,
-            choice,
-            pass,
-        } => {
-            waiting::check_pass(shared, asker, event_id, pass.as_deref())?;
-            seats::hold_seats(shared, asker, event_id, choice).await
-        }
-        Request::JoinQueue { event_id } => waiting::join(shared, asker, event_id).await,
-        Request::LeaveQueue { event_id } => waiting::leave(shared, asker, event_id).await,
-        Request::ConfirmHold {
-            event_id,
-            hold_id,
-            payment_reference,
-            seats: late,
-        } => {
-            let payment = ConfirmBody {
-                payment_reference,
-                seats: late,
-            };
-            seats::confirm_hold(shared, asker, event_id, hold_id, payment).await
-        }
-        Request::ReleaseHold { event_id, hold_id } => {
-            seats::release_hold(&shared.grid, asker, event_id, hold_id).await
-        }
-        Request::Call { call, data } => {
-            let done = calls::carry_out(shared, asker, call, &data).await;
-            done.map(ReplyData::Called)
-        }
-        Request::Subscribe { .. }
-        | Request::Unsubscribe { .. }
-        | Request::Ping
-        | Request::Batch(_)
-        | Request::Authenticate { .. } => Err(Failure::unexpected("a command was expected")),
-    }
+    called: &Called,
+) -> Result<Answered, Failure> {
+    let (call, sent) = (called.call, called.sent());
+    let address = call.address_in(sent)?;
+    call.carry_out((shared, asker), (&address, sent), Read::Linearizable)
+        .await
 }
 
 /// Looks at a fresh token.
@@ -180,7 +123,7 @@ pub(crate) async fn renew(
     let kind = RequestKind::Authenticate;
     shared.metrics.finished(kind, &renewed, started.elapsed());
     let reply = match &renewed {
-        Ok(_) => message::reply(id.as_deref(), &ReplyData::Empty {}),
+        Ok(_) => message::reply(id.as_deref(), &Empty {}),
         Err(failure) => message::error(id.as_deref(), failure),
     };
     Done::Renewed {

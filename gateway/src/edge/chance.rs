@@ -4,7 +4,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use xxhash_rust::xxh3;
 
-use crate::limits::{RETRY_AFTER_MS_MIN, RETRY_AFTER_MS_SPREAD};
+/// A client that was sent away for another reason comes back after this long at the earliest...
+const RETRY_AFTER_MS_MIN: u64 = 250;
+/// ... and this much later at the latest, by chance, so that not all come at once.
+const RETRY_AFTER_MS_SPREAD: u64 = 2_000;
 
 #[derive(Debug)]
 pub(crate) struct Chance {

@@ -35,13 +35,19 @@ use grid_config::{GatewaySettings, Network};
 use metrics::Counter;
 
 use crate::failure::Failure;
-use crate::limits::{ADDRESS_REPLAY_PAUSE, ADDRESS_REPLAYS_MAX, PLACE_RETRY_AFTER_MS};
 use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 pub(crate) use chance::Chance;
 use handshakes::Handshakes;
 pub(crate) use rate::{Rate, RateLimit};
 use table::{Account, Place, Table};
+
+/// What a client is told to wait whose address or user has too many connections: one of them may end.
+pub(crate) const PLACE_RETRY_AFTER_MS: u64 = 1_000;
+/// For clients of one address the log is read so many times at once ...
+const ADDRESS_REPLAYS_MAX: u64 = 16;
+/// ... and then once each time that so long has passed.
+const ADDRESS_REPLAY_PAUSE: Duration = Duration::from_secs(2);
 
 /// Logouts of one address: the grid remembers each user for as long as tokens live, and bounds how many it remembers.
 const LOGOUTS: RateLimit = RateLimit::burst(1_000, Duration::from_secs(60));
@@ -353,11 +359,11 @@ impl Edge {
     ///
     /// # Errors
     /// `rate_limited`, with a time to wait.
-    pub(crate) fn message(&self, quota: &Quota) -> Result<(), Failure> {
+    pub(crate) fn message(&self, quota: &Quota, price: u64) -> Result<(), Failure> {
         let Some((account, limit, excess)) = &quota.draws_on else {
             return Ok(());
         };
-        let taken = account.requests.take(*limit, self.now_ns());
+        let taken = account.requests.take_many(price, *limit, self.now_ns());
         taken.map_err(|wait_ms| self.refuse(*excess, wait_ms))
     }
 }

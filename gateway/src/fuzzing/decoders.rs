@@ -3,28 +3,32 @@
 
 use processing_unit::auction::ItemChoice;
 use processing_unit::person::ShowAccessCode;
+use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
 use crate::admin::members::Order;
 use crate::admin::operate::Target;
 use crate::auctions;
-use crate::connection::http::Unread;
-use crate::connection::http::extract::{parsed, parsed_with_text};
+use crate::connection::http::extract::harmless;
 use crate::failure::Failure;
 use crate::people::Grant;
 use crate::people::returning::Returning;
 use crate::protocol::amount::AmountText;
 use crate::protocol::body::{AuctionBody, BidBody, ConfirmBody, EventBody, HoldBody, ItemBody};
-use crate::protocol::request::seat_choice;
-use crate::protocol::unread::Purpose;
+use crate::protocol::slips::{self, Purpose};
 use crate::protocol::waiting::{OpenBody, RateBody, RoomBody};
 use crate::seats;
 use crate::tickets::phones::{Device, Logs};
 
+fn read<T: DeserializeOwned + JsonSchema>(bytes: &[u8], purpose: Purpose) -> Result<T, Failure> {
+    let read = slips::read(&harmless(bytes.to_vec())?, purpose, &|_| false);
+    read.map(|(value, _)| value).map_err(Failure::bad_request)
+}
+
 /// Reads the body of what acts upon something.
-fn act<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Failure> {
-    parsed(bytes, Purpose::Act, &Unread::default())
+fn act<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<T, Failure> {
+    read(bytes, Purpose::Act)
 }
 
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
@@ -32,19 +36,19 @@ type Decoder = fn(&[u8]) -> Result<(), Failure>;
 /// By a name that is fit for a folder.
 pub(crate) const BODIES: [(&str, Decoder); 16] = [
     ("item", |bytes| {
-        let (body, _) = parsed_with_text::<ItemBody>(bytes, &Unread::default())?;
+        let body = read::<ItemBody>(bytes, Purpose::Create)?;
         drop(auctions::new_item(Uuid::nil(), body));
         Ok(())
     }),
     ("auction", |bytes| {
-        let (mut body, _) = parsed_with_text::<AuctionBody>(bytes, &Unread::default())?;
+        let mut body = read::<AuctionBody>(bytes, Purpose::Create)?;
         let item = body.item.take();
         let item = item.ok_or_else(|| Failure::bad_request("`item` is missing"))?;
         let item = ItemChoice::New(auctions::new_item(Uuid::nil(), item));
         auctions::new_auction(Uuid::nil(), item, body).map(drop)
     }),
     ("event", |bytes| {
-        let (body, _) = parsed_with_text::<EventBody>(bytes, &Unread::default())?;
+        let body = read::<EventBody>(bytes, Purpose::Create)?;
         seats::new_event(Uuid::nil(), body).map(drop)
     }),
     ("bid", |bytes| {
@@ -55,14 +59,11 @@ pub(crate) const BODIES: [(&str, Decoder); 16] = [
             .map_err(|error| Failure::bad_request(error.to_string()))
     }),
     ("hold", |bytes| {
-        let body = act::<HoldBody>(bytes)?;
-        seat_choice(body.seats, body.section, body.quantity, body.best_available)
-            .map(drop)
-            .map_err(Failure::bad_request)
+        seats::seat_choice(act::<HoldBody>(bytes)?).map(drop)
     }),
     ("confirm", |bytes| act::<ConfirmBody>(bytes).map(drop)),
     ("waiting_room", |bytes| {
-        parsed_with_text::<RoomBody>(bytes, &Unread::default()).map(drop)
+        read::<RoomBody>(bytes, Purpose::Create).map(drop)
     }),
     ("open", |bytes| act::<OpenBody>(bytes).map(drop)),
     ("rate", |bytes| act::<RateBody>(bytes).map(drop)),

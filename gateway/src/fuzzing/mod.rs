@@ -26,9 +26,11 @@ use serde_json::Value;
 use crate::connection::http::problem;
 use crate::convert;
 use crate::failure::Failure;
+use crate::protocol::body::{BidBody, ConfirmBody};
 use crate::protocol::code::ErrorCode;
 use crate::protocol::message;
-use crate::protocol::request::{Envelope, Request};
+use crate::protocol::request::{Called, Envelope, Request};
+use crate::seats;
 use decoders::BODIES;
 use mutate::{Chance, mutate};
 
@@ -253,13 +255,27 @@ fn decode_message(text: &str) -> Option<bytes::Bytes> {
             &Failure::bad_request(bad.reason),
         )),
         Ok(envelope) => {
-            let Request::PlaceBid { amount, .. } = &envelope.request else {
+            let Request::Call(called) = &envelope.request else {
                 return None;
             };
-            let currency = processing_unit::Currency::from_code("EUR")?;
-            let failure = convert::minor(amount, currency).err()?;
+            let failure = decode_call(called).err()?;
             Some(message::error(envelope.id.as_deref(), &failure))
         }
+    }
+}
+
+/// As far as it goes without a grid.
+fn decode_call(called: &Called) -> Result<(), Failure> {
+    let (call, sent) = (called.call, called.sent());
+    call.address_in(sent)?;
+    match call.name {
+        "place_bid" => {
+            let (bid, _) = call.read::<BidBody>(sent)?;
+            convert::raw_minor(&bid.amount, "amount", convert::currency_from("EUR")?).map(drop)
+        }
+        "hold_seats" => seats::seat_choice(call.read(sent)?.0).map(drop),
+        "confirm_hold" => call.read::<ConfirmBody>(sent).map(drop),
+        _ => Ok(()),
     }
 }
 

@@ -12,7 +12,9 @@ use processing_unit::{RULES_2026, UserId};
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use crate::failure::Failure;
-use crate::limits::KEY_BYTES_MAX;
+
+/// The longest idempotency key, in bytes.
+const KEY_BYTES_MAX: usize = 256;
 
 /// A command's key, and whose it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

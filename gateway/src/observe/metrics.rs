@@ -52,6 +52,17 @@ struct PerKind {
     seconds: Histogram,
 }
 
+impl PerKind {
+    fn new(name: &'static str) -> Self {
+        let total = |code| counter!("gateway_requests_total", "type" => name, "code" => code);
+        Self {
+            ok: total("ok"),
+            failed: ErrorCode::ALL.map(|(_, code, _)| total(code)).into(),
+            seconds: histogram!("gateway_request_seconds", "type" => name),
+        }
+    }
+}
+
 /// The gateway's metrics.
 pub(crate) struct Metrics {
     pub(crate) connections: Gauge,
@@ -63,7 +74,7 @@ pub(crate) struct Metrics {
     pub(crate) refused_connections: Counter,
     let_in: Counter,
     turned_away: Counter,
-    kinds: Vec<PerKind>,
+    kinds: Vec<(&'static str, OnceLock<PerKind>)>,
     pub(crate) served: Arc<Served>,
 }
 
@@ -74,16 +85,15 @@ impl std::fmt::Debug for Metrics {
 }
 
 impl Metrics {
-    /// Binds the handles to the recorder that is installed now.
-    pub(crate) fn new(objectives: &ObjectiveSettings) -> Self {
-        let per_kind = |(_, name): (RequestKind, &'static str)| {
-            let total = |code| counter!("gateway_requests_total", "type" => name, "code" => code);
-            PerKind {
-                ok: total("ok"),
-                failed: ErrorCode::ALL.map(|(_, code, _)| total(code)).into(),
-                seconds: histogram!("gateway_request_seconds", "type" => name),
-            }
-        };
+    /// Binds the handles to the recorder that is installed now. `calls` has their names, and whether each has its series from the
+    /// start: all of them with all codes would be thousands that say 0.
+    pub(crate) fn new(objectives: &ObjectiveSettings, calls: &[(&'static str, bool)]) -> Self {
+        let kinds = RequestKind::all(calls.iter().map(|(name, _)| *name));
+        let per_kind =
+            |&(_, name): &(RequestKind, &'static str)| match calls.contains(&(name, false)) {
+                true => (name, OnceLock::new()),
+                false => (name, PerKind::new(name).into()),
+            };
         let scanned = |outcome| counter!("gateway_doors_total", "outcome" => outcome);
         Self {
             let_in: scanned("let_in"),
@@ -96,8 +106,8 @@ impl Metrics {
             resumes: ["gateway", "grid", "snapshot"]
                 .map(|from| counter!("gateway_resumes_total", "from" => from)),
             refused_connections: counter!("gateway_refused_connections_total"),
-            kinds: RequestKind::ALL.into_iter().map(per_kind).collect(),
-            served: Arc::new(Served::new(objectives)),
+            kinds: kinds.iter().map(per_kind).collect(),
+            served: Arc::new(Served::new(objectives, &kinds)),
         }
     }
 
@@ -133,9 +143,10 @@ impl Metrics {
 
     /// Counts a finished request by its error code, if any.
     pub(crate) fn count(&self, kind: RequestKind, code: Option<ErrorCode>, took: Duration) {
-        let Some(handles) = self.kinds.get(kind as usize) else {
+        let Some((name, handles)) = self.kinds.get(kind.number()) else {
             return;
         };
+        let handles = handles.get_or_init(|| PerKind::new(name));
         match code {
             None => handles.ok.increment(1),
             Some(code) => {
@@ -155,8 +166,8 @@ mod tests {
 
     #[test]
     fn tables_are_in_the_order_of_their_enums() {
-        for (place, (kind, _)) in RequestKind::ALL.into_iter().enumerate() {
-            assert_eq!(kind as usize, place);
+        for (place, (kind, _)) in RequestKind::all(["a", "b"].into_iter()).iter().enumerate() {
+            assert_eq!(kind.number(), place);
         }
         for (place, (code, ..)) in ErrorCode::ALL.into_iter().enumerate() {
             assert_eq!(code as usize, place);

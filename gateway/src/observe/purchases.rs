@@ -145,7 +145,7 @@ impl Purchases {
         let known = caller.filter(|caller| !caller.is_guest);
         if let Some(caller) = known.filter(|_| action.is_about_buying()) {
             let what = (event_id.unwrap_or_default(), Uuid::nil());
-            self.note(caller, action.name(), what, Some(failure));
+            self.note(caller, action.name, what, Some(failure));
         }
     }
 

@@ -5,17 +5,8 @@
 pub(crate) enum RequestKind {
     Subscribe,
     Unsubscribe,
-    PlaceBid,
-    WithdrawBid,
-    HoldSeats,
-    ConfirmHold,
-    ReleaseHold,
-    JoinQueue,
-    LeaveQueue,
     Ping,
     Authenticate,
-    /// One of the table of calls.
-    Call,
     /// Several commands at once; each is counted by itself as well.
     Batch,
     Unreadable,
@@ -23,27 +14,40 @@ pub(crate) enum RequestKind {
     HttpWrite,
     /// Of operators and their tools, over HTTP.
     HttpOperator,
+    /// A message that is a call, by its place in their table.
+    Call(usize),
 }
 
 impl RequestKind {
-    /// Every kind, in the enum's order, with its name.
-    pub(crate) const ALL: [(Self, &'static str); 17] = [
+    /// Those that are no calls, with their names.
+    const OWN: [(Self, &'static str); 9] = [
         (Self::Subscribe, "subscribe"),
         (Self::Unsubscribe, "unsubscribe"),
-        (Self::PlaceBid, "place_bid"),
-        (Self::WithdrawBid, "withdraw_bid"),
-        (Self::HoldSeats, "hold_seats"),
-        (Self::ConfirmHold, "confirm_hold"),
-        (Self::ReleaseHold, "release_hold"),
-        (Self::JoinQueue, "join_queue"),
-        (Self::LeaveQueue, "leave_queue"),
         (Self::Ping, "ping"),
         (Self::Authenticate, "authenticate"),
-        (Self::Call, "call"),
         (Self::Batch, "batch"),
         (Self::Unreadable, "unreadable"),
         (Self::HttpRead, "http_read"),
         (Self::HttpWrite, "http_write"),
         (Self::HttpOperator, "http_operator"),
     ];
+
+    /// Every kind with its name, where calls have these names.
+    pub(crate) fn all(calls: impl Iterator<Item = &'static str>) -> Vec<(Self, &'static str)> {
+        let calls = calls
+            .enumerate()
+            .map(|(number, name)| (Self::Call(number), name));
+        Self::OWN.into_iter().chain(calls).collect()
+    }
+
+    /// Where it stands among [`Self::all`].
+    pub(crate) fn number(self) -> usize {
+        match self {
+            Self::Call(number) => Self::OWN.len() + number,
+            own => Self::OWN
+                .iter()
+                .take_while(|(kind, _)| *kind != own)
+                .count(),
+        }
+    }
 }

@@ -68,6 +68,8 @@ pub(crate) struct Served {
 
 #[derive(Debug)]
 struct Sums {
+    kind: RequestKind,
+    name: &'static str,
     failed: AtomicU64,
     /// One a bound.
     answered: Vec<AtomicU64>,
@@ -85,24 +87,29 @@ fn has_objective(kind: RequestKind) -> bool {
 }
 
 impl Served {
-    pub(crate) fn new(objectives: &ObjectiveSettings) -> Self {
+    pub(crate) fn new(
+        objectives: &ObjectiveSettings,
+        kinds: &[(RequestKind, &'static str)],
+    ) -> Self {
         let mut bounds_ms = BOUNDS_MS.to_vec();
         bounds_ms.push(objectives.latency_ms);
         bounds_ms.sort_unstable();
         bounds_ms.dedup();
-        let sums = |_| Sums {
+        let sums = |&(kind, name): &_| Sums {
+            kind,
+            name,
             failed: AtomicU64::new(0),
             answered: bounds_ms.iter().map(|_| AtomicU64::new(0)).collect(),
         };
         Self {
-            kinds: RequestKind::ALL.iter().map(sums).collect(),
+            kinds: kinds.iter().map(sums).collect(),
             bounds_ms,
         }
     }
 
     /// Counts a finished request by its error code, if any.
     pub(crate) fn count(&self, kind: RequestKind, code: Option<ErrorCode>, took: Duration) {
-        let Some(sums) = self.kinds.get(kind as usize) else {
+        let Some(sums) = self.kinds.get(kind.number()) else {
             return;
         };
         let sum = if code.is_some_and(ErrorCode::is_the_services_fault) {
@@ -119,13 +126,12 @@ impl Served {
 
     /// The sums so far, always of the same kinds in the same order.
     pub(crate) fn read(&self) -> Vec<ServedRequests> {
-        let kinds = RequestKind::ALL.iter().zip(&self.kinds);
-        let kinds = kinds.filter(|((kind, _), _)| has_objective(*kind));
-        let read = |((_, name), sums): (&(RequestKind, &'static str), &Sums)| {
+        let kinds = self.kinds.iter().filter(|sums| has_objective(sums.kind));
+        let read = |sums: &Sums| {
             let answered = sums.answered.iter();
             let answered = answered.map(|sum| sum.load(Ordering::Relaxed));
             ServedRequests {
-                kind: name,
+                kind: sums.name,
                 failed: sums.failed.load(Ordering::Relaxed),
                 answered: self.bounds_ms.iter().copied().zip(answered).collect(),
             }
@@ -140,8 +146,9 @@ mod tests {
 
     #[test]
     fn requests_are_counted_by_what_became_of_them() {
-        let served = Served::new(&ObjectiveSettings::default());
-        let kind = RequestKind::HoldSeats;
+        let kinds = RequestKind::all(["place_bid", "hold_seats"].into_iter());
+        let served = Served::new(&ObjectiveSettings::default(), &kinds);
+        let kind = RequestKind::Call(1);
         let answers = [
             (None, 0),
             (None, 1_000),

@@ -1,48 +1,38 @@
-//! Who may do what: one table for every message and every address.
+//! Who may do what.
 //!
-//! A message or an address stands for an [`Action`]; the table says which roles may. Whether an auction
-//! is the host's own, or a hold the buyer's, the domain decides afterwards.
+//! Every call says [`Who`] may, in its line of the table; the few addresses that are no calls have their rows here. Whether an
+//! auction is the host's own, or a hold the buyer's, the domain decides afterwards.
 //!
-//! Invariant: what has no row is refused. Messages cannot be without one, the compiler sees to that; for
-//! addresses under `/v1/` a test does.
+//! Invariant: what has no row is refused. A test sees to it that no address under `/v1/` is without one.
 
 use axum::http::Method;
 
 use super::caller::Caller;
 use super::roles::Role;
-use crate::calls::{CALLS, Call, Who};
-use crate::protocol::request::Request;
-use crate::protocol::topic::Topic;
 
-/// What somebody wants to do.
+/// Who may do something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Action {
-    /// What a connection itself needs: pings, giving subscriptions up, showing a fresh token.
-    KeepConnection,
-    /// What everybody may know: whether the gateway is there, how tickets are checked.
-    SeePublic,
-    /// Look at auctions and events, and subscribe to them.
-    Watch,
-    /// Get tickets for WebSockets, end the session.
-    OwnSession,
-    /// See the caller's own holds, tickets and bids.
-    OwnHoldings,
-    /// Be told at once what is new of them, and of the caller's money.
-    WatchOwn,
-    PlaceBid,
-    WithdrawBid,
-    /// Hold and release seats, and queue for that.
-    BuySeats,
-    /// Turn a hold into tickets. Of a buyer, only what is paid for; that, a cashier says.
-    ConfirmHold,
-    /// Offer items, auctions and events.
-    Offer,
-    /// Start, close and cancel auctions; run waiting rooms.
-    RunAuction,
-    /// See who has bought which ticket, at the door.
-    SeeBuyers,
-    /// What the table of calls says.
-    Call(&'static Call),
+pub enum Who {
+    /// Also those who are not known.
+    Anybody,
+    /// The same, unless the house shows its auctions and events only to those who are.
+    Watcher,
+    /// Whoever is known, to see what is theirs, also by a link in a mail.
+    Owner,
+    /// Whoever is known, with their own.
+    Known,
+    /// Bidders.
+    Bidder,
+    /// Bidders, and those who buy without an account.
+    Buyer,
+    /// The same, and cashiers, who say what is paid for.
+    Payer,
+    /// Hosts, for their own auctions and events, managers and admins.
+    Seller,
+    /// The same, and those who stand at the doors.
+    Steward,
+    /// Managers and admins.
+    Staff,
 }
 
 /// Someone who is not known at all.
@@ -52,177 +42,112 @@ const KNOWN: u16 = 1 << 5;
 const BIDDER: u16 = Role::Bidder as u16;
 const BUYER: u16 = Role::Buyer as u16;
 const HOST: u16 = Role::Host as u16;
-const CASHIER: u16 = Role::Cashier as u16;
 const HOLDER: u16 = Role::Holder as u16;
 const STAFF: u16 = Role::Manager as u16 | Role::Admin as u16;
 
-impl Action {
-    /// The table.
-    const fn allowed(self) -> u16 {
+impl Who {
+    const fn roles(self) -> u16 {
         match self {
-            Self::KeepConnection | Self::SeePublic | Self::Watch => GUEST | KNOWN,
-            Self::OwnSession | Self::OwnHoldings => KNOWN | HOLDER,
-            Self::WatchOwn => KNOWN,
-            Self::PlaceBid | Self::WithdrawBid => BIDDER,
-            Self::BuySeats => BIDDER | BUYER,
-            Self::ConfirmHold => BIDDER | BUYER | CASHIER,
-            Self::Offer | Self::RunAuction => HOST | STAFF,
-            Self::SeeBuyers => STAFF,
-            Self::Call(call) => match call.who {
-                Who::Anybody => GUEST | KNOWN,
-                Who::Owner => KNOWN | HOLDER,
-                Who::Known => KNOWN,
-                Who::Seller => HOST | STAFF,
-                Who::Steward => HOST | STAFF | Role::Steward as u16,
-                Who::Staff => STAFF,
-            },
+            Self::Anybody | Self::Watcher => GUEST | KNOWN,
+            Self::Owner => KNOWN | HOLDER,
+            Self::Known => KNOWN,
+            Self::Bidder => BIDDER,
+            Self::Buyer => BIDDER | BUYER,
+            Self::Payer => BIDDER | BUYER | Role::Cashier as u16,
+            Self::Seller => HOST | STAFF,
+            Self::Steward => HOST | STAFF | Role::Steward as u16,
+            Self::Staff => STAFF,
         }
     }
 
     /// Whether somebody who has bought without an account may.
-    pub(crate) const fn is_for_buyers(self) -> bool {
-        self.allowed() & (KNOWN | BUYER) != 0
-    }
-
-    /// Its name in the audit log.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::KeepConnection => "keep_connection",
-            Self::SeePublic => "see_public",
-            Self::Watch => "watch",
-            Self::OwnSession => "own_session",
-            Self::OwnHoldings => "own_holdings",
-            Self::WatchOwn => "watch_own",
-            Self::PlaceBid => "place_bid",
-            Self::WithdrawBid => "withdraw_bid",
-            Self::BuySeats => "buy_seats",
-            Self::ConfirmHold => "confirm_hold",
-            Self::Offer => "offer",
-            Self::RunAuction => "run_auction",
-            Self::SeeBuyers => "see_buyers",
-            Self::Call(call) => call.name,
-        }
-    }
-
-    /// Whether somebody buys by it, or gives back or away what was bought.
-    pub(crate) fn is_about_buying(self) -> bool {
-        match self {
-            Self::BuySeats | Self::ConfirmHold => true,
-            Self::Call(call) => {
-                matches!(
-                    call.name,
-                    "check_out" | "leave_seats" | "give_back" | "pass_on"
-                )
-            }
-            _ => false,
-        }
+    pub(crate) const fn has_buyers(self) -> bool {
+        self.roles() & (KNOWN | BUYER) != 0
     }
 
     /// Why someone with the wrong roles may not.
     pub(crate) const fn refusal(self) -> &'static str {
         match self {
-            Self::PlaceBid | Self::WithdrawBid => "that needs the role bidder",
-            Self::BuySeats => "that needs the role bidder or buyer",
-            Self::ConfirmHold => "that needs the role bidder or cashier",
-            Self::Offer | Self::RunAuction => "that needs the role host or manager",
-            Self::SeeBuyers => "that needs the role manager",
-            Self::Call(call) if matches!(call.who, Who::Staff) => "that needs the role manager",
-            _ => "your roles do not allow that",
+            Self::Bidder => "that needs the role bidder",
+            Self::Buyer => "that needs the role bidder or buyer",
+            Self::Payer => "that needs the role bidder or cashier",
+            Self::Seller => "that needs the role host or manager",
+            Self::Steward => "that needs the role steward, host or manager",
+            Self::Staff => "that needs the role manager",
+            Self::Anybody | Self::Watcher | Self::Owner | Self::Known => {
+                "your roles do not allow that"
+            }
         }
     }
+}
 
-    /// What a message is about.
-    pub(crate) fn of(request: &Request) -> Self {
-        match request {
-            Request::Subscribe {
-                topic: Topic::Declared(..),
-                ..
-            } => Self::WatchOwn,
-            Request::Subscribe { .. } => Self::Watch,
-            Request::Call { call, .. } => Self::Call(call),
-            Request::Unsubscribe { .. }
-            | Request::Ping
-            | Request::Authenticate { .. }
-            // Each command in it is looked at by itself.
-            | Request::Batch(_) => {
-                Self::KeepConnection
-            }
-            Request::PlaceBid { .. } => Self::PlaceBid,
-            Request::WithdrawBid { .. } => Self::WithdrawBid,
-            Request::ConfirmHold { .. } => Self::ConfirmHold,
-            Request::HoldSeats { .. }
-            | Request::ReleaseHold { .. }
-            | Request::JoinQueue { .. }
-            | Request::LeaveQueue { .. } => Self::BuySeats,
-        }
+/// What somebody wants to do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Action {
+    /// In the audit log and the purchase log.
+    pub(crate) name: &'static str,
+    pub(crate) who: Who,
+}
+
+impl Action {
+    /// What a connection itself needs: pings, giving subscriptions up, showing a fresh token.
+    pub(crate) const KEEP_CONNECTION: Self = Self::new("keep_connection", Who::Anybody);
+    /// Look at auctions and events, and subscribe to them.
+    pub(crate) const WATCH: Self = Self::new("watch", Who::Watcher);
+    /// What everybody may know: whether the gateway is there, how tickets are checked.
+    const SEE_PUBLIC: Self = Self::new("see_public", Who::Anybody);
+    /// Get tickets for WebSockets, end the session.
+    const OWN_SESSION: Self = Self::new("own_session", Who::Owner);
+    /// Print one's own tickets.
+    const OWN_HOLDINGS: Self = Self::new("own_holdings", Who::Owner);
+
+    const fn new(name: &'static str, who: Who) -> Self {
+        Self { name, who }
+    }
+
+    /// Whether somebody buys by it, or gives back or away what was bought.
+    pub(crate) fn is_about_buying(self) -> bool {
+        matches!(self.who, Who::Buyer | Who::Payer)
+            || matches!(
+                self.name,
+                "check_out" | "leave_seats" | "give_back" | "pass_on"
+            )
     }
 }
 
 /// Whether the caller may; `None` and guests are the same.
 pub(crate) fn allows(action: Action, caller: Option<&Caller>, guests_may_watch: bool) -> bool {
     let who = match caller.filter(|caller| !caller.is_guest) {
-        None if action == Action::Watch && !guests_may_watch => return false,
+        None if action.who == Who::Watcher && !guests_may_watch => return false,
         None => GUEST,
         // Nothing else counts beside that.
         Some(caller) if caller.roles.has(Role::Holder) => GUEST | HOLDER,
         Some(caller) => KNOWN | caller.roles.0,
     };
-    action.allowed() & who != 0
+    action.who.roles() & who != 0
 }
 
-/// The addresses under `/v1/`.
-const ADDRESSES: [(Method, &str, Action); 41] = {
-    use Action::*;
-
-    const GET: Method = Method::GET;
-    const POST: Method = Method::POST;
-    const PUT: Method = Method::PUT;
-    const DELETE: Method = Method::DELETE;
-    [
-        (GET, "/v1/login", SeePublic),
-        (POST, "/v1/login/tokens", SeePublic),
-        (POST, "/v1/guests", SeePublic),
-        (POST, "/v1/guests/return", SeePublic),
-        (POST, "/v1/guests/code", OwnSession),
-        (POST, "/v1/guests/login", OwnSession),
-        (GET, "/v1/ticket-key", SeePublic),
-        // A provider's signature says who it is.
-        (POST, "/v1/payment-news/{provider}", SeePublic),
-        (POST, "/v1/ws-tickets", OwnSession),
-        (POST, "/v1/logout", OwnSession),
-        (POST, "/v1/items", Offer),
-        (GET, "/v1/items/{id}", Watch),
-        (POST, "/v1/auctions", Offer),
-        (GET, "/v1/auctions", Watch),
-        (GET, "/v1/auctions/{id}", Watch),
-        (POST, "/v1/auctions/{id}/start", RunAuction),
-        (POST, "/v1/auctions/{id}/close", RunAuction),
-        (POST, "/v1/auctions/{id}/cancel", RunAuction),
-        (GET, "/v1/auctions/{id}/bids", Watch),
-        (PUT, "/v1/auctions/{id}/bids", PlaceBid),
-        (POST, "/v1/auctions/{id}/bids", PlaceBid),
-        (DELETE, "/v1/auctions/{id}/bids/{bid_id}", WithdrawBid),
-        (POST, "/v1/events", Offer),
-        (GET, "/v1/events", Watch),
-        (GET, "/v1/events/{id}", Watch),
-        (GET, "/v1/events/{id}/layout", Watch),
-        (GET, "/v1/events/{id}/seats", Watch),
-        (GET, "/v1/events/{id}/seats/{section}", Watch),
-        (GET, "/v1/events/{id}/tickets", SeeBuyers),
-        (POST, "/v1/events/{id}/holds", BuySeats),
-        (DELETE, "/v1/events/{id}/holds/{hold_id}", BuySeats),
-        (POST, "/v1/events/{id}/holds/{hold_id}/confirm", ConfirmHold),
-        (POST, "/v1/events/{id}/queue", BuySeats),
-        (GET, "/v1/events/{id}/queue", BuySeats),
-        (DELETE, "/v1/events/{id}/queue", BuySeats),
-        (POST, "/v1/events/{id}/waiting-room", Offer),
-        (GET, "/v1/events/{id}/waiting-room", Watch),
-        (GET, "/v1/events/{id}/waiting-room/order", Watch),
-        (POST, "/v1/events/{id}/waiting-room/{step}", RunAuction),
-        (GET, "/v1/me/{what}", OwnHoldings),
-        (GET, "/v1/route", SeePublic),
-    ]
-};
+/// The addresses under `/v1/` that are no calls.
+const ADDRESSES: [(Method, &str, Action); 13] = [
+    (Method::GET, "/v1/login", Action::SEE_PUBLIC),
+    (Method::POST, "/v1/login/tokens", Action::SEE_PUBLIC),
+    (Method::POST, "/v1/guests", Action::SEE_PUBLIC),
+    (Method::POST, "/v1/guests/return", Action::SEE_PUBLIC),
+    (Method::POST, "/v1/guests/code", Action::OWN_SESSION),
+    (Method::POST, "/v1/guests/login", Action::OWN_SESSION),
+    (Method::GET, "/v1/ticket-key", Action::SEE_PUBLIC),
+    // A provider's signature says who it is.
+    (
+        Method::POST,
+        "/v1/payment-news/{provider}",
+        Action::SEE_PUBLIC,
+    ),
+    (Method::POST, "/v1/ws-tickets", Action::OWN_SESSION),
+    (Method::POST, "/v1/logout", Action::OWN_SESSION),
+    (Method::GET, "/v1/events/{id}/layout", Action::WATCH),
+    (Method::GET, "/v1/me/{what}", Action::OWN_HOLDINGS),
+    (Method::GET, "/v1/route", Action::SEE_PUBLIC),
+];
 
 /// What the table says of an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -239,20 +164,12 @@ pub(crate) enum Ruling {
 /// probes and pages, which are everybody's, and orders of operators, which have a guard of their own.
 pub(crate) fn ruling(method: &Method, pattern: &str) -> Ruling {
     if !pattern.starts_with("/v1/") {
-        return Ruling::For(Action::SeePublic);
+        return Ruling::For(Action::SEE_PUBLIC);
     }
     let method = match *method {
         Method::HEAD => &Method::GET,
         _ => method,
     };
-    let called = CALLS.iter().filter(|call| call.path == pattern);
-    let mut called = called.peekable();
-    if called.peek().is_some() {
-        let is_order = *method == Method::POST;
-        let is_asked = is_order || *method == Method::GET;
-        let call = called.find(|call| is_asked && call.is_order() == is_order);
-        return call.map_or(Ruling::NoMethod, |call| Ruling::For(Action::Call(call)));
-    }
     let mut rows = ADDRESSES
         .iter()
         .filter(|(_, row, _)| *row == pattern || is_below_me(row, pattern))
@@ -292,10 +209,10 @@ mod tests {
     fn guests_watch_only_where_that_is_set() {
         let guest = Caller::guest(Uuid::nil(), Ipv4Addr::LOCALHOST.into());
         for guest in [None, Some(&guest)] {
-            assert!(!allows(Action::Watch, guest, false));
-            assert!(allows(Action::SeePublic, guest, false));
+            assert!(!allows(Action::WATCH, guest, false));
+            assert!(allows(Action::SEE_PUBLIC, guest, false));
         }
-        assert!(allows(Action::Watch, Some(&with(&[])), false));
+        assert!(allows(Action::WATCH, Some(&with(&[])), false));
     }
 
     #[test]
@@ -337,8 +254,8 @@ mod tests {
             assert!(methods > 0, "{address} has no method that this test knows");
             found += 1;
         }
-        assert!(found >= 18, "only {found} addresses were found");
+        assert!(found >= 12, "only {found} addresses were found");
         assert_eq!(ruling(&Method::GET, "/v1/unheard-of"), Ruling::Nobody);
-        assert_eq!(ruling(&Method::PATCH, "/v1/items"), Ruling::NoMethod);
+        assert_eq!(ruling(&Method::PATCH, "/v1/login"), Ruling::NoMethod);
     }
 }

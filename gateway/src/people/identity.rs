@@ -377,19 +377,19 @@ impl Identity {
         let failure = match caller.filter(|caller| !caller.is_guest) {
             None => self.unauthenticated(),
             Some(caller) => {
-                let (text, reason) = match caller.roles.has(Role::Holder) && action.is_for_buyers()
+                let (text, reason) = match caller.roles.has(Role::Holder) && action.who.has_buyers()
                 {
                     true => (
                         "a link shows tickets: to do more, type the code that POST /v1/guests/code sends",
                         "code_needed",
                     ),
-                    false => (action.refusal(), "role_missing"),
+                    false => (action.who.refusal(), "role_missing"),
                 };
                 Failure::new(ErrorCode::Forbidden, text).with(Detail::Reason { reason })
             }
         };
         if self.tokens.is_some() {
-            self.audit.refusal(caller, address, action.name(), &failure);
+            self.audit.refusal(caller, address, action.name, &failure);
         }
         Err(failure)
     }

@@ -23,7 +23,6 @@ mod bearer;
 mod caller;
 mod guests;
 mod here;
-pub(crate) mod holdings;
 mod identity;
 mod introductions;
 mod login;

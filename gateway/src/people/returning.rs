@@ -12,11 +12,11 @@ use serde::Deserialize;
 
 use super::profile::count_code;
 use crate::calls;
-use crate::connection::http::{Known, Problem, Sent, created, ok};
+use crate::connection::http::{Body, Known, Problem, created, ok};
 use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
-use crate::protocol::view::ReplyData;
+use crate::protocol::view::Empty;
 use crate::shared::Shared;
 
 /// How often the links in somebody's mails were taken back.
@@ -44,7 +44,7 @@ pub(crate) async fn end_links(shared: &Shared, user: UserId) -> Result<(), Failu
 }
 
 /// What a link in a mail shows.
-#[derive(Deserialize)]
+#[derive(Deserialize, schemars::JsonSchema)]
 pub(crate) struct Returning {
     link: String,
 }
@@ -52,7 +52,7 @@ pub(crate) struct Returning {
 /// `POST /v1/guests/return`: lets in who has bought already and comes from a mail, to look.
 pub(super) async fn come_back(
     State(shared): State<Arc<Shared>>,
-    body: Sent,
+    body: Body,
 ) -> Result<Response, Problem> {
     let Returning { link } = body.json().await?;
     let way = shared.identity.find_back(&link)?;
@@ -89,14 +89,14 @@ pub(super) async fn send_code(
         order,
     )
     .await?;
-    ok(&ReplyData::Empty {})
+    ok(&Empty {})
 }
 
 /// `POST /v1/guests/login`: gives whoever has that code a login that does everything.
 pub(super) async fn log_in(
     State(shared): State<Arc<Shared>>,
     known: Known,
-    body: Sent,
+    body: Body,
 ) -> Result<Response, Problem> {
     let shown: ShowAccessCode = body.json().await?;
     let caller = known.caller;

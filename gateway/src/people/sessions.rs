@@ -11,8 +11,8 @@ use serde::Serialize;
 use super::login::Login;
 use super::returning;
 use crate::calls;
-use crate::connection::http::{Known, Problem, Sent, created, ok};
-use crate::protocol::view::ReplyData;
+use crate::connection::http::{Body, Known, Problem, created, ok};
+use crate::protocol::view::Empty;
 use crate::shared::Shared;
 
 /// The addresses of those who are about to have a session, or have one.
@@ -59,7 +59,7 @@ async fn login(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
 }
 
 /// The provider's tokens, for a page that comes back from there or renews its login.
-async fn tokens(State(shared): State<Arc<Shared>>, body: Sent) -> Result<Response, Problem> {
+async fn tokens(State(shared): State<Arc<Shared>>, body: Body) -> Result<Response, Problem> {
     let grant = body.json().await?;
     ok(&shared.identity.redeem(&grant).await?)
 }
@@ -87,5 +87,5 @@ async fn logout(State(shared): State<Arc<Shared>>, known: Known) -> Result<Respo
     if let Some(audit) = shared.identity.audit() {
         audit.logged_out(&caller);
     }
-    ok(&ReplyData::Empty {})
+    ok(&Empty {})
 }

@@ -18,8 +18,10 @@ use tokio::time::Instant;
 
 use super::caller::Caller;
 use crate::failure::Failure;
-use crate::limits::WORK_RETRY_AFTER_MS;
 use crate::protocol::code::ErrorCode;
+
+/// What a client is told to wait when there are too many tickets.
+const FULL_RETRY_AFTER_MS: u64 = 250;
 
 /// Tickets that wait to be used, of all users: about 2 MB. Beyond it new ones are refused.
 const TICKETS_MAX: usize = 16_384;
@@ -101,7 +103,7 @@ impl WsTickets {
             None
         };
         if let Some((code, text)) = refused {
-            return Err(Failure::later(code, text, WORK_RETRY_AFTER_MS));
+            return Err(Failure::later(code, text, FULL_RETRY_AFTER_MS));
         }
         book.waiting.insert(secret, (*caller, now + self.life));
         book.order.push_back((now + self.life, secret));

@@ -3,6 +3,10 @@
 //! Accepted: `"150.00"`, `150.00`, `{"amount":"150.00","currency":"EUR"}`. A JSON number is read as
 //! the text that was sent, so no digit is lost.
 
+use std::borrow::Cow;
+
+use processing_unit::Money;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
@@ -16,6 +20,16 @@ const AMOUNT_BYTES_MAX: usize = 32;
 pub(crate) struct MoneyView {
     pub(crate) amount: String,
     pub(crate) currency: String,
+}
+
+impl JsonSchema for MoneyView {
+    fn schema_name() -> Cow<'static, str> {
+        Money::schema_name()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        Money::json_schema(generator)
+    }
 }
 
 /// Money as a client wrote it; whether it fits the currency is for [`crate::convert`] to say.

@@ -1,11 +1,16 @@
-//! Bodies of HTTP requests.
+//! What clients send about auctions and seats.
 
+use processing_unit::auction::Details;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use uuid::Uuid;
 
-/// `POST /v1/items`, and `item` of a new auction.
-#[derive(Debug, Deserialize)]
+use super::schema::Amount;
+
+/// An item, by itself or with a new auction.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "NewItem")]
 pub(crate) struct ItemBody {
     pub(crate) name: String,
     #[serde(default)]
@@ -17,14 +22,18 @@ pub(crate) struct ItemBody {
 }
 
 /// A step of an increment table.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct IncrementBody {
+    #[schemars(with = "Amount")]
     pub(crate) from: Box<RawValue>,
+    #[schemars(with = "Amount")]
     pub(crate) increment: Box<RawValue>,
 }
 
 /// The extension rule.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct SoftCloseBody {
     pub(crate) window_s: u64,
     pub(crate) extend_s: u64,
@@ -32,23 +41,28 @@ pub(crate) struct SoftCloseBody {
 }
 
 /// What a lot is expected to bring.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct EstimateBody {
+    #[schemars(with = "Amount")]
     pub(crate) low: Box<RawValue>,
+    #[schemars(with = "Amount")]
     pub(crate) high: Box<RawValue>,
 }
 
 /// The withdrawal rule.
-#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
+#[schemars(inline)]
 pub(crate) enum WithdrawalBody {
     #[default]
     Forbidden,
     WhileOpen,
 }
 
-/// `POST /v1/auctions`.
-#[derive(Debug, Deserialize)]
+/// An auction, of either `item` or `item_id`.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "NewAuction")]
 pub(crate) struct AuctionBody {
     pub(crate) item_id: Option<Uuid>,
     pub(crate) item: Option<ItemBody>,
@@ -56,9 +70,13 @@ pub(crate) struct AuctionBody {
     #[serde(default)]
     pub(crate) category: String,
     pub(crate) currency: String,
+    #[schemars(with = "Amount")]
     pub(crate) starting_price: Box<RawValue>,
+    #[schemars(with = "Option<Amount>")]
     pub(crate) reserve_price: Option<Box<RawValue>>,
     pub(crate) estimate: Option<EstimateBody>,
+    pub(crate) details: Option<Details>,
+    #[schemars(with = "Option<Amount>")]
     pub(crate) increment: Option<Box<RawValue>>,
     pub(crate) increments: Option<Vec<IncrementBody>>,
     pub(crate) start_time: String,
@@ -68,39 +86,46 @@ pub(crate) struct AuctionBody {
     pub(crate) withdrawal: WithdrawalBody,
 }
 
-/// `POST /v1/auctions/{id}/bids`.
-#[derive(Debug, Deserialize)]
+/// A bid.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "NewBid")]
 pub(crate) struct BidBody {
+    #[schemars(with = "Amount")]
     pub(crate) amount: Box<RawValue>,
     /// As in an amount that is an object: it must be the auction's.
     pub(crate) currency: Option<String>,
 }
 
 /// A row's seats: how many, or their labels.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(untagged)]
+#[schemars(inline)]
 pub(crate) enum RowSeatsBody {
     Count(u32),
     Labels(Vec<String>),
 }
 
 /// A row.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct RowBody {
     pub(crate) name: String,
     pub(crate) seats: RowSeatsBody,
 }
 
 /// A section.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct SectionBody {
     pub(crate) name: String,
+    #[schemars(with = "Amount")]
     pub(crate) price: Box<RawValue>,
     pub(crate) rows: Vec<RowBody>,
 }
 
-/// `POST /v1/events`.
-#[derive(Debug, Deserialize)]
+/// An event.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "NewEvent")]
 pub(crate) struct EventBody {
     pub(crate) name: String,
     #[serde(default)]
@@ -109,7 +134,7 @@ pub(crate) struct EventBody {
     pub(crate) venue: String,
     pub(crate) starts_at: String,
     pub(crate) on_sale_at: String,
-    /// The hall's; found by the venue where nobody says it.
+    /// The hall's, such as `America/New_York`. Left out it is found by the city that `venue` ends with, else it is the house's.
     pub(crate) time_zone: Option<String>,
     pub(crate) currency: String,
     pub(crate) max_seats_per_buyer: u32,
@@ -117,8 +142,9 @@ pub(crate) struct EventBody {
     pub(crate) sections: Vec<SectionBody>,
 }
 
-/// `POST /v1/events/{id}/holds`.
-#[derive(Debug, Deserialize)]
+/// Either `seats` by their labels, at most 100, or a `quantity` of the best available, in one `section` or anywhere.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "NewHold")]
 pub(crate) struct HoldBody {
     pub(crate) seats: Option<Vec<String>>,
     pub(crate) section: Option<String>,
@@ -128,10 +154,11 @@ pub(crate) struct HoldBody {
     pub(crate) pass: Option<String>,
 }
 
-/// `POST /v1/events/{id}/holds/{hold_id}/confirm`.
-#[derive(Debug, Deserialize)]
+/// A payment for a hold.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "Confirmation")]
 pub(crate) struct ConfirmBody {
     pub(crate) payment_reference: String,
-    /// Sold instead where the hold has run out.
+    /// For cashiers: sold instead where the hold has run out.
     pub(crate) seats: Option<Vec<String>>,
 }

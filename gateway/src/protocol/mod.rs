@@ -9,11 +9,13 @@ pub(crate) mod code;
 pub(crate) mod frame;
 pub(crate) mod message;
 pub(crate) mod pace;
+pub(crate) mod page;
 pub(crate) mod request;
+pub(crate) mod schema;
 pub(crate) mod shape;
+pub(crate) mod slips;
 pub(crate) mod text;
 pub(crate) mod topic;
-pub(crate) mod unread;
 pub(crate) mod view;
 pub(crate) mod waiting;
 

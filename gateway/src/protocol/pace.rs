@@ -5,7 +5,13 @@
 
 use serde::Deserialize;
 
-use crate::limits::{UPDATE_INTERVALS_MS, UPDATES_PER_S_MAX, UPDATES_PER_S_MIN};
+/// The pauses between two merged updates that a client may choose among, in ms, the shortest first. Each is one
+/// more time at which a partition's topics are told.
+const UPDATE_INTERVALS_MS: [u64; 5] = [200, 500, 1_000, 2_000, 5_000];
+/// A client that asks for more gets so many merged updates a second at most...
+const UPDATES_PER_S_MAX: f64 = 1_000.0 / UPDATE_INTERVALS_MS[0] as f64;
+/// ... and fewer than this cannot be had.
+const UPDATES_PER_S_MIN: f64 = 1_000.0 / UPDATE_INTERVALS_MS[UPDATE_INTERVALS_MS.len() - 1] as f64;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Pace {

@@ -4,23 +4,18 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use uuid::Uuid;
 
-use super::amount::AmountText;
-use super::body::HoldBody;
 use super::pace::{Pace, UpdatesPerS};
 use super::shape;
 use super::text::Text;
 use super::topic::Topic;
-use super::unread;
-use crate::calls::{self, Call};
+use super::waiting::JOIN_QUEUE;
+use crate::calls::{self, Call, Sent};
 
 /// The longest request id, in bytes of JSON.
 const ID_BYTES_MAX: usize = 128;
 
 /// The most commands in a batch.
 const BATCH_CALLS_MAX: usize = 256;
-
-/// What a message that holds seats has besides the fields of a hold.
-const HOLD_ENVELOPE: [&str; 4] = ["type", "id", "key", "event_id"];
 
 /// What a message asks to be done.
 #[derive(Debug, PartialEq, Eq)]
@@ -35,49 +30,41 @@ pub(crate) enum Request {
     Unsubscribe {
         topic: Topic,
     },
-    PlaceBid {
-        auction_id: Uuid,
-        amount: AmountText,
-    },
-    WithdrawBid {
-        auction_id: Uuid,
-        bid_id: Uuid,
-    },
-    HoldSeats {
-        event_id: Uuid,
-        choice: SeatChoice,
-        /// Of the event's waiting room, if it has one.
-        pass: Option<String>,
-    },
-    JoinQueue {
-        event_id: Uuid,
-    },
-    LeaveQueue {
-        event_id: Uuid,
-    },
-    ConfirmHold {
-        event_id: Uuid,
-        hold_id: Uuid,
-        payment_reference: String,
-        /// Sold instead where the hold has run out.
-        seats: Option<Vec<String>>,
-    },
-    ReleaseHold {
-        event_id: Uuid,
-        hold_id: Uuid,
-    },
     Ping,
     /// A fresh token of the same person, before the last one runs out.
     Authenticate {
         token: Token,
     },
-    /// One of the table of calls, with its data as JSON.
-    Call {
-        call: &'static Call,
-        data: Box<str>,
-    },
+    Call(Called),
     /// Commands that are answered together; those that cannot be read, by themselves.
     Batch(Vec<Result<Envelope, BadMessage>>),
+}
+
+/// One of the table of calls.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Called {
+    pub(crate) call: &'static Call,
+    /// The message's `data`, or all of the message.
+    json: Box<str>,
+    is_flat: bool,
+}
+
+impl Called {
+    pub(crate) fn sent(&self) -> Sent<'_> {
+        match self.is_flat {
+            true => Sent::Message(&self.json),
+            false => Sent::Data(&self.json),
+        }
+    }
+
+    /// The event that it is about.
+    pub(crate) fn event(&self) -> Option<Uuid> {
+        #[derive(Deserialize)]
+        struct About {
+            event_id: Uuid,
+        }
+        Some(self.sent().read::<About>().ok()?.event_id)
+    }
 }
 
 /// A token, which no log shows.
@@ -88,16 +75,6 @@ impl std::fmt::Debug for Token {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Token(..)")
     }
-}
-
-/// Which seats a buyer wants.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum SeatChoice {
-    Seats(Vec<String>),
-    BestAvailable {
-        section: Option<String>,
-        quantity: u32,
-    },
 }
 
 /// A message with what belongs to every message.
@@ -127,26 +104,13 @@ struct Fields<'a> {
     key: Option<Text<'a>>,
     auction_id: Option<Uuid>,
     event_id: Option<Uuid>,
-    bid_id: Option<Uuid>,
-    hold_id: Option<Uuid>,
     #[serde(borrow)]
     from: Option<Text<'a>>,
     #[serde(borrow)]
     epoch: Option<Text<'a>>,
     updates_per_s: Option<UpdatesPerS>,
     #[serde(borrow)]
-    amount: Option<&'a RawValue>,
-    seats: Option<Vec<String>>,
-    #[serde(borrow)]
-    section: Option<Text<'a>>,
-    quantity: Option<u32>,
-    best_available: Option<bool>,
-    #[serde(borrow)]
-    payment_reference: Option<Text<'a>>,
-    #[serde(borrow)]
     token: Option<Text<'a>>,
-    #[serde(borrow)]
-    pass: Option<Text<'a>>,
     #[serde(borrow)]
     topic: Option<Text<'a>>,
     topic_id: Option<Uuid>,
@@ -165,7 +129,7 @@ struct OnlyId<'a> {
 impl Envelope {
     /// Reads a text message. The id of a bad one is read wherever the JSON itself is well-formed.
     pub(crate) fn read(text: &str) -> Result<Self, BadMessage> {
-        let sent = shape::check(text.as_bytes()).map_err(|error| BadMessage {
+        shape::check(text.as_bytes()).map_err(|error| BadMessage {
             id: None,
             reason: error.to_string(),
         })?;
@@ -189,17 +153,7 @@ impl Envelope {
                 });
             }
         };
-        // The only message with fields that may be left out and change what it does.
-        let slip = match fields.kind.as_str() {
-            "hold_seats" if sent > fields.count_of_hold() => {
-                unread::slip::<HoldBody>(text, &HOLD_ENVELOPE)
-            }
-            _ => None,
-        };
-        if let Some(reason) = slip {
-            return Err(BadMessage { id, reason });
-        }
-        match fields.request() {
+        match fields.request(text) {
             Ok((key, request)) => Ok(Self { id, key, request }),
             Err(reason) => Err(BadMessage { id, reason }),
         }
@@ -225,22 +179,7 @@ fn echoable(raw: &RawValue) -> Result<Option<Box<str>>, &'static str> {
 }
 
 impl Fields<'_> {
-    /// How many of them are a hold's, with those of every message.
-    fn count_of_hold(&self) -> usize {
-        let optional = [
-            self.id.is_some(),
-            self.key.is_some(),
-            self.event_id.is_some(),
-            self.seats.is_some(),
-            self.section.is_some(),
-            self.quantity.is_some(),
-            self.best_available.is_some(),
-            self.pass.is_some(),
-        ];
-        1 + optional.into_iter().filter(|is_there| *is_there).count()
-    }
-
-    fn request(self) -> Result<(Option<String>, Request), String> {
+    fn request(self, message: &str) -> Result<(Option<String>, Request), String> {
         let request = match self.kind.as_str() {
             "subscribe" => Request::Subscribe {
                 topic: self.topic()?,
@@ -253,51 +192,25 @@ impl Fields<'_> {
             "unsubscribe" => Request::Unsubscribe {
                 topic: self.topic()?,
             },
-            "place_bid" => Request::PlaceBid {
-                auction_id: required(self.auction_id, "auction_id")?,
-                amount: AmountText::read(required(self.amount, "amount")?)
-                    .map_err(|error| error.to_string())?,
-            },
-            "withdraw_bid" => Request::WithdrawBid {
-                auction_id: required(self.auction_id, "auction_id")?,
-                bid_id: required(self.bid_id, "bid_id")?,
-            },
-            "hold_seats" => Request::HoldSeats {
-                event_id: required(self.event_id, "event_id")?,
-                choice: seat_choice(
-                    self.seats,
-                    self.section.map(Text::into_string),
-                    self.quantity,
-                    self.best_available,
-                )?,
-                pass: self.pass.map(Text::into_string),
-            },
-            "join_queue" => Request::JoinQueue {
-                event_id: required(self.event_id, "event_id")?,
-            },
-            "leave_queue" => Request::LeaveQueue {
-                event_id: required(self.event_id, "event_id")?,
-            },
-            "confirm_hold" => Request::ConfirmHold {
-                event_id: required(self.event_id, "event_id")?,
-                hold_id: required(self.hold_id, "hold_id")?,
-                payment_reference: required(self.payment_reference, "payment_reference")?
-                    .into_string(),
-                seats: self.seats,
-            },
-            "release_hold" => Request::ReleaseHold {
-                event_id: required(self.event_id, "event_id")?,
-                hold_id: required(self.hold_id, "hold_id")?,
-            },
             "ping" => Request::Ping,
             "authenticate" => Request::Authenticate {
                 token: Token(required(self.token, "token")?.into_string()),
             },
             "batch" => Request::Batch(batch(&required(self.calls, "calls")?)?),
-            name => Request::Call {
-                call: calls::named(name).ok_or("unknown `type`")?,
-                data: self.data.map_or("{}", RawValue::get).into(),
-            },
+            name => {
+                let call = calls::named(name).ok_or("unknown `type`")?;
+                let names_its_own = self.auction_id.or(self.event_id).is_some();
+                let is_flat = call.is_flat && (names_its_own || self.data.is_none());
+                let json = match is_flat {
+                    true => message.into(),
+                    false => self.data.map_or("{}", RawValue::get).into(),
+                };
+                Request::Call(Called {
+                    call,
+                    json,
+                    is_flat,
+                })
+            }
         };
         Ok((self.key.map(Text::into_string), request))
     }
@@ -309,7 +222,7 @@ impl Fields<'_> {
             (None, Some(id), None) => Ok(Topic::Event(id)),
             (None, None, Some(name)) => {
                 let known = calls::watched(name).ok_or("unknown `topic`")?;
-                let id = self.topic_id.unwrap_or(known.usual);
+                let id = known.about(self.topic_id);
                 Ok(Topic::Declared(known.name, id))
             }
             _ => Err("either `auction_id` or `event_id` is needed, or a `topic`".to_owned()),
@@ -331,54 +244,34 @@ fn batch(calls: &[&RawValue]) -> Result<Vec<Result<Envelope, BadMessage>>, Strin
     let read = |call: &&RawValue| {
         let envelope = Envelope::read(call.get())?;
         match &envelope.request {
-            Request::Subscribe { .. }
-            | Request::Unsubscribe { .. }
-            | Request::Ping
-            | Request::Authenticate { .. }
-            | Request::JoinQueue { .. }
-            | Request::Batch(_) => Err(BadMessage {
+            Request::Call(called) if called.call.name != JOIN_QUEUE => Ok(envelope),
+            _ => Err(BadMessage {
                 id: envelope.id,
                 reason: "that cannot be in a batch".to_owned(),
             }),
-            _ => Ok(envelope),
         }
     };
     Ok(calls.iter().map(read).collect())
 }
 
-impl Request {
-    /// The event whose seats somebody wants.
-    pub(crate) const fn event(&self) -> Option<Uuid> {
-        match self {
-            Self::HoldSeats { event_id, .. }
-            | Self::ConfirmHold { event_id, .. }
-            | Self::ReleaseHold { event_id, .. } => Some(*event_id),
-            _ => None,
-        }
-    }
-}
-
-/// Either labels, or a quantity of the best available.
-pub(crate) fn seat_choice(
-    seats: Option<Vec<String>>,
-    section: Option<String>,
-    quantity: Option<u32>,
-    best_available: Option<bool>,
-) -> Result<SeatChoice, String> {
-    match (seats, quantity) {
-        (Some(seats), None) if !seats.is_empty() && best_available != Some(true) => {
-            Ok(SeatChoice::Seats(seats))
-        }
-        (None, Some(quantity)) if best_available != Some(false) => {
-            Ok(SeatChoice::BestAvailable { section, quantity })
-        }
-        _ => Err("either `seats`, or `quantity` with `best_available`, is needed".to_owned()),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::failure::Failure;
+    use crate::protocol::body::{BidBody, HoldBody};
+    use crate::seats::seat_choice;
+
+    /// What the function of a message's call is given.
+    fn given<S>(text: &str) -> Result<(Vec<String>, S), Failure>
+    where
+        S: serde::de::DeserializeOwned + schemars::JsonSchema,
+    {
+        let Request::Call(called) = Envelope::read(text).expect("well-formed").request else {
+            panic!("no call");
+        };
+        let (call, sent) = (called.call, called.sent());
+        Ok((call.address_in(sent)?, call.read(sent)?.0))
+    }
 
     const ID: &str = "6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69";
 
@@ -394,18 +287,25 @@ mod tests {
         let envelope = Envelope::read(&text).expect("well-formed");
         assert_eq!(envelope.id.as_deref(), Some(r#""a\"b""#));
         assert_eq!(envelope.key.as_deref(), Some("k"));
-        assert!(matches!(
-            envelope.request,
-            Request::PlaceBid { amount, .. } if amount.amount == "150.00"
-        ));
+        let in_data =
+            format!(r#"{{"type":"place_bid","data":{{"auction_id":"{ID}","amount":150.00}}}}"#);
+        let with_other = format!(
+            r#"{{"type":"place_bid","auction_id":"{ID}","amount":150.00,"data":7,"currencies":1}}"#
+        );
+        for text in [text, in_data, with_other] {
+            let (address, bid) = given::<BidBody>(&text).expect("a bid");
+            assert_eq!((address, bid.amount.get()), (vec![ID.to_owned()], "150.00"));
+        }
+        let nowhere =
+            given::<BidBody>(r#"{"type":"place_bid","amount":1}"#).expect_err("no auction");
+        assert_eq!(nowhere.message, "`auction_id` is missing");
     }
 
     #[test]
     fn seats_are_chosen_one_way_or_the_other() {
         let hold = |rest: &str| {
-            Envelope::read(&format!(
-                r#"{{"type":"hold_seats","id":1,"event_id":"{ID}",{rest}}}"#
-            ))
+            let text = format!(r#"{{"type":"hold_seats","id":1,"event_id":"{ID}",{rest}}}"#);
+            seat_choice(given::<HoldBody>(&text)?.1)
         };
         assert!(hold(r#""seats":["A-1-1"]"#).is_ok());
         assert!(hold(r#""quantity":2,"best_available":true,"section":"A""#).is_ok());
@@ -435,7 +335,7 @@ mod tests {
         let Ok(first) = &calls[0] else {
             panic!("{calls:?}");
         };
-        assert!(matches!(&first.request, Request::Call { call, .. } if call.name == "transfer"));
+        assert!(matches!(&first.request, Request::Call(called) if called.call.name == "transfer"));
         let refused = calls[1..]
             .iter()
             .map(|call| call.as_ref().expect_err("refused"));

@@ -6,6 +6,8 @@
 //!
 //! What it deliberately does not do: validate. Whatever passes is still for the parser to refuse.
 
+/// The longest HTTP body but that of a new event, in bytes.
+pub(crate) const BODY_BYTES_MAX: usize = 256 << 10;
 /// The deepest nesting; a venue has six levels.
 const DEPTH_MAX: usize = 16;
 /// The longest number, in bytes; a request's id may be one.
@@ -24,12 +26,12 @@ pub(crate) enum ShapeError {
     NumberTooLong,
 }
 
-/// Refuses what is nested too deeply or has numbers without end. Says how many fields the outermost object has.
+/// Refuses what is nested too deeply or has numbers without end.
 ///
 /// # Errors
 /// See [`ShapeError`].
-pub(crate) fn check(json: &[u8]) -> Result<usize, ShapeError> {
-    let (mut depth, mut digits, mut fields) = (0_usize, 0_usize, 0_usize);
+pub(crate) fn check(json: &[u8]) -> Result<(), ShapeError> {
+    let (mut depth, mut digits) = (0_usize, 0_usize);
     let mut bytes = json.iter();
     while let Some(byte) = bytes.next() {
         match byte {
@@ -48,12 +50,11 @@ pub(crate) fn check(json: &[u8]) -> Result<usize, ShapeError> {
                 }
             }
             b'}' | b']' => depth = depth.saturating_sub(1),
-            b':' if depth == 1 => fields += 1,
             _ => {}
         }
         digits = 0;
     }
-    Ok(fields)
+    Ok(())
 }
 
 /// Goes on behind the quote that ends a string.
@@ -86,34 +87,27 @@ mod tests {
     #[test]
     fn depth_counts_what_is_open_and_not_what_stands_in_strings() {
         let nested = |levels: usize| format!("{}{}", "[".repeat(levels), "]".repeat(levels));
-        assert_eq!(check(nested(16).as_bytes()), Ok(0));
+        assert_eq!(check(nested(16).as_bytes()), Ok(()));
         assert_eq!(check(nested(17).as_bytes()), Err(ShapeError::TooDeep));
         let deep = format!("{{\"x\":{}}}", nested(60_000));
         assert_eq!(check(deep.as_bytes()), Err(ShapeError::TooDeep));
         let flat = format!("[{}]", "[],".repeat(1_000));
-        assert_eq!(check(flat.as_bytes()), Ok(0));
+        assert_eq!(check(flat.as_bytes()), Ok(()));
         let quoted = format!(r#"["\"{}","\\"]"#, "[".repeat(99));
-        assert_eq!(check(quoted.as_bytes()), Ok(0));
+        assert_eq!(check(quoted.as_bytes()), Ok(()));
         let behind = format!(r#"["\\",{}"#, "[".repeat(99));
         assert_eq!(check(behind.as_bytes()), Err(ShapeError::TooDeep));
     }
 
     #[test]
-    fn fields_of_the_outermost_object_are_counted() {
-        for (json, fields) in [("{}", 0), (r#"{"a":{"b":":"},"c":[{"d":1}],"e":":"}"#, 3)] {
-            assert_eq!(check(json.as_bytes()), Ok(fields), "{json}");
-        }
-    }
-
-    #[test]
     fn numbers_end() {
         let number = |digits: usize| format!("[1,{},\"{}\"]", "7".repeat(digits), "7".repeat(999));
-        assert_eq!(check(number(128).as_bytes()), Ok(0));
+        assert_eq!(check(number(128).as_bytes()), Ok(()));
         assert_eq!(
             check(number(129).as_bytes()),
             Err(ShapeError::NumberTooLong)
         );
-        assert_eq!(check("1,".repeat(999).as_bytes()), Ok(0));
+        assert_eq!(check("1,".repeat(999).as_bytes()), Ok(()));
     }
 
     #[test]

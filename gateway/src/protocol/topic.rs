@@ -2,7 +2,8 @@
 
 use uuid::Uuid;
 
-use crate::calls::OWN;
+/// What concerns a person alone, as a kind of topic.
+pub(crate) const OWN: &str = "own";
 
 /// Something to subscribe to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,95 +1,59 @@
 //! What clients get to see: replies, resources of the HTTP interface, data of events.
 
+use processing_unit::auction::Details;
+use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;
 
 use super::amount::MoneyView;
-use super::waiting::{QueueView, RoomStateView};
+use super::schema::{AuctionStatus, NotSoldReason, SeatState, Time};
 
-/// The data of a positive reply, the same over HTTP and WebSocket.
-#[derive(Debug, Serialize)]
-#[serde(untagged)]
-pub(crate) enum ReplyData {
-    Item {
-        item_id: Uuid,
-    },
-    Auction {
-        auction_id: Uuid,
-        item_id: Uuid,
-    },
-    Status {
-        status: &'static str,
-    },
-    Closed {
-        status: &'static str,
-        outcome: OutcomeView,
-    },
-    Bid {
-        bid_id: Uuid,
-        rank: u32,
-        amount: MoneyView,
-        minimum_next: MoneyView,
-        end_time: String,
-    },
-    Event {
-        event_id: Uuid,
-        seats: u32,
-    },
-    Hold {
-        hold_id: Uuid,
-        seats: Vec<String>,
-        total: MoneyView,
-        expires_at: String,
-    },
-    Tickets {
-        tickets: Vec<TicketView>,
-        /// What they were sold for.
-        payment_reference: String,
-    },
-    Released {
-        released: u32,
-    },
-    Queue(Box<QueueView>),
-    Room(Box<RoomStateView>),
-    RoomChanged {
-        phase: &'static str,
-        paused: bool,
-    },
-    Pong {
-        timestamp: u64,
-    },
-    Empty {},
-    /// Of a call, as its table has it.
-    Called(serde_json::Value),
-}
+/// A positive reply that has nothing to say.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Empty")]
+pub(crate) struct Empty {}
 
 /// How an auction ended.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(untagged)]
+#[schemars(rename = "Outcome")]
 pub(crate) enum OutcomeView {
     Sold {
+        #[schemars(extend("const" = true))]
         sold: bool,
+        /// An alias.
         winner: String,
         amount: MoneyView,
         bid_id: Uuid,
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        #[schemars(extend("enum" = [true]))]
+        own: bool,
     },
     NotSold {
+        #[schemars(extend("const" = false))]
         sold: bool,
+        #[schemars(with = "NotSoldReason")]
         reason: &'static str,
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        #[schemars(extend("enum" = [true]))]
+        own: bool,
     },
 }
 
 /// A sold seat, with the code that is printed on it.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Ticket")]
 pub(crate) struct TicketView {
     pub(crate) ticket_id: Uuid,
     pub(crate) seat: String,
     pub(crate) price: MoneyView,
+    /// Signed; verifies offline with `/v1/ticket-key`.
     pub(crate) code: String,
 }
 
 /// The rule that extends an auction.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "SoftClose")]
 pub(crate) struct SoftCloseView {
     pub(crate) window_s: u64,
     pub(crate) extend_s: u64,
@@ -97,21 +61,24 @@ pub(crate) struct SoftCloseView {
 }
 
 /// A step of an increment table.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Increment")]
 pub(crate) struct IncrementView {
     pub(crate) from: MoneyView,
     pub(crate) increment: MoneyView,
 }
 
 /// What a lot is expected to bring.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Estimate")]
 pub(crate) struct EstimateView {
     pub(crate) low: MoneyView,
     pub(crate) high: MoneyView,
 }
 
 /// An auction. `reserve_price` is there for its host only.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Auction")]
 pub(crate) struct AuctionView {
     pub(crate) auction_id: Uuid,
     pub(crate) item_id: Uuid,
@@ -119,57 +86,74 @@ pub(crate) struct AuctionView {
     pub(crate) title: String,
     pub(crate) category: String,
     pub(crate) currency: String,
+    #[schemars(with = "AuctionStatus")]
     pub(crate) status: &'static str,
     pub(crate) starting_price: MoneyView,
     pub(crate) current_price: Option<MoneyView>,
     pub(crate) minimum_next: MoneyView,
     pub(crate) increments: Vec<IncrementView>,
     pub(crate) bids: u32,
+    /// An alias.
     pub(crate) leader: Option<String>,
+    /// Null where there is no reserve.
     pub(crate) reserve_met: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) reserve_price: Option<MoneyView>,
-    /// For its host.
+    /// For its host, who may not bid.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("enum" = [true]))]
     pub(crate) own: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) estimate: Option<EstimateView>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) details: Option<Details>,
+    #[schemars(with = "Time")]
     pub(crate) start_time: String,
+    #[schemars(with = "Time")]
     pub(crate) end_time: String,
     pub(crate) extensions: u32,
     pub(crate) soft_close: Option<SoftCloseView>,
+    #[schemars(extend("enum" = ["forbidden", "while_open"]))]
     pub(crate) withdrawal: &'static str,
     pub(crate) outcome: Option<OutcomeView>,
 }
 
 /// A bid of the public history.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Bid")]
 pub(crate) struct BidView {
     pub(crate) number: u64,
     pub(crate) bid_id: Uuid,
+    /// An alias.
     pub(crate) user_id: String,
     pub(crate) amount: MoneyView,
+    #[schemars(with = "Time")]
     pub(crate) at: String,
     pub(crate) withdrawn: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("enum" = [true]))]
     pub(crate) own: bool,
 }
 
 /// A bidder's own bid.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "OwnBid")]
 pub(crate) struct OwnBidView {
     pub(crate) auction_id: Uuid,
+    #[schemars(with = "AuctionStatus")]
     pub(crate) status: &'static str,
     pub(crate) leads: bool,
     pub(crate) number: u64,
     pub(crate) bid_id: Uuid,
     pub(crate) amount: MoneyView,
+    #[schemars(with = "Time")]
     pub(crate) at: String,
     pub(crate) withdrawn: bool,
 }
 
 /// How a section stands.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Section")]
 pub(crate) struct SectionView {
     pub(crate) name: String,
     pub(crate) price: MoneyView,
@@ -180,33 +164,37 @@ pub(crate) struct SectionView {
 }
 
 /// An event.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Event")]
 pub(crate) struct EventView {
     pub(crate) event_id: Uuid,
     pub(crate) host_id: Uuid,
     pub(crate) name: String,
     pub(crate) artist: String,
     pub(crate) venue: String,
+    #[schemars(with = "Time")]
     pub(crate) starts_at: String,
+    #[schemars(with = "Time")]
     pub(crate) on_sale_at: String,
     pub(crate) currency: String,
     pub(crate) max_seats_per_buyer: u32,
     pub(crate) hold_seconds: u64,
     pub(crate) seats: u32,
     pub(crate) sections: Vec<SectionView>,
-    /// Whether the event has a waiting room; lists do not say it.
+    /// Whether seats are held with a waiting room's pass only; lists do not say it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) waiting_room: Option<bool>,
     /// Whether it does not take place.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) cancelled: bool,
-    /// By which clocks its times are told.
+    /// By which clocks its times are told: the hall's, else the house's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) time_zone: Option<String>,
 }
 
 /// Counts by section.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct OverviewView {
     pub(crate) event_id: Uuid,
     pub(crate) sections: Vec<SectionView>,
@@ -214,26 +202,31 @@ pub(crate) struct OverviewView {
 
 /// Every seat of a section: `states` has one letter a seat (`a`vailable, `h`eld, `s`old), in the
 /// order of `labels`.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct SeatsView {
     pub(crate) event_id: Uuid,
     pub(crate) section: String,
+    #[schemars(extend("pattern" = "^[ahs]*$"))]
     pub(crate) states: String,
     pub(crate) labels: Vec<String>,
 }
 
 /// A buyer's open hold.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "OwnHold")]
 pub(crate) struct HoldView {
     pub(crate) event_id: Uuid,
     pub(crate) hold_id: Uuid,
     pub(crate) seats: Vec<String>,
     pub(crate) total: MoneyView,
+    #[schemars(with = "Time")]
     pub(crate) expires_at: String,
 }
 
 /// A buyer's ticket.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "OwnTicket")]
 pub(crate) struct OwnTicketView {
     pub(crate) event_id: Uuid,
     pub(crate) payment_reference: String,
@@ -242,7 +235,8 @@ pub(crate) struct OwnTicketView {
 }
 
 /// A ticket for verification at the door.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "TicketRow")]
 pub(crate) struct TicketRowView {
     pub(crate) ticket_id: Uuid,
     pub(crate) seat: String,
@@ -250,18 +244,24 @@ pub(crate) struct TicketRowView {
     pub(crate) hold_id: Uuid,
     pub(crate) buyer_id: Uuid,
     pub(crate) price: MoneyView,
+    /// Signed; verifies offline with `/v1/ticket-key`.
     pub(crate) code: String,
 }
 
-/// The data of an auction's event.
-#[derive(Debug, Serialize)]
+/// The data of an auction's event; its title is the event's type.
+#[derive(Debug, Serialize, JsonSchema)]
 #[serde(untagged)]
+#[schemars(inline)]
 pub(crate) enum AuctionEventData {
+    #[schemars(title = "auction_started")]
     Started {
+        #[schemars(with = "Time")]
         start_time: String,
     },
+    #[schemars(title = "bid_placed")]
     BidPlaced {
         bid_id: Uuid,
+        /// An alias.
         user_id: String,
         amount: MoneyView,
         current_price: MoneyView,
@@ -269,32 +269,36 @@ pub(crate) enum AuctionEventData {
         bids: u32,
         reserve_met: bool,
         #[serde(skip_serializing_if = "std::ops::Not::not")]
+        #[schemars(extend("enum" = [true]))]
         own: bool,
     },
+    #[schemars(title = "bid_withdrawn")]
     BidWithdrawn {
         bid_id: Uuid,
+        /// An alias.
         user_id: String,
         current_price: Option<MoneyView>,
         minimum_next: MoneyView,
         bids: u32,
         #[serde(skip_serializing_if = "std::ops::Not::not")]
+        #[schemars(extend("enum" = [true]))]
         own: bool,
     },
+    #[schemars(title = "auction_extended")]
     Extended {
+        #[schemars(with = "Time")]
         end_time: String,
         extensions: u32,
     },
-    Ended {
-        #[serde(flatten)]
-        outcome: OutcomeView,
-        #[serde(skip_serializing_if = "std::ops::Not::not")]
-        own: bool,
-    },
+    #[schemars(title = "auction_ended")]
+    Ended(OutcomeView),
+    #[schemars(title = "auction_cancelled")]
     Cancelled {},
 }
 
 /// The data of `price_changed`: what has changed, with its latest value.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct PriceChangedData {
     #[serde(flatten)]
     pub(crate) price: Option<PriceData>,
@@ -303,7 +307,8 @@ pub(crate) struct PriceChangedData {
 }
 
 /// What bids change.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct PriceData {
     pub(crate) current_price: Option<MoneyView>,
     pub(crate) minimum_next: MoneyView,
@@ -313,14 +318,17 @@ pub(crate) struct PriceData {
 }
 
 /// What a soft close changes.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct EndMovedData {
+    #[schemars(with = "Time")]
     pub(crate) end_time: String,
     pub(crate) extensions: u32,
 }
 
 /// A section in a seat update.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct SectionUpdate<'a> {
     pub(crate) name: &'a str,
     pub(crate) available: u32,
@@ -329,14 +337,17 @@ pub(crate) struct SectionUpdate<'a> {
 }
 
 /// The data of `seats_changed`: the sections and the seats that changed, with where they stand now.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct SeatsChangedData<'a> {
     pub(crate) sections: Vec<SectionUpdate<'a>>,
+    #[schemars(with = "Vec<(String, SeatState)>")]
     pub(crate) seats: Vec<(&'a str, &'static str)>,
 }
 
 /// A section in an event's snapshot.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct SectionSnapshot<'a> {
     pub(crate) name: &'a str,
     pub(crate) price: MoneyView,
@@ -345,11 +356,13 @@ pub(crate) struct SectionSnapshot<'a> {
     pub(crate) held: u32,
     pub(crate) sold: u32,
     /// One letter a seat, in the layout's order.
+    #[schemars(extend("pattern" = "^[ahs]*$"))]
     pub(crate) states: &'a str,
 }
 
 /// The data of an event's snapshot.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct EventSnapshotData<'a> {
     pub(crate) name: &'a str,
     pub(crate) currency: &'a str,
@@ -357,42 +370,16 @@ pub(crate) struct EventSnapshotData<'a> {
 }
 
 /// The data of `hold_expired`.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct HoldExpiredData<'a> {
     pub(crate) hold_id: Uuid,
     pub(crate) seats: Vec<&'a str>,
 }
 
-/// One page of a list.
-#[derive(Debug, Serialize)]
-pub(crate) struct Page<T> {
-    pub(crate) items: Vec<T>,
-    /// Give it as `after` for the next page; absent on the last.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) next: Option<String>,
-}
-
-impl<T> Page<T> {
-    /// A list without further pages.
-    pub(crate) fn only(items: impl Iterator<Item = T>) -> Self {
-        Self {
-            items: items.collect(),
-            next: None,
-        }
-    }
-
-    /// A page that may have `limit` items; a full one names the cursor of its last.
-    pub(crate) fn of<C: ToString>(items: Vec<T>, limit: usize, cursor: impl Fn(&T) -> C) -> Self {
-        let last = items.last().filter(|_| items.len() == limit);
-        Self {
-            next: last.map(|last| cursor(last).to_string()),
-            items,
-        }
-    }
-}
-
 /// An item.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "Item")]
 pub(crate) struct ItemView {
     pub(crate) item_id: Uuid,
     pub(crate) owner_id: Uuid,

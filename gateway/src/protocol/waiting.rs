@@ -1,10 +1,17 @@
 //! What clients send about waiting rooms, and what they see of them.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// `POST /v1/events/{id}/waiting-room`.
-#[derive(Debug, Deserialize)]
+use super::schema::{QueueState, RoomPhase, Time};
+
+/// The call after which a connection is told of a room.
+pub(crate) const JOIN_QUEUE: &str = "join_queue";
+
+/// A waiting room.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "NewWaitingRoom")]
 pub(crate) struct RoomBody {
     pub(crate) opens_at: Option<String>,
     pub(crate) rate_per_minute: u32,
@@ -15,28 +22,30 @@ pub(crate) struct RoomBody {
     pub(crate) commitment: Option<String>,
 }
 
-/// `POST …/waiting-room/open`.
-#[derive(Debug, Default, Deserialize)]
+/// What opens a room: the secret, where the host has kept it.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[schemars(rename = "RoomOpening")]
 pub(crate) struct OpenBody {
     pub(crate) secret: Option<String>,
 }
 
-/// `POST …/waiting-room/rate`.
-#[derive(Debug, Deserialize)]
+/// How many a room admits.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "RoomRate")]
 pub(crate) struct RateBody {
     pub(crate) rate_per_minute: u32,
 }
 
-/// A person's place in a room.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+/// A person's place in a room; with a pass while they are admitted.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "QueuePlace")]
 pub(crate) struct QueueView {
     pub(crate) event_id: Uuid,
     /// In the order of joining, from 0; what the published list is sorted by.
     pub(crate) number: u32,
     /// The person's name in the published list.
     pub(crate) pseudonym: String,
-    /// `gathering`, `sealed`, `waiting`, `paused`, `sold_out`, `admitted`, `bought`, `expired`, `left` or
-    /// `given_back`.
+    #[schemars(with = "QueueState")]
     pub(crate) state: &'static str,
     /// The order of admission, from 0.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -48,7 +57,8 @@ pub(crate) struct QueueView {
 }
 
 /// How far from admission somebody is; absent as long as it cannot be said.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct Position {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) position: Option<u32>,
@@ -59,26 +69,33 @@ pub(crate) struct Position {
 }
 
 /// What lets an admitted person hold seats, until it ends.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct PassView {
     pub(crate) pass: String,
+    #[schemars(with = "Time")]
     pub(crate) expires_at: String,
 }
 
 /// The data of `queue_position`.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct PositionData {
+    #[schemars(with = "QueueState")]
     pub(crate) state: &'static str,
     #[serde(flatten)]
     pub(crate) position: Position,
 }
 
 /// How a room stands; public.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "WaitingRoom")]
 pub(crate) struct RoomStateView {
     pub(crate) event_id: Uuid,
+    #[schemars(with = "RoomPhase")]
     pub(crate) phase: &'static str,
     pub(crate) paused: bool,
+    #[schemars(with = "Time")]
     pub(crate) opens_at: String,
     pub(crate) rate_per_minute: u32,
     pub(crate) pass_seconds: u64,
@@ -110,7 +127,8 @@ pub(crate) struct RoomStateView {
 }
 
 /// An early entry of the published list.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "QueueEntry")]
 pub(crate) struct OrderView {
     pub(crate) number: u32,
     pub(crate) pseudonym: String,

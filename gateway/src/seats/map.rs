@@ -88,7 +88,7 @@ fn document(event_id: Uuid, layout: &EventLayout) -> Document {
     }
 }
 
-pub(super) async fn show(
+pub(crate) async fn show(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
     request: HeaderMap,

@@ -1,24 +1,75 @@
 //! What clients do to events, holds and tickets.
 
+use axum::http::Method;
 use grid::Read;
 use processing_unit::box_office::{self, SEATS_PER_REQUEST_MAX};
-use processing_unit::domains;
 use processing_unit::order::SetTimeZone;
-use processing_unit::{Command, EventId, HoldId, Money, Named, RULES_2026, RULES_TICKETS, Reply};
+use processing_unit::{Command, EventId, HoldId, Money, RULES_2026, RULES_TICKETS, Reply};
+use schemars::JsonSchema;
+use serde::Serialize;
 use uuid::Uuid;
 
 use super::refusals::box_office_refusal;
-use super::{new_event, ticket, zones};
-use crate::calls::{Asker, Operation, minted_id};
+use super::terms::{SeatChoice, new_event, seat_choice};
+use super::views::ticket;
+use super::zones;
+use crate::calls::{self, Asked, Call, Operation, Who, minted_id};
 use crate::convert;
 use crate::failure::{Detail, Failure};
-use crate::grid::{CommandKey, Grid};
 use crate::people::Role;
-use crate::protocol::body::{ConfirmBody, EventBody};
+use crate::protocol::amount::MoneyView;
+use crate::protocol::body::{ConfirmBody, EventBody, HoldBody};
 use crate::protocol::code::ErrorCode;
-use crate::protocol::request::SeatChoice;
-use crate::protocol::view::ReplyData;
+use crate::protocol::schema::Time;
+use crate::protocol::view::TicketView;
 use crate::shared::Shared;
+use crate::waiting;
+
+pub(crate) fn calls() -> Vec<Call> {
+    let post = |path| (Method::POST, path);
+    vec![
+        Call::new(
+            "create_event",
+            post("/v1/events"),
+            Who::Seller,
+            create_event,
+        )
+        .says("Makes a new event of the caller.")
+        .logged_as("offer")
+        .creates()
+        // A venue may be as large as the settings allow.
+        .at_most(usize::MAX),
+        Call::new(
+            "hold_seats",
+            post("/v1/events/{id}/holds"),
+            Who::Buyer,
+            hold_seats,
+        )
+        .says("Holds seats for a while, all or none: by their labels, or the best available.")
+        .logged_as("buy_seats")
+        .adds()
+        .strictly_flat(),
+        Call::new(
+            "confirm_hold",
+            post("/v1/events/{id}/holds/{hold_id}/confirm"),
+            Who::Payer,
+            confirm_hold,
+        )
+        .says("Buys held seats.")
+        .draining()
+        .flat(),
+        Call::new(
+            "release_hold",
+            (Method::DELETE, "/v1/events/{id}/holds/{hold_id}"),
+            Who::Buyer,
+            release_hold,
+        )
+        .says("Gives held seats back.")
+        .logged_as("buy_seats")
+        .draining()
+        .flat(),
+    ]
+}
 
 impl<'a> Operation<'a> {
     fn box_office(
@@ -36,13 +87,14 @@ impl<'a> Operation<'a> {
     }
 }
 
-/// See [`create_item`].
-pub(crate) async fn create_event(
-    shared: &Shared,
-    asker: Asker<'_>,
-    body: EventBody,
-    canonical: &str,
-) -> Result<ReplyData, Failure> {
+#[derive(Serialize, JsonSchema)]
+struct EventCreated {
+    event_id: Uuid,
+    seats: u32,
+}
+
+async fn create_event(asked: Asked<'_>, (): (), body: EventBody) -> Result<EventCreated, Failure> {
+    let (shared, asker) = (asked.shared, asked.by);
     let key = asker.key(&shared.grid)?;
     let event_id = minted_id(key, b"event");
     let follows = shared.grid.client.rules() >= RULES_TICKETS;
@@ -59,40 +111,30 @@ pub(crate) async fn create_event(
     check_prices(shared, &event)?;
     let host = asker.user();
     let command = box_office::Command::CreateEvent { host, event };
-    let operation = Operation::create(&shared.grid, key, "create_event", event_id, canonical);
+    let operation = Operation::create(
+        &shared.grid,
+        key,
+        "create_event",
+        event_id,
+        &asked.canonical()?,
+    );
     let box_office::Reply::EventCreated { event_id, seats } = operation.box_office(command).await?
     else {
         return Err(Failure::unexpected("an event was created"));
     };
     if zone.is_some() {
-        set_zone(&shared.grid, (asker, key), event_id, zone).await?;
+        // A retry of the event's creation does this again.
+        let key = (key.of_part(b"time_zone"), "set_time_zone");
+        let set = SetTimeZone {
+            event_id,
+            time_zone: zone,
+        };
+        calls::execute(&shared.grid, key, asker.caller.actor(), set.into()).await?;
     }
-    Ok(ReplyData::Event {
+    Ok(EventCreated {
         event_id: event_id.0,
         seats,
     })
-}
-
-/// Has a new event's times told by the hall's clocks. A retry of its creation does this again.
-async fn set_zone(
-    grid: &Grid,
-    (asker, key): (Asker<'_>, CommandKey),
-    event_id: EventId,
-    time_zone: Option<String>,
-) -> Result<(), Failure> {
-    let order = SetTimeZone {
-        event_id,
-        time_zone,
-    };
-    let by = asker.caller.actor();
-    let order = order.into();
-    let command = Command::Domain(Named(domains::Command { by, order }));
-    let key = key.of_part(b"time_zone");
-    let operation = Operation::create(grid, key, "set_time_zone", event_id.0, "");
-    match operation.execute(command).await? {
-        Reply::Domain(Named(Ok(_))) => Ok(()),
-        _ => Err(Failure::unexpected("a time zone was set")),
-    }
 }
 
 /// Whether buyers can pay these prices here.
@@ -111,38 +153,40 @@ fn check_prices(shared: &Shared, event: &box_office::NewEvent) -> Result<(), Fai
     Ok(())
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Hold {
+    hold_id: Uuid,
+    seats: Vec<String>,
+    total: MoneyView,
+    #[schemars(with = "Time")]
+    expires_at: String,
+}
+
 /// Holds seats, and notes who wanted it.
-pub(crate) async fn hold_seats(
-    shared: &Shared,
-    asker: Asker<'_>,
-    event_id: Uuid,
-    choice: SeatChoice,
-) -> Result<ReplyData, Failure> {
-    let held = hold(&shared.grid, asker, event_id, choice).await;
-    let hold_id = match &held {
-        Ok(ReplyData::Hold { hold_id, .. }) => *hold_id,
-        _ => Uuid::nil(),
-    };
-    let (what, failure) = ((event_id, hold_id), held.as_ref().err());
-    shared
-        .purchases
-        .note(&asker.caller, "hold_seats", what, failure);
+async fn hold_seats(asked: Asked<'_>, event_id: Uuid, mut body: HoldBody) -> Result<Hold, Failure> {
+    let pass = body.pass.take();
+    let choice = seat_choice(body)?;
+    waiting::check_pass(asked, event_id, pass.as_deref())?;
+    let held = hold(asked, event_id, choice).await;
+    let hold_id = held.as_ref().map_or(Uuid::nil(), |held| held.hold_id);
+    let purchases = &asked.shared.purchases;
+    purchases.note(
+        &asked.by.caller,
+        "hold_seats",
+        (event_id, hold_id),
+        held.as_ref().err(),
+    );
     held
 }
 
-async fn hold(
-    grid: &Grid,
-    asker: Asker<'_>,
-    event_id: Uuid,
-    choice: SeatChoice,
-) -> Result<ReplyData, Failure> {
-    let (buyer, id) = (asker.user(), EventId(event_id));
+async fn hold(asked: Asked<'_>, event_id: Uuid, choice: SeatChoice) -> Result<Hold, Failure> {
+    let (buyer, id) = (asked.by.user(), EventId(event_id));
     let is_too_much =
         matches!(&choice, SeatChoice::Seats(seats) if seats.len() > SEATS_PER_REQUEST_MAX);
     if is_too_much {
         return Err(Failure::bad_request("too many seats in one request"));
     }
-    let mut operation = Operation::on(grid, asker, "hold_seats", event_id)?;
+    let mut operation = asked.on("hold_seats", event_id)?;
     let command = match choice {
         SeatChoice::Seats(seats) => {
             for seat in &seats {
@@ -173,7 +217,7 @@ async fn hold(
             total,
             currency,
             expires_at,
-        } => Ok(ReplyData::Hold {
+        } => Ok(Hold {
             hold_id: hold_id.0,
             seats,
             total: convert::money(total, currency),
@@ -183,15 +227,21 @@ async fn hold(
     }
 }
 
+#[derive(Serialize, JsonSchema)]
+struct Tickets {
+    tickets: Vec<TicketView>,
+    /// What they were sold for. Another payment is one too many.
+    payment_reference: String,
+}
+
 /// Turns a hold into tickets. That it is paid for, a cashier says for any buyer's hold; a buyer for their own only
 /// where that is allowed. Elsewhere a buyer gets the tickets once a cashier has said so.
-pub(crate) async fn confirm_hold(
-    shared: &Shared,
-    asker: Asker<'_>,
-    event_id: Uuid,
-    hold_id: Uuid,
+async fn confirm_hold(
+    asked: Asked<'_>,
+    (event_id, hold_id): (Uuid, Uuid),
     payment: ConfirmBody,
-) -> Result<ReplyData, Failure> {
+) -> Result<Tickets, Failure> {
+    let (shared, asker) = (asked.shared, asked.by);
     let (event, hold) = (EventId(event_id), HoldId(hold_id));
     let roles = asker.caller.roles;
     // Older nodes do not know what cashiers send: up to the end of an upgrade buyers say it themselves.
@@ -199,14 +249,14 @@ pub(crate) async fn confirm_hold(
     let is_cashier = roles.has(Role::Cashier) && (is_upgraded || !roles.has(Role::Bidder));
     let takes_buyers_word = shared.identity.buyers_may_confirm() || !is_upgraded;
     let confirmed = if is_cashier {
-        take_payment(shared, asker, event, hold, payment).await
+        take_payment(asked, event, hold, payment).await
     } else if payment.seats.is_some() {
         let text = "selling other seats than those on hold needs the role cashier";
         Err(Failure::new(ErrorCode::Forbidden, text))
     } else if takes_buyers_word {
-        take_buyers_word(shared, asker, event, hold, payment.payment_reference).await
+        take_buyers_word(asked, event, hold, payment.payment_reference).await
     } else {
-        fetch_bought(shared, asker, event, hold).await
+        fetch_bought(asked, event, hold).await
     };
     let failure = confirmed.as_ref().err();
     let what = (event_id, hold_id);
@@ -220,12 +270,11 @@ pub(crate) async fn confirm_hold(
 }
 
 async fn take_payment(
-    shared: &Shared,
-    asker: Asker<'_>,
+    asked: Asked<'_>,
     event_id: EventId,
     hold_id: HoldId,
     payment: ConfirmBody,
-) -> Result<ReplyData, Failure> {
+) -> Result<Tickets, Failure> {
     let ConfirmBody {
         payment_reference,
         seats,
@@ -234,8 +283,8 @@ async fn take_payment(
     if seats.len() > SEATS_PER_REQUEST_MAX {
         return Err(Failure::bad_request("too many seats in one request"));
     }
-    let mut operation = Operation::on(&shared.grid, asker, "confirm_paid", event_id.0)?
-        .draining()
+    let mut operation = asked
+        .on("confirm_paid", event_id.0)?
         .id(hold_id.0)
         .text(&payment_reference);
     for seat in &seats {
@@ -249,47 +298,45 @@ async fn take_payment(
     };
     let reply = operation.box_office(command).await;
     let reply = reply.map_err(|failure| failure.too_new("payments that shops report"));
-    tickets(shared, event_id, reply?, payment_reference)
+    tickets(asked.shared, event_id, reply?, payment_reference)
 }
 
 async fn take_buyers_word(
-    shared: &Shared,
-    asker: Asker<'_>,
+    asked: Asked<'_>,
     event_id: EventId,
     hold_id: HoldId,
     payment_reference: String,
-) -> Result<ReplyData, Failure> {
-    let operation = Operation::on(&shared.grid, asker, "confirm_hold", event_id.0)?
-        .draining()
+) -> Result<Tickets, Failure> {
+    let operation = asked
+        .on("confirm_hold", event_id.0)?
         .id(hold_id.0)
         .text(&payment_reference);
     let command = box_office::Command::Confirm {
         event_id,
         hold_id,
-        buyer: asker.user(),
+        buyer: asked.by.user(),
         payment_reference: payment_reference.clone(),
     };
     let reply = operation.box_office(command).await?;
-    tickets(shared, event_id, reply, payment_reference)
+    tickets(asked.shared, event_id, reply, payment_reference)
 }
 
 /// The tickets of a buyer whose payment has arrived.
 async fn fetch_bought(
-    shared: &Shared,
-    asker: Asker<'_>,
+    asked: Asked<'_>,
     event_id: EventId,
     hold_id: HoldId,
-) -> Result<ReplyData, Failure> {
-    let partition = shared.grid.layout.partition_of(event_id.0);
+) -> Result<Tickets, Failure> {
+    let partition = asked.grid().layout.partition_of(event_id.0);
     let query = box_office::Query::Sale { event_id, hold_id };
-    let asked = shared
-        .grid
+    let told = asked
+        .grid()
         .ask_box_office(partition, query, Read::Linearizable);
-    match asked.await?.0 {
-        box_office::Answer::Sale(Some(sale)) if sale.buyer == asker.user() => {
+    match told.await?.0 {
+        box_office::Answer::Sale(Some(sale)) if sale.buyer == asked.by.user() => {
             let reference = sale.payment_reference.clone();
             let reply = box_office::Reply::AlreadyConfirmed(sale);
-            tickets(shared, event_id, reply, reference)
+            tickets(asked.shared, event_id, reply, reference)
         }
         box_office::Answer::Sale(_) => {
             let text = "the shop has not said yet that this is paid for: ask again in some seconds. Whoever may \
@@ -307,7 +354,7 @@ fn tickets(
     event_id: EventId,
     reply: box_office::Reply,
     payment_reference: String,
-) -> Result<ReplyData, Failure> {
+) -> Result<Tickets, Failure> {
     let (currency, tickets, payment_reference) = match reply {
         box_office::Reply::Confirmed { currency, tickets } => {
             (currency, tickets, payment_reference)
@@ -318,7 +365,7 @@ fn tickets(
         _ => return Err(Failure::unexpected("a hold was confirmed")),
     };
     let tickets = tickets.into_iter();
-    Ok(ReplyData::Tickets {
+    Ok(Tickets {
         tickets: tickets
             .map(|sold| ticket(sold, event_id, currency, &shared.signer))
             .collect(),
@@ -326,22 +373,24 @@ fn tickets(
     })
 }
 
-pub(crate) async fn release_hold(
-    grid: &Grid,
-    asker: Asker<'_>,
-    event_id: Uuid,
-    hold_id: Uuid,
-) -> Result<ReplyData, Failure> {
-    let operation = Operation::on(grid, asker, "release_hold", event_id)?
-        .draining()
-        .id(hold_id);
+#[derive(Serialize, JsonSchema)]
+struct Released {
+    released: u32,
+}
+
+async fn release_hold(
+    asked: Asked<'_>,
+    (event_id, hold_id): (Uuid, Uuid),
+    (): (),
+) -> Result<Released, Failure> {
+    let operation = asked.on("release_hold", event_id)?.id(hold_id);
     let command = box_office::Command::Release {
         event_id: EventId(event_id),
         hold_id: HoldId(hold_id),
-        buyer: asker.user(),
+        buyer: asked.by.user(),
     };
     match operation.box_office(command).await? {
-        box_office::Reply::Released { seats } => Ok(ReplyData::Released { released: seats }),
+        box_office::Reply::Released { seats } => Ok(Released { released: seats }),
         _ => Err(Failure::unexpected("a hold was released")),
     }
 }

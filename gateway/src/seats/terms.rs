@@ -1,4 +1,4 @@
-//! Inwards: the body of an event becomes the terms of its sale, amounts exact or refused.
+//! Inwards: the body of an event becomes the terms of its sale, amounts exact or refused; that of a hold a choice of seats.
 
 use processing_unit::EventId;
 use processing_unit::box_office::{self, Row, RowSeats, Section};
@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use crate::convert::{currency_from, raw_minor, seconds_to_ms, time_from};
 use crate::failure::Failure;
-use crate::protocol::body::{EventBody, RowSeatsBody};
+use crate::protocol::body::{EventBody, HoldBody, RowSeatsBody};
 
 pub(crate) fn new_event(event_id: Uuid, body: EventBody) -> Result<box_office::NewEvent, Failure> {
     let currency = currency_from(&body.currency)?;
@@ -43,4 +43,30 @@ pub(crate) fn new_event(event_id: Uuid, body: EventBody) -> Result<box_office::N
         },
         sections,
     })
+}
+
+/// Which seats a buyer wants.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum SeatChoice {
+    Seats(Vec<String>),
+    BestAvailable {
+        section: Option<String>,
+        quantity: u32,
+    },
+}
+
+/// Either labels, or a quantity of the best available.
+pub(crate) fn seat_choice(hold: HoldBody) -> Result<SeatChoice, Failure> {
+    match (hold.seats, hold.quantity) {
+        (Some(seats), None) if !seats.is_empty() && hold.best_available != Some(true) => {
+            Ok(SeatChoice::Seats(seats))
+        }
+        (None, Some(quantity)) if hold.best_available != Some(false) => {
+            let section = hold.section;
+            Ok(SeatChoice::BestAvailable { section, quantity })
+        }
+        _ => Err(Failure::bad_request(
+            "either `seats`, or `quantity` with `best_available`, is needed",
+        )),
+    }
 }

@@ -9,7 +9,9 @@ use processing_unit::EventId;
 use tickets::{GoogleClass, House, PrintedTicket};
 
 use crate::cache::Cache;
-use crate::limits::LAYOUTS_CACHED_MAX;
+
+/// Events that are remembered to be known to Google.
+const EVENTS_CACHED_MAX: usize = 128;
 
 /// How long somebody waits who wants a ticket in Google's wallet, while Google is told of the event.
 const INTRODUCE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -38,7 +40,7 @@ impl Default for GoogleWallet {
     fn default() -> Self {
         Self {
             introduces: OnceLock::new(),
-            introduced: Cache::new(LAYOUTS_CACHED_MAX),
+            introduced: Cache::new(EVENTS_CACHED_MAX),
         }
     }
 }

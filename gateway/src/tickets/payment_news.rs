@@ -23,7 +23,7 @@ use uuid::Uuid;
 
 use super::payments::Concerned;
 use crate::calls::Operation;
-use crate::connection::http::{Problem, Sent, ok};
+use crate::connection::http::{Body, Problem, ok};
 use crate::convert::from_hex;
 use crate::failure::Failure;
 use crate::grid::Grid;
@@ -45,7 +45,7 @@ async fn hear(
     State(shared): State<Arc<Shared>>,
     Path(provider): Path<String>,
     headers: HeaderMap,
-    sent: Sent,
+    sent: Body,
 ) -> Result<Response, Problem> {
     let text = sent.text().await?;
     let settings = shared.payments.get();

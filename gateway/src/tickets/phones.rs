@@ -26,7 +26,7 @@ use uuid::Uuid;
 
 use super::printing::{self, KnownEvent};
 use crate::calls;
-use crate::connection::http::{Problem, Sent, ok};
+use crate::connection::http::{Body, Problem, ok};
 use crate::convert;
 use crate::failure::Failure;
 use crate::grid::Grid;
@@ -141,7 +141,7 @@ fn known_pass(
         .ok_or_else(|| Failure::new(ErrorCode::Unauthenticated, "this is another pass's token"))
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, schemars::JsonSchema)]
 pub(crate) struct Device {
     #[serde(rename = "pushToken")]
     push_token: String,
@@ -151,7 +151,7 @@ async fn keep(
     State(shared): State<Arc<Shared>>,
     Path((device, pass_type, serial)): Path<(String, String, String)>,
     headers: HeaderMap,
-    body: Sent,
+    body: Body,
 ) -> Result<Response, Problem> {
     let pass = known_pass(&shared, &headers, (&pass_type, &serial))?;
     let Device { push_token: push } = body.json().await?;
@@ -281,13 +281,13 @@ async fn show(
     Ok(([(header::CONTENT_TYPE, APPLE.media_type())], written).into_response())
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, schemars::JsonSchema)]
 pub(crate) struct Logs {
     logs: Vec<String>,
 }
 
 /// What phones say is wrong with this service.
-async fn log(body: Sent) -> Result<Response, Problem> {
+async fn log(body: Body) -> Result<Response, Problem> {
     let Logs { logs } = body.json().await?;
     for line in logs.iter().take(8) {
         let line: String = line.chars().take(200).collect();

@@ -21,8 +21,11 @@ use tokio::sync::Notify;
 
 use super::hub::Hub;
 use super::registry::Parcel;
-use crate::limits::DELIVERIES_PER_TURN_MAX;
 use crate::tasks::Tasks;
+
+/// Whoever delivers gives way to other work after so many deliveries, each of which is at most one write. A larger
+/// audience is shared among the cores, so many at a time.
+const DELIVERIES_PER_TURN_MAX: usize = 64;
 
 impl Hub {
     /// Delivers messages, one after the other.

@@ -6,7 +6,8 @@ use bytes::Bytes;
 use grid_core::Cursor;
 use processing_unit::UserId;
 
-use crate::limits::EXPIRED_HOLDS_MAX;
+/// The last holds of an event that ran out, kept for their buyers in case they come back.
+const EXPIRED_HOLDS_MAX: usize = 1_024;
 
 /// A buyer's hold that has run out, as they are told.
 #[derive(Debug)]

@@ -14,8 +14,12 @@ use processing_unit::{Change, Unit};
 use tokio::time::Instant;
 
 use super::hub::Hub;
-use crate::limits::{FEED_AHEAD_MS_MAX, FEED_RETRY_MS};
 use crate::protocol::pace::Pace;
+
+/// A stopped feed is followed again after this long.
+const FEED_RETRY_MS: u64 = 200;
+/// A replica that is behind what was told of its partition for longer than this is of another history.
+const FEED_AHEAD_MS_MAX: u64 = 5_000;
 
 impl Hub {
     /// Starts a follower a partition. When this returns, the registry of every partition that this node

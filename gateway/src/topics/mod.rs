@@ -2,7 +2,7 @@
 //! serialised once as a whole WebSocket frame, to every subscriber on this gateway.
 //!
 //! ```text
-//!   feed of a partition ──► follower ──► Registry ──┬─ auction events, each ─┬─► Parcels ─► Outlets
+//!   feed of a partition ──► follower ──► Registry ──┬─ events, each ─────────┬─► Parcels ─► Outlets
 //!                              │                    │                        └─► Ring (for those who resume)
 //!                              └── once a pause ─────┴─ seats and prices ────────► Parcels ─► Outlets
 //!                                                      (the latest, for all of one pace)
@@ -17,7 +17,6 @@
 //! tell have turns of their own, so that nobody else waits for them.
 
 mod board;
-mod declared;
 mod delivery;
 mod expired;
 #[cfg(test)]
@@ -31,10 +30,11 @@ mod price;
 mod registry;
 mod retelling;
 mod ring;
+mod seats;
+mod stream;
 mod subscribe;
 mod subscribers;
 mod subscription;
-mod topic;
 
 pub(crate) use hub::Hub;
 pub(crate) use outlet::{EndReason, Outlet};

@@ -22,10 +22,17 @@ use processing_unit::{AuctionId, Change, EventId, Named, Query, auction, box_off
 use super::hub::Hub;
 use crate::failure::Failure;
 use crate::grid::Grid;
-use crate::limits::{CATCH_UP_TIMEOUT_MS, REPLAY_ENTRIES_MAX, REPLAY_TIMEOUT_MS};
 use crate::observe::ResumedFrom;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::topic::Topic;
+
+/// A resuming client's cursor may be at most this many log entries old, else it gets a snapshot.
+const REPLAY_ENTRIES_MAX: u64 = 1_000_000;
+/// A replay that takes longer, with the wait for its turn, gives way to a snapshot.
+const REPLAY_TIMEOUT_MS: u64 = 5_000;
+/// A cursor ahead of this gateway is waited for so long at the nearest replica, and then asked about at the
+/// leader for as long.
+const CATCH_UP_TIMEOUT_MS: u64 = 2_000;
 
 /// What a client says of what it has seen.
 #[derive(Clone, Debug, Default)]

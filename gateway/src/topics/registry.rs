@@ -17,27 +17,28 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use grid_core::{ChangeBatch, Cursor, PartitionId};
-use processing_unit::auction::AuctionView;
 use processing_unit::box_office::{self, SeatIndex, SeatStates};
-use processing_unit::domains::Fact;
-use processing_unit::{Change, Currency, Named, UserId, auction};
+use processing_unit::{Change, Currency, UserId};
 use uuid::Uuid;
 
 use super::board::Board;
-use super::declared::{self, DeclaredTopic};
-use super::messages::{auction_message, hold_expired_message, seats_message};
+use super::messages::{hold_expired_message, seats_message};
 use super::outlet::{EndReason, Outlet};
-use super::price::Price;
 use super::ring::{Told, as_told};
+use super::seats::{EventPast, EventTopic, NoBoard};
+use super::stream::{self, Snapshot, Stream};
 use super::subscribers::{Audience, SubscriberKey, Subscribers};
 use super::subscription::{Delivery, IfSlow};
-use super::topic::{AuctionTopic, EventPast, EventTopic, NoBoard};
-use crate::auctions;
 use crate::grid::EventLayout;
-use crate::limits::{IDLE_TOPIC_MS_MAX, IDLE_TOPICS_MAX};
 use crate::protocol::pace::Pace;
 use crate::protocol::topic::Topic;
 use crate::seats;
+
+/// Auctions and events of one partition that nobody watches any more and that are kept for those who come
+/// back; the one left longest goes first.
+const IDLE_TOPICS_MAX: usize = 64;
+/// And for how long they are kept.
+const IDLE_TOPIC_MS_MAX: u64 = 120_000;
 
 /// A message and those who get it.
 #[derive(Debug)]
@@ -54,9 +55,8 @@ pub(crate) struct Registry {
     partition: PartitionId,
     /// Every entry up to this index has been dispatched.
     position: u64,
-    auctions: BTreeMap<Uuid, AuctionTopic>,
+    streams: BTreeMap<Topic, Stream>,
     events: BTreeMap<Uuid, EventTopic>,
-    declared: BTreeMap<Topic, DeclaredTopic>,
     untold: Untold,
     /// Made, and not yet taken to be delivered.
     parcels: Vec<Parcel>,
@@ -67,9 +67,8 @@ impl Registry {
         Self {
             partition,
             position: 0,
-            auctions: BTreeMap::new(),
+            streams: BTreeMap::new(),
             events: BTreeMap::new(),
-            declared: BTreeMap::new(),
             untold: Default::default(),
             parcels: Vec::new(),
         }
@@ -86,13 +85,11 @@ impl Registry {
 
     /// The feed begins elsewhere: every subscriber must resume, nothing of the past can be trusted.
     pub(crate) fn restart(&mut self, index: u64) {
-        let auctions = std::mem::take(&mut self.auctions).into_values();
+        let streams = std::mem::take(&mut self.streams).into_values();
         let events = std::mem::take(&mut self.events).into_values();
-        let declared = std::mem::take(&mut self.declared).into_values();
-        let all = auctions
+        let all = streams
             .map(|topic| topic.subscribers)
-            .chain(events.map(|topic| topic.subscribers))
-            .chain(declared.map(|topic| topic.subscribers));
+            .chain(events.map(|topic| topic.subscribers));
         for outlet in all.flat_map(Subscribers::into_outlets) {
             outlet.end(EndReason::Resync);
         }
@@ -101,20 +98,22 @@ impl Registry {
         self.position = index;
     }
 
-    /// Returns the cursor after which the subscriber gets every event.
-    pub(crate) fn register_auction(
+    /// Returns the cursor after which the subscriber gets every event. Who watches `by_login` need not be of the topic's staff.
+    pub(crate) fn register(
         &mut self,
-        auction_id: Uuid,
-        currency: Currency,
+        (topic, currency): (Topic, Option<Currency>),
         (key, pace): (SubscriberKey, Pace),
+        by_login: bool,
         outlet: Arc<Outlet>,
     ) -> Cursor {
         let position = self.cursor();
-        self.auctions
-            .entry(auction_id)
-            .or_insert_with(|| AuctionTopic::new(currency, position))
-            .subscribers
-            .insert(key, pace, outlet);
+        let new = || Stream::new(currency, position);
+        let stream = self.streams.entry(topic).or_insert_with(new);
+        stream.subscribers.insert(key, pace, outlet);
+        match by_login {
+            true => stream.by_login.insert(key),
+            false => stream.by_login.remove(&key),
+        };
         position
     }
 
@@ -138,83 +137,49 @@ impl Registry {
         (self.cursor(), has_board)
     }
 
-    /// Returns the cursor after which the subscriber gets every event.
-    pub(crate) fn register_declared(
-        &mut self,
-        topic: Topic,
-        (key, is_manager): (SubscriberKey, bool),
-        outlet: Arc<Outlet>,
-    ) -> Cursor {
-        let position = self.cursor();
-        let new = || DeclaredTopic::new(position);
-        let topic = self.declared.entry(topic).or_insert_with(new);
-        topic.subscribers.insert(key, Pace::AsItComes, outlet);
-        topic.note_login(key, is_manager);
-        position
-    }
-
     pub(crate) fn unregister(&mut self, topic: Topic, key: SubscriberKey) {
-        if let Topic::Declared(..) = topic
-            && let Some(topic) = self.declared.get_mut(&topic)
-        {
-            topic.remove(key);
-        }
-        let Some(subscribers) = self.subscribers(topic) else {
+        let subscribers = match topic {
+            Topic::Event(id) => self.events.get_mut(&id).map(|event| &mut event.subscribers),
+            _ => self.streams.get_mut(&topic).map(|stream| {
+                stream.by_login.remove(&key);
+                &mut stream.subscribers
+            }),
+        };
+        let Some(subscribers) = subscribers else {
             return;
         };
         subscribers.remove(key);
-        if subscribers.idle_since().is_some() {
-            self.forget_idle();
-        }
-    }
-
-    fn subscribers(&mut self, topic: Topic) -> Option<&mut Subscribers> {
-        match topic {
-            Topic::Auction(id) => Some(&mut self.auctions.get_mut(&id)?.subscribers),
-            Topic::Event(id) => Some(&mut self.events.get_mut(&id)?.subscribers),
-            Topic::Declared(..) => Some(&mut self.declared.get_mut(&topic)?.subscribers),
+        match subscribers.idle_since() {
+            // Of people nothing is kept here: how they stand says all that they may have missed.
+            Some(_) if topic.is_own() => drop(self.streams.remove(&topic)),
+            Some(_) => self.forget_idle(),
+            None => {}
         }
     }
 
     /// Lets go of what nobody has watched for long, and of what was left first where that is too much.
     fn forget_idle(&mut self) {
-        let now = Instant::now();
-        let is_kept = |since: Option<Instant>| {
-            since.is_none_or(|since| {
-                now.duration_since(since) < Duration::from_millis(IDLE_TOPIC_MS_MAX)
-            })
-        };
-        self.auctions
-            .retain(|_, topic| is_kept(topic.subscribers.idle_since()));
-        self.events
-            .retain(|_, topic| is_kept(topic.subscribers.idle_since()));
-        // Of people nothing is kept here: how they stand says all that they may have missed.
-        self.declared.retain(|of, topic| match of.is_own() {
-            true => topic.subscribers.idle_since().is_none(),
-            false => is_kept(topic.subscribers.idle_since()),
-        });
-        let auctions = self
-            .auctions
+        let streams = self
+            .streams
             .iter()
-            .filter_map(|(id, topic)| Some((topic.subscribers.idle_since()?, Topic::Auction(*id))));
-        let declared = self
-            .declared
-            .iter()
-            .filter_map(|(of, topic)| Some((topic.subscribers.idle_since()?, *of)));
+            .map(|(of, stream)| (*of, &stream.subscribers));
         let events = self
             .events
             .iter()
-            .filter_map(|(id, topic)| Some((topic.subscribers.idle_since()?, Topic::Event(*id))));
-        let mut idle: Vec<(Instant, Topic)> = auctions.chain(events).chain(declared).collect();
-        if idle.len() <= IDLE_TOPICS_MAX {
-            return;
-        }
+            .map(|(id, event)| (Topic::Event(*id), &event.subscribers));
+        let idle = streams
+            .chain(events)
+            .filter_map(|(of, those)| Some((those.idle_since()?, of)));
+        let mut idle: Vec<(Instant, Topic)> = idle.collect();
         idle.sort_unstable();
-        for (_, topic) in idle.iter().take(idle.len() - IDLE_TOPICS_MAX) {
+        let too_many = idle.len().saturating_sub(IDLE_TOPICS_MAX);
+        let too_old = idle.partition_point(|(since, _)| {
+            since.elapsed() >= Duration::from_millis(IDLE_TOPIC_MS_MAX)
+        });
+        for (_, topic) in idle.iter().take(too_many.max(too_old)) {
             match topic {
-                Topic::Auction(id) => drop(self.auctions.remove(id)),
                 Topic::Event(id) => drop(self.events.remove(id)),
-                Topic::Declared(..) => drop(self.declared.remove(topic)),
+                _ => drop(self.streams.remove(topic)),
             }
         }
     }
@@ -231,11 +196,7 @@ impl Registry {
         if from > present {
             return None;
         }
-        let ring = match topic {
-            Topic::Auction(id) => &self.auctions.get(&id)?.ring,
-            Topic::Declared(..) => &self.declared.get(&topic)?.ring,
-            Topic::Event(_) => return None,
-        };
+        let ring = &self.streams.get(&topic)?.ring;
         Some((as_told(ring.since(from)?, (user, pace)), present))
     }
 
@@ -246,27 +207,22 @@ impl Registry {
         (from, upto): (Cursor, Cursor),
         older: &[Told],
     ) {
-        let ring = match topic {
-            Topic::Auction(id) => self.auctions.get_mut(&id).map(|topic| &mut topic.ring),
-            Topic::Declared(..) => self.declared.get_mut(&topic).map(|topic| &mut topic.ring),
-            Topic::Event(_) => None,
-        };
-        if let Some(ring) = ring {
-            ring.extend_back(from, upto, older);
+        if let Some(stream) = self.streams.get_mut(&topic) {
+            stream.ring.extend_back(from, upto, older);
         }
     }
 
-    /// Keeps an auction as it stood at a cursor, for the next who subscribes.
-    pub(crate) fn keep_view(&mut self, auction_id: Uuid, view: Arc<AuctionView>, position: Cursor) {
-        if let Some(topic) = self.auctions.get_mut(&auction_id) {
-            topic.keep_view(view, position);
+    /// Keeps how a topic stood at a cursor, for the next who subscribes.
+    pub(super) fn keep(&mut self, topic: Topic, snapshot: Snapshot, position: Cursor) {
+        if let Some(stream) = self.streams.get_mut(&topic) {
+            stream.keep(snapshot, position);
         }
     }
 
-    /// An auction as it stands at a cursor, if that is known here.
-    pub(crate) fn view(&self, auction_id: Uuid) -> Option<(Arc<AuctionView>, Cursor)> {
-        let (view, position) = self.auctions.get(&auction_id)?.view()?;
-        Some((view, position.max(self.cursor())))
+    /// How a topic stands at a cursor, if that is known here.
+    pub(super) fn snapshot(&self, topic: Topic) -> Option<(Snapshot, Cursor)> {
+        let (snapshot, position) = self.streams.get(&topic)?.snapshot()?;
+        Some((snapshot, position.max(self.cursor())))
     }
 
     /// The seats of an event after a cursor: a message about those that changed, as they stand at the
@@ -338,7 +294,7 @@ impl Registry {
 
     /// Dispatches a batch. What merges is to be told later (see [`Self::untold`]).
     pub(crate) fn dispatch(&mut self, batch: &ChangeBatch<Change>) {
-        if !self.auctions.is_empty() || !self.events.is_empty() || !self.declared.is_empty() {
+        if !self.streams.is_empty() || !self.events.is_empty() {
             for (seq, change) in batch.changes.iter().enumerate() {
                 let cursor = Cursor {
                     partition: self.partition,
@@ -346,15 +302,8 @@ impl Registry {
                     seq: u32::try_from(seq).unwrap_or(u32::MAX),
                 };
                 match change {
-                    Change::Auction(change) => {
-                        self.dispatch_auction(change, cursor, batch.at.as_millis());
-                    }
                     Change::BoxOffice(change) => self.dispatch_box_office(change, cursor),
-                    // Whoever waits is told by the lobby, from the room's marker.
-                    Change::WaitingRoom(_) => {}
-                    Change::Domain(Named(fact)) => {
-                        self.dispatch_declared(fact, cursor, batch.at.as_millis());
-                    }
+                    _ => self.dispatch_each(change, cursor, batch.at.as_millis()),
                 }
             }
         }
@@ -366,30 +315,31 @@ impl Registry {
         std::mem::take(&mut self.parcels)
     }
 
-    fn dispatch_auction(&mut self, change: &auction::Change, cursor: Cursor, at_ms: u64) {
-        let Some(auction_id) = change.auction_id() else {
+    fn dispatch_each(&mut self, change: &Change, cursor: Cursor, at_ms: u64) {
+        let Some(of) = stream::topic_of(change) else {
             return;
         };
-        let Some(topic) = self.auctions.get_mut(&auction_id.0) else {
+        let Some(topic) = self.streams.get_mut(&of) else {
             return;
         };
-        topic.change(cursor);
-        let Some(told) = told(change, topic.currency, cursor, at_ms) else {
+        topic.change(change, cursor);
+        let Some(told) = stream::told((of, topic.currency), change, cursor, at_ms) else {
             return;
         };
-        let of = Topic::Auction(auction_id.0);
         let merges = told.price.is_some();
         let waiting = topic.price_before(of, &told, &mut self.untold);
         self.parcels.extend(waiting);
-        topic.push(told.clone());
+        if !of.is_own() {
+            topic.push(told.clone());
+        }
         if topic.subscribers.idle_since().is_some() {
             return;
         }
         // Their own comes first, after which the one for everybody is nothing new to them.
-        if let Some((owner, Some(own))) = told.own {
+        if let Some((owner, Some(own))) = &told.own {
             self.parcels.push(Parcel {
-                delivery: own,
-                audience: topic.subscribers.of(owner, Pace::all()),
+                delivery: Arc::clone(own),
+                audience: topic.subscribers.of(*owner, Pace::all()),
             });
         }
         for pace in Pace::all() {
@@ -402,33 +352,11 @@ impl Registry {
             }
             self.parcels.push(Parcel {
                 delivery: Arc::clone(&told.shared),
-                audience: topic.subscribers.at(pace),
+                audience: match told.own {
+                    Some((user, None)) => topic.subscribers.but(user, pace),
+                    _ => topic.subscribers.at(pace),
+                },
             });
-        }
-    }
-
-    /// Tells a fact to those who watch what it changes.
-    fn dispatch_declared(&mut self, fact: &Fact, cursor: Cursor, at_ms: u64) {
-        let Some(of) = declared::topic_of(fact) else {
-            return;
-        };
-        let Some(topic) = self.declared.get_mut(&of) else {
-            return;
-        };
-        if let Some(staff) = fact.staff() {
-            topic.keep_staff(&staff);
-        }
-        let told = declared::told(of, fact, cursor, at_ms);
-        let audience = match told.own {
-            Some((user, _)) => topic.subscribers.but(user, Pace::AsItComes),
-            None => topic.subscribers.at(Pace::AsItComes),
-        };
-        self.parcels.push(Parcel {
-            delivery: Arc::clone(&told.shared),
-            audience,
-        });
-        if !of.is_own() {
-            topic.ring.push(told);
         }
     }
 
@@ -456,36 +384,17 @@ impl Registry {
     }
 }
 
-/// An auction's change as its subscribers are told; `None` when they are not.
-pub(super) fn told(
-    change: &auction::Change,
-    currency: Currency,
-    cursor: Cursor,
-    at_ms: u64,
-) -> Option<Told> {
-    let topic = Topic::Auction(change.auction_id()?.0);
-    let delivery = |is_own| {
-        let json = auction_message(change, currency, cursor, at_ms, is_own)?;
-        Some(Delivery::new((topic, cursor), &json, IfSlow::Wait))
-    };
-    Some(Told {
-        shared: delivery(false)?,
-        own: auctions::owner(change).map(|owner| (owner, delivery(true))),
-        price: Price::of(change, currency, at_ms),
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::Value;
 
     use super::*;
     use crate::grid::event_layout::tests::two_sections;
-    use crate::limits::BOARD_BACKLOG_MAX;
     use crate::topics::expired::ExpiredHolds;
     use crate::topics::fixtures::{
         ANNA, BEN, ID, at_once, batch, bid_of, deliver, expired, held, outlet, states, taken,
     };
+    use crate::topics::seats::BOARD_BACKLOG_MAX;
 
     fn bid(auction: Uuid) -> Change {
         bid_of(ANNA, auction, 10_000)
@@ -497,9 +406,19 @@ mod tests {
         let euro = Currency::from_code("EUR").expect("known");
         let (anna, ben) = (outlet(), outlet());
         registry.restart(7);
-        let from = registry.register_auction(ID, euro, at_once(ANNA, 1), Arc::clone(&anna));
+        let from = registry.register(
+            (Topic::Auction(ID), Some(euro)),
+            at_once(ANNA, 1),
+            false,
+            Arc::clone(&anna),
+        );
         assert_eq!(from, Cursor::after_entry(PartitionId(3), 7));
-        registry.register_auction(ID, euro, at_once(BEN, 2), Arc::clone(&ben));
+        registry.register(
+            (Topic::Auction(ID), Some(euro)),
+            at_once(BEN, 2),
+            false,
+            Arc::clone(&ben),
+        );
         let other = Uuid::from_u128(2);
         registry.dispatch(&batch(8, vec![bid(other), bid(ID)]));
         deliver(&mut registry);
@@ -567,7 +486,12 @@ mod tests {
         let mut registry = Registry::new(PartitionId(0));
         let euro = Currency::from_code("EUR").expect("known");
         let anna = outlet();
-        registry.register_auction(ID, euro, at_once(ANNA, 1), Arc::clone(&anna));
+        registry.register(
+            (Topic::Auction(ID), Some(euro)),
+            at_once(ANNA, 1),
+            false,
+            Arc::clone(&anna),
+        );
         registry.restart(100);
         assert_eq!(anna.ended(), Some(EndReason::Resync));
         assert_eq!(registry.cursor().index, 100);
@@ -577,12 +501,22 @@ mod tests {
     fn those_who_come_back_find_the_recent_past_though_everybody_was_gone() {
         let mut registry = Registry::new(PartitionId(0));
         let euro = Currency::from_code("EUR").expect("known");
-        let from = registry.register_auction(ID, euro, at_once(BEN, 1), outlet());
+        let from = registry.register(
+            (Topic::Auction(ID), Some(euro)),
+            at_once(BEN, 1),
+            false,
+            outlet(),
+        );
         registry.dispatch(&batch(1, vec![bid(ID)]));
         registry.unregister(Topic::Auction(ID), (BEN, 1));
         registry.dispatch(&batch(2, vec![bid(ID)]));
         assert_eq!(registry.take_parcels().len(), 2, "nobody gets the second");
-        registry.register_auction(ID, euro, at_once(ANNA, 2), outlet());
+        registry.register(
+            (Topic::Auction(ID), Some(euro)),
+            at_once(ANNA, 2),
+            false,
+            outlet(),
+        );
         let (events, upto) = registry
             .since(Topic::Auction(ID), from, (ANNA, Pace::AsItComes))
             .expect("known");
@@ -603,11 +537,20 @@ mod tests {
         let euro = Currency::from_code("EUR").expect("known");
         for number in 0..IDLE_TOPICS_MAX as u128 + 2 {
             let id = Uuid::from_u128(100 + number);
-            registry.register_auction(id, euro, at_once(ANNA, 1), outlet());
+            registry.register(
+                (Topic::Auction(id), Some(euro)),
+                at_once(ANNA, 1),
+                false,
+                outlet(),
+            );
             registry.unregister(Topic::Auction(id), (ANNA, 1));
         }
-        assert_eq!(registry.auctions.len(), IDLE_TOPICS_MAX);
-        assert!(!registry.auctions.contains_key(&Uuid::from_u128(100)));
+        assert_eq!(registry.streams.len(), IDLE_TOPICS_MAX);
+        assert!(
+            !registry
+                .streams
+                .contains_key(&Topic::Auction(Uuid::from_u128(100)))
+        );
     }
 
     #[test]

@@ -10,8 +10,10 @@ use processing_unit::UserId;
 
 use super::price::Price;
 use super::subscription::Delivery;
-use crate::limits::RING_EVENTS_MAX;
 use crate::protocol::pace::Pace;
+
+/// The last events of an auction that are kept for clients that come back.
+const RING_EVENTS_MAX: usize = 256;
 
 /// One event, as everybody gets it, and as the person whom it concerns does, if they do.
 #[derive(Clone, Debug)]

@@ -13,32 +13,35 @@ use grid::Read;
 use grid_core::Cursor;
 use processing_unit::auction::{Actor, AuctionView};
 use processing_unit::box_office::{self, SeatIndex};
-use processing_unit::{AuctionId, Change, EventId, Named, UserId};
+use processing_unit::{AuctionId, Change, Currency, EventId, UserId};
 use uuid::Uuid;
 
 use super::board::Board;
-use super::declared;
 use super::expired::ExpiredHolds;
 use super::hub::Hub;
 use super::messages::{hold_expired_message, seats_message};
 use super::outlet::Outlet;
 use super::past::{AskedPast, Missed, NoReplay, Past, Seen, replay};
-use super::registry::told;
-use super::ring::{Told, as_told};
+use super::ring::as_told;
+use super::seats::{EventPast, NoBoard};
+use super::stream;
 use super::subscribers::SubscriberKey;
-use super::topic::{EventPast, NoBoard};
 use crate::auctions;
-use crate::calls;
+use crate::calls::{self, Who};
 use crate::convert::now;
 use crate::failure::Failure;
 use crate::grid::EventLayout;
-use crate::limits::{BOARD_RETRY_AFTER_MS, REPLAY_EVENTS_MAX};
 use crate::observe::ResumedFrom;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::message::{self, SubscribedHead};
 use crate::protocol::pace::{Pace, updates_per_s};
 use crate::protocol::topic::Topic;
 use crate::seats;
+
+/// A resuming client gets at most this many events replayed, else a snapshot.
+const REPLAY_EVENTS_MAX: usize = 4_096;
+/// What a client is told to wait when an event's board cannot be had just now.
+const BOARD_RETRY_AFTER_MS: u64 = 500;
 
 /// How an opened subscription begins.
 #[derive(Debug)]
@@ -114,9 +117,10 @@ impl Hub {
         past: Past,
     ) -> Result<Opening, Failure> {
         let watched = calls::watched(kind).ok_or_else(|| Failure::not_found("no such topic"))?;
-        let registered = self.registry_of(topic.id()).register_declared(
-            topic,
-            (subscriber.key, subscriber.is_manager),
+        let registered = self.registry_of(topic.id()).register(
+            (topic, None),
+            (subscriber.key, Pace::AsItComes),
+            subscriber.is_manager,
             Arc::clone(&subscriber.outlet),
         );
         let by = Actor {
@@ -125,17 +129,16 @@ impl Hub {
         };
         // Whoever has missed something may have lost the right to know it meanwhile.
         let stands = calls::as_it_stands(&self.grid, by, (watched, topic.id()), registered);
-        let (data, position) = stands.await?;
-        let head = self.head(subscriber, topic, Pace::AsItComes);
-        let tell = |change: &Change, cursor, at_ms| match change {
-            Change::Domain(Named(fact)) if declared::topic_of(fact) == Some(topic) => {
-                Some(declared::told(topic, fact, cursor, at_ms))
-            }
-            _ => None,
+        let (data, position) = match watched.who {
+            Who::Anybody => self.present(topic, stands).await?,
+            _ => stands
+                .await
+                .map(|(data, position)| (Arc::new(data), position))?,
         };
+        let head = self.head(subscriber, topic, Pace::AsItComes);
         // How one's own stands says all that one may have missed.
         let past = if topic.is_own() { Past::Unasked } else { past };
-        let missed = |seen| self.missed((topic, &tell), seen, registered, subscriber);
+        let missed = |seen| self.missed((topic, None), seen, registered, subscriber);
         let mut messages = match self.resume(head, past, missed).await? {
             Resumed::Told(opening) => return Ok(opening),
             Resumed::Anew(messages) => messages,
@@ -192,26 +195,27 @@ impl Hub {
                 self.grid.auction_currency(AuctionId(id)).await?
             }
         };
-        let registered = self.registry_of(id).register_auction(
-            id,
-            currency,
+        let topic = Topic::Auction(id);
+        let registered = self.registry_of(id).register(
+            (topic, Some(currency)),
             (subscriber.key, subscriber.pace),
+            false,
             Arc::clone(&subscriber.outlet),
         );
-        let topic = Topic::Auction(id);
         let head = self.head(subscriber, topic, subscriber.pace);
-        let tell = |change: &Change, cursor, at_ms| match change {
-            Change::Auction(change) if change.auction_id() == Some(AuctionId(id)) => {
-                told(change, currency, cursor, at_ms)
-            }
-            _ => None,
-        };
-        let missed = |seen| self.missed((topic, &tell), seen, registered, subscriber);
+        let missed = |seen| self.missed((topic, Some(currency)), seen, registered, subscriber);
         let mut messages = match self.resume(head, past, missed).await? {
             Resumed::Told(opening) => return Ok(opening),
             Resumed::Anew(messages) => messages,
         };
-        let (view, position) = self.present_auction(id, registered).await?;
+        let stands = async {
+            let (view, reflected) = self
+                .grid
+                .auction(AuctionId(id), Read::AtLeast(registered))
+                .await?;
+            Ok((view, reflected.position))
+        };
+        let (view, position) = self.present(topic, stands).await?;
         let view = AuctionView::clone(&view);
         let mut view = auctions::auction(view, Some(subscriber.user()));
         // A snapshot goes to whoever watches; the host asks over HTTP.
@@ -223,10 +227,10 @@ impl Hub {
         })
     }
 
-    /// The events of a topic after what was seen, as that subscriber gets them. `tell` says what a change is for it.
+    /// The events of a topic after what was seen, as that subscriber gets them.
     async fn missed(
         &self,
-        (topic, tell): (Topic, &impl Fn(&Change, Cursor, u64) -> Option<Told>),
+        (topic, currency): (Topic, Option<Currency>),
         seen: Seen,
         registered: Cursor,
         subscriber: &Subscriber,
@@ -245,7 +249,10 @@ impl Hub {
                 (from, registered),
                 reach,
                 |cursor, batch, change| {
-                    events.extend(tell(change, cursor, batch.at.as_millis()));
+                    if stream::topic_of(change) == Some(topic) {
+                        let at_ms = batch.at.as_millis();
+                        events.extend(stream::told((topic, currency), change, cursor, at_ms));
+                    }
                     events.len() <= REPLAY_EVENTS_MAX
                 },
             );
@@ -259,27 +266,29 @@ impl Hub {
         self.recall(asker, (seen, registered), known, read).await
     }
 
-    /// An auction as it stands at or after `registered`: as it was last read, where nothing has happened since.
-    async fn present_auction(
+    /// A topic as it stands: as it was last read where nothing has happened since, else as `read` finds it. A crowd that comes at
+    /// once asks the grid once.
+    async fn present<T: Send + Sync + 'static>(
         &self,
-        id: Uuid,
-        registered: Cursor,
-    ) -> Result<(Arc<AuctionView>, Cursor), Failure> {
-        let known = || self.registry_of(id).view(id);
+        topic: Topic,
+        read: impl Future<Output = Result<(T, Cursor), Failure>>,
+    ) -> Result<(Arc<T>, Cursor), Failure> {
+        let known = || {
+            let (snapshot, position) = self.registry_of(topic.id()).snapshot(topic)?;
+            Some((snapshot.downcast().ok()?, position))
+        };
         if let Some(known) = known() {
             return Ok(known);
         }
-        let _turn = self.turn_of(id).await;
+        let _turn = self.turn_of(topic.id()).await;
         if let Some(known) = known() {
             return Ok(known);
         }
-        let read = Read::AtLeast(registered);
-        let (view, reflected) = self.grid.auction(AuctionId(id), read).await?;
-        let position = reflected.position;
-        let view = Arc::new(view);
-        self.registry_of(id)
-            .keep_view(id, Arc::clone(&view), position);
-        Ok((view, position))
+        let (snapshot, position) = read.await?;
+        let snapshot = Arc::new(snapshot);
+        self.registry_of(topic.id())
+            .keep(topic, snapshot.clone(), position);
+        Ok((snapshot, position))
     }
 
     async fn open_event(

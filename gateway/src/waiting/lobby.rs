@@ -12,12 +12,22 @@ use tickets::TicketSigner;
 use super::mailbox::Mailbox;
 use super::views::{pass_of, position, state_of, waiting_state};
 use crate::cache::Cache;
-use crate::limits::{
-    PASS_LOOK_MS, ROOMS_CACHED_MAX, TELLS_PER_ROUND_MAX, TOLD_FAR_MS, TOLD_MIDDLE_MS, TOLD_NEAR_MS,
-};
 use crate::protocol::message;
 use crate::protocol::topic::Topic;
 use crate::protocol::waiting::{Position, PositionData};
+
+/// Events that are remembered to have a waiting room.
+const ROOMS_CACHED_MAX: usize = 4_096;
+/// Whoever is near the front is told no more often than this...
+const TOLD_NEAR_MS: u64 = 900;
+/// ... whoever is farther away ...
+const TOLD_MIDDLE_MS: u64 = 5_000;
+/// ... and whoever is far away.
+const TOLD_FAR_MS: u64 = 15_000;
+/// How often it is looked whether the pass of somebody who waits here is over.
+const PASS_LOOK_MS: u64 = 3_000;
+/// People of one room that a round tells; the others are told in the next.
+const TELLS_PER_ROUND_MAX: usize = 4_000;
 
 /// Whoever has fewer ahead is told every round.
 const NEAR_RANKS: u32 = 200;

@@ -12,22 +12,23 @@
 //! the room's marker and the person's own rank; nothing is written when somebody is admitted.
 //!
 //! Invariants: what waits for a connection is one message an event at most; a round tells at most
-//! [`limits::TELLS_PER_ROUND_MAX`](crate::limits) people; a pass is told only to the person it is for.
+//! so many people as [`lobby`] says; a pass is told only to the person it is for.
 //!
 //! What it deliberately does not do: decide who is admitted, or who may hold seats. The partition does, by who
 //! asks; a pass lets a gateway say no to everybody else without asking it.
 
+mod asking;
 mod lobby;
 mod mailbox;
-mod operations;
+pub(crate) mod operations;
 mod pass;
+pub(crate) mod questions;
 mod queues;
-mod routes;
 mod teller;
 mod views;
 
 pub(crate) use lobby::Lobby;
-pub(crate) use operations::{check_pass, has_room, join, leave};
+pub(crate) use operations::check_pass;
+pub(crate) use questions::has_room;
 pub(crate) use queues::Queues;
-pub(crate) use routes::routes;
 pub(crate) use teller::tell_positions;

@@ -7,11 +7,15 @@ use processing_unit::EventId;
 use processing_unit::waiting_room::{Answer, Query, ROWS_MAX};
 use tickets::TicketSigner;
 
+use super::asking::{ask, marker_of};
 use super::lobby::Lobby;
-use super::operations::{ask, marker_of};
 use crate::failure::Failure;
 use crate::grid::Grid;
-use crate::limits::{PLACES_PER_ROUND_MAX, QUEUE_ROUND_MS};
+
+/// How far apart the rounds are in which those who wait are told where they are.
+const QUEUE_ROUND_MS: u64 = 1_000;
+/// People of one room about whom a round asks the partition.
+const PLACES_PER_ROUND_MAX: usize = 10_000;
 
 /// Tells everybody who waits on this node, once a round, for as long as the gateway runs. A round costs the
 /// grid one question an event, and one for every thousand people whose entry has news.

@@ -239,7 +239,7 @@ impl About<'_> {
             self.auction
         };
         let path = path.replace("{id}", id).replace("{bid_id}", self.bid);
-        let path = path.replace("{step}", "pause").replace("{section}", "A");
+        let path = path.replace("{section}", "A");
         let path = path
             .replace("{hold_id}", self.order)
             .replace("{ticket_id}", self.ticket);
@@ -258,7 +258,11 @@ impl About<'_> {
             "retry_refunds" => json!({"order_id": self.order}),
             "settle_refund" => json!({"order_id": self.order, "refund_id": NOTHING}),
             "set_time_zone" | "cancel_event" | "event_orders" => json!({}),
-            "create_waiting_room" => return json!({"rate_per_minute": 60}),
+            "create_waiting_room" | "rate_waiting_room" => json!({"rate_per_minute": 60}),
+            "open_waiting_room" | "pause_waiting_room" | "resume_waiting_room" => json!({}),
+            "start_auction" | "close_auction" | "cancel_auction" => {
+                return json!({"auction_id": self.auction});
+            }
             _ => return json!({}),
         };
         let fields = rest.as_object().expect("fields").clone();
@@ -317,7 +321,10 @@ async fn every_role_may_do_what_the_document_says_and_nothing_else() {
         for (name, objection) in names.iter().zip(&objections) {
             // Whether the token counts is another matter.
             if name != "authenticate" {
-                caller.check(row_of(&table, name, ""), name, objection);
+                let request = requests.iter().find(|(known, ..)| known == name);
+                let address = request.map(|(_, method, path)| format!("{method} {path}"));
+                let row = row_of(&table, name, &address.unwrap_or_default());
+                caller.check(row, name, objection);
             }
         }
         for (name, method, path) in &requests {
@@ -387,7 +394,7 @@ impl Sale {
             let scanned = json!({"event_id": event, "ticket_id": ticket, "seat": "A-1-1"});
             as_one("steward", 1, "/v1/tickets/let-in", scanned).await;
         }
-        if what == "step_waiting_room" {
+        if what.ends_with("_waiting_room") && what != "create_waiting_room" {
             let room = format!("/v1/events/{event}/waiting-room");
             as_one("host", 1, &room, json!({"rate_per_minute": 60})).await;
         }
@@ -439,12 +446,17 @@ async fn where_the_document_says_own_another_of_the_same_role_may_not() {
                 let check = |objection: &str| match number {
                     2 => assert_eq!(objection, "forbidden", "{what}"),
                     _ => {
-                        let is_allowed = ["", "not_found"].contains(&objection);
+                        let is_allowed = ["", "not_found"].contains(&objection)
+                            || (name == "open_waiting_room" && objection == "waiting_room_state");
                         assert!(is_allowed, "{what}: {objection}");
                     }
                 };
                 let sale = Sale::new(&grid, name).await;
-                let (mut path, data) = (sale.about().path(path), sale.about().data(name));
+                let (mut path, mut data) = (sale.about().path(path), sale.about().data(name));
+                // The address says it.
+                if path.starts_with("/v1/events/") {
+                    data.as_object_mut().expect("fields").remove("event_id");
+                }
                 if method == Method::GET {
                     path = format!("{path}?event_id={}", sale.event);
                 }

@@ -252,10 +252,24 @@ impl Api {
         body: &impl Serialize,
         key: Option<&str>,
     ) -> anyhow::Result<T> {
+        self.command(Method::POST, path, body, key).await
+    }
+
+    /// The same by any method.
+    ///
+    /// # Errors
+    /// As [`Self::get`].
+    pub async fn command<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        body: &impl Serialize,
+        key: Option<&str>,
+    ) -> anyhow::Result<T> {
         let body = serde_json::to_vec(body)?;
         let random = random_uuid()?.to_string();
         self.request(Request {
-            method: Method::POST,
+            method,
             path,
             body: Some(&body),
             key: Some(key.unwrap_or(&random)),

@@ -240,6 +240,21 @@ pub enum Command {
     },
 }
 
+impl Command {
+    /// The rules since which there is such a command, with these fields.
+    pub(crate) fn since(&self) -> u16 {
+        let Self::CreateAuction { auction, .. } = self else {
+            return 0;
+        };
+        let of_details = auction.item.details().map_or(0, Details::since);
+        let of_estimate = auction
+            .item
+            .estimate()
+            .map_or(0, |_| crate::rules::RULES_ESTIMATE);
+        of_details.max(of_estimate)
+    }
+}
+
 /// What was done.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the variants mirror the commands")]

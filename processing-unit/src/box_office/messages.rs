@@ -118,6 +118,20 @@ pub enum Command {
     },
 }
 
+impl Command {
+    /// The rules since which there is such a command.
+    pub(crate) const fn since(&self) -> u16 {
+        match self {
+            Self::ConfirmPaid { .. } => crate::rules::RULES_2026,
+            Self::CreateEvent { .. }
+            | Self::HoldSeats { .. }
+            | Self::HoldBestAvailable { .. }
+            | Self::Confirm { .. }
+            | Self::Release { .. } => 0,
+        }
+    }
+}
+
 /// What was done.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the variants mirror the commands")]

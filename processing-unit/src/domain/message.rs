@@ -158,6 +158,16 @@ impl FactKind {
         }
     }
 
+    /// Of one that all hear who watch the entity by this topic.
+    pub(crate) const fn public(name: &'static str, (topic, entity): (&'static str, Uuid)) -> Self {
+        let audience = Audience::Everybody { topic, entity };
+        Self {
+            name,
+            entity,
+            audience,
+        }
+    }
+
     /// Of one that those hear who run the entity: its topic, and who of them does not, if anybody.
     pub(crate) const fn for_staff(
         name: &'static str,
@@ -188,6 +198,13 @@ impl FactKind {
 pub enum Audience {
     /// Nobody.
     Log,
+    /// All who watch an entity.
+    Everybody {
+        /// By which they watch it.
+        topic: &'static str,
+        /// What they watch.
+        entity: Uuid,
+    },
     /// Those who run an entity.
     Staff {
         /// By which they watch it.

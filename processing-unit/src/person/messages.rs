@@ -31,8 +31,9 @@ pub const CODES_MAX: u8 = 5;
 /// Mails about what somebody bought that go to an address which nobody has confirmed; further ones wait for its code.
 pub const UNPROVEN_MAILS_MAX: usize = 16;
 
-/// Says who one is. What is left out stays as it is; an empty text takes it away.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+/// Says who one is. What is left out stays as it is; an empty text takes it away. No client may say what is proven, so this has
+/// no schema, and cannot be a call.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SetPerson {
     /// As it is to stand on tickets.
@@ -49,7 +50,6 @@ pub struct SetPerson {
     pub muted: Option<BTreeSet<Subject>>,
     /// Whether the login says that the address is theirs. The gateway decides that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
     pub is_proven: Option<bool>,
 }
 
@@ -100,7 +100,7 @@ pub struct EndLinks {
 }
 
 /// Shows the code that somebody was sent who came by a link in a mail, and wants to do more than to look.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ShowAccessCode {
     /// Its six digits.

@@ -145,6 +145,9 @@ refusals! {
     } => "older_rates",
 }
 
+/// By which the rates are watched.
+pub const TOPIC: &str = "rates";
+
 /// The rates have changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RatesSet {
@@ -154,7 +157,7 @@ pub struct RatesSet {
 
 impl message::Fact for RatesSet {
     fn kind(&self) -> FactKind {
-        FactKind::logged("rates_set", RATES_ID)
+        FactKind::public("rates_set", (TOPIC, RATES_ID))
     }
 }
 

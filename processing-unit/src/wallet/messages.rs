@@ -72,19 +72,17 @@ pub struct EndPayment {
     pub payment_id: Uuid,
 }
 
-/// Asks what one gets for money of another currency.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+/// Asks what one gets for money of another currency. No client may say the rate, so this has no schema, and cannot be a call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Quote {
     /// What is given.
     pub sell: Money,
     /// The code of the currency that is wanted.
     #[serde(with = "code")]
-    #[schemars(with = "String")]
     pub buy: Currency,
     /// Today's, which the gateway fills in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
     pub rate: Option<Rate>,
 }
 

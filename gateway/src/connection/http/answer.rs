@@ -28,7 +28,18 @@ pub(crate) fn ok<T: Serialize>(value: &T) -> Result<Response, Problem> {
 
 /// The same with what the answer reflects.
 pub(crate) fn ok_at<T: Serialize>(value: &T, reflected: Reflected) -> Result<Response, Problem> {
-    let mut response = ok(value)?;
+    answered(StatusCode::OK, value, Some(reflected))
+}
+
+pub(super) fn answered<T: Serialize>(
+    status: StatusCode,
+    value: &T,
+    reflected: Option<Reflected>,
+) -> Result<Response, Problem> {
+    let mut response = json(status, value)?;
+    let Some(reflected) = reflected else {
+        return Ok(response);
+    };
     if let Ok(text) = HeaderValue::from_str(&reflected.position.to_string()) {
         response.headers_mut().insert(POSITION_HEADER, text);
     }

@@ -4,26 +4,25 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::{Body, Bytes, to_bytes};
-use axum::extract::rejection::QueryRejection;
-use axum::extract::{FromRequest, FromRequestParts, Query, Request};
-use axum::http::HeaderMap;
+use axum::body::to_bytes;
+use axum::extract::{FromRequest, FromRequestParts, Request};
 use axum::http::request::Parts;
+use axum::http::{HeaderMap, Uri};
 use grid::Read;
 use grid_core::PartitionId;
-use serde::Deserialize;
+use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
 use super::problem::Problem;
 use super::unread::Unread;
-use crate::calls::Asker;
+use crate::calls::{Asker, Sent};
 use crate::failure::Failure;
-use crate::limits::{PAGE_LIMIT_DEFAULT, PAGE_LIMIT_MAX, SMALL_BODY_BYTES_MAX};
 use crate::people::{Caller, Identified};
 use crate::protocol::code::ErrorCode;
-use crate::protocol::shape;
-use crate::protocol::unread::{self, Purpose};
+use crate::protocol::page::Paging;
+use crate::protocol::shape::{self, BODY_BYTES_MAX};
+use crate::protocol::slips::{self, Purpose};
 use crate::shared::Shared;
 
 const KEY_HEADER: &str = "idempotency-key";
@@ -65,12 +64,12 @@ impl<S: Sync> FromRequestParts<S> for Known {
 }
 
 /// What was found out before the handler.
-fn identified(parts: &Parts) -> Option<Caller> {
+pub(super) fn identified(parts: &Parts) -> Option<Caller> {
     let found = parts.extensions.get::<Identified>();
     found.and_then(|found| found.0)
 }
 
-fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Failure> {
+pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Failure> {
     headers
         .get(KEY_HEADER)
         .map(|value| {
@@ -82,118 +81,36 @@ fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Failure> {
         .transpose()
 }
 
-/// A caller who need not be known.
+/// Which page of a list, from the query string.
 #[derive(Debug)]
-pub(crate) struct Anyone(pub(crate) Option<Caller>);
+pub(crate) struct Listing(pub(crate) Paging);
 
-impl<S: Sync> FromRequestParts<S> for Anyone {
+impl<S: Sync> FromRequestParts<S> for Listing {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
-        Ok(Self(identified(parts)))
-    }
-}
-
-/// A list's parameters; each list uses those it knows.
-#[derive(Debug, Default, Deserialize)]
-pub(crate) struct ListQuery {
-    limit: Option<usize>,
-    pub(crate) after: Option<String>,
-    pub(crate) status: Option<String>,
-    pub(crate) category: Option<String>,
-    pub(crate) q: Option<String>,
-}
-
-impl ListQuery {
-    /// Entries of a page.
-    pub(crate) fn limit(&self) -> usize {
-        self.limit
-            .unwrap_or(PAGE_LIMIT_DEFAULT)
-            .clamp(1, PAGE_LIMIT_MAX)
-    }
-
-    /// `after` as an id.
-    pub(crate) fn after_id(&self) -> Result<Option<Uuid>, Failure> {
-        self.after.as_deref().map(id).transpose()
-    }
-
-    /// `after` as a number.
-    pub(crate) fn after_number<N: std::str::FromStr>(&self) -> Result<Option<N>, Failure> {
-        self.after
-            .as_deref()
-            .map(|text| {
-                text.parse()
-                    .map_err(|_| Failure::bad_request("`after` is no cursor of this list"))
-            })
-            .transpose()
-    }
-}
-
-/// A list's parameters from the query string.
-#[derive(Debug)]
-pub(crate) struct Listing(pub(crate) ListQuery);
-
-impl<S: Send + Sync> FromRequestParts<S> for Listing {
-    type Rejection = Problem;
-
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
-        let query: Result<Query<ListQuery>, QueryRejection> =
-            Query::from_request_parts(parts, state).await;
-        match query {
-            Ok(Query(query)) => Ok(Self(query)),
-            Err(rejection) => Err(Failure::bad_request(rejection.body_text()).into()),
-        }
+        Ok(Self(Sent::Query(&parts.uri).read()?))
     }
 }
 
 /// How fresh an answer must be: `?read=stale`, perhaps with `&max_age_ms=500`, `?read=CURSOR`, or else the
 /// latest.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Fresh(Read);
-
-impl Fresh {
-    fn from_text(read: Option<&str>, max_age_ms: Option<&str>) -> Result<Self, Failure> {
-        if let Some(max_age_ms) = max_age_ms {
-            let age_max = max_age_ms.parse().map(Duration::from_millis);
-            return match (read, age_max) {
-                (Some("stale"), Ok(age_max)) => Ok(Self(Read::StaleWithin(age_max))),
-                _ => Err(Failure::bad_request(
-                    "`max_age_ms` is a number of milliseconds and goes with `read=stale`",
-                )),
-            };
+pub(super) fn fresh(uri: &Uri) -> Result<Read, Failure> {
+    let query = uri.query().unwrap_or_default();
+    let value = |name| query.split('&').find_map(|pair| pair.strip_prefix(name));
+    // A cursor's colons may come escaped.
+    let read = value("read=").map(|text| text.replace("%3A", ":").replace("%3a", ":"));
+    match (read.as_deref(), value("max_age_ms=").map(str::parse)) {
+        (None | Some("latest"), None) => Ok(Read::Linearizable),
+        (Some("stale"), None) => Ok(Read::Stale),
+        (Some("stale"), Some(Ok(age_ms))) => Ok(Read::StaleWithin(Duration::from_millis(age_ms))),
+        (_, Some(_)) => Err(Failure::bad_request(
+            "`max_age_ms` is a number of milliseconds and goes with `read=stale`",
+        )),
+        (Some(cursor), None) => {
+            let read = cursor.parse().map(Read::AtLeast);
+            read.map_err(|_| Failure::bad_request("`read` is `latest`, `stale` or a cursor"))
         }
-        match read {
-            None | Some("latest") => Ok(Self(Read::Linearizable)),
-            Some("stale") => Ok(Self(Read::Stale)),
-            Some(cursor) => match cursor.parse() {
-                Ok(cursor) => Ok(Self(Read::AtLeast(cursor))),
-                Err(_) => Err(Failure::bad_request(
-                    "`read` is `latest`, `stale` or a cursor",
-                )),
-            },
-        }
-    }
-
-    /// For a query of one partition; another partition's cursor says nothing about it.
-    pub(crate) fn of(self, partition: PartitionId) -> Result<Read, Failure> {
-        match self.0 {
-            Read::AtLeast(cursor) if cursor.partition != partition => Err(Failure::bad_request(
-                "the cursor in `read` is of another topic",
-            )),
-            read => Ok(read),
-        }
-    }
-}
-
-impl<S: Sync> FromRequestParts<S> for Fresh {
-    type Rejection = Problem;
-
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
-        let query = parts.uri.query().unwrap_or_default();
-        let value = |name| query.split('&').find_map(|pair| pair.strip_prefix(name));
-        // A cursor's colons may come escaped.
-        let read = value("read=").map(|text| text.replace("%3A", ":").replace("%3a", ":"));
-        Ok(Self::from_text(read.as_deref(), value("max_age_ms="))?)
     }
 }
 
@@ -211,15 +128,15 @@ pub(crate) fn partition(text: &str) -> Result<PartitionId, Failure> {
 
 /// A body that is still to be read, and where to note the fields in it that nobody reads.
 #[derive(Debug)]
-pub(crate) struct Sent {
-    body: Body,
+pub(crate) struct Body {
+    body: axum::body::Body,
     unread: Unread,
     timeout: Duration,
     /// The longest that the settings allow.
     bytes_max: usize,
 }
 
-impl FromRequest<Arc<Shared>> for Sent {
+impl FromRequest<Arc<Shared>> for Body {
     type Rejection = Infallible;
 
     async fn from_request(request: Request, shared: &Arc<Shared>) -> Result<Self, Infallible> {
@@ -233,12 +150,16 @@ impl FromRequest<Arc<Shared>> for Sent {
     }
 }
 
-impl Sent {
-    /// Reads a body of bounded length in bounded time.
-    async fn bytes(self, limit: usize) -> Result<(Bytes, Unread), Failure> {
+impl Body {
+    pub(super) fn unread(&self) -> Unread {
+        self.unread.clone()
+    }
+
+    /// Reads the text of a JSON body of a harmless shape and of at most so many bytes, in bounded time.
+    pub(super) async fn text_within(self, limit: usize) -> Result<String, Failure> {
         let reading = to_bytes(self.body, self.bytes_max.min(limit));
         match tokio::time::timeout(self.timeout, reading).await {
-            Ok(Ok(bytes)) => Ok((bytes, self.unread)),
+            Ok(Ok(bytes)) => harmless(bytes.into()),
             Ok(Err(error)) if is_length_limit(&error) => Err(Failure::new(
                 ErrorCode::MessageTooLarge,
                 "the body is too large",
@@ -248,31 +169,18 @@ impl Sent {
         }
     }
 
-    /// Reads the text of a JSON body of a harmless shape.
+    /// The same of the usual length.
     pub(crate) async fn text(self) -> Result<String, Failure> {
-        let (bytes, _) = self.bytes(SMALL_BODY_BYTES_MAX).await?;
-        shape::check(&bytes).map_err(|error| Failure::bad_request(error.to_string()))?;
-        String::from_utf8(bytes.into()).map_err(|_| Failure::bad_request("the body is no UTF-8"))
+        self.text_within(BODY_BYTES_MAX).await
     }
 
     /// Reads a JSON body.
-    pub(crate) async fn json<T: DeserializeOwned>(self) -> Result<T, Failure> {
-        let (bytes, unread) = self.bytes(SMALL_BODY_BYTES_MAX).await?;
-        parsed(&bytes, Purpose::Act, &unread)
-    }
-
-    /// The same of what creates something, with its canonical text.
-    pub(crate) async fn json_and_text<T: DeserializeOwned>(self) -> Result<(T, String), Failure> {
-        let (bytes, unread) = self.bytes(SMALL_BODY_BYTES_MAX).await?;
-        parsed_with_text(&bytes, &unread)
-    }
-
-    /// The same of any length that the settings allow.
-    pub(crate) async fn long_json_and_text<T: DeserializeOwned>(
-        self,
-    ) -> Result<(T, String), Failure> {
-        let (bytes, unread) = self.bytes(usize::MAX).await?;
-        parsed_with_text(&bytes, &unread)
+    pub(crate) async fn json<T: DeserializeOwned + JsonSchema>(self) -> Result<T, Failure> {
+        let unread = self.unread();
+        let read = slips::read(&self.text().await?, Purpose::Act, &|_| false);
+        let (value, fields) = read.map_err(Failure::bad_request)?;
+        unread.note(fields);
+        Ok(value)
     }
 }
 
@@ -281,64 +189,45 @@ fn is_length_limit(error: &axum::Error) -> bool {
         .is_some_and(|source| source.to_string().contains("length limit"))
 }
 
-/// Reads a JSON document of a harmless shape.
-///
-/// # Errors
-/// `bad_request`, with what is wrong in a few words.
-pub(crate) fn parsed<T: DeserializeOwned>(
-    bytes: &[u8],
-    purpose: Purpose,
-    unread: &Unread,
-) -> Result<T, Failure> {
-    shape::check(bytes).map_err(|error| Failure::bad_request(error.to_string()))?;
-    let (value, fields) = unread::read(bytes, purpose).map_err(Failure::bad_request)?;
-    unread.note(fields);
-    Ok(value)
-}
-
-/// The same of what creates something, with its canonical text for the fingerprint: field order does not matter.
-pub(crate) fn parsed_with_text<T: DeserializeOwned>(
-    bytes: &[u8],
-    unread: &Unread,
-) -> Result<(T, String), Failure> {
-    let value = parsed(bytes, Purpose::Create, unread)?;
-    let canonical: serde_json::Value = serde_json::from_slice(bytes)
-        .map_err(|error| Failure::bad_request(shape::reason(&error)))?;
-    Ok((value, canonical.to_string()))
+/// A body as text, unless it is none, or has a shape that no parser should be given.
+pub(crate) fn harmless(bytes: Vec<u8>) -> Result<String, Failure> {
+    shape::check(&bytes).map_err(|error| Failure::bad_request(error.to_string()))?;
+    String::from_utf8(bytes).map_err(|_| Failure::bad_request("the body is no UTF-8"))
 }
 
 #[cfg(test)]
 mod tests {
+    use axum::body::Body;
+
     use super::*;
+
+    fn read(query: &str) -> Result<Read, ErrorCode> {
+        let uri = format!("/?{query}").parse().expect("an address");
+        fresh(&uri).map_err(|failure| failure.code)
+    }
 
     #[test]
     fn freshness_is_the_latest_unless_asked_otherwise() {
-        let fresh = |text| Fresh::from_text(text, None).map(|fresh| fresh.of(PartitionId(3)));
-        assert_eq!(fresh(None), Ok(Ok(Read::Linearizable)));
-        assert_eq!(fresh(Some("latest")), Ok(Ok(Read::Linearizable)));
-        assert_eq!(fresh(Some("stale")), Ok(Ok(Read::Stale)));
+        assert_eq!(read(""), Ok(Read::Linearizable));
+        assert_eq!(read("read=latest"), Ok(Read::Linearizable));
+        assert_eq!(read("read=stale"), Ok(Read::Stale));
         let cursor = "3:17:0".parse().expect("a cursor");
-        assert_eq!(fresh(Some("3:17:0")), Ok(Ok(Read::AtLeast(cursor))));
-        let other = fresh(Some("4:17:0")).expect("a cursor");
-        assert_eq!(other.expect_err("another's").code, ErrorCode::BadRequest);
-        let nonsense = fresh(Some("soon")).expect_err("nonsense");
-        assert_eq!(nonsense.code, ErrorCode::BadRequest);
+        assert_eq!(read("read=3%3A17:0"), Ok(Read::AtLeast(cursor)));
+        assert_eq!(read("read=soon"), Err(ErrorCode::BadRequest));
     }
 
     #[test]
     fn a_stale_read_may_bound_its_age_and_no_other_read_may() {
         let half_a_second = Read::StaleWithin(Duration::from_millis(500));
-        let bounded = Fresh::from_text(Some("stale"), Some("500"));
-        assert_eq!(bounded, Ok(Fresh(half_a_second)));
-        for (read, age) in [
-            (None, "500"),
-            (Some("latest"), "500"),
-            (Some("3:17:0"), "500"),
-            (Some("stale"), "soon"),
-            (Some("stale"), "-1"),
+        assert_eq!(read("read=stale&max_age_ms=500"), Ok(half_a_second));
+        for query in [
+            "max_age_ms=500",
+            "read=latest&max_age_ms=500",
+            "read=3:17:0&max_age_ms=500",
+            "read=stale&max_age_ms=soon",
+            "read=stale&max_age_ms=-1",
         ] {
-            let refused = Fresh::from_text(read, Some(age)).expect_err("nonsense");
-            assert_eq!(refused.code, ErrorCode::BadRequest, "{read:?} {age}");
+            assert_eq!(read(query), Err(ErrorCode::BadRequest), "{query}");
         }
     }
 

@@ -12,9 +12,10 @@ use axum::response::{IntoResponse, Response};
 
 use uuid::Uuid;
 
-use super::price::price;
+use super::calls::{call_of, price};
 use super::problem::{Problem, no_method};
 use crate::admin::routes::PREFIX;
+use crate::calls::{CALLS, Call};
 use crate::failure::Failure;
 use crate::people::authorisation::{self, Ruling};
 use crate::people::{Caller, Identified, PeerAddress};
@@ -27,8 +28,9 @@ pub(super) async fn identify(
     request: Request,
     next: Next,
 ) -> Response {
+    let call = call_of(&request);
     let (mut parts, body) = request.into_parts();
-    match identified(&shared, &parts).await {
+    match identified(&shared, call, &parts).await {
         Ok(identified) => {
             parts.extensions.insert(identified);
             next.run(Request::from_parts(parts, body)).await
@@ -43,7 +45,11 @@ fn event_in(path: &str) -> Option<Uuid> {
     Uuid::try_parse(rest.split('/').next()?).ok()
 }
 
-async fn identified(shared: &Shared, request: &Parts) -> Result<Identified, Response> {
+async fn identified(
+    shared: &Shared,
+    call: Option<&Call>,
+    request: &Parts,
+) -> Result<Identified, Response> {
     let refuse = |failure: Failure| Problem::from(failure).into_response();
     let peer = request.extensions.get::<PeerAddress>().copied();
     let address = shared.identity.address_of(peer, &request.headers);
@@ -60,7 +66,12 @@ async fn identified(shared: &Shared, request: &Parts) -> Result<Identified, Resp
     let Some(pattern) = request.extensions.get::<MatchedPath>() else {
         return Ok(Identified(None));
     };
-    let action = match authorisation::ruling(&request.method, pattern.as_str()) {
+    let ruling = match call {
+        Some(call) => Ruling::For(call.action),
+        None if CALLS.iter().any(|call| call.path == pattern.as_str()) => Ruling::NoMethod,
+        None => authorisation::ruling(&request.method, pattern.as_str()),
+    };
+    let action = match ruling {
         Ruling::For(action) => action,
         Ruling::NoMethod => return Err(no_method().into_response()),
         Ruling::Nobody => {
@@ -81,7 +92,7 @@ async fn identified(shared: &Shared, request: &Parts) -> Result<Identified, Resp
     }
     allowed.map_err(refuse)?;
     if let Some(caller) = &caller {
-        let price = price(&request.method, &request.uri);
+        let price = price(call, &request.uri);
         let counted = shared.edge.user_request(caller, price);
         counted.map_err(refuse)?;
     }

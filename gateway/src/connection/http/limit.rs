@@ -8,7 +8,7 @@ use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
-use super::price::price;
+use super::calls::{call_of, price};
 use super::problem::Problem;
 use crate::edge::Peer;
 use crate::failure::Failure;
@@ -67,6 +67,6 @@ fn admit(shared: &Shared, request: &Request) -> Result<(), Failure> {
     };
     let address = PeerAddress(peer.address);
     let client = shared.identity.address_of(Some(address), request.headers());
-    let price = price(request.method(), request.uri());
+    let price = price(call_of(request), request.uri());
     shared.edge.request(peer, client, price)
 }

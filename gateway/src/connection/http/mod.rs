@@ -1,12 +1,12 @@
-//! The HTTP interface: all routes, and what handlers have in common. The handlers are in the rooms that they are
-//! about, each a few lines around a command or a query.
+//! The HTTP interface: all routes, and what handlers have in common. Most addresses are [`calls`]; what is no JSON
+//! or no client's has a handler in the room that it is about.
 
 mod answer;
+mod calls;
 pub(crate) mod extract;
 mod identify;
 mod limit;
 mod observe;
-mod price;
 mod probes;
 pub(crate) mod problem;
 mod route;
@@ -14,7 +14,5 @@ pub(crate) mod router;
 mod unread;
 
 pub(crate) use answer::{created, ok, ok_at};
-pub(crate) use extract::{Anyone, Fresh, Known, Listing, Sent, id, partition};
+pub(crate) use extract::{Body, Known, Listing, id, partition};
 pub(crate) use problem::Problem;
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) use unread::Unread;

@@ -10,15 +10,19 @@ use axum::response::{IntoResponse, Response};
 use grid::{CommandClass, REQUEST_LOG};
 use tracing::Instrument;
 
+use super::calls::call_of;
 use super::problem::Problem;
 use super::unread::Unread;
 use crate::connection::admission::WorkPermit;
 use crate::failure::Failure;
-use crate::limits::{REQUEST_ID_BYTES_MAX, SMALL_BODY_BYTES_MAX};
 use crate::observe::RequestKind;
 use crate::people::PeerAddress;
 use crate::protocol::code::ErrorCode;
+use crate::protocol::shape::BODY_BYTES_MAX;
 use crate::shared::Shared;
+
+/// Most bytes of a client's own id of its request; a longer one is replaced.
+const REQUEST_ID_BYTES_MAX: usize = 128;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
@@ -82,24 +86,6 @@ fn request_id(shared: &Shared, headers: &HeaderMap) -> HeaderValue {
         .unwrap_or(HeaderValue::from_static("unknown"))
 }
 
-/// Whether a request begins something, or ends what was begun: the same as its command says later (see
-/// `operations`). Taking a bid back frees nothing.
-fn class_of(method: &Method, path: &str) -> CommandClass {
-    let mut parts = path.split('/').skip(2);
-    let route = (parts.next(), parts.nth(1), parts.nth(1));
-    let is_draining = match route {
-        (Some("events"), Some("holds" | "queue"), None) => *method == Method::DELETE,
-        (Some("events"), Some("holds"), Some("confirm")) => *method == Method::POST,
-        (Some("auctions"), Some("close" | "cancel"), None) => *method == Method::POST,
-        _ => false,
-    };
-    if is_draining {
-        CommandClass::Draining
-    } else {
-        CommandClass::New
-    }
-}
-
 /// Whether an address is for clients, not for operators and their tools.
 fn is_of_clients(path: &str) -> bool {
     path.starts_with("/v1/")
@@ -112,58 +98,19 @@ fn admit(shared: &Shared, request: &Request) -> Result<Option<WorkPermit>, Failu
     if !is_of_clients(path) {
         return Ok(None);
     }
-    let class = class_of(request.method(), path);
+    let call = call_of(request);
+    let class = call.map_or(CommandClass::New, |call| call.class);
     let announced = request
         .headers()
         .get(header::CONTENT_LENGTH)
         .and_then(|value| value.to_str().ok()?.parse().ok());
     let has_body = request.headers().contains_key(header::TRANSFER_ENCODING);
-    let longest = body_bytes_max(shared, path);
+    let longest = call.map_or(0, |call| call.bytes_max).max(BODY_BYTES_MAX);
+    let longest = longest.min(shared.settings.body_bytes_max);
     let bytes = match announced {
         Some(bytes) => longest.min(bytes),
         None if has_body => longest,
         None => 0,
     };
     shared.admission.admit(class, bytes).map(Some)
-}
-
-/// The longest body that an address takes: a venue may be large, nothing else is.
-fn body_bytes_max(shared: &Shared, path: &str) -> usize {
-    let longest = shared.settings.body_bytes_max;
-    match path {
-        "/v1/events" => longest,
-        _ => longest.min(SMALL_BODY_BYTES_MAX),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_what_leaves_less_to_do_is_let_in_first() {
-        let draining = [
-            (Method::DELETE, "/v1/events/e/holds/h"),
-            (Method::DELETE, "/v1/events/e/queue"),
-            (Method::POST, "/v1/events/e/holds/h/confirm"),
-            (Method::POST, "/v1/auctions/a/close"),
-            (Method::POST, "/v1/auctions/a/cancel"),
-        ];
-        for (method, path) in draining {
-            assert_eq!(class_of(&method, path), CommandClass::Draining, "{path}");
-        }
-        let new = [
-            (Method::DELETE, "/v1/auctions/a/bids/b"),
-            (Method::DELETE, "/v1/auctions/a"),
-            (Method::DELETE, "/v1/anything/else"),
-            (Method::POST, "/v1/events/e/holds"),
-            (Method::POST, "/v1/events/close"),
-            (Method::POST, "/v1/auctions/a/start"),
-            (Method::GET, "/v1/events/e/holds/h/confirm"),
-            (Method::GET, "/v1/auctions/cancel"),
-        ];
-        for (method, path) in new {
-            assert_eq!(class_of(&method, path), CommandClass::New, "{path}");
-        }
-    }
 }

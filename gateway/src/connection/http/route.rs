@@ -20,9 +20,11 @@ use uuid::Uuid;
 use super::answer::ok;
 use super::problem::Problem;
 use crate::failure::Failure;
-use crate::limits::ROUTE_GATEWAYS_MAX;
 use crate::people::PeerAddress;
 use crate::shared::Shared;
+
+/// The most gateways that a client is told of.
+const ROUTE_GATEWAYS_MAX: usize = 16;
 
 /// What the client is about to watch or do.
 #[derive(Debug, Deserialize)]

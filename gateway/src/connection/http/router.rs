@@ -11,14 +11,14 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
 
 use super::problem::{Problem, no_method};
-use super::{identify, limit, observe, probes, route};
+use super::{calls, identify, limit, observe, probes, route};
 use crate::connection::upgrade::upgrade;
 use crate::failure::Failure;
 use crate::pages::Pages;
-use crate::people::{holdings, sessions};
+use crate::people::sessions;
 use crate::shared::{Shared, time_zone};
-use crate::tickets::{mails, payment_news, phones};
-use crate::{admin, auctions, calls, seats, waiting};
+use crate::tickets::{downloads, mails, payment_news, phones};
+use crate::{admin, seats};
 
 pub(crate) fn router(shared: Arc<Shared>) -> Router {
     let provider_origin = shared.identity.login().provider_origin();
@@ -28,10 +28,8 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .nest(admin::routes::PREFIX, admin::routes::routes())
         .route("/v1/route", get(route::route))
         .merge(sessions::routes())
-        .merge(holdings::routes())
-        .merge(auctions::routes())
-        .merge(seats::routes())
-        .merge(waiting::routes())
+        .merge(downloads::routes())
+        .route("/v1/events/{id}/layout", get(seats::map::show))
         .merge(calls::routes())
         .merge(payment_news::routes())
         .merge(mails::routes())

@@ -33,7 +33,7 @@ const LOGIN_OVER: [&str; 4] = [
 ];
 
 /// What a page wants tokens for.
-#[derive(Deserialize)]
+#[derive(Deserialize, schemars::JsonSchema)]
 #[serde(tag = "grant_type", rename_all = "snake_case")]
 pub(crate) enum Grant {
     AuthorizationCode {

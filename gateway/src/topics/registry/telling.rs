@@ -13,9 +13,9 @@ use crate::protocol::pace::Pace;
 use crate::protocol::topic::Topic;
 use crate::topics::messages::seats_message;
 use crate::topics::ring::Told;
+use crate::topics::stream::Stream;
 use crate::topics::subscribers::Audience;
 use crate::topics::subscription::{Delivery, IfSlow};
-use crate::topics::topic::AuctionTopic;
 
 impl Registry {
     /// The paces at which there is something to tell.
@@ -27,15 +27,13 @@ impl Registry {
     pub(crate) fn tell(&mut self, pace: Pace) {
         for topic in std::mem::take(&mut self.untold[pace.place()]) {
             match topic {
-                Topic::Auction(id) => {
-                    if let Some(auction) = self.auctions.get_mut(&id) {
-                        let audience = auction.subscribers.at(pace);
-                        self.parcels.extend(auction.tell_price(topic, audience));
+                Topic::Event(id) => self.tell_seats(id, pace),
+                _ => {
+                    if let Some(stream) = self.streams.get_mut(&topic) {
+                        let audience = stream.subscribers.at(pace);
+                        self.parcels.extend(stream.tell_price(topic, audience));
                     }
                 }
-                Topic::Event(id) => self.tell_seats(id, pace),
-                // Nothing of it merges.
-                Topic::Declared(..) => {}
             }
         }
     }
@@ -67,7 +65,7 @@ impl Registry {
     }
 }
 
-impl AuctionTopic {
+impl Stream {
     /// The price that waits for its time, for those who are about to get the next event at once.
     pub(super) fn price_before(
         &mut self,
@@ -140,7 +138,12 @@ mod tests {
     fn watcher(registry: &mut Registry, user: UserId, pace: Pace) -> Arc<Outlet> {
         let euro = Currency::from_code("EUR").expect("known");
         let outlet = outlet();
-        registry.register_auction(ID, euro, ((user, 1), pace), Arc::clone(&outlet));
+        registry.register(
+            (Topic::Auction(ID), Some(euro)),
+            ((user, 1), pace),
+            false,
+            Arc::clone(&outlet),
+        );
         outlet
     }
 

@@ -17,7 +17,8 @@ use crate::people::{link_to_stop, mail_code};
 use crate::wallets::{choose, euros, pay, provider};
 
 /// Operations that a grid of one node, or one that takes callers at their word, can only refuse.
-const REFUSED_HERE: [&str; 18] = [
+const REFUSED_HERE: [&str; 19] = [
+    "openWaitingRoom",
     "ticketApplePass",
     "ticketGooglePass",
     "guest",
@@ -167,6 +168,9 @@ impl Walk<'_> {
     async fn person(&mut self) {
         let set = json!({"name": "Ann", "mail": "ann@example.com", "language": "de", "muted": []});
         self.post("/v1/person/set", &[], with(1, set)).await;
+        let proven = with(1, json!({"mail": "ben@example.com", "is_proven": true}));
+        self.ask(Method::POST, "/v1/person/set", &[], proven, 400)
+            .await;
         let wrong = with(1, json!({"code": "none"}));
         let path = "/v1/person/confirm-mail";
         self.ask(Method::POST, path, &[], wrong, 409).await;
@@ -309,10 +313,14 @@ impl Walk<'_> {
         let best = with(2, json!({"quantity": 1, "best_available": true}));
         let holds = "/v1/events/{id}/holds";
         self.ask(Method::POST, holds, &[&id], best, 403).await;
-        let step = "/v1/events/{id}/waiting-room/{step}";
-        self.post(step, &[&id, "pause"], by(1)).await;
+        let step = |name| format!("{room}/{name}");
+        let open = with(1, json!({}));
+        self.ask(Method::POST, &step("open"), &[&id], open, 409)
+            .await;
+        self.post(&step("resume"), &[&id], by(1)).await;
+        self.post(&step("pause"), &[&id], by(1)).await;
         let rate = with(1, json!({"rate_per_minute": 120_000}));
-        self.post(step, &[&id, "rate"], rate).await;
+        self.post(&step("rate"), &[&id], rate).await;
         self.post(queue, &[&id], by(2)).await;
         self.ask(Method::GET, queue, &[&id], by(2), 200).await;
         self.ask(Method::DELETE, queue, &[&id], by(2), 200).await;
@@ -335,6 +343,16 @@ impl Walk<'_> {
         self.ask(Method::GET, "/v1/wallets", &[], by(1), 200).await;
         pay(self.grid, person(1)).await;
         let wanted = with(1, json!({"sell": euros("10.00"), "buy": "USD"}));
+        let mut own_rate = wanted.body.clone().expect("a body");
+        own_rate["rate"] = Value::Null;
+        self.ask(
+            Method::POST,
+            "/v1/wallets/quote",
+            &[],
+            with(1, own_rate),
+            400,
+        )
+        .await;
         let quoted = self.post("/v1/wallets/quote", &[], wanted).await;
         assert_eq!(quoted["buy"]["amount"], "11.00");
         let quote = with(1, json!({"quote_id": quoted["quote_id"]}));
@@ -465,7 +483,7 @@ impl Walk<'_> {
         for (who, name, data) in desk::calls(&filed["request_id"]) {
             let call = CALLS.iter().find(|call| call.name == name);
             let call = call.expect("in the table");
-            if call.is_order() {
+            if call.is_command() {
                 self.post(call.path, &[], with(who, data)).await;
                 continue;
             }

@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use super::desk;
 use super::document::Document;
-use crate::harness::{Client, Grid, auction_body, person, text};
+use crate::harness::{Client, Grid, auction_body, event_body, person, text};
 use crate::orders::{hold, order_at};
 use crate::wallets::{choose, euros, pay, provider};
 
@@ -168,6 +168,107 @@ impl Talk {
         assert_eq!(held["type"], "reply", "{held}");
     }
 
+    /// What has an address is a message too, with what that says among its data.
+    async fn by_data(&mut self, grid: &Grid) {
+        let (mut host, mut buyer) = (grid.connect(person(7)).await, grid.connect(person(8)).await);
+        let mut done = async |client: &mut Client, name: &str, data: Value| {
+            let answer = self.say(client, json!({"type": name, "data": data})).await;
+            assert_eq!(answer["type"], "reply", "{name}: {answer}");
+            answer["data"].clone()
+        };
+        let item = done(&mut host, "create_item", json!({"name": "Vase"})).await;
+        assert_eq!(done(&mut host, "item", item).await["name"], "Vase");
+        let mut lot = auction_body();
+        lot["details"] = json!({"delivery": "Picked up in Leeds"});
+        let made = done(&mut host, "create_auction", lot.clone()).await;
+        let auction = json!({"auction_id": made["auction_id"]});
+        done(&mut host, "start_auction", auction.clone()).await;
+        let mut bid = auction.clone();
+        bid["amount"] = json!("150.00");
+        let placed = buyer.data(json!({"type": "place_bid", "data": bid})).await;
+        let bids = done(&mut buyer, "bids", auction.clone()).await;
+        assert_eq!(bids["items"][0]["bid_id"], placed["bid_id"]);
+        let own = done(&mut buyer, "own_bids", json!({"limit": 1})).await;
+        assert_eq!(own["items"][0]["leads"], true);
+        let seen = done(&mut buyer, "auction", auction.clone()).await;
+        assert_eq!(
+            (&seen["details"], seen.get("reserve_price")),
+            (&lot["details"], None)
+        );
+        assert_eq!(
+            done(&mut host, "close_auction", auction).await["status"],
+            "ended"
+        );
+        let ended = done(&mut buyer, "auctions", json!({"status": "ended"})).await;
+        assert!(ended.to_string().contains(&text(&made["auction_id"])));
+        let made = done(&mut host, "create_auction", lot).await;
+        done(
+            &mut host,
+            "cancel_auction",
+            json!({"auction_id": made["auction_id"]}),
+        )
+        .await;
+
+        let made = done(&mut host, "create_event", event_body(60)).await;
+        let event = json!({"event_id": made["event_id"]});
+        let with = |name: &str, value: Value| json!({"event_id": made["event_id"], name: value});
+        let hold = json!({"type": "hold_seats", "data": with("seats", json!(["A-1-1"]))});
+        let held = buyer.data(hold).await;
+        let own = done(&mut buyer, "own_holds", json!({})).await;
+        assert_eq!(own["items"][0]["hold_id"], held["hold_id"]);
+        let seats = done(&mut buyer, "seats", with("section", json!("A"))).await;
+        assert!(text(&seats["states"]).starts_with("ha"), "{seats}");
+        for question in ["events", "own_tickets"] {
+            done(&mut buyer, question, json!({})).await;
+        }
+        done(
+            &mut host,
+            "create_waiting_room",
+            with("rate_per_minute", json!(1)),
+        )
+        .await;
+        done(
+            &mut host,
+            "rate_waiting_room",
+            with("rate_per_minute", json!(2)),
+        )
+        .await;
+        buyer
+            .data(json!({"type": "join_queue", "data": event}))
+            .await;
+        for name in [
+            "pause_waiting_room",
+            "resume_waiting_room",
+            "event",
+            "overview",
+            "waiting_order",
+        ] {
+            done(&mut host, name, event.clone()).await;
+        }
+        done(&mut buyer, "queue_place", event.clone()).await;
+        let room = done(&mut buyer, "waiting_room", event.clone()).await;
+        assert_eq!(room["rate_per_minute"], 2);
+        for name in ["tickets", "open_waiting_room"] {
+            let refused = self
+                .say(&mut buyer, json!({"type": name, "data": event}))
+                .await;
+            assert_eq!(refused["code"], "forbidden", "{refused}");
+        }
+        let mut slip = auction_body();
+        let reserve = slip
+            .as_object_mut()
+            .expect("fields")
+            .remove("reserve_price");
+        slip["reserve"] = reserve.expect("it has one");
+        let refused = host
+            .ask(json!({"type": "create_auction", "data": slip}))
+            .await;
+        assert!(
+            text(&refused["message"]).contains("`reserve_price` is"),
+            "{refused}"
+        );
+    }
+
     async fn wallets(&mut self, grid: &Grid) {
         let _provider = provider(grid).await;
         let mut client = grid.connect(person(1)).await;
@@ -180,6 +281,13 @@ impl Talk {
             .say(&mut client, call("set_rates", rates.clone()))
             .await;
         assert_eq!(refused["code"], "forbidden", "{refused}");
+        let mut watcher = grid.connect(person(2)).await;
+        let watch = json!({"type": "subscribe", "topic": "rates"});
+        let none = self.say(&mut watcher, watch.clone()).await;
+        assert_eq!(
+            (&none["type"], &none["data"]),
+            (&json!("snapshot"), &Value::Null)
+        );
         let manager = [("x-roles", "manager")];
         let set = grid.call(
             Method::POST,
@@ -189,7 +297,12 @@ impl Talk {
             Some(rates),
         );
         assert_eq!(set.await.0, StatusCode::OK);
-        self.say(&mut client, json!({"type": "rates"})).await;
+        let now = self.say(&mut client, json!({"type": "rates"})).await;
+        let told = self.told(&mut watcher, "rates_set").await;
+        assert_eq!(told["data"]["rates"], now["data"]);
+        // The snapshot that was kept for the next is not theirs any more.
+        let later = self.say(&mut grid.connect(person(3)).await, watch).await;
+        assert_eq!(later["data"], now["data"]);
         let money = json!({"money": euros("40.00")});
         self.say(&mut client, call("top_up", money)).await;
         self.told(&mut client, "payment_changed").await;
@@ -321,6 +434,7 @@ async fn every_described_message_is_as_described() {
     talk.auction(&grid).await;
     talk.seats(&grid).await;
     talk.waiting_room(&grid).await;
+    talk.by_data(&grid).await;
     talk.wallets(&grid).await;
     let mut client = grid.connect(person(1)).await;
     client.assert_alive().await;

@@ -6,6 +6,7 @@ use clap::Args;
 use gateway::calls::{self, CALLS, Call, Who};
 use serde_json::{Value, json};
 
+use crate::api::escape;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::table;
@@ -48,7 +49,7 @@ pub(crate) async fn run(context: &Context, args: CallArgs) -> anyhow::Result<()>
             .result(&schema, || description(call, &schema));
     }
     let api = context.api()?;
-    let sent = {
+    let mut sent = {
         let text = match args.with.as_deref() {
             Some("-") => {
                 let mut text = String::new();
@@ -62,12 +63,30 @@ pub(crate) async fn run(context: &Context, args: CallArgs) -> anyhow::Result<()>
         let sent = serde_json::from_str::<Value>(&text);
         sent.map_err(|error| Failure::Usage(format!("--with is no JSON: {error}")))?
     };
-    let answer: Value = match call.is_order() {
-        true => api.post(call.path, &sent, args.key.as_deref()).await?,
-        false => api.get(&format!("{}{}", call.path, query(&sent))).await?,
+    let path = address(call, &mut sent)?;
+    let answer: Value = match call.is_command() {
+        true => {
+            api.command(call.method.clone(), &path, &sent, args.key.as_deref())
+                .await?
+        }
+        false => api.get(&format!("{path}{}", query(&sent))).await?,
     };
     let text = || serde_json::to_string_pretty(&answer).unwrap_or_default();
     context.output.result(&answer, text)
+}
+
+/// Takes what stands in a call's address out of what is sent.
+fn address(call: &Call, sent: &mut Value) -> Result<String, Failure> {
+    let mut fields = call.address.iter();
+    let parts = call.path.split('/').map(|part| {
+        let Some(field) = part.starts_with('{').then(|| fields.next()).flatten() else {
+            return Ok(part.to_owned());
+        };
+        let given = sent.as_object_mut().and_then(|sent| sent.remove(field));
+        let given = given.as_ref().and_then(Value::as_str).map(escape);
+        given.ok_or_else(|| Failure::Usage(format!("--with lacks `{field}`, a text")))
+    });
+    Ok(parts.collect::<Result<Vec<_>, _>>()?.join("/"))
 }
 
 /// The fields of a question, behind its address.
@@ -86,8 +105,12 @@ fn query(sent: &Value) -> String {
 }
 
 fn list(context: &Context) -> anyhow::Result<()> {
-    let who = |call: &Call| match call.who {
+    let who = |call: &Call| match call.who() {
         Who::Anybody => "anybody",
+        Who::Watcher => "whoever may look around",
+        Who::Bidder => "bidders",
+        Who::Buyer => "bidders and buyers",
+        Who::Payer => "bidders, buyers and cashiers",
         Who::Owner => "whoever is known, also by a link in a mail",
         Who::Known => "whoever is known",
         Who::Seller => "hosts and managers",
@@ -103,7 +126,7 @@ fn list(context: &Context) -> anyhow::Result<()> {
         .collect();
     context.output.result(&all, || {
         let mut rows = table(["call", "who", "what it does"]);
-        for call in &CALLS {
+        for call in CALLS.iter() {
             rows.add_row([call.name.to_owned(), who(call).to_owned(), call.summary()]);
         }
         format!("{rows}\n\ngrid call NAME --describe says what it takes")

@@ -1,76 +1,21 @@
-//! One auction or event with those who watch it on this node.
+//! An event's seats with those who watch them on this gateway: they are told how seats stand, not each change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use grid_core::Cursor;
-use processing_unit::auction::AuctionView;
+use processing_unit::UserId;
 use processing_unit::box_office::{SeatIndex, SeatStates};
-use processing_unit::{Currency, UserId};
 
 use super::board::Board;
 use super::expired::ExpiredHolds;
-use super::price::Price;
-use super::ring::{Ring, Told};
 use super::subscribers::Subscribers;
 use crate::grid::EventLayout;
-use crate::limits::BOARD_BACKLOG_MAX;
 use crate::protocol::pace::Pace;
 
-#[derive(Debug)]
-pub(super) struct AuctionTopic {
-    pub(super) currency: Currency,
-    pub(super) subscribers: Subscribers,
-    pub(super) ring: Ring,
-    /// The price since the last event that was told by itself, and where it was changed last.
-    pub(super) price: Option<(Price, Cursor)>,
-    /// The auction as it stood at a cursor.
-    view: Option<(Arc<AuctionView>, Cursor)>,
-    /// Its last change, as far as it was seen here.
-    changed: Cursor,
-}
-
-impl AuctionTopic {
-    /// An auction that is watched from `position` on.
-    pub(super) fn new(currency: Currency, position: Cursor) -> Self {
-        Self {
-            currency,
-            subscribers: Subscribers::default(),
-            ring: Ring::new(position),
-            price: None,
-            view: None,
-            changed: position,
-        }
-    }
-
-    /// Notes a change, whether or not anybody is told of it.
-    pub(super) fn change(&mut self, cursor: Cursor) {
-        self.changed = cursor.max(self.changed);
-    }
-
-    /// Remembers the latest event.
-    pub(super) fn push(&mut self, told: Told) {
-        let earlier = self.price.map(|(price, _)| price);
-        self.price = told
-            .price
-            .map(|price| (price.after(earlier), told.cursor()));
-        self.ring.push(told);
-    }
-
-    /// Keeps the auction as it stood at a cursor.
-    pub(super) fn keep_view(&mut self, view: Arc<AuctionView>, position: Cursor) {
-        if self.view.as_ref().is_none_or(|(_, kept)| *kept < position) {
-            self.view = Some((view, position));
-        }
-    }
-
-    /// The auction as it stands: what was kept, unless something has happened since.
-    pub(super) fn view(&self) -> Option<(Arc<AuctionView>, Cursor)> {
-        let (view, position) = self.view.as_ref()?;
-        (self.changed <= *position).then(|| (Arc::clone(view), *position))
-    }
-}
+/// Seat changes that wait while an event's board is being loaded.
+pub(super) const BOARD_BACKLOG_MAX: usize = 65_536;
 
 #[derive(Debug)]
 pub(super) struct EventTopic {

@@ -1,0 +1,152 @@
+//! What clients ask about items, auctions and bids.
+
+use std::cmp::Reverse;
+
+use axum::http::Method;
+use grid::Read;
+use processing_unit::auction::{self, Answer, Query};
+use processing_unit::{AuctionId, ItemId};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use uuid::Uuid;
+
+use super::views;
+use crate::calls::{Asked, At, Call, Price, Who};
+use crate::convert;
+use crate::failure::Failure;
+use crate::grid::{Grid, Reflected, scatter};
+use crate::protocol::page::{After, FirstOnes, Limit, Page, Paging};
+use crate::protocol::schema::AuctionStatus;
+use crate::protocol::view::{AuctionView, BidView, ItemView, OwnBidView};
+
+pub(crate) fn calls() -> Vec<Call> {
+    let get = |path| (Method::GET, path);
+    vec![
+        Call::new("item", get("/v1/items/{id}"), Who::Watcher, item).says("Asks for an item."),
+        Call::new("auctions", get("/v1/auctions"), Who::Watcher, list).priced(Price::AllPartitions),
+        Call::new("auction", get("/v1/auctions/{id}"), Who::Watcher, show)
+            .says("Asks for an auction."),
+        Call::new("bids", get("/v1/auctions/{id}/bids"), Who::Watcher, bids)
+            .says("Asks for an auction's bids, the newest first; `after` is the last one's number.")
+            .priced(Price::Entries),
+        Call::new("own_bids", get("/v1/me/bids"), Who::Owner, own_bids)
+            .says("Asks for the caller's bids, the newest first.")
+            .logged_as("own_holdings")
+            .priced(Price::AllPartitions),
+    ]
+}
+
+async fn item(asked: Asked<'_>, id: Uuid, (): ()) -> Result<ItemView, Failure> {
+    let (grid, item_id) = (asked.grid(), ItemId(id));
+    let partition = grid.layout.partition_of(id);
+    let told = grid.ask_auctions(partition, Query::Item { item_id }, Read::Linearizable);
+    match told.await?.0 {
+        Answer::Item(Some(item)) => Ok(views::item(item)),
+        Answer::Item(None) => Err(Failure::not_found("there is no such item")),
+        _ => Err(Failure::unexpected("an item was asked for")),
+    }
+}
+
+/// Asks for auctions, by id.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct AskAuctions {
+    limit: Limit,
+    after: After,
+    #[schemars(with = "Option<AuctionStatus>")]
+    status: Option<String>,
+    category: Option<String>,
+    /// Part of a title.
+    q: Option<String>,
+}
+
+async fn list(asked: Asked<'_>, (): (), list: AskAuctions) -> Result<Page<AuctionView>, Failure> {
+    let grid = asked.grid();
+    let status = list.status.as_deref().map(convert::status_from);
+    let (status, after) = (status.transpose()?, list.after.get()?.map(AuctionId));
+    let ask = |partition, limit| {
+        let query = Query::Auctions {
+            status,
+            category: list.category.clone(),
+            text: list.q.clone(),
+            after,
+            limit,
+        };
+        scatter::ask_auctions(grid, partition, query, |answer| match answer {
+            Answer::Auctions(auctions) => Some(auctions),
+            _ => None,
+        })
+    };
+    let limit = list.limit.get();
+    let id = |auction: &auction::AuctionView| auction.terms.auction_id;
+    let found = scatter::gather(grid.layout.iter(), limit, ask, id).await?;
+    let found = scatter::first(found, limit, id).into_iter();
+    let views = found.map(|auction| views::auction(auction, asked.by.viewer()));
+    Ok(Page::of(views.collect(), limit, |auction| {
+        auction.auction_id
+    }))
+}
+
+async fn show(asked: Asked<'_>, id: Uuid, (): ()) -> Result<At<AuctionView>, Failure> {
+    let (auction, reflected) = asked
+        .grid()
+        .auction(AuctionId(id), asked.read_of(id)?)
+        .await?;
+    Ok(At(views::auction(auction, asked.by.viewer()), reflected))
+}
+
+async fn bids(asked: Asked<'_>, id: Uuid, list: Paging) -> Result<At<Page<BidView>>, Failure> {
+    let (before, limit) = (list.after.get()?, list.limit.get());
+    let currency = asked.grid().auction_currency(AuctionId(id)).await?;
+    let told = ask_bids(
+        asked.grid(),
+        AuctionId(id),
+        (before, limit),
+        asked.read_of(id)?,
+    );
+    let (bids, reflected) = told.await?;
+    let views = bids
+        .iter()
+        .map(|bid| views::bid(bid, currency, asked.by.viewer()));
+    Ok(At(
+        Page::of(views.collect(), limit, |bid| bid.number),
+        reflected,
+    ))
+}
+
+/// At most `limit` bids of an auction, newest first, from the one before number `before` on.
+pub(crate) async fn ask_bids(
+    grid: &Grid,
+    auction_id: AuctionId,
+    (before, limit): (Option<u64>, usize),
+    read: Read,
+) -> Result<(Vec<auction::BidView>, Reflected), Failure> {
+    let query = Query::Bids {
+        auction_id,
+        before,
+        limit,
+    };
+    let partition = grid.layout.partition_of(auction_id.0);
+    match grid.ask_auctions(partition, query, read).await? {
+        (Answer::Bids(Some(bids)), reflected) => Ok((bids, reflected)),
+        (Answer::Bids(None), _) => Err(Failure::not_found("there is no such auction")),
+        _ => Err(Failure::unexpected("bids were asked for")),
+    }
+}
+
+async fn own_bids(asked: Asked<'_>, (): (), list: FirstOnes) -> Result<Page<OwnBidView>, Failure> {
+    let (grid, bidder, limit) = (asked.grid(), asked.by.user(), list.limit.get());
+    let ask = |partition, limit| {
+        let query = Query::BidsOf { bidder, limit };
+        scatter::ask_auctions(grid, partition, query, |answer| match answer {
+            Answer::BidsOf(bids) => Some(bids),
+            _ => None,
+        })
+    };
+    let newest = |own: &auction::OwnBidView| Reverse(own.bid.at);
+    let all = scatter::gather(grid.layout.iter(), limit, ask, newest).await?;
+    let bids = scatter::first(all, limit, |own| {
+        (newest(own), own.auction_id, Reverse(own.bid.number))
+    });
+    Ok(Page::only(bids.iter().map(views::own_bid)))
+}

@@ -1,0 +1,172 @@
+//! Calls that are a command or a question of a domain as it stands.
+
+use std::marker::PhantomData;
+
+use axum::http::Method;
+use grid::Read;
+use processing_unit::auction::Actor;
+use processing_unit::domains::{self, Answer, Order, Question};
+use processing_unit::order::OrderCommand;
+use processing_unit::{Command, Named, Reply, UserId, person};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use uuid::Uuid;
+
+use super::asked::{self, Asked};
+use super::call::{Call, Serve};
+use super::domains::{answer, check_allowed, plain, refused};
+use super::offered;
+use crate::failure::Failure;
+use crate::people::authorisation::Who;
+
+/// The longest command, in bytes. What is longer than anything that it can say is refused before the log has it.
+const COMMAND_BYTES_MAX: usize = 16 << 10;
+
+/// What a domain has answered: an `A`.
+pub(super) struct Told<A>(Value, PhantomData<fn() -> A>);
+
+impl<A> From<Value> for Told<A> {
+    fn from(value: Value) -> Self {
+        Self(value, PhantomData)
+    }
+}
+
+impl<A: JsonSchema> asked::Answer for Told<A> {
+    type Described = A;
+
+    fn view(&self) -> &impl Serialize {
+        &self.0
+    }
+}
+
+/// A command that sends an `S` and gets an `A`.
+pub(super) fn command<S, A>(name: &'static str, path: &'static str, who: Who) -> Call
+where
+    S: DeserializeOwned + JsonSchema + Into<Order> + Send + 'static,
+    A: JsonSchema + 'static,
+{
+    async fn serve<S: Into<Order>, A>(asked: Asked<'_>, (): (), sent: S) -> Done<A> {
+        let command = sent.into();
+        let said = said(&command);
+        execute(asked, &said, asked.by.caller.actor(), command)
+            .await
+            .map(Told::from)
+    }
+    prepared(name, path, who, serve::<S, A>)
+}
+
+/// The same where `serve` has to make the domain's command of what is sent.
+pub(super) fn prepared<S, A, F>(name: &'static str, path: &'static str, who: Who, serve: F) -> Call
+where
+    S: DeserializeOwned + JsonSchema + 'static,
+    A: JsonSchema + 'static,
+    F: for<'a> Serve<'a, (), S, Told<A>> + Send + Sync + 'static,
+{
+    Call::new(name, (Method::POST, path), who, serve).at_most(COMMAND_BYTES_MAX)
+}
+
+/// What came of a command or a question.
+pub(super) type Done<A> = Result<Told<A>, Failure>;
+
+/// A question that sends an `S` and gets an `A`.
+pub(super) fn inquiry<S, A>(name: &'static str, path: &'static str, who: Who) -> Call
+where
+    S: DeserializeOwned + JsonSchema + Into<Question> + Send + 'static,
+    A: JsonSchema + 'static,
+{
+    async fn serve<S: Into<Question>, A>(asked: Asked<'_>, (): (), sent: S) -> Done<A> {
+        tell(asked, sent.into()).await.map(Told::from)
+    }
+    Call::new(name, (Method::GET, path), who, serve::<S, A>)
+}
+
+/// A question that follows from who asks it.
+pub(super) trait Usual: JsonSchema {
+    fn asked_by(user: UserId) -> Question;
+}
+
+/// One that sends nothing and gets an `A`.
+pub(super) fn question<A: Usual + 'static>(
+    name: &'static str,
+    path: &'static str,
+    who: Who,
+) -> Call {
+    async fn serve<A: Usual>(asked: Asked<'_>, (): (), (): ()) -> Done<A> {
+        tell(asked, A::asked_by(asked.by.user()))
+            .await
+            .map(Told::from)
+    }
+    Call::new(name, (Method::GET, path), who, serve::<A>)
+}
+
+/// What tells a retry from another request: the client's own words, before anything is added to them.
+pub(super) fn said(command: &Order) -> String {
+    serde_json::to_string(command).unwrap_or_default()
+}
+
+/// Has the log carry a client's command out.
+pub(super) async fn execute(
+    asked: Asked<'_>,
+    said: &str,
+    by: Actor,
+    order: Order,
+) -> Result<Value, Failure> {
+    offered::check(asked.shared.settings.wallets, &order)?;
+    let bought = purchase(&order);
+    let done = async {
+        let operation = asked.on(asked.name, order.entity(by.user))?.text(said);
+        let command = Command::Domain(Named(domains::Command { by, order }));
+        let replied = operation.execute(command).await;
+        match replied.map_err(|failure| failure.too_new(&format!("`{}`", asked.name)))? {
+            Reply::Domain(Named(Ok(done))) => Ok(plain(&done)),
+            Reply::Domain(Named(Err(refusal))) => Err(refused(refusal)),
+            _ => Err(Failure::unexpected("another domain's reply")),
+        }
+    };
+    let done = done.await;
+    if let Some(what) = bought {
+        let purchases = &asked.shared.purchases;
+        purchases.note(&asked.by.caller, asked.name, what, done.as_ref().err());
+    }
+    done
+}
+
+/// The event, and the hold, order or ticket, of what belongs into the purchase log.
+fn purchase(order: &Order) -> Option<(Uuid, Uuid)> {
+    let Order::Tickets(order) = order else {
+        return None;
+    };
+    let subject = match order {
+        OrderCommand::Checkout(order) => order.hold_id.0,
+        OrderCommand::GiveBack(order) => order.order_id.0,
+        OrderCommand::PassOn(order) => order.ticket_id.0,
+        OrderCommand::Leave(order) => order.hold_id.0,
+        _ => return None,
+    };
+    Some((order.event_id().0, subject))
+}
+
+async fn tell(asked: Asked<'_>, question: Question) -> Result<Value, Failure> {
+    let by = asked.by.caller.actor();
+    let entity = question.entity(by.user);
+    let question = question.asked_by(by);
+    let (answer, _) = answer(asked.grid(), entity, question, Read::Linearizable).await?;
+    check_allowed(&answer)?;
+    let answer = match answer {
+        Answer::Person(person::Answer::Person(told)) if entity == by.user.0 => {
+            let login = asked.shared.identity.introduction(by.user);
+            let login = login.map(|known| person::LoginSays {
+                name: known.name,
+                mail: known.mail,
+            });
+            Answer::Person(person::Answer::Person(person::Person { login, ..told }))
+        }
+        answer => answer,
+    };
+    match plain(&answer) {
+        Value::Null => Err(Failure::not_found("there is nothing yet")),
+        answer => Ok(answer),
+    }
+}

@@ -1,0 +1,108 @@
+//! The calls' addresses in `openapi.json`.
+
+use serde_json::{Value, json};
+
+use super::described::{Described, MARK, forget_declared, never_null};
+use crate::calls::{CALLS, Call, Who};
+use crate::protocol::schema::whole;
+
+pub(super) fn amend(described: &Described, document: &mut Value) {
+    let paths = document["paths"].as_object_mut().expect("an object");
+    paths.values_mut().for_each(forget_declared);
+    paths.retain(|_, path| *path != json!({}));
+    for call in CALLS.iter() {
+        let mut operation = operation(call, &described.calls[call.name]);
+        let methods = &mut document["paths"][call.path];
+        let method = call.method.as_str().to_lowercase();
+        assert!(
+            methods[&method].is_null(),
+            "{} is described by hand too",
+            call.name
+        );
+        methods[method] = operation.clone();
+        if call.takes_put {
+            operation["operationId"] = camel(&format!("{}_again", call.name)).into();
+            methods["put"] = operation;
+        }
+    }
+}
+
+fn operation(call: &Call, (sent, answer): &(Option<Value>, Value)) -> Value {
+    let content = |schema| json!({"application/json": {"schema": schema}});
+    let parameter = |name| json!({"$ref": format!("#/components/parameters/{name}")});
+    let mut done = json!({"description": "Done.", "content": content(answer)});
+    let mut parameters = in_path(call);
+    let mut operation = json!({
+        MARK: true,
+        "operationId": camel(call.name),
+        "summary": call.summary(),
+        "security": match call.who() {
+            Who::Anybody | Who::Watcher => json!([]),
+            _ => json!([{"trusted": []}, {"token": []}]),
+        },
+    });
+    let mut refusals = vec!["400", "401", "403", "404", "503"];
+    if call.is_command() {
+        parameters.push(parameter("IdempotencyKey"));
+        refusals.extend(["409", "410"]);
+        if let Some(sent) = sent {
+            operation["requestBody"] = json!({"required": true, "content": content(sent)});
+            refusals.push("413");
+        }
+    } else {
+        parameters.extend(call.sent.map(whole).iter().flat_map(in_query));
+    }
+    if call.is_positioned {
+        parameters.extend(["read", "max_age_ms"].map(parameter));
+        done["headers"] = json!({
+            "grid-age-ms": {"$ref": "#/components/headers/age"},
+            "grid-position": {"description": "The cursor that the answer reflects.", "schema": {"type": "string"}},
+        });
+    }
+    operation["parameters"] = parameters.into();
+    operation["responses"][call.status.as_str()] = done;
+    for status in refusals {
+        operation["responses"][status] = json!({"$ref": "#/components/responses/Problem"});
+    }
+    operation
+}
+
+fn in_path(call: &Call) -> Vec<Value> {
+    let parts = call.path.split('/');
+    let names = parts.filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
+    let parameter =
+        |name| json!({"name": name, "in": "path", "required": true, "schema": {"type": "string"}});
+    names.map(parameter).collect()
+}
+
+/// The fields of a question, which stand in its address.
+fn in_query(schema: &Value) -> Vec<Value> {
+    let required = schema["required"].as_array().cloned().unwrap_or_default();
+    let fields = schema["properties"].as_object().into_iter().flatten();
+    let fields = fields.map(|(name, field)| {
+        let mut schema = field.clone();
+        never_null(&mut schema);
+        let of = schema.as_object_mut().expect("an object");
+        of.remove("default");
+        let words = of
+            .remove("description")
+            .unwrap_or_else(|| "Only those that have this.".into());
+        json!({
+            "name": name,
+            "in": "query",
+            "required": required.contains(&json!(name)),
+            "description": words,
+            "schema": schema,
+        })
+    });
+    fields.collect()
+}
+
+fn camel(name: &str) -> String {
+    let mut words = name.split('_');
+    let first = words.next().unwrap_or_default().to_owned();
+    words.fold(first, |name, word| {
+        let (head, tail) = word.split_at(1);
+        name + &head.to_uppercase() + tail
+    })
+}

@@ -1,0 +1,101 @@
+//! The calls' types in `calls.d.ts`.
+
+use std::fmt::Write as _;
+
+use processing_unit::domains::REFUSAL_CODES;
+use serde_json::{Value, json};
+
+use super::described::Described;
+use crate::calls::named;
+
+/// The type that a schema describes.
+fn typescript(schema: &Value) -> String {
+    if let Some(reference) = schema["$ref"].as_str() {
+        return reference.rsplit('/').next().unwrap_or_default().to_owned();
+    }
+    if let Some(value) = schema.get("const") {
+        return value.to_string();
+    }
+    for choice in ["anyOf", "oneOf"] {
+        if let Some(types) = schema[choice].as_array() {
+            return types.iter().map(typescript).collect::<Vec<_>>().join(" | ");
+        }
+    }
+    if let Some(values) = schema["enum"].as_array() {
+        let values = values.iter().map(ToString::to_string);
+        return values.collect::<Vec<_>>().join(" | ");
+    }
+    match &schema["type"] {
+        Value::Array(types) => {
+            let types = types.iter().map(|kind| {
+                let mut one = schema.clone();
+                one["type"] = kind.clone();
+                typescript(&one)
+            });
+            types.collect::<Vec<_>>().join(" | ")
+        }
+        Value::String(kind) => match kind.as_str() {
+            "integer" | "number" => "number".to_owned(),
+            "array" => format!("Array<{}>", typescript(&schema["items"])),
+            "object" => match schema
+                .get("additionalProperties")
+                .filter(|of| of.is_object())
+            {
+                Some(of) => format!("Record<string, {}>", typescript(of)),
+                None => fields(schema),
+            },
+            other => other.to_owned(),
+        },
+        _ => "unknown".to_owned(),
+    }
+}
+
+fn fields(schema: &Value) -> String {
+    let required = schema["required"].as_array().cloned().unwrap_or_default();
+    let mut text = "{\n".to_owned();
+    let properties = schema["properties"].as_object().into_iter().flatten();
+    for (name, property) in properties {
+        if let Some(words) = property["description"].as_str() {
+            let words = words.replace('\n', " ");
+            writeln!(text, "  /** {words} */").expect("in memory");
+        }
+        let mark = if required.contains(&json!(name)) {
+            ""
+        } else {
+            "?"
+        };
+        let kind = typescript(property);
+        writeln!(text, "  {name}{mark}: {kind};").expect("in memory");
+    }
+    text + "}"
+}
+
+pub(super) fn types(described: &Described) -> String {
+    let mut text =
+        "/** Types of what `Spacegrid.call` sends and gets. Made of the gateway's table. */\n"
+            .to_owned();
+    for (name, schema) in &described.schemas {
+        if let Some(words) = schema["description"].as_str() {
+            write!(text, "\n/** {} */", words.replace('\n', " ")).expect("in memory");
+        }
+        let kind = typescript(schema);
+        write!(text, "\nexport type {name} = {kind};\n").expect("in memory");
+    }
+    let codes = REFUSAL_CODES.map(|code| format!("\"{code}\"")).join(" | ");
+    write!(
+        text,
+        "\n/** Why nothing was done. */\nexport type RefusalCode = {codes};\n"
+    )
+    .expect("in memory");
+    text.push_str(
+        "\n/** By name: what is sent, and what comes back. */\nexport interface Calls {\n",
+    );
+    for (name, (sent, answer)) in &described.calls {
+        let with_address = named(name).filter(|call| !call.address.is_empty());
+        let sent = with_address.map_or_else(|| sent.clone(), |call| call.sent());
+        let sent = sent.as_ref().map_or("undefined".to_owned(), typescript);
+        let answer = typescript(answer);
+        writeln!(text, "  {name}: {{ sent: {sent}; answer: {answer} }};").expect("in memory");
+    }
+    text + "}\n"
+}

@@ -1,0 +1,138 @@
+//! Commands that the gateway makes of what clients send. What it vouches for, such as a rate, has no field in what they send.
+
+use std::collections::BTreeSet;
+
+use grid::Read;
+use processing_unit::domains::{self, Answer, Order, Question};
+use processing_unit::order::{self, Admission, LetIn, MoveEvent, SaleRules, SetTimeZone};
+use processing_unit::person::{self, PersonSaved, Subject};
+use processing_unit::wallet::{self, Quoted};
+use processing_unit::{Money, RULES_TICKETS, TicketId, rates};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use tickets::{NotRead, TicketSigner, read_scanned};
+
+use super::asked::Asked;
+use super::declared::{Done, Told, execute, said};
+use super::domains::{answer, refused};
+use super::offered;
+use crate::failure::Failure;
+use crate::people::{Role, profile};
+use crate::seats::zones;
+
+/// Asks what one gets for money of another currency.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Quote {
+    /// What is given.
+    sell: Money,
+    /// The code of the currency that is wanted.
+    #[serde(with = "processing_unit::money::code")]
+    #[schemars(with = "String")]
+    buy: processing_unit::Currency,
+}
+
+/// At today's rate.
+pub(super) async fn quote(asked: Asked<'_>, (): (), Quote { sell, buy }: Quote) -> Done<Quoted> {
+    let at = |rate| Order::from(wallet::Quote { sell, buy, rate });
+    offered::check(asked.shared.settings.wallets, &at(None))?;
+    let rates = answer(
+        asked.grid(),
+        rates::RATES_ID,
+        Question::Rates,
+        Read::Linearizable,
+    );
+    let (Answer::Rates(rates), _) = rates.await? else {
+        return Err(Failure::unexpected("the rates were asked for"));
+    };
+    let rate = rates.and_then(|rates| rates.between(sell.currency, buy));
+    as_made(asked, &said(&at(None)), at(rate)).await
+}
+
+/// Says who one is. What is left out stays as it is; an empty text takes it away.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SetPerson {
+    /// As it is to stand on tickets.
+    name: Option<String>,
+    /// Where mails go. A new address counts once its code was typed.
+    mail: Option<String>,
+    /// What mails are written in, such as `de` or `pt-BR`.
+    language: Option<String>,
+    /// What one does not want mails about.
+    muted: Option<BTreeSet<Subject>>,
+}
+
+/// With whether their login vouches for the address.
+pub(super) async fn set_person(asked: Asked<'_>, (): (), sent: SetPerson) -> Done<PersonSaved> {
+    let set = person::SetPerson {
+        name: sent.name,
+        mail: sent.mail,
+        language: sent.language,
+        muted: sent.muted,
+        is_proven: None,
+    };
+    let said = said(&set.clone().into());
+    let set = profile::complete(asked.shared, asked.by, set).await?;
+    as_made(asked, &said, set.into()).await
+}
+
+/// With the ticket that a code is.
+pub(super) async fn let_in(asked: Asked<'_>, (): (), mut scanned: LetIn) -> Done<Admission> {
+    let said = said(&scanned.clone().into());
+    let caller = asked.by.caller;
+    let mut by = caller.actor();
+    // Who stands at the doors lets people in to everybody's events. What others did there is not theirs to take back.
+    by.is_manager |= caller.roles.has(Role::Steward);
+    let done = match read_ticket(&asked.shared.signer, &mut scanned) {
+        Ok(()) => execute(asked, &said, by, scanned.into()).await,
+        Err(failure) => Err(failure),
+    };
+    asked.shared.metrics.scanned(done.as_ref().err());
+    done.map(Told::from)
+}
+
+fn read_ticket(signer: &TicketSigner, scanned: &mut LetIn) -> Result<(), Failure> {
+    let Some(code) = scanned.code.take() else {
+        return Ok(());
+    };
+    let refuse = |refusal| Err(refused(domains::Refusal::Tickets(refusal)));
+    match read_scanned(&signer.public_key(), &code) {
+        Ok(ticket) if ticket.event_id == scanned.event_id.0 => {
+            scanned.ticket_id = Some(TicketId(ticket.ticket_id));
+            scanned.seat = Some(ticket.seat);
+            Ok(())
+        }
+        Ok(_) | Err(NotRead::Unsigned) => refuse(order::Refusal::TicketEnded {}),
+        Err(NotRead::Unreadable) => refuse(order::Refusal::Unreadable {}),
+    }
+}
+
+/// With the zone's own name.
+pub(super) async fn set_time_zone(
+    asked: Asked<'_>,
+    (): (),
+    mut set: SetTimeZone,
+) -> Done<SaleRules> {
+    let said = said(&set.clone().into());
+    set.time_zone = set.time_zone.as_deref().map(zones::named).transpose()?;
+    as_made(asked, &said, set.into()).await
+}
+
+/// With the zone of the new hall.
+pub(super) async fn move_event(asked: Asked<'_>, (): (), mut moved: MoveEvent) -> Done<SaleRules> {
+    let said = said(&moved.clone().into());
+    moved.time_zone = match (&moved.time_zone, &moved.venue) {
+        (Some(zone), _) => Some(zones::named(zone)?),
+        (None, Some(venue)) if asked.grid().client.rules() >= RULES_TICKETS => {
+            zones::of_place(venue)
+        }
+        _ => None,
+    };
+    as_made(asked, &said, moved.into()).await
+}
+
+async fn as_made<A>(asked: Asked<'_>, said: &str, order: Order) -> Done<A> {
+    let done = execute(asked, said, asked.by.caller.actor(), order).await;
+    done.map(Told::from)
+}

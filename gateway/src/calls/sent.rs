@@ -1,0 +1,120 @@
+//! What comes with a call, by whichever way, and how it is read.
+
+use std::collections::BTreeMap;
+
+use axum::extract::Query;
+use axum::http::Uri;
+use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
+use serde_json::value::RawValue;
+use uuid::Uuid;
+
+use crate::failure::Failure;
+use crate::protocol::shape;
+use crate::protocol::slips::{self, Purpose};
+use crate::protocol::text::Text;
+
+/// Where the fields of a call stand. Its JSON has a harmless [`shape`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Sent<'a> {
+    /// In an address's query.
+    Query(&'a Uri),
+    /// In a body.
+    Body(&'a str),
+    /// In a message's `data`, with what the address would say.
+    Data(&'a str),
+    /// In a message itself, beside its `type`.
+    Message(&'a str),
+}
+
+impl<'a> Sent<'a> {
+    pub(crate) const fn json(self) -> &'a str {
+        match self {
+            Self::Query(_) => "{}",
+            Self::Body(json) | Self::Data(json) | Self::Message(json) => json,
+        }
+    }
+
+    /// Reads what a type has of it, and nothing else.
+    pub(crate) fn read<T: DeserializeOwned>(self) -> Result<T, Failure> {
+        let read = match self {
+            Self::Query(uri) => Query::try_from_uri(uri)
+                .map(|Query(read)| read)
+                .map_err(|error| error.body_text()),
+            _ => serde_json::from_str(self.json()).map_err(|error| shape::reason(&error)),
+        };
+        read.map_err(Failure::bad_request)
+    }
+
+    /// The same, with the fields that nobody reads; of those, slips are refused. A message has the fields of `address`, too.
+    pub(super) fn read_all<T: DeserializeOwned + JsonSchema>(
+        self,
+        purpose: Purpose,
+        address: &[String],
+    ) -> Result<(T, Vec<String>), Failure> {
+        let is_of_address = |name: &str| address.iter().any(|field| field == name);
+        let is_expected = |name: &str| match self {
+            Self::Query(_) | Self::Body(_) => false,
+            Self::Data(_) => is_of_address(name),
+            Self::Message(_) => is_of_address(name) || matches!(name, "type" | "id" | "key"),
+        };
+        slips::read(self.json(), purpose, &is_expected).map_err(Failure::bad_request)
+    }
+
+    /// What a message says in place of an address, by the names of these fields.
+    pub(super) fn address(self, fields: &[String]) -> Result<Vec<String>, Failure> {
+        if fields.is_empty() {
+            return Ok(Vec::new());
+        }
+        let given = serde_json::from_str::<BTreeMap<Text<'_>, &RawValue>>(self.json());
+        let given = given.map_err(|error| Failure::bad_request(shape::reason(&error)))?;
+        let part = |field: &String| {
+            let raw = given.get(&Text(field.into()));
+            let raw = raw.ok_or_else(|| Failure::bad_request(format!("`{field}` is missing")))?;
+            serde_json::from_str(raw.get())
+                .map_err(|_| Failure::bad_request(format!("`{field}` is a text")))
+        };
+        fields.iter().map(part).collect()
+    }
+}
+
+/// What stands in the braces of a call's address, in their order.
+pub(crate) trait Address: Sized {
+    /// `None` where an id is none.
+    fn read(parts: &[String]) -> Option<Self>;
+}
+
+impl Address for () {
+    fn read(_: &[String]) -> Option<()> {
+        Some(())
+    }
+}
+
+impl Address for Uuid {
+    fn read(parts: &[String]) -> Option<Self> {
+        Self::try_parse(parts.first()?).ok()
+    }
+}
+
+impl Address for String {
+    fn read(parts: &[String]) -> Option<Self> {
+        parts.first().cloned()
+    }
+}
+
+impl<T: Address> Address for (Uuid, T) {
+    fn read(parts: &[String]) -> Option<Self> {
+        Some((Uuid::read(parts)?, T::read(parts.get(1..)?)?))
+    }
+}
+
+/// What messages call the parts of an address: of `/v1/events/{id}/holds/{hold_id}`, `event_id` and `hold_id`.
+pub(super) fn fields_of(path: &str) -> Vec<String> {
+    let before = path.split('/');
+    let parts = before.clone().skip(1).zip(before);
+    let field = |(part, before): (&str, &str)| match part.strip_prefix('{')?.strip_suffix('}')? {
+        "id" => Some(format!("{}_id", before.strip_suffix('s')?)),
+        name => Some(name.to_owned()),
+    };
+    parts.filter_map(field).collect()
+}

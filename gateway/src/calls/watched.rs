@@ -1,0 +1,107 @@
+//! What clients watch besides auctions and events: a line a kind of topic. Its events are the facts whose audience names it.
+
+use grid::Read;
+use grid_core::Cursor;
+use processing_unit::UserId;
+use processing_unit::auction::Actor;
+use processing_unit::domains::{Own, Question};
+use processing_unit::{desk, order, rates, wallet};
+use serde_json::Value;
+use uuid::Uuid;
+
+use super::domains::{answer, check_allowed, plain};
+use crate::failure::Failure;
+use crate::grid::Grid;
+use crate::people::authorisation::Who;
+use crate::protocol::schema::{Describe, describe};
+use crate::protocol::topic::OWN;
+
+/// A kind of topic.
+#[derive(Debug)]
+#[cfg_attr(not(test), expect(dead_code, reason = "a test makes the documents"))]
+pub(crate) struct Watched {
+    /// By which messages name it.
+    pub(crate) name: &'static str,
+    /// Who may ask for it. Where that is anybody, all begin with the same snapshot.
+    pub(crate) who: Who,
+    /// What it is about where nobody says so.
+    usual: Uuid,
+    /// What it begins with. Whoever may not have the answer may not watch.
+    begins: fn(Uuid) -> Question,
+    /// That answer.
+    pub(super) snapshot: Describe,
+    /// The names of its facts, and what they say.
+    pub(super) events: &'static [(&'static str, Describe)],
+}
+
+pub(super) static WATCHED: &[Watched] = &[
+    Watched {
+        name: OWN,
+        who: Who::Known,
+        usual: Uuid::nil(),
+        begins: |person| Question::Own {
+            user: UserId(person),
+        },
+        snapshot: describe::<Own>,
+        events: &[
+            ("wallet_posted", describe::<wallet::Posted>),
+            ("payment_changed", describe::<wallet::PaymentChanged>),
+            ("own_order_changed", describe::<order::OrderChanged>),
+            ("ticket_came", describe::<order::TicketCame>),
+            ("own_request_changed", describe::<desk::OwnRequestChanged>),
+        ],
+    },
+    Watched {
+        name: desk::TOPIC,
+        who: Who::Known,
+        usual: desk::DESK_ID,
+        begins: |desk_id| {
+            let desk_id = Some(desk_id);
+            let asked = desk::AskDesk {
+                desk_id,
+                ..Default::default()
+            };
+            asked.into()
+        },
+        snapshot: describe::<desk::DeskNow>,
+        events: &[
+            ("request_changed", describe::<desk::RequestChanged>),
+            ("presence_changed", describe::<desk::PresenceChanged>),
+            ("desk_set", describe::<desk::DeskSet>),
+        ],
+    },
+    Watched {
+        name: rates::TOPIC,
+        who: Who::Anybody,
+        usual: rates::RATES_ID,
+        begins: |_| Question::Rates,
+        snapshot: describe::<Option<rates::Rates>>,
+        events: &[("rates_set", describe::<rates::RatesSet>)],
+    },
+];
+
+impl Watched {
+    /// What it is about, where a message says this. Of what everybody may watch there is one.
+    pub(crate) fn about(&self, id: Option<Uuid>) -> Uuid {
+        id.filter(|_| self.who != Who::Anybody)
+            .unwrap_or(self.usual)
+    }
+}
+
+/// The kind of a name.
+pub(crate) fn watched(name: &str) -> Option<&'static Watched> {
+    WATCHED.iter().find(|topic| topic.name == name)
+}
+
+/// What a topic is about, as it stands for somebody at or after a cursor.
+pub(crate) async fn as_it_stands(
+    grid: &Grid,
+    by: Actor,
+    (watched, id): (&Watched, Uuid),
+    registered: Cursor,
+) -> Result<(Value, Cursor), Failure> {
+    let asked = (watched.begins)(id).asked_by(by);
+    let (answer, position) = answer(grid, id, asked, Read::AtLeast(registered)).await?;
+    check_allowed(&answer)?;
+    Ok((plain(&answer), position))
+}

@@ -1,0 +1,127 @@
+//! The addresses of the table of calls.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{FromRequest, FromRequestParts, MatchedPath, RawPathParams, Request, State};
+use axum::http::{Method, Uri};
+use axum::response::Response;
+use axum::routing::{MethodFilter, on};
+use grid::Read;
+use uuid::Uuid;
+
+use super::answer::answered;
+use super::extract::{Body, fresh, idempotency_key, identified};
+use super::problem::Problem;
+use crate::calls::{Asker, CALLS, Call, Price, Sent};
+use crate::failure::Failure;
+use crate::people::Caller;
+use crate::protocol::shape::BODY_BYTES_MAX;
+use crate::shared::Shared;
+
+pub(super) fn routes() -> Router<Arc<Shared>> {
+    CALLS.iter().fold(Router::new(), |router, call| {
+        let method = MethodFilter::try_from(call.method.clone()).unwrap_or(MethodFilter::POST);
+        let methods = match call.takes_put {
+            true => method.or(MethodFilter::PUT),
+            false => method,
+        };
+        let serve = move |State(shared), request| serve(shared, call, request);
+        router.route(call.path, on(methods, serve))
+    })
+}
+
+/// The call that a request is, once it is routed.
+pub(super) fn call_of(request: &Request) -> Option<&'static Call> {
+    let pattern = request.extensions().get::<MatchedPath>()?.as_str();
+    let is_its = |call: &&Call| match *request.method() {
+        Method::HEAD => call.method == Method::GET,
+        Method::PUT => call.takes_put,
+        ref method => call.method == method,
+    };
+    CALLS
+        .iter()
+        .filter(|call| call.path == pattern)
+        .find(is_its)
+}
+
+/// What a request counts for in the rates of its address and its user.
+pub(super) fn price(call: Option<&Call>, uri: &Uri) -> u64 {
+    let price = match call {
+        Some(call) => call.price,
+        // A ticket that is to be printed is looked for everywhere.
+        None if uri.path().starts_with("/v1/me/") => Price::AllPartitions,
+        None => Price::One,
+    };
+    price.of(Sent::Query(uri))
+}
+
+async fn serve(shared: Arc<Shared>, call: &Call, request: Request) -> Result<Response, Problem> {
+    let (mut parts, body) = request.into_parts();
+    let nobody = || Caller::guest(Uuid::nil(), std::net::Ipv4Addr::UNSPECIFIED.into());
+    let caller = identified(&parts).unwrap_or_else(nobody);
+    let key = call.is_command().then(|| idempotency_key(&parts.headers));
+    let key = key.transpose()?.flatten();
+    let read = match call.is_positioned {
+        true => fresh(&parts.uri)?,
+        false => Read::Linearizable,
+    };
+    let address = RawPathParams::from_request_parts(&mut parts, &()).await;
+    let address = address.map_err(|_| Failure::bad_request("the address is no UTF-8"))?;
+    let address: Vec<_> = address.iter().map(|(_, part)| part.to_owned()).collect();
+    let uri = parts.uri.clone();
+    let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
+    let unread = body.unread();
+    let json = match call.is_command() && call.takes_something() {
+        true => Some(body.text_within(call.bytes_max.max(BODY_BYTES_MAX)).await?),
+        false => None,
+    };
+    let sent = json.as_deref().map_or(Sent::Query(&uri), Sent::Body);
+    let key = key.as_deref();
+    let done = call.carry_out((&shared, Asker { caller, key }), (&address, sent), read);
+    let done = done.await?;
+    unread.note(done.unread);
+    answered(call.status, &done.json, done.reflected)
+}
+
+#[cfg(test)]
+mod tests {
+    use grid::CommandClass;
+
+    use super::*;
+    use crate::calls::named;
+
+    #[test]
+    fn lists_count_for_what_they_ask() {
+        for (name, address, expected) in [
+            ("auctions", "/v1/auctions?q=nothing&limit=1", 10),
+            ("events", "/v1/events", 10),
+            ("own_bids", "/v1/me/bids", 10),
+            ("", "/v1/me/tickets/t/pdf", 10),
+            ("auction", "/v1/auctions/a", 1),
+            ("bids", "/v1/auctions/a/bids", 1),
+            ("bids", "/v1/auctions/a/bids?limit=250", 3),
+            ("bids", "/v1/auctions/a/bids?l%69mit=99999", 10),
+            ("place_bid", "/v1/auctions/a/bids?limit=250", 1),
+            ("tickets", "/v1/events/e/tickets?limit=many", 1),
+            ("overview", "/v1/events/e/seats", 1),
+            ("", "/", 1),
+        ] {
+            let uri = Uri::from_static(address);
+            assert_eq!(price(named(name), &uri), expected, "{address}");
+        }
+        let in_message = Sent::Data(r#"{"auction_id":"a","limit":250}"#);
+        assert_eq!(Price::Entries.of(in_message), 3);
+    }
+
+    #[test]
+    fn only_what_leaves_less_to_do_is_let_in_first() {
+        let draining = CALLS
+            .iter()
+            .filter(|call| call.class == CommandClass::Draining);
+        let names: Vec<_> = draining.map(|call| call.name).collect();
+        let expected = "close_auction cancel_auction confirm_hold release_hold leave_queue end_payment \
+                        check_out leave_seats look_again let_in undo_let_in";
+        assert_eq!(names.join(" "), expected);
+    }
+}

@@ -1,0 +1,84 @@
+//! Lists, a page at a time.
+
+use std::str::FromStr;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::failure::Failure;
+
+/// The most entries of a page.
+pub(crate) const PAGE_LIMIT_MAX: usize = 1_000;
+/// Entries of a page unless asked otherwise.
+const PAGE_LIMIT_DEFAULT: usize = 100;
+
+/// Entries of a page: 100 unless it says so, 1,000 at most.
+#[derive(Clone, Copy, Debug, Default, Deserialize, JsonSchema)]
+#[serde(transparent)]
+#[schemars(inline)]
+pub(crate) struct Limit(Option<usize>);
+
+impl Limit {
+    pub(crate) fn get(self) -> usize {
+        let asked = self.0.unwrap_or(PAGE_LIMIT_DEFAULT);
+        asked.clamp(1, PAGE_LIMIT_MAX)
+    }
+}
+
+/// `next` of the page before.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(transparent)]
+#[schemars(inline)]
+pub(crate) struct After(Option<String>);
+
+impl After {
+    /// As what the list is ordered by.
+    pub(crate) fn get<T: FromStr>(&self) -> Result<Option<T>, Failure> {
+        let read = self.0.as_deref().map(str::parse).transpose();
+        read.map_err(|_| Failure::bad_request("`after` is no cursor of this list"))
+    }
+}
+
+/// Which page.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct Paging {
+    pub(crate) limit: Limit,
+    pub(crate) after: After,
+}
+
+/// How many, of a list that has no further pages.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct FirstOnes {
+    pub(crate) limit: Limit,
+}
+
+/// One page of a list.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
+pub(crate) struct Page<T> {
+    pub(crate) items: Vec<T>,
+    /// Give it as `after` for the next page; absent on the last.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) next: Option<String>,
+}
+
+impl<T> Page<T> {
+    /// A list without further pages.
+    pub(crate) fn only(items: impl Iterator<Item = T>) -> Self {
+        Self {
+            items: items.collect(),
+            next: None,
+        }
+    }
+
+    /// A page that may have `limit` items; a full one names the cursor of its last.
+    pub(crate) fn of<C: ToString>(items: Vec<T>, limit: usize, cursor: impl Fn(&T) -> C) -> Self {
+        let last = items.last().filter(|_| items.len() == limit);
+        Self {
+            next: last.map(|last| cursor(last).to_string()),
+            items,
+        }
+    }
+}

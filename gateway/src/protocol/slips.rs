@@ -1,0 +1,247 @@
+//! Fields of a request that nobody reads.
+//!
+//! A field that is dropped in silence can change what is sold: an auction with `reserve` instead of `reserve_price` has
+//! no reserve. So a field that is likely to be a slip for one that the request lacks is refused by name, and so is, where
+//! something is created, a field of another request. Programs may send whatever else they like: it is named in the
+//! answer. What fields there are, a request's schema says.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
+use serde_ignored::Path;
+use serde_json::{Map, Value};
+
+use super::body::{AuctionBody, BidBody, EventBody, HoldBody};
+use super::waiting::RoomBody;
+use super::{schema, shape};
+
+/// The most fields that an answer names; a request may have any number.
+const NAMED_MAX: usize = 32;
+/// The longest name that can be a slip, in bytes; of longer ones the beginning is told.
+const NAME_BYTES_MAX: usize = 64;
+/// Words that say too little for two names to be alike by them.
+const FAINT_WORDS: [&str; 4] = ["id", "is", "of", "max"];
+
+/// What people write to keep seats from being sold. No request can do that, and the seats would be anybody's.
+const KEEPS_FROM_SALE: [&str; 3] = ["held_back", "blocked", "not_for_sale"];
+
+/// What a request is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// It makes something whose terms stay.
+    Create,
+    /// It does something to what is there.
+    Act,
+}
+
+/// Reads a JSON document, and names the fields in it that its type does not have, but for the outermost that are expected.
+///
+/// # Errors
+/// What is wrong, in a few words: no such document, or a field that is likely to be meant for another.
+pub(crate) fn read<T: DeserializeOwned + JsonSchema>(
+    json: &str,
+    purpose: Purpose,
+    is_expected: &dyn Fn(&str) -> bool,
+) -> Result<(T, Vec<String>), String> {
+    let mut has_unread = false;
+    let mut deserializer = serde_json::Deserializer::from_str(json);
+    let mut note = |path: Path<'_>| {
+        has_unread |= !matches!(&path, Path::Map { parent: Path::Root, key } if is_expected(key));
+    };
+    let value = serde_ignored::deserialize(&mut deserializer, &mut note)
+        .and_then(|value| deserializer.end().map(|()| value))
+        .map_err(|error| shape::reason(&error))?;
+    let mut unread = BTreeSet::new();
+    if has_unread {
+        let mut given: Map<String, Value> =
+            serde_json::from_str(json).map_err(|error| shape::reason(&error))?;
+        given.retain(|name, _| !is_expected(name));
+        look((&given.into(), &schema_of::<T>()), "", purpose, &mut unread)?;
+    }
+    Ok((value, unread.into_iter().collect()))
+}
+
+/// Made once a type: some programs send a field of their own with every request.
+fn schema_of<T: JsonSchema>() -> Arc<Value> {
+    static MADE: Mutex<BTreeMap<Cow<'static, str>, Arc<Value>>> = Mutex::new(BTreeMap::new());
+    let make = || Arc::new(schema::whole(schema::describe::<T>));
+    Arc::clone(MADE.lock().entry(T::schema_id()).or_insert_with(make))
+}
+
+/// Notes what a value has and its schema has not, such as `sections[].rows[].colour`.
+fn look(
+    (value, schema): (&Value, &Value),
+    path: &str,
+    purpose: Purpose,
+    unread: &mut BTreeSet<String>,
+) -> Result<(), String> {
+    if let Value::Array(items) = value {
+        let path = format!("{path}[]");
+        let mut items = items.iter();
+        return items.try_for_each(|item| look((item, &schema["items"]), &path, purpose, unread));
+    }
+    let (Value::Object(given), Value::Object(known)) = (value, &schema["properties"]) else {
+        return Ok(());
+    };
+    for (name, value) in given {
+        let dot = if path.is_empty() { "" } else { "." };
+        let shown = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
+        let path = format!("{path}{dot}{shown}");
+        if let Some(schema) = known.get(name) {
+            look((value, schema), &path, purpose, unread)?;
+        } else if unread.len() < NAMED_MAX && !unread.contains(&path) {
+            let lacking = known.keys().filter(|field| !given.contains_key(*field));
+            if let Some(objection) = objection(name, lacking, purpose) {
+                return Err(format!("`{path}` {objection}"));
+            }
+            unread.insert(path);
+        }
+    }
+    Ok(())
+}
+
+/// Why a field that nobody reads had better not be dropped.
+fn objection<'a>(
+    name: &str,
+    mut lacking: impl Iterator<Item = &'a String>,
+    purpose: Purpose,
+) -> Option<String> {
+    if let Some(meant) = lacking.find(|field| resembles(name, field)) {
+        return Some(format!("is no field of this request; `{meant}` is"));
+    }
+    if purpose == Purpose::Act {
+        return None;
+    }
+    if KEEPS_FROM_SALE.iter().any(|word| resembles(name, word)) {
+        return Some("is no field of this request: the seats would be sold".to_owned());
+    }
+    is_of_a_request(name).then(|| "does not belong here, but elsewhere in a request".to_owned())
+}
+
+/// Whether some request has a field of this name, where its terms are.
+fn is_of_a_request(name: &str) -> bool {
+    let places = [
+        (schema_of::<AuctionBody>(), ""),
+        (schema_of::<AuctionBody>(), "/properties/item"),
+        (schema_of::<AuctionBody>(), "/properties/soft_close"),
+        (schema_of::<EventBody>(), ""),
+        (schema_of::<EventBody>(), "/properties/sections/items"),
+        (schema_of::<HoldBody>(), ""),
+        (schema_of::<BidBody>(), ""),
+        (schema_of::<RoomBody>(), ""),
+    ];
+    let mut terms = places.iter().filter_map(|(schema, at)| schema.pointer(at));
+    terms.any(|terms| terms["properties"].get(name).is_some())
+}
+
+/// Whether one name is likely to be a slip for the other: written in another way, with a letter or two changed, or with
+/// a word more or less.
+fn resembles(one: &str, other: &str) -> bool {
+    if one.len() > NAME_BYTES_MAX {
+        return false;
+    }
+    let (one, other) = (words(one), words(other));
+    let letters = (one.concat(), other.concat());
+    let may_slip = match letters.1.len() {
+        0..4 => 0,
+        4..8 => 1,
+        _ => 2,
+    };
+    let has_all = |some: &[String], all: &[String]| {
+        let says_something = |word: &String| !FAINT_WORDS.contains(&word.as_str());
+        some.iter().all(|word| all.contains(word)) && some.iter().any(says_something)
+    };
+    strsim::damerau_levenshtein(&letters.0, &letters.1) <= may_slip
+        || has_all(&one, &other)
+        || has_all(&other, &one)
+}
+
+/// The words of `reserve_price`, `reservePrice` or `Reserve-Price`.
+fn words(name: &str) -> Vec<String> {
+    let mut words = vec![String::new()];
+    let mut was_lower = false;
+    for c in name.chars() {
+        let begins = !c.is_alphanumeric() || (was_lower && c.is_uppercase());
+        if begins {
+            words.push(String::new());
+        }
+        if c.is_alphanumeric()
+            && let Some(word) = words.last_mut()
+        {
+            word.extend(c.to_lowercase());
+        }
+        was_lower = c.is_lowercase();
+    }
+    words.retain(|word| !word.is_empty());
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read<T>(json: &[u8], purpose: Purpose) -> Result<(T, Vec<String>), String>
+    where
+        T: DeserializeOwned + JsonSchema,
+    {
+        super::read(str::from_utf8(json).expect("text"), purpose, &|_| false)
+    }
+
+    const AUCTION: &str =
+        r#""currency":"EUR","starting_price":"1.00","start_time":"","end_time":"""#;
+
+    fn auction(rest: &str) -> Result<Vec<String>, String> {
+        let json = format!("{{{AUCTION},{rest}}}");
+        read::<AuctionBody>(json.as_bytes(), Purpose::Create).map(|(_, unread)| unread)
+    }
+
+    #[test]
+    fn a_slip_for_a_field_is_refused_by_name() {
+        for (rest, meant) in [
+            (r#""reserve":"75000.00""#, "`reserve_price` is"),
+            (r#""reservePrice":"75000.00""#, "`reserve_price` is"),
+            (r#""softClose":{}"#, "`soft_close` is"),
+            (
+                r#""soft_close":{"window_s":1,"extend_s":1,"max_extension":3}"#,
+                "`max_extensions` is",
+            ),
+            (r#""item":{"name":"A","image":[]}"#, "`item.image`"),
+            (r#""images":["a.jpg"]"#, "elsewhere"),
+            (r#""heldBack":["A-1-1"]"#, "would be sold"),
+        ] {
+            let refused = auction(rest).expect_err(rest);
+            assert!(refused.contains(meant), "{refused}");
+        }
+        let hold = br#"{"quantity":2,"section_name":"A"}"#;
+        assert!(read::<HoldBody>(hold, Purpose::Act).is_err());
+    }
+
+    #[test]
+    fn whatever_else_a_program_sends_is_named() {
+        for (rest, names) in [
+            (r#""title":"A""#, &[][..]),
+            (
+                r#""source":"feed","tags":[1],"id":7"#,
+                &["id", "source", "tags"],
+            ),
+            (r#""reserve_price":"1.00","reserve":"1.00""#, &["reserve"]),
+            (r#""item":{"name":"A","weight_kg":2}"#, &["item.weight_kg"]),
+        ] {
+            let unread = auction(rest).expect(rest);
+            assert_eq!(unread, names, "{rest}");
+        }
+        let event = br#"{"name":"A","starts_at":"","on_sale_at":"","currency":"EUR","max_seats_per_buyer":1,
+            "sections":[{"name":"A","price":1,"rows":[{"name":"1","seats":1,"colour":1},{"name":"2","seats":["a"],"colour":2}]}]}"#;
+        let (_, unread) = read::<EventBody>(event, Purpose::Create).expect("right");
+        assert_eq!(unread, ["sections[].rows[].colour"]);
+        let long = auction(&format!(r#""{}":1"#, "é".repeat(9_000))).expect("long");
+        assert_eq!(long, ["é".repeat(32)]);
+        let bid = br#"{"amount":"1.00","seats":1}"#;
+        let (_, unread) = read::<BidBody>(bid, Purpose::Act).expect("right");
+        assert_eq!(unread, ["seats"]);
+    }
+}

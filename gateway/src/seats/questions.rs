@@ -1,0 +1,234 @@
+//! What clients ask about events, and about their own holds and tickets.
+
+use std::time::Duration;
+
+use axum::http::Method;
+use grid::Read;
+use processing_unit::box_office::{self, Answer, Query};
+use processing_unit::{EventId, UserId};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use uuid::Uuid;
+
+use super::{about, views};
+use crate::calls::{Asked, At, Call, Price, Who};
+use crate::failure::Failure;
+use crate::grid::{Reflected, scatter};
+use crate::protocol::page::{After, FirstOnes, Limit, Page, Paging};
+use crate::protocol::view::{
+    EventView, HoldView, OverviewView, OwnTicketView, SeatsView, TicketRowView,
+};
+use crate::shared::Shared;
+use crate::waiting;
+
+/// For so long a list may still say that a cancelled event is on sale.
+const CANCELLED_AGE_MAX: Duration = Duration::from_secs(1);
+
+pub(crate) fn calls() -> Vec<Call> {
+    let get = |path| (Method::GET, path);
+    vec![
+        Call::new("events", get("/v1/events"), Who::Watcher, list).priced(Price::AllPartitions),
+        Call::new("event", get("/v1/events/{id}"), Who::Watcher, show).says("Asks for an event."),
+        Call::new(
+            "overview",
+            get("/v1/events/{id}/seats"),
+            Who::Watcher,
+            overview,
+        )
+        .says("Asks how many seats are in which state, by section."),
+        Call::new(
+            "seats",
+            get("/v1/events/{id}/seats/{section}"),
+            Who::Watcher,
+            seats,
+        )
+        .says("Asks for every seat of a section."),
+        Call::new(
+            "tickets",
+            get("/v1/events/{id}/tickets"),
+            Who::Staff,
+            tickets,
+        )
+        .says("Asks for every ticket of an event, by seat; `after` is the last seat's index.")
+        .logged_as("see_buyers")
+        .priced(Price::Entries),
+        Call::new("own_holds", get("/v1/me/holds"), Who::Owner, own_holds)
+            .says("Asks for the caller's open holds, the first to expire first.")
+            .logged_as("own_holdings")
+            .priced(Price::AllPartitions),
+        Call::new(
+            "own_tickets",
+            get("/v1/me/tickets"),
+            Who::Owner,
+            own_tickets,
+        )
+        .says("Asks for the caller's tickets.")
+        .logged_as("own_holdings")
+        .priced(Price::AllPartitions),
+    ]
+}
+
+/// Asks for events, by id.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+struct AskEvents {
+    limit: Limit,
+    after: After,
+    /// Part of a name.
+    q: Option<String>,
+}
+
+async fn list(asked: Asked<'_>, (): (), list: AskEvents) -> Result<Page<EventView>, Failure> {
+    let (grid, after) = (asked.grid(), list.after.get()?.map(EventId));
+    let ask = |partition, limit| {
+        let text = list.q.clone();
+        let query = Query::Events { text, after, limit };
+        scatter::ask_box_office(grid, partition, query, |answer| match answer {
+            Answer::Events(events) => Some(events),
+            _ => None,
+        })
+    };
+    let limit = list.limit.get();
+    let id = |event: &box_office::EventView| event.event_id;
+    let found = scatter::gather(grid.layout.iter(), limit, ask, id).await?;
+    let events = scatter::first(found, limit, id).into_iter();
+    let mut views: Vec<_> = events.map(views::event).collect();
+    about::tell(
+        asked.shared,
+        &mut views,
+        Read::StaleWithin(CANCELLED_AGE_MAX),
+    )
+    .await;
+    Ok(Page::of(views, limit, |event| event.event_id))
+}
+
+async fn ask(asked: Asked<'_>, id: Uuid, query: Query) -> Result<(Answer, Reflected), Failure> {
+    let (grid, read) = (asked.grid(), asked.read_of(id)?);
+    grid.ask_box_office(grid.layout.partition_of(id), query, read)
+        .await
+}
+
+fn no_event() -> Failure {
+    Failure::not_found("there is no such event")
+}
+
+async fn show(asked: Asked<'_>, id: Uuid, (): ()) -> Result<At<EventView>, Failure> {
+    let event_id = EventId(id);
+    let (Answer::Event(event), reflected) = ask(asked, id, Query::Event { event_id }).await? else {
+        return Err(Failure::unexpected("an event was asked for"));
+    };
+    let mut view = views::event(event.ok_or_else(no_event)?);
+    view.waiting_room = Some(waiting::has_room(asked.shared, event_id, reflected.position).await?);
+    let read = Read::AtLeast(reflected.position);
+    about::tell(asked.shared, std::slice::from_mut(&mut view), read).await;
+    Ok(At(view, reflected))
+}
+
+async fn overview(asked: Asked<'_>, id: Uuid, (): ()) -> Result<At<OverviewView>, Failure> {
+    let event_id = EventId(id);
+    let currency = asked.grid().event_layout(event_id).await?.currency;
+    let (Answer::Overview(counts), reflected) =
+        ask(asked, id, Query::Overview { event_id }).await?
+    else {
+        return Err(Failure::unexpected("an overview was asked for"));
+    };
+    let view = OverviewView {
+        event_id: id,
+        sections: views::sections(counts.ok_or_else(no_event)?, currency),
+    };
+    Ok(At(view, reflected))
+}
+
+async fn seats(
+    asked: Asked<'_>,
+    (id, section): (Uuid, String),
+    (): (),
+) -> Result<At<SeatsView>, Failure> {
+    let layout = asked.grid().event_layout(EventId(id)).await?;
+    if layout.sections.iter().all(|known| known.name != section) {
+        return Err(Failure::not_found("the event has no such section"));
+    }
+    let query = Query::Seats {
+        event_id: EventId(id),
+        section: Some(section.clone()),
+    };
+    let (Answer::Seats(seats), reflected) = ask(asked, id, query).await? else {
+        return Err(Failure::unexpected("seats were asked for"));
+    };
+    let seats = seats.ok_or_else(no_event)?;
+    let view = SeatsView {
+        event_id: id,
+        section,
+        states: String::from_utf8_lossy(&seats.states).into_owned(),
+        labels: seats.labels,
+    };
+    Ok(At(view, reflected))
+}
+
+async fn tickets(
+    asked: Asked<'_>,
+    id: Uuid,
+    list: Paging,
+) -> Result<At<Page<TicketRowView>>, Failure> {
+    let (event_id, limit) = (EventId(id), list.limit.get());
+    let currency = asked.grid().event_layout(event_id).await?.currency;
+    let query = Query::Tickets {
+        event_id,
+        after: list.after.get()?,
+        limit,
+    };
+    let (Answer::Tickets(rows), reflected) = ask(asked, id, query).await? else {
+        return Err(Failure::unexpected("tickets were asked for"));
+    };
+    let rows = rows.ok_or_else(no_event)?.into_iter();
+    let views = rows.map(|row| views::ticket_row(row, event_id, currency, &asked.shared.signer));
+    Ok(At(
+        Page::of(views.collect(), limit, |row| row.seat_index),
+        reflected,
+    ))
+}
+
+async fn own_holds(asked: Asked<'_>, (): (), list: FirstOnes) -> Result<Page<HoldView>, Failure> {
+    let (grid, buyer, limit) = (asked.grid(), asked.by.user(), list.limit.get());
+    let ask = |partition, limit| {
+        let query = Query::HoldsOf { buyer, limit };
+        scatter::ask_box_office(grid, partition, query, |answer| match answer {
+            Answer::HoldsOf(holds) => Some(holds),
+            _ => None,
+        })
+    };
+    // A partition does not tell them in the order of time.
+    let all = scatter::gather(grid.layout.iter(), limit, ask, |_| ()).await?;
+    let first = scatter::first(all, limit, |hold| (hold.expires_at, hold.hold_id));
+    Ok(Page::only(first.into_iter().map(views::hold)))
+}
+
+async fn own_tickets(
+    asked: Asked<'_>,
+    (): (),
+    list: FirstOnes,
+) -> Result<Page<OwnTicketView>, Failure> {
+    let tickets = tickets_of(asked.shared, asked.by.user(), list.limit.get()).await?;
+    Ok(Page::only(tickets.into_iter()))
+}
+
+/// The first tickets of a buyer, over all partitions.
+pub(crate) async fn tickets_of(
+    shared: &Shared,
+    buyer: UserId,
+    limit: usize,
+) -> Result<Vec<OwnTicketView>, Failure> {
+    let ask = |partition, limit| {
+        let query = Query::TicketsOf { buyer, limit };
+        scatter::ask_box_office(&shared.grid, partition, query, |answer| match answer {
+            Answer::TicketsOf(tickets) => Some(tickets),
+            _ => None,
+        })
+    };
+    let all = scatter::gather(shared.grid.layout.iter(), limit, ask, |own| own.event_id).await?;
+    let first = scatter::first(all, limit, |own| (own.event_id, own.ticket.ticket_id));
+    let tickets = first.into_iter();
+    Ok(tickets
+        .map(|own| views::own_ticket(own, &shared.signer))
+        .collect())
+}

@@ -1,0 +1,52 @@
+//! `/v1/me/tickets/{ticket_id}/…`: one of the caller's tickets to print, or for their phone.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{Path, State};
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use processing_unit::EventId;
+use tickets::{FORMATS, GOOGLE, TicketFormat};
+
+use super::printing::{self, KnownEvent};
+use crate::connection::http::{self, Known, Problem};
+use crate::failure::Failure;
+use crate::people::profile;
+use crate::protocol::page::PAGE_LIMIT_MAX;
+use crate::seats::questions::tickets_of;
+use crate::shared::Shared;
+
+pub(crate) fn routes() -> Router<Arc<Shared>> {
+    FORMATS.into_iter().fold(Router::new(), |router, format| {
+        let address = format!("/v1/me/tickets/{{ticket_id}}/{}", format.name());
+        let write = move |State(shared), known, Path(id)| ticket(shared, known, id, format);
+        router.route(&address, get(write))
+    })
+}
+
+/// One of the caller's tickets in one of its forms.
+async fn ticket(
+    shared: Arc<Shared>,
+    known: Known,
+    ticket_id: String,
+    format: &'static dyn TicketFormat,
+) -> Result<Response, Problem> {
+    if !format.is_offered(&shared.house) {
+        return Err(Failure::not_found("this house has no such passes").into());
+    }
+    let ticket_id = http::id(&ticket_id)?;
+    let tickets = tickets_of(&shared, known.caller.user, PAGE_LIMIT_MAX).await?;
+    let mut tickets = tickets.into_iter();
+    let own = tickets.find(|own| own.ticket.ticket_id == ticket_id);
+    let own = own.ok_or_else(|| Failure::not_found("you have no such ticket"))?;
+    let event = KnownEvent::of(&shared.grid, EventId(own.event_id)).await?;
+    let holder = profile::of(&shared.grid, known.caller.user).await?.name;
+    let mut ticket = printing::printed(holder, own, &event);
+    if format.name() == GOOGLE.name() {
+        shared.google.introduce(&shared.house, &mut ticket).await;
+    }
+    let written = printing::print(&shared.house, ticket, format).await?;
+    Ok(([(header::CONTENT_TYPE, format.media_type())], written).into_response())
+}

@@ -1,0 +1,42 @@
+//! Asking the partition about a waiting room.
+
+use grid::Read;
+use processing_unit::waiting_room::{Answer, Marker, Query};
+use processing_unit::{Answer as UnitAnswer, EventId, Query as UnitQuery};
+use uuid::Uuid;
+
+use crate::failure::Failure;
+use crate::grid::{Grid, Reflected};
+
+pub(super) async fn marker_of(
+    grid: &Grid,
+    event_id: Uuid,
+    read: Read,
+) -> Result<(Box<Marker>, Reflected), Failure> {
+    let query = Query::Marker {
+        event_id: EventId(event_id),
+    };
+    match ask(grid, event_id, query, read).await? {
+        (Answer::Marker(Some(marker)), reflected) => Ok((marker, reflected)),
+        (Answer::Marker(None), _) => Err(no_room()),
+        _ => Err(Failure::unexpected("a marker was asked for")),
+    }
+}
+
+pub(super) fn no_room() -> Failure {
+    Failure::not_found("the event has no waiting room")
+}
+
+pub(super) async fn ask(
+    grid: &Grid,
+    event_id: Uuid,
+    query: Query,
+    read: Read,
+) -> Result<(Answer, Reflected), Failure> {
+    let partition = grid.layout.partition_of(event_id);
+    let query = UnitQuery::WaitingRoom(query);
+    match grid.ask(partition, query, read).await? {
+        (UnitAnswer::WaitingRoom(answer), reflected) => Ok((answer, reflected)),
+        _ => Err(Failure::unexpected("another domain's answer")),
+    }
+}
