@@ -1,7 +1,92 @@
-//! A question on a phone: asked about a ticket, answered at the desk, talked over, and settled with the money back.
+//! A question on a phone: asked about a ticket, answered at the desk, talked over, settled with the money back, and told
+//! to another system.
+
+use axum::body::Bytes;
+use axum::http::{HeaderMap, StatusCode};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use ring::hmac;
+use serde_json::{Value, json};
+use tokio::sync::mpsc;
 
 use super::tickets::{click, go_to_pay, hold_seats, pay_there};
 use super::{Browser, Grid, PHONE, Page, assert_usable, chromium, says, shows};
+use crate::support::{person, text, wait_for};
+
+/// Lets the grid tell a server of this test.
+const SIGNALS: [(&str, &str); 2] = [
+    ("SPACEGRID_SIGNALS__ALLOWED", r#"["127.0.0.1"]"#),
+    ("SPACEGRID_SIGNALS__ALLOW_HTTP", "true"),
+];
+
+/// A system that the desk tells. It will not have the first signal, and takes all others.
+struct Receiver {
+    came: mpsc::Receiver<(HeaderMap, Bytes)>,
+    key: hmac::Key,
+}
+
+impl Receiver {
+    async fn of(grid: &Grid) -> Self {
+        let (tell, came) = mpsc::channel(8);
+        let refuses = std::sync::Arc::new(std::sync::atomic::AtomicBool::new(true));
+        let take = async move |headers: HeaderMap, body: Bytes| {
+            tell.send((headers, body)).await.expect("the test listens");
+            match refuses.swap(false, std::sync::atomic::Ordering::Relaxed) {
+                true => StatusCode::UNPROCESSABLE_ENTITY,
+                false => StatusCode::NO_CONTENT,
+            }
+        };
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0")
+            .await
+            .expect("a port");
+        let url = format!("http://{}/", listener.local_addr().expect("bound"));
+        let server = axum::Router::new().route("/", axum::routing::post(take));
+        tokio::spawn(axum::serve(listener, server).into_future());
+        let named = json!({"receivers": [{"name": "Books", "url": url}]}).to_string();
+        let known = grid
+            .run(&["call", "set_receivers", "--with", &named])
+            .done();
+        let secret = grid
+            .run(&["errands", "secret", text(&known["receivers"][0])])
+            .done();
+        let secret = STANDARD.decode(text(&secret["secret"]).trim_start_matches("whsec_"));
+        let key = hmac::Key::new(hmac::HMAC_SHA256, &secret.expect("base64"));
+        Self { came, key }
+    }
+
+    /// The id and the body of the next signal, which is signed.
+    async fn next(&mut self) -> (String, Value) {
+        let (headers, body) = wait_for("a signal", async || self.came.try_recv().ok()).await;
+        let header = |name: &str| headers[name].to_str().expect("text");
+        let head = format!("{}.{}.", header("webhook-id"), header("webhook-timestamp"));
+        let signature = hmac::sign(&self.key, &[head.as_bytes(), &body].concat());
+        assert_eq!(
+            header("webhook-signature"),
+            format!("v1,{}", STANDARD.encode(signature))
+        );
+        (
+            header("webhook-id").to_owned(),
+            serde_json::from_slice(&body).expect("JSON"),
+        )
+    }
+}
+
+/// Somebody else answers there, and has a conversation already.
+async fn keep_another_busy(grid: &Grid) {
+    let (eve, client) = (person(2), person(3));
+    let settings = json!({"staff": [{"user": eve, "role": "agent"}]}).to_string();
+    grid.run(&["call", "set_desk", "--with", &settings]).done();
+    grid.post(
+        "/v1/desk/present",
+        eve,
+        json!({"name": "Eve", "for_s": 600}),
+    )
+    .await;
+    let question = json!({"subject": "Parking", "text": "Is there any?"});
+    let filed = grid.post("/v1/requests/file", client, question).await;
+    let answer = json!({"request_id": filed["request_id"], "text": "Let me ask"});
+    grid.post("/v1/requests/write", eve, answer).await;
+}
 
 /// Writes into a field as people do, and sends it with its form's button.
 async fn send(page: &mut Page, field: &str, text: &str) {
@@ -30,14 +115,29 @@ async fn buy_and_ask(client: &mut Page) {
     assert_usable(client).await;
 }
 
-/// A manager joins the desk, gets the request and opens it.
-async fn join_and_open(staff: &mut Page) {
-    click(staff, "#join-part:not([hidden]) button").await;
+/// Whoever has least to do gets the request, and opens it.
+async fn open(staff: &mut Page) {
     staff.until(&says("mine", "Can I come <b>later</b>?")).await;
     assert_usable(staff).await;
     staff.picture("desk-2-waiting.png").await;
     click(staff, "#mine a").await;
     staff.until(&shows("#messages .client", 1)).await;
+}
+
+/// The other system has refused the news; a lead sees that, and has it sent again.
+async fn send_again(staff: &mut Page, receiver: &mut Receiver) {
+    let refused = receiver.next().await;
+    assert_eq!(refused.1["type"], "request.solved");
+    click(staff, "#back").await;
+    click(staff, "#views a[href$=settings]").await;
+    staff.until(&says("receivers", "not taken")).await;
+    staff
+        .eval("document.getElementById('receivers').scrollIntoView()")
+        .await;
+    assert_usable(staff).await;
+    staff.picture("desk-6-not-taken.png").await;
+    click(staff, ".signals button").await;
+    assert_eq!(receiver.next().await, refused);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -46,13 +146,23 @@ async fn a_question_about_a_ticket_is_answered_and_ends_with_the_money_back() {
         return;
     };
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_with(&folder.path().join("data"), &["--no-database", "--demo"]);
+    let grid = Grid::up_under(
+        &folder.path().join("data"),
+        &["--no-database", "--demo"],
+        &SIGNALS,
+    );
+    let mut receiver = Receiver::of(&grid).await;
+    keep_another_busy(&grid).await;
     let browser = Browser::start(&program);
-    let mut client = browser.page(grid.gateway(0), PHONE).await;
-    buy_and_ask(&mut client).await;
     let desk = format!("{}/desk", grid.gateway(1));
     let mut staff = browser.page(&desk, PHONE).await;
-    join_and_open(&mut staff).await;
+    click(&mut staff, "#join-part:not([hidden]) button").await;
+    staff
+        .until("document.getElementById('be-there').ariaPressed === 'true'")
+        .await;
+    let mut client = browser.page(grid.gateway(0), PHONE).await;
+    buy_and_ask(&mut client).await;
+    open(&mut staff).await;
 
     send(&mut staff, "message", "Until nine. Shall we refund it?").await;
     client.until(&says("messages", "Until nine.")).await;
@@ -65,6 +175,7 @@ async fn a_question_about_a_ticket_is_answered_and_ends_with_the_money_back() {
     staff.picture("desk-3-talking.png").await;
 
     click(&mut staff, "#facts summary").await;
+    staff.until(&says("known", "least")).await;
     click(&mut staff, "#refund").await;
     staff
         .until("document.getElementById('refund-dialog').open")
@@ -81,6 +192,7 @@ async fn a_question_about_a_ticket_is_answered_and_ends_with_the_money_back() {
     // What the desk notes for itself is no business of theirs.
     assert_eq!(client.eval(&shows("#messages li", 3)).await, true);
     client.picture("desk-5-solved.png").await;
+    send_again(&mut staff, &mut receiver).await;
     client.assert_clean();
     staff.assert_clean();
     client.eval("location.assign('/orders')").await;
