@@ -62,7 +62,7 @@ pub(crate) struct CrowdPlan {
 
 /// A person's place, as they were told.
 #[derive(Clone, Debug, Deserialize)]
-struct Place {
+struct QueuePlace {
     number: u32,
     pseudonym: String,
     state: String,
@@ -171,9 +171,9 @@ impl Crowd {
         Err(NoAnswer::Silence)
     }
 
-    async fn join(&self, user: Uuid, due: Instant) -> Option<Place> {
+    async fn join(&self, user: Uuid, due: Instant) -> Option<QueuePlace> {
         tokio::time::sleep_until(due.into()).await;
-        let joined: Result<Place, _> = self
+        let joined: Result<QueuePlace, _> = self
             .ask(Method::POST, &self.queue, user, None, "join")
             .await;
         if let Ok(place) = &joined {
@@ -200,7 +200,7 @@ impl Crowd {
     }
 
     async fn try_to_buy(&self, user: Uuid) -> Result<(), NoAnswer> {
-        let place: Place = self
+        let place: QueuePlace = self
             .ask(Method::GET, &self.queue, user, None, "look")
             .await?;
         let Some(pass) = place.pass else {
@@ -319,7 +319,7 @@ async fn arrive(
     crowd: &Arc<Crowd>,
     people: &Arc<Vec<Uuid>>,
     start: Instant,
-) -> anyhow::Result<Vec<Option<Place>>> {
+) -> anyhow::Result<Vec<Option<QueuePlace>>> {
     let bar = output.bar(plan.arrivals as u64, "arrivals");
     let mut tasks = JoinSet::new();
     for lane in 0..plan.connections.min(plan.arrivals) {
@@ -408,7 +408,7 @@ async fn check(
     api: &Api,
     event: &str,
     crowd: &Crowd,
-    joined: &[Option<Place>],
+    joined: &[Option<QueuePlace>],
     room: &Room,
     rows: &[draw::Row],
 ) -> anyhow::Result<BTreeMap<&'static str, usize>> {

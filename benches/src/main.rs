@@ -56,8 +56,8 @@ use std::process::ExitCode;
 use clap::{Parser, Subcommand};
 // What `grid` shares: `crate::api` and the like mean these.
 use grid_console::{
-    api, beside, context, data_dir, draw, failure, lanes, output, question, rolling, seat_map,
-    sequence, view,
+    api, beside, context, data_dir, draw, failure, output, question, rolling, seat_map, sequence,
+    view, writers,
 };
 use tracing_subscriber::EnvFilter;
 

@@ -6,7 +6,7 @@
 //!   dead_letter_dropped ─┘
 //! ```
 //!
-//! A change is in `changes`, or parked, or was parked and dropped; wherever it is, it happened. All is
+//! A change is in `changes`, or dead-lettered, or was dead-lettered and dropped; wherever it is, it happened. All is
 //! read as it stood at one moment, and nothing is kept: a history may be longer than memory. The part
 //! of the partition's log is read in which the auction or event lived, in the order of its key.
 //!
@@ -124,7 +124,7 @@ impl StoredHistory {
             return Ok(None);
         };
         // Nothing happens before the creation or after an auction's end, or else its row says so; where
-        // one of them is parked, the log is read from its beginning or to its end. The kinds are those of
+        // one of them is dead-lettered, the log is read from its beginning or to its end. The kinds are those of
         // the index `changes_lives`.
         let (begin, end): (Option<i64>, Option<i64>) = sqlx::query_as(
             "SELECT min(log_index) FILTER (WHERE kind IN ('event_created', 'auction_created')),

@@ -143,7 +143,7 @@ read_by_name!(WrittenCheckpoint {
     epoch
 });
 
-/// A change that is parked.
+/// A change that is dead-lettered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[expect(missing_docs, reason = "plain names")]
 pub struct DeadLetter {
@@ -384,7 +384,7 @@ impl Verifier {
             .await
     }
 
-    /// The changes parked last, at most `limit`.
+    /// The changes dead-lettered last, at most `limit`.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use data_pump::archive::{ArchiveKey, ArchiveReader, PartitionReadiness, Target, rebuild};
 use data_pump::database::{Database, DatabaseChoice, DatabaseError, DatabaseOptions, provide};
-use data_pump::pump::{LaneTrouble, Pump, PumpOptions, ServedRequests};
+use data_pump::pump::{Pump, PumpOptions, ServedRequests, WriterTrouble};
 use data_pump::reports::{self, Selection};
 use data_pump::verify::Verifier;
 use grid::{CommandRequest, GridClient, GridNode, NodeOptions, Read};
@@ -329,7 +329,7 @@ async fn the_database_says_what_the_grid_says() {
         running
             .status()
             .iter()
-            .all(|lane| lane.last_error.is_none())
+            .all(|writer| writer.last_error.is_none())
     );
 
     falls_silent(&client).await;
@@ -394,8 +394,11 @@ async fn an_idle_pump_notices_that_its_database_went_back_in_time() {
     compare(&client, &database).await;
     falls_silent(&client).await;
     let behind = || {
-        let lanes = running.status();
-        lanes.iter().map(|lane| lane.fence.behind).sum::<u64>()
+        let writers = running.status();
+        writers
+            .iter()
+            .map(|writer| writer.fence.behind)
+            .sum::<u64>()
     };
     assert_eq!(behind(), 0);
     set_back(&database).await;
@@ -454,20 +457,20 @@ async fn a_database_from_before_the_log_is_told_and_not_written_to() {
     compare(&client, &database).await;
     set_back(&database).await;
     let is_told = || {
-        let lanes = running.status();
-        lanes
+        let writers = running.status();
+        writers
             .iter()
-            .any(|lane| lane.stuck && lane.trouble == Some(LaneTrouble::ResyncNeeded))
+            .any(|writer| writer.stuck && writer.trouble == Some(WriterTrouble::ResyncNeeded))
     };
     while !is_told() {
         assert!(Instant::now() < deadline, "{:?}", running.status());
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     let stuck: Vec<i32> = {
-        let lanes = running.status();
-        let stuck = lanes.iter().filter(|lane| lane.stuck);
+        let writers = running.status();
+        let stuck = writers.iter().filter(|writer| writer.stuck);
         stuck
-            .map(|lane| i32::try_from(lane.partition.0).expect("few"))
+            .map(|writer| i32::try_from(writer.partition.0).expect("few"))
             .collect()
     };
     let mut connection = PgConnection::connect(&database.url).await.expect("answers");

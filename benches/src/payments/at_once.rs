@@ -250,7 +250,7 @@ struct Seen {
 }
 
 /// What all of them share.
-struct Place {
+struct Shared {
     crowd: Crowd,
     provider: Arc<Provider>,
     connecting: Semaphore,
@@ -258,17 +258,17 @@ struct Place {
 }
 
 async fn buy(
-    place: Arc<Place>,
+    shared: Arc<Shared>,
     mut person: Person,
     at_the_page: mpsc::Sender<()>,
     mut go: watch::Receiver<Instant>,
 ) -> anyhow::Result<Seen> {
-    let event_id = place.crowd.event_id;
+    let event_id = shared.crowd.event_id;
     {
-        let _turn = place.connecting.acquire().await?;
+        let _turn = shared.connecting.acquire().await?;
         person.connect().await;
     }
-    let quantity = place.crowd.seats;
+    let quantity = shared.crowd.seats;
     let hold = Request::HoldBest {
         event_id,
         section: None,
@@ -295,12 +295,12 @@ async fn buy(
         }
     }
     let start = *go.borrow_and_update();
-    let part = person.number as f64 / place.crowd.people as f64;
-    let turn = start + place.crowd.within.mul_f64(part.fract());
+    let part = person.number as f64 / shared.crowd.people as f64;
+    let turn = start + shared.crowd.within.mul_f64(part.fract());
     tokio::time::sleep_until(turn.into()).await;
     {
-        let _turn = place.paying.acquire().await?;
-        place.provider.pay(&url).await?;
+        let _turn = shared.paying.acquire().await?;
+        shared.provider.pay(&url).await?;
     }
     let paid = Instant::now();
     let order_id = order.order_id;
@@ -334,7 +334,7 @@ impl AtOnce {
         let target = Arc::new(Target::new(&crowd.gateways)?);
         let people = crowd.people;
         let mut sequence = Sequence::new(crowd.seed);
-        let place = Arc::new(Place {
+        let shared = Arc::new(Shared {
             crowd,
             provider,
             connecting: Semaphore::new(CONNECTING_MAX),
@@ -352,8 +352,8 @@ impl AtOnce {
                 asked: 0,
                 order: None,
             };
-            let place = Arc::clone(&place);
-            buying.spawn(buy(place, person, at_the_page.clone(), go.clone()));
+            let shared = Arc::clone(&shared);
+            buying.spawn(buy(shared, person, at_the_page.clone(), go.clone()));
         }
         drop((at_the_page, go));
         let all = async {

@@ -17,7 +17,6 @@ use crate::data_dir::NodeEntry;
 use crate::database::Database;
 use crate::failure::Failure;
 use crate::fault::kill_node;
-use crate::lanes::Lanes;
 use crate::output::table;
 use crate::question::Question;
 use crate::recorder::Recorder;
@@ -25,6 +24,7 @@ use crate::rolling::{BACK_WAIT, await_back, await_whole, millis};
 use crate::scenario::{Phase, Scene, Story, not_supervised};
 use crate::sequence::Sequence;
 use crate::view::{ClusterView, Fence, NodeId};
+use crate::writers::Writers;
 
 /// About how long a kill takes with everything around it, for the sale's tempo.
 pub(crate) const FAULT_TIME: Duration = Duration::from_secs(10);
@@ -80,7 +80,7 @@ pub(crate) struct PumpFaults {
     kills: Vec<Kill>,
     /// Kills of the database among them.
     database_kills: usize,
-    /// What the lanes that were alive at the end had found on opening.
+    /// What the partition writers that were alive at the end had found on opening.
     fence: Fence,
     phase: Phase,
 }
@@ -138,7 +138,7 @@ pub(crate) async fn script(
             Struck::DatabaseThenNode,
             Struck::NodeThenDatabase,
         ]);
-        let behind_entries = Lanes::look(scene.api).await?.behind_entries;
+        let behind_entries = Writers::look(scene.api).await?.behind_entries;
         let between = Duration::from_millis(sequence.below(200));
         kills.push(Kill {
             behind_entries,
@@ -152,7 +152,7 @@ pub(crate) async fn script(
     Ok(PumpFaults {
         database_kills: kills.iter().filter(struck_database).count(),
         kills,
-        fence: Lanes::look(scene.api).await?.fence,
+        fence: Writers::look(scene.api).await?.fence,
         phase: Phase::close(recorder, "all kills")?,
     })
 }

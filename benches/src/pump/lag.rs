@@ -15,12 +15,12 @@ use serde::Serialize;
 
 use super::watch::{LOOK_PERIOD, Lags, await_level};
 use crate::database::Database;
-use crate::lanes::Lanes;
 use crate::output::{grouped, table};
 use crate::question::Question;
 use crate::recorder::{Recorder, Window};
 use crate::report::median;
 use crate::scenario::{Goal, Scene, Story};
+use crate::writers::Writers;
 
 /// The database is at most this far behind, in ms, at p99.
 const LAG_GOAL_MS: f64 = 1_000.0;
@@ -70,15 +70,15 @@ pub(crate) struct PumpLag {
     goal: Goal,
 }
 
-/// Looks at the lanes for the length of a side.
-async fn watch(scene: Scene<'_>, side: Duration) -> anyhow::Result<Vec<Lanes>> {
+/// Looks at the partition writers for the length of a side.
+async fn watch(scene: Scene<'_>, side: Duration) -> anyhow::Result<Vec<Writers>> {
     let until = Instant::now() + side;
     let mut looks = Vec::new();
     let mut ticks = tokio::time::interval(LOOK_PERIOD);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
     while Instant::now() < until {
         ticks.tick().await;
-        looks.push(Lanes::look(scene.api).await?);
+        looks.push(Writers::look(scene.api).await?);
     }
     Ok(looks)
 }
@@ -87,7 +87,7 @@ async fn with_pump(
     scene: Scene<'_>,
     plan: LagPlan,
     recorder: &Recorder,
-) -> anyhow::Result<(Window, Vec<Lanes>)> {
+) -> anyhow::Result<(Window, Vec<Writers>)> {
     await_level(scene.api, LEVEL_WAIT).await?;
     tokio::time::sleep(scene.calm).await;
     recorder.take_window()?;

@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use crate::api::Api;
 use crate::failure::Failure;
-use crate::lanes::Lanes;
-use crate::view::{ClusterView, LaneView};
+use crate::view::{ClusterView, WriterView};
+use crate::writers::Writers;
 
 /// How often it is looked; each look asks every node about every partition.
 pub(super) const LOOK_PERIOD: Duration = Duration::from_millis(250);
@@ -18,41 +18,41 @@ const VENUES_WAIT: Duration = Duration::from_secs(300);
 /// It must be so in this many looks running.
 const LEVEL_LOOKS: u32 = 3;
 
-/// Waits until every lane writes and is level with the sale.
+/// Waits until every partition writer runs and is level with the sale.
 pub(super) async fn await_level(api: &Api, patience: Duration) -> anyhow::Result<()> {
-    let is_level = |lanes: &Lanes| lanes.all_run && lanes.behind_ms <= LEVEL_MS;
-    await_lanes(api, patience, "come level", LEVEL_LOOKS, is_level).await
+    let is_level = |writers: &Writers| writers.all_run && writers.behind_ms <= LEVEL_MS;
+    await_writers(api, patience, "come level", LEVEL_LOOKS, is_level).await
 }
 
 /// Waits until venues that were just made are in the database, where the grid writes to one: in a real sale
 /// they are long before it begins.
 pub(crate) async fn await_venues_written(api: &Api) -> anyhow::Result<()> {
     let cluster = ClusterView::ask(api).await?;
-    let mut lanes = cluster.pumps().flat_map(|pump| &pump.lanes).peekable();
-    if lanes.peek().is_none() || lanes.any(LaneView::is_paused) {
+    let mut writers = cluster.pumps().flat_map(|pump| &pump.writers).peekable();
+    if writers.peek().is_none() || writers.any(WriterView::is_paused) {
         return Ok(());
     }
     await_level(api, VENUES_WAIT).await
 }
 
-/// Waits until every partition has a lane that writes, however far it is behind.
+/// Waits until every partition has a writer that writes, however far it is behind.
 pub(super) async fn await_running(api: &Api, patience: Duration) -> anyhow::Result<()> {
-    await_lanes(api, patience, "run", 1, |lanes| lanes.all_run).await
+    await_writers(api, patience, "run", 1, |writers| writers.all_run).await
 }
 
 /// Waits until so many looks running find what is wanted.
-async fn await_lanes(
+async fn await_writers(
     api: &Api,
     patience: Duration,
     wanted: &str,
     looks_wanted: u32,
-    is_so: impl Fn(&Lanes) -> bool,
+    is_so: impl Fn(&Writers) -> bool,
 ) -> anyhow::Result<()> {
     let deadline = Instant::now() + patience;
     let mut looks = 0;
     loop {
-        let lanes = Lanes::look(api).await?;
-        looks = if is_so(&lanes) { looks + 1 } else { 0 };
+        let writers = Writers::look(api).await?;
+        looks = if is_so(&writers) { looks + 1 } else { 0 };
         if looks >= looks_wanted {
             return Ok(());
         }
@@ -60,8 +60,8 @@ async fn await_lanes(
             let text = format!(
                 "the pump does not {wanted}: {} entries behind, the oldest change waits {:.1} s; see \
                  `grid pump status`",
-                lanes.behind_entries,
-                lanes.behind_ms as f64 / 1_000.0
+                writers.behind_entries,
+                writers.behind_ms as f64 / 1_000.0
             );
             return Err(Failure::Database(text).into());
         }
@@ -80,8 +80,8 @@ pub(super) struct Lags {
 }
 
 impl Lags {
-    pub(super) fn of(looks: &[Lanes]) -> Self {
-        let mut sorted: Vec<u64> = looks.iter().map(|lanes| lanes.behind_ms).collect();
+    pub(super) fn of(looks: &[Writers]) -> Self {
+        let mut sorted: Vec<u64> = looks.iter().map(|writers| writers.behind_ms).collect();
         sorted.sort_unstable();
         let at = |part: f64| {
             let rank = (part * sorted.len() as f64).ceil() as usize;
@@ -94,7 +94,7 @@ impl Lags {
             max_ms: at(1.0),
             entries_max: looks
                 .iter()
-                .map(|lanes| lanes.behind_entries)
+                .map(|writers| writers.behind_entries)
                 .max()
                 .unwrap_or(0),
         }
@@ -114,11 +114,11 @@ mod tests {
 
     #[test]
     fn lags_are_ranked() {
-        let looks: Vec<Lanes> = (1..=200)
+        let looks: Vec<Writers> = (1..=200)
             .rev()
-            .map(|behind_ms| Lanes {
+            .map(|behind_ms| Writers {
                 behind_ms,
-                ..Lanes::default()
+                ..Writers::default()
             })
             .collect();
         let lags = Lags::of(&looks);

@@ -1,6 +1,6 @@
 //! Archived states: when one is due, its chunks, and what may go because of it.
 //!
-//! Each function is one short transaction, so that the lanes have their turn in between. A state counts
+//! Each function is one short transaction, so that the partition writers have their turn in between. A state counts
 //! only once its row is there, which is written last and only for who still owns the partition; chunks
 //! without one are rubbish, and go before the next state is written.
 
@@ -101,7 +101,7 @@ pub(crate) async fn due(
     Ok(extent.and_then(|extent| extent.due(policy)))
 }
 
-/// Whether the partition's lane has written, or at least opened it, in this term: from then on nobody else does.
+/// Whether the partition's writer has written, or at least opened it, in this term: from then on nobody else does.
 pub(crate) async fn is_open(
     connection: &mut PgConnection,
     owner: Owner,

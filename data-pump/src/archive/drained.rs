@@ -1,7 +1,7 @@
 //! The mark of a clean end: everything that the grid accepted is in the database.
 //!
-//! Lanes write what is left when their node stops. Once the node has ended and so can accept nothing any
-//! more, whoever still stands where its lane stood is marked; a restore from this database then loses
+//! Partition writers write what is left when their node stops. Once the node has ended and so can accept nothing any
+//! more, whoever still stands where its writer stood is marked; a restore from this database then loses
 //! nothing. The next block takes the mark away, and so does the next pump that opens the partition.
 
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use crate::columns::{log_index, partition_number};
 
-/// Where a lane stood when it had nothing left to write.
+/// Where a writer stood when it had nothing left to write.
 #[derive(Clone, Copy, Debug)]
 struct DrainedPlace {
     partition: PartitionId,
@@ -22,7 +22,7 @@ struct DrainedPlace {
     index: u64,
 }
 
-/// The places of all lanes that have ended so.
+/// The places of all writers that have ended so.
 #[derive(Debug, Default)]
 pub(crate) struct DrainedPlaces {
     places: std::sync::Mutex<Vec<DrainedPlace>>,

@@ -2,8 +2,8 @@
 //! of its nodes is left.
 //!
 //! ```text
-//!   lane ──► its transaction: checkpoint, rows, and the entries they came from, as blocks ([`block`]), sealed ([`seal`])
-//!   keeper ─► now and then a whole state, off the lanes' way; then what is too old goes ([`bases`])
+//!   writer ─► its transaction: checkpoint, rows, and the entries they came from, as blocks ([`block`]), sealed ([`seal`])
+//!   keeper ─► now and then a whole state, off the writers' way; then what is too old goes ([`bases`])
 //!   reader ─► state at or before a place, blocks after it ─► [`rebuild`] ─► the state at that place
 //!         └─► [`check`]: whether all of it is what was written
 //! ```

@@ -1,4 +1,4 @@
-//! What a lane's transaction archives: the entries that its checkpoint passes.
+//! What a partition writer's transaction archives: the entries that its checkpoint passes.
 //!
 //! They are read from the node's own log, which has them: the log is kept back to the replay base, and the
 //! pump is behind that only when the database was taken back. Then the entries stay out, the archive has a

@@ -1,7 +1,7 @@
 //! Blocks: what one transaction of the pump wrote, hash by hash, each chained to the one before.
 //!
 //! A block lists the hash of every change of its log entries, also of those that the database refused:
-//! what is parked and perhaps written later has its place in the chain from the beginning. Entries are
+//! what is dead-lettered and perhaps written later has its place in the chain from the beginning. Entries are
 //! never split, so a block says where its facts are with two small numbers an entry.
 //!
 //! A block without entries is a *gap*: the facts of its log indexes are not in this database, whose tables

@@ -377,7 +377,7 @@ read_by_name!(FactRow {
     payload
 });
 
-/// The fact at a place, written or parked.
+/// The fact at a place, written or dead-lettered.
 async fn read_fact(
     connection: &mut PgConnection,
     place: ChangePlace,

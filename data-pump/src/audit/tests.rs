@@ -12,20 +12,20 @@ use crate::archive::{ArchiveReader, RestoreRecord, TakeOver};
 use crate::pump::fixtures::{
     Entry, TestDatabase, bid_placed, entry, id, open, open_as, sale, seats_held, write,
 };
-use crate::pump::{ChangePlace, Place};
+use crate::pump::{ChangePlace, WritePosition};
 
 fn key(digit: u8) -> AuditKey {
     AuditKey::from_seed(&[digit; 32]).expect("a seed")
 }
 
-async fn sign(connection: &mut PgConnection, place: &Place, leaves_max: i64) -> u64 {
+async fn sign(connection: &mut PgConnection, place: &WritePosition, leaves_max: i64) -> u64 {
     signing(&key(7), place, leaves_max)
         .sign(connection, &place.trail.head)
         .await
         .expect("signed")
 }
 
-fn signing<'a>(key: &'a AuditKey, place: &Place, leaves_max: i64) -> Signing<'a> {
+fn signing<'a>(key: &'a AuditKey, place: &WritePosition, leaves_max: i64) -> Signing<'a> {
     Signing {
         grid_id: place.grid_id,
         partition: 0,
@@ -43,7 +43,7 @@ async fn execute(connection: &mut PgConnection, sql: &str) {
 }
 
 /// The small sale with a signed root over its first half, one over the rest, and unsigned bids.
-async fn audited() -> Option<(TestDatabase, PgConnection, Place)> {
+async fn audited() -> Option<(TestDatabase, PgConnection, WritePosition)> {
     let database = TestDatabase::start_for_several().await?;
     let mut connection = database.migrated().await;
     let mut place = open(&mut connection, 1).await.expect("first");
@@ -180,8 +180,8 @@ async fn a_history_that_was_written_anew_does_not_fit_roots_kept_elsewhere() {
 }
 
 #[tokio::test]
-async fn parked_changes_have_their_place_and_keep_it_when_they_are_written_later() {
-    use crate::pump::{Dropped, ParkedFilter, PumpOperator};
+async fn dead_lettered_changes_have_their_place_and_keep_it_when_they_are_written_later() {
+    use crate::pump::{DeadLetterFilter, Dropped, PumpOperator};
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };
@@ -202,7 +202,7 @@ async fn parked_changes_have_their_place_and_keep_it_when_they_are_written_later
     assert_eq!(
         (
             partition.facts,
-            partition.parked_facts,
+            partition.dead_lettered_facts,
             partition.findings_in_all
         ),
         (15, 4, 0),
@@ -229,11 +229,11 @@ async fn parked_changes_have_their_place_and_keep_it_when_they_are_written_later
         seq: 0,
     };
     operator
-        .drop_parked(Dropped::Change(last), "somebody", "for a test")
+        .drop_dead_letters(Dropped::Change(last), "somebody", "for a test")
         .await
         .expect("dropped");
     let entities = operator
-        .parked_entities(ParkedFilter::default())
+        .dead_lettered_entities(DeadLetterFilter::default())
         .await
         .expect("read");
     operator.retry(&entities[0]).await.expect("written");
@@ -241,7 +241,7 @@ async fn parked_changes_have_their_place_and_keep_it_when_they_are_written_later
     assert_eq!(
         (
             partition.facts,
-            partition.parked_facts,
+            partition.dead_lettered_facts,
             partition.findings_in_all
         ),
         (15, 1, 0),

@@ -2,16 +2,16 @@
 //!
 //! | SQLSTATE | meaning | what the pump does |
 //! |---|---|---|
-//! | 22, 23, 44, 54, P0 | the data: out of range, a constraint, a view's check, a size, a trigger's `RAISE` | parks the entity |
-//! | 42, 3F, 3D, 0A, 28 | the schema or the rights: a column, a table, a privilege | stops the lane |
+//! | 22, 23, 44, 54, P0 | the data: out of range, a constraint, a view's check, a size, a trigger's `RAISE` | dead-letters the entity |
+//! | 42, 3F, 3D, 0A, 28 | the schema or the rights: a column, a table, a privilege | stops the partition writer |
 //! | anything else, and no answer | the moment: connection, deadlock, disk full, read-only, shutdown | tries again |
 //!
 //! A prepared statement that is not there, or there already, says nothing of the schema: a pooler has changed the
 //! session.
 //!
-//! A schema that is not as the pump made it refuses every change alike. Parking them all would empty the
-//! log into a table that nobody can use, so the lane stops instead: the log is the better queue, nothing
-//! is lost, and the lane goes on by itself when the schema is put right.
+//! A schema that is not as the pump made it refuses every change alike. Dead-lettering them all would empty the
+//! log into a table that nobody can use, so the writer stops instead: the log is the better queue, nothing
+//! is lost, and the writer goes on by itself when the schema is put right.
 
 /// Classes that refuse the data itself, now and for ever.
 const DATA_CLASSES: [&str; 5] = ["22", "23", "44", "54", "P0"];
@@ -26,8 +26,8 @@ const OTHER_SESSION: [&str; 2] = ["26000", "42P05"];
 pub(crate) enum Verdict {
     /// It may pass: open anew after a pause.
     Retry,
-    /// It is this change's own fault: park it.
-    Park,
+    /// It is this change's own fault: dead-letter it.
+    DeadLetter,
     /// Every change would meet it: stop until somebody has put it right.
     Stop,
 }
@@ -47,7 +47,7 @@ pub(crate) fn judge(error: &sqlx::Error) -> Verdict {
             sqlstate(error).map_or(Verdict::Retry, |code| judge_code(&code))
         }
         // A value that has no form on the wire.
-        sqlx::Error::Encode(_) => Verdict::Park,
+        sqlx::Error::Encode(_) => Verdict::DeadLetter,
         _ => Verdict::Retry,
     }
 }
@@ -57,7 +57,7 @@ fn judge_code(code: &str) -> Verdict {
     if OTHER_SESSION.contains(&code) {
         Verdict::Retry
     } else if is_of(&DATA_CLASSES) {
-        Verdict::Park
+        Verdict::DeadLetter
     } else if is_of(&SCHEMA_CLASSES) {
         Verdict::Stop
     } else {
@@ -74,7 +74,7 @@ mod tests {
         for (verdict, codes) in [
             // Out of range, NUL in JSON, bad text; unique, check, not null; view check; size; RAISE.
             (
-                Verdict::Park,
+                Verdict::DeadLetter,
                 &[
                     "22003", "22P05", "22021", "23505", "23514", "23502", "44000", "54000", "P0001",
                 ] as &[&str],

@@ -1,8 +1,8 @@
-//! The part of the archive that is not in the lanes' way: now and then a partition's whole state is written
+//! The part of the archive that is not in the partition writers' way: now and then a partition's whole state is written
 //! to the database, and what is too old is deleted.
 //!
 //! One partition at a time, one chunk a transaction, with pauses as long as the work in between: whatever it
-//! does is late by design, and the lanes and the sale come first. A state is read from the node's own
+//! does is late by design, and the writers and the sale come first. A state is read from the node's own
 //! snapshot files, which are complete and checked; where none is new enough the node is asked to take one.
 //! What is interrupted is begun anew at the next turn.
 //!
@@ -90,7 +90,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
     }
 }
 
-/// Marks the partitions whose lanes have written everything.
+/// Marks the partitions whose writers have written everything.
 pub(super) async fn mark_drained(shared: &Shared) -> Result<(), WriteError> {
     if shared.drained.is_empty() {
         return Ok(());

@@ -3,7 +3,7 @@
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
-/// Waits that double up to a bound, each shortened by up to half at random, so that lanes that failed
+/// Waits that double up to a bound, each shortened by up to half at random, so that partition writers that failed
 /// together do not come back together.
 #[derive(Debug)]
 pub(super) struct Backoff {

@@ -27,19 +27,19 @@ struct Told {
     time: Timestamp,
     asked: Instant,
     answered: Instant,
-    place: Place,
+    place: Whereabouts,
 }
 
 /// Where it runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Place {
+struct Whereabouts {
     /// As [`grid::NodeClient::machine`], where the database's user may know.
     machine: Option<u128>,
     /// Its own address and that of the connection's other end; `None` over a Unix socket.
     addresses: Option<(IpAddr, IpAddr)>,
 }
 
-impl Place {
+impl Whereabouts {
     /// Whether that is another machine than `own`.
     fn is_elsewhere(self, own: Option<u128>) -> bool {
         match (self.machine, own) {
@@ -118,7 +118,7 @@ async fn ask(connection: &mut PgConnection) -> Result<Told, sqlx::Error> {
         time: Timestamp::from_millis(u64::try_from(time_ms).unwrap_or(0)),
         asked,
         answered,
-        place: Place {
+        place: Whereabouts {
             machine,
             addresses: address(server).zip(address(client)),
         },
@@ -142,17 +142,20 @@ mod tests {
 
     #[test]
     fn a_database_is_elsewhere_by_its_machine_or_else_by_its_address() {
-        let at = |server: &str, client: &str| Place {
+        let at = |server: &str, client: &str| Whereabouts {
             machine: None,
             addresses: server.parse().ok().zip(client.parse().ok()),
         };
-        assert!(!Place::default().is_elsewhere(Some(1)), "a Unix socket");
+        assert!(
+            !Whereabouts::default().is_elsewhere(Some(1)),
+            "a Unix socket"
+        );
         assert!(!at("127.0.0.1", "127.0.0.1").is_elsewhere(Some(1)));
         assert!(!at("10.0.0.5", "10.0.0.5").is_elsewhere(Some(1)));
         let other = at("10.0.0.6", "10.0.0.5");
         assert!(other.is_elsewhere(Some(1)));
         let machine = Some(1);
-        let container = Place { machine, ..other };
+        let container = Whereabouts { machine, ..other };
         assert!(!container.is_elsewhere(Some(1)));
         assert!(container.is_elsewhere(Some(2)));
         assert!(container.is_elsewhere(None));

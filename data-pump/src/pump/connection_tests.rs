@@ -1,4 +1,4 @@
-//! What becomes of a lane's connection that nobody gave back.
+//! What becomes of a partition writer's connection that nobody gave back.
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ async fn a_session_that_was_given_up_is_nobodys_any_more() {
 }
 
 #[tokio::test]
-async fn questions_that_the_network_swallows_stop_no_lane() {
+async fn questions_that_the_network_swallows_stop_no_writer() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };

@@ -1,11 +1,11 @@
-//! SQL connections for the lanes: a few, or one in turns.
+//! SQL connections for the partition writers: a few, or one in turns.
 //!
-//! A connection is given back only by whoever knows that it is fit for the next lane. Any other end of a lease
+//! A connection is given back only by whoever knows that it is fit for the next writer. Any other end of a lease
 //! closes it, also that of a task that was given up: a session that still works, or holds a lock, is nobody's
 //! any more, and its place is free at once.
 //!
 //! A database that answers one connection at a time must be left now and then, or nobody else gets
-//! in. So the lanes pass one connection on for a round and then close it; a report that waits to
+//! in. So the writers pass one connection on for a round and then close it; a report that waits to
 //! connect is served before the next round.
 
 use std::ops::{Deref, DerefMut};
@@ -20,7 +20,7 @@ use crate::database::{Address, silence, within};
 
 /// How the pump's sessions are called in the database.
 pub(super) const PUMP_APPLICATION: &str = "spacegrid-pump";
-/// How long a lane waits for one of the connections to be free.
+/// How long a writer waits for one of the connections to be free.
 pub(super) const ACQUIRE_WAIT: Duration = Duration::from_secs(10);
 /// How long one transaction may take before its connection is given up.
 pub(super) const WRITE_WAIT: Duration = Duration::from_secs(90);
@@ -32,7 +32,7 @@ const IDLE_MAX: Duration = Duration::from_secs(300);
 const LIFETIME_MAX: Duration = Duration::from_secs(1_800);
 /// How long a server may take to hear that a connection ends.
 const GOODBYE_WAIT: Duration = Duration::from_secs(2);
-/// The longest that the lanes keep the only connection among themselves.
+/// The longest that the writers keep the only connection among themselves.
 const ROUND_MAX: Duration = Duration::from_millis(250);
 
 /// What every connection of the pump is set to. The updates join a small array with a large table:
@@ -42,7 +42,7 @@ pub(super) const SESSION: &str = "SET jit = off; SET enable_hashjoin = off; SET 
      SET enable_seqscan = off; SET statement_timeout = '60s'; \
      SET idle_in_transaction_session_timeout = '60s'";
 
-/// Where the lanes get their connections.
+/// Where the writers get their connections.
 #[derive(Debug)]
 pub(super) struct Connections {
     address: Address,
@@ -61,7 +61,7 @@ struct OpenConnection {
     used_at: Instant,
 }
 
-/// A connection in a lane's hands.
+/// A connection in a writer's hands.
 #[derive(Debug)]
 pub(super) struct Lease<'a> {
     // Dropped in this order: the connection is closed before its place is another's.
@@ -182,7 +182,7 @@ impl Drop for Turn<'_> {
 }
 
 impl Lease<'_> {
-    /// Gives a connection back that is fit for the next lane.
+    /// Gives a connection back that is fit for the next writer.
     pub(super) async fn release(self) {
         let Self {
             mut open,

@@ -31,9 +31,9 @@ pub enum OperatorError {
     /// The database has no tables of this build's pump. Start a node of this build first.
     #[error("the database has no tables of this build's pump yet; a node of this build makes them")]
     NoSchema,
-    /// No such change is parked.
+    /// No such change is dead-lettered.
     #[error("no such change is parked; `grid pump dlq list` shows those there are")]
-    NotParked,
+    NotDeadLettered,
     /// Changes of it are missing, so its rows cannot be made anew from them. Nothing has changed. Fill the
     /// partition's tables from the grid's memory.
     #[error(
@@ -67,13 +67,15 @@ impl OperatorError {
 )]
 pub struct PartitionControl {
     pub partition: i32,
-    /// Every change up to this log index is written or parked.
+    /// Every change up to this log index is written or dead-lettered.
     pub applied_index: i64,
     /// The term of the leader whose pump wrote last.
     pub epoch: i64,
-    pub parked_changes: i64,
-    /// Entities whose later changes park too.
-    pub parked_entities: i64,
+    #[serde(rename = "parked_changes")]
+    pub dead_lettered_changes: i64,
+    /// Entities whose later changes dead-letter too.
+    #[serde(rename = "parked_entities")]
+    pub dead_lettered_entities: i64,
     pub paused_at_ms: Option<i64>,
     pub paused_by: Option<String>,
     pub pause_reason: Option<String>,
@@ -90,8 +92,8 @@ read_by_name!(PartitionControl {
     partition,
     applied_index,
     epoch,
-    parked_changes,
-    parked_entities,
+    dead_lettered_changes,
+    dead_lettered_entities,
     paused_at_ms,
     paused_by,
     pause_reason,
@@ -145,10 +147,10 @@ impl PumpOperator {
     #[boxed]
     pub async fn partitions(&mut self) -> Result<Vec<PartitionControl>, OperatorError> {
         let rows = sqlx::query_as(
-            "SELECT c.partition, c.applied_index, c.epoch, c.parked AS parked_changes,
+            "SELECT c.partition, c.applied_index, c.epoch, c.parked AS dead_lettered_changes,
                     (SELECT count(DISTINCT d.entity) FROM dead_letter d
                      WHERE d.partition = c.partition AND d.reason IN ('rejected', 'behind'))
-                        AS parked_entities,
+                        AS dead_lettered_entities,
                     (extract(epoch FROM c.paused_at) * 1000)::bigint AS paused_at_ms,
                     c.paused_by, c.pause_reason,
                     (extract(epoch FROM c.refill_asked_at) * 1000)::bigint AS refill_asked_at_ms,

@@ -1,7 +1,7 @@
-//! What operators do about parked changes: list, show, retry, drop.
+//! What operators do about dead-lettered changes: list, show, retry, drop.
 //!
 //! Every order takes the partition's checkpoint row first, as each write of the pump does: while it is
-//! carried out, the pump of that partition waits, so no change of the entity can pass the parked ones.
+//! carried out, the pump of that partition waits, so no change of the entity can pass the dead-lettered ones.
 //! An entity is retried in its log's order, and stops at the first change that is refused again.
 
 use std::fmt;
@@ -15,8 +15,8 @@ use sqlx::{Connection, PgTransaction};
 use uuid::Uuid;
 
 use super::control::{OperatorError, PumpOperator};
+use super::dead_lettering::DeadLettering;
 use super::error::WriteError;
-use super::parking::Parking;
 use super::planner::{PlacedChange, plan};
 use super::rows::Written;
 use super::statements::{self, Route};
@@ -63,13 +63,13 @@ impl FromStr for ChangePlace {
     }
 }
 
-/// A parked change.
+/// A dead-lettered change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[expect(
     missing_docs,
     reason = "plain names; times in milliseconds since the Unix epoch"
 )]
-pub struct ParkedChange {
+pub struct DeadLetteredChange {
     pub partition: i32,
     pub log_index: i64,
     pub seq: i32,
@@ -83,13 +83,14 @@ pub struct ParkedChange {
     pub error: String,
     /// How often it was refused.
     pub attempts: i32,
-    pub parked_at_ms: i64,
+    #[serde(rename = "parked_at_ms")]
+    pub dead_lettered_at_ms: i64,
     pub tried_at_ms: i64,
     /// The change, as JSON.
     pub payload: String,
 }
 
-read_by_name!(ParkedChange {
+read_by_name!(DeadLetteredChange {
     partition,
     log_index,
     seq,
@@ -100,32 +101,32 @@ read_by_name!(ParkedChange {
     sqlstate,
     error,
     attempts,
-    parked_at_ms,
+    dead_lettered_at_ms,
     tried_at_ms,
     payload
 });
 
-/// Which parked changes are meant.
+/// Which dead-lettered changes are meant.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct ParkedFilter {
+pub struct DeadLetterFilter {
     /// Of one partition.
     pub partition: Option<u32>,
     /// Of one entity.
     pub entity: Option<Uuid>,
 }
 
-/// An entity with parked changes.
+/// An entity with dead-lettered changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub struct ParkedEntity {
+pub struct DeadLetteredEntity {
     /// Its partition.
     pub partition: i32,
     /// Its id.
     pub entity: Uuid,
-    /// How many of its changes are parked.
+    /// How many of its changes are dead-lettered.
     pub changes: i64,
 }
 
-read_by_name!(ParkedEntity {
+read_by_name!(DeadLetteredEntity {
     partition,
     entity,
     changes
@@ -140,7 +141,7 @@ pub struct Retried {
     pub entity: Uuid,
     /// Changes that are in their tables now.
     pub written: u64,
-    /// Changes that are still parked.
+    /// Changes that are still dead-lettered.
     pub left: u64,
     /// Where it stopped, and why; `None` when nothing is left.
     pub refused: Option<Refused>,
@@ -185,20 +186,20 @@ enum Step {
 }
 
 impl PumpOperator {
-    /// Parked changes in log order, at most `limit`.
+    /// Dead-lettered changes in log order, at most `limit`.
     ///
     /// # Errors
     /// [`OperatorError::Database`].
     #[boxed]
-    pub async fn parked(
+    pub async fn dead_lettered(
         &mut self,
-        filter: ParkedFilter,
+        filter: DeadLetterFilter,
         limit: u32,
-    ) -> Result<Vec<ParkedChange>, OperatorError> {
+    ) -> Result<Vec<DeadLetteredChange>, OperatorError> {
         let rows = sqlx::query_as(
             "SELECT partition, log_index, seq, (extract(epoch FROM at) * 1000)::bigint AS at_ms, kind,
                     entity, reason, sqlstate, error, attempts,
-                    (extract(epoch FROM parked_at) * 1000)::bigint AS parked_at_ms,
+                    (extract(epoch FROM parked_at) * 1000)::bigint AS dead_lettered_at_ms,
                     (extract(epoch FROM tried_at) * 1000)::bigint AS tried_at_ms, payload
              FROM dead_letter
              WHERE ($1::integer IS NULL OR partition = $1) AND ($2::uuid IS NULL OR entity = $2)
@@ -212,16 +213,19 @@ impl PumpOperator {
         Ok(rows)
     }
 
-    /// One parked change.
+    /// One dead-lettered change.
     ///
     /// # Errors
     /// See [`OperatorError`].
     #[boxed]
-    pub async fn parked_at(&mut self, place: ChangePlace) -> Result<ParkedChange, OperatorError> {
+    pub async fn dead_lettered_at(
+        &mut self,
+        place: ChangePlace,
+    ) -> Result<DeadLetteredChange, OperatorError> {
         let found = sqlx::query_as(
             "SELECT partition, log_index, seq, (extract(epoch FROM at) * 1000)::bigint AS at_ms, kind,
                     entity, reason, sqlstate, error, attempts,
-                    (extract(epoch FROM parked_at) * 1000)::bigint AS parked_at_ms,
+                    (extract(epoch FROM parked_at) * 1000)::bigint AS dead_lettered_at_ms,
                     (extract(epoch FROM tried_at) * 1000)::bigint AS tried_at_ms, payload
              FROM dead_letter WHERE partition = $1 AND log_index = $2 AND seq = $3",
         )
@@ -230,18 +234,18 @@ impl PumpOperator {
         .bind(i64::from(place.seq))
         .fetch_optional(&mut self.connection)
         .await?;
-        found.ok_or(OperatorError::NotParked)
+        found.ok_or(OperatorError::NotDeadLettered)
     }
 
-    /// The entities that are parked, which a retry can bring back.
+    /// The entities that are dead-lettered, which a retry can bring back.
     ///
     /// # Errors
     /// [`OperatorError::Database`].
     #[boxed]
-    pub async fn parked_entities(
+    pub async fn dead_lettered_entities(
         &mut self,
-        filter: ParkedFilter,
-    ) -> Result<Vec<ParkedEntity>, OperatorError> {
+        filter: DeadLetterFilter,
+    ) -> Result<Vec<DeadLetteredEntity>, OperatorError> {
         let rows = sqlx::query_as(
             "SELECT partition, entity, count(*) AS changes FROM dead_letter
              WHERE reason IN ('rejected', 'behind')
@@ -255,13 +259,13 @@ impl PumpOperator {
         Ok(rows)
     }
 
-    /// Writes an entity's parked changes in their order, until all are written or one is refused again.
+    /// Writes an entity's dead-lettered changes in their order, until all are written or one is refused again.
     ///
     /// # Errors
     /// [`OperatorError::Database`] when the database fails or its schema does not fit; what was written
     /// before stays written.
     #[boxed]
-    pub async fn retry(&mut self, entity: &ParkedEntity) -> Result<Retried, OperatorError> {
+    pub async fn retry(&mut self, entity: &DeadLetteredEntity) -> Result<Retried, OperatorError> {
         let mut written = 0;
         let refused = loop {
             match self.retry_some(entity).await? {
@@ -290,14 +294,14 @@ impl PumpOperator {
         })
     }
 
-    async fn retry_some(&mut self, entity: &ParkedEntity) -> Result<Step, OperatorError> {
+    async fn retry_some(&mut self, entity: &DeadLetteredEntity) -> Result<Step, OperatorError> {
         let mut transaction = self.connection.begin().await?;
-        let parked = lock(&mut transaction, entity.partition).await?;
+        let dead_lettered = lock(&mut transaction, entity.partition).await?;
         let letters = letters(&mut transaction, entity).await?;
         let all: Option<Vec<PlacedChange<'_>>> = letters.iter().map(Letter::placed).collect();
         let written = match &all {
             Some(all) if !all.is_empty() => {
-                write(&mut transaction, entity.partition, parked, all).await?
+                write(&mut transaction, entity.partition, dead_lettered, all).await?
             }
             _ => Ok(()),
         };
@@ -310,12 +314,12 @@ impl PumpOperator {
         Ok(step)
     }
 
-    /// Gives parked changes up: they move to `dead_letter_dropped` with who and why. Returns how many.
+    /// Gives dead-lettered changes up: they move to `dead_letter_dropped` with who and why. Returns how many.
     ///
     /// # Errors
     /// See [`OperatorError`].
     #[boxed]
-    pub async fn drop_parked(
+    pub async fn drop_dead_letters(
         &mut self,
         what: Dropped,
         by: &str,
@@ -363,7 +367,7 @@ impl PumpOperator {
             dropped += moved.rows_affected();
         }
         if dropped == 0 {
-            return Err(OperatorError::NotParked);
+            return Err(OperatorError::NotDeadLettered);
         }
         Ok(dropped)
     }
@@ -374,19 +378,19 @@ impl PumpOperator {
 pub enum Dropped {
     /// One change.
     Change(ChangePlace),
-    /// All parked changes of an entity.
+    /// All dead-lettered changes of an entity.
     Entity(Uuid),
 }
 
-/// Takes the partition's checkpoint row, so that its pump waits. Returns how many changes are parked.
+/// Takes the partition's checkpoint row, so that its pump waits. Returns how many changes are dead-lettered.
 async fn lock(transaction: &mut PgTransaction<'_>, partition: i32) -> Result<u64, sqlx::Error> {
-    let parked: Option<i64> =
+    let dead_lettered: Option<i64> =
         sqlx::query_scalar("SELECT parked FROM pump_checkpoint WHERE partition = $1 FOR UPDATE")
             .bind(partition)
             .fetch_optional(&mut **transaction)
             .await?;
-    Ok(parked
-        .and_then(|parked| u64::try_from(parked).ok())
+    Ok(dead_lettered
+        .and_then(|dead_lettered| u64::try_from(dead_lettered).ok())
         .unwrap_or(0))
 }
 
@@ -403,7 +407,7 @@ async fn recount(transaction: &mut PgTransaction<'_>, partition: i32) -> Result<
 
 async fn letters(
     transaction: &mut PgTransaction<'_>,
-    entity: &ParkedEntity,
+    entity: &DeadLetteredEntity,
 ) -> Result<Vec<Letter>, sqlx::Error> {
     let rows: Vec<(i64, i32, i64, String)> = sqlx::query_as(
         "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM dead_letter
@@ -431,7 +435,7 @@ async fn letters(
 async fn write(
     transaction: &mut PgTransaction<'_>,
     partition: i32,
-    parked: u64,
+    dead_lettered: u64,
     changes: &[PlacedChange<'_>],
 ) -> Result<Result<(), sqlx::Error>, OperatorError> {
     let number = u32::try_from(partition).unwrap_or(u32::MAX);
@@ -450,8 +454,9 @@ async fn write(
     match statements::apply(&mut attempt, partition, &plan(changes), Route::Tolerant).await {
         Ok(applied) => {
             // A seat sold twice is noted as it would have been in its turn.
-            let mut parking = Parking::open(&mut attempt, number, parked, u64::MAX, &[]).await?;
-            let noted = parking
+            let mut dead_lettering =
+                DeadLettering::open(&mut attempt, number, dead_lettered, u64::MAX, &[]).await?;
+            let noted = dead_lettering
                 .note(&mut attempt, changes, applied, &mut Written::default())
                 .await;
             match noted {
@@ -463,7 +468,7 @@ async fn write(
             attempt.commit().await?;
             Ok(Ok(()))
         }
-        Err(error) if judge(&error) == Verdict::Park => {
+        Err(error) if judge(&error) == Verdict::DeadLetter => {
             attempt.rollback().await?;
             Ok(Err(error))
         }

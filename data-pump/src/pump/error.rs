@@ -1,4 +1,4 @@
-//! Why a lane writes no more: what its rows met, what it met otherwise, or nothing bad at all.
+//! Why a partition writer writes no more: what its rows met, what it met otherwise, or nothing bad at all.
 
 use std::time::Duration;
 
@@ -45,7 +45,7 @@ pub enum WriteError {
         expected: Uuid,
     },
     /// Tables, columns or rights are not as the pump made them, so that every change would be refused.
-    /// Nothing is parked. Put the schema right; the pump goes on by itself.
+    /// Nothing is dead-lettered. Put the schema right; the pump goes on by itself.
     #[error(
         "the tables are not as the pump made them: {source} (SQLSTATE {sqlstate}); nothing was set \
          aside, and the pump goes on by itself once that is put right"
@@ -56,18 +56,18 @@ pub enum WriteError {
         /// What it said.
         source: sqlx::Error,
     },
-    /// As many changes are parked as may be. Put right what they met and retry or drop them; the pump
+    /// As many changes are dead-lettered as may be. Put right what they met and retry or drop them; the pump
     /// goes on by itself.
     #[error(
         "{max} changes of partition {partition} are parked, which is the most (pump.parked_changes_max); \
          the last was refused with: {error}; see `grid pump dlq list`"
     )]
-    TooManyParked {
+    TooManyDeadLetters {
         /// The partition.
         partition: u32,
         /// The bound.
         max: u64,
-        /// What would have been parked next met this.
+        /// What would have been dead-lettered next met this.
         error: String,
     },
     /// The database refuses rows that say what the grid's memory says. Put right what they met; filling
@@ -98,7 +98,7 @@ impl WriteError {
             self,
             Self::ForeignGrid { .. }
                 | Self::Schema { .. }
-                | Self::TooManyParked { .. }
+                | Self::TooManyDeadLetters { .. }
                 | Self::FillRefused { .. }
         )
     }
@@ -110,14 +110,14 @@ impl WriteError {
                 sqlstate: sqlstate(&error).unwrap_or_default(),
                 source: error,
             },
-            Verdict::Retry | Verdict::Park => Self::Database(error),
+            Verdict::Retry | Verdict::DeadLetter => Self::Database(error),
         }
     }
 }
 
-/// Why a lane stopped writing.
+/// Why a writer stopped writing.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum LaneError {
+pub(super) enum WriterFailure {
     #[error(transparent)]
     Write(#[from] WriteError),
     #[error(transparent)]
@@ -137,7 +137,7 @@ pub(super) enum LaneError {
     Snapshot(String),
 }
 
-impl LaneError {
+impl WriterFailure {
     pub(super) fn needs_somebody(&self) -> bool {
         match self {
             Self::Write(error) => !error.is_retryable(),
@@ -150,7 +150,7 @@ impl LaneError {
     }
 }
 
-impl From<FeedError> for LaneError {
+impl From<FeedError> for WriterFailure {
     fn from(error: FeedError) -> Self {
         match error {
             FeedError::CursorTooOld => Self::ResyncNeeded,

@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::error::WriteError;
 use super::planner::placed;
 use super::rows::Written;
-use super::writer::Place;
+use super::transaction::WritePosition;
 use crate::archive::Passage;
 use crate::database::prepared::prepare;
 use crate::database::{Database, DatabaseChoice, DatabaseError, DatabaseOptions, provide};
@@ -307,7 +307,10 @@ pub(crate) async fn number(connection: &mut PgConnection, sql: &'static str) -> 
 }
 
 /// Opens partition 0 for a term.
-pub(crate) async fn open(connection: &mut PgConnection, epoch: i64) -> Result<Place, WriteError> {
+pub(crate) async fn open(
+    connection: &mut PgConnection,
+    epoch: i64,
+) -> Result<WritePosition, WriteError> {
     open_as(connection, GRID, epoch).await
 }
 
@@ -316,8 +319,8 @@ pub(crate) async fn open_as(
     connection: &mut PgConnection,
     grid_id: Uuid,
     epoch: i64,
-) -> Result<Place, WriteError> {
-    Place::open(connection, grid_id, 0, epoch).await
+) -> Result<WritePosition, WriteError> {
+    WritePosition::open(connection, grid_id, 0, epoch).await
 }
 
 /// Whether the grid's pump may open partition 0 for a term.
@@ -327,7 +330,7 @@ pub(crate) async fn opens(connection: &mut PgConnection, epoch: i64) -> bool {
 
 /// Writes entries as one transaction.
 pub(crate) async fn write(
-    place: &mut Place,
+    place: &mut WritePosition,
     connection: &mut PgConnection,
     entries: &[Entry],
 ) -> Result<Written, WriteError> {

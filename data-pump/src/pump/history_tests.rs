@@ -90,7 +90,7 @@ async fn a_history_is_what_happened_to_one_auction_or_event() {
 }
 
 #[tokio::test]
-async fn what_is_parked_or_dropped_happened_all_the_same() {
+async fn what_is_dead_lettered_or_dropped_happened_all_the_same() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };
@@ -108,7 +108,7 @@ async fn what_is_parked_or_dropped_happened_all_the_same() {
     let written = write(&mut place, &mut connection, &entries)
         .await
         .expect("written");
-    assert!(written.parked >= 2, "{written:?}");
+    assert!(written.dead_lettered >= 2, "{written:?}");
     let in_changes = number(
         &mut connection,
         "SELECT count(*) FROM changes WHERE kind = 'seats_sold'",

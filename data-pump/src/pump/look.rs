@@ -1,6 +1,6 @@
-//! A lane's look at its place in the database.
+//! A partition writer's look at its place in the database.
 //!
-//! A write meets a checkpoint that has moved by itself. A lane with nothing to write would not notice
+//! A write meets a checkpoint that has moved by itself. A writer with nothing to write would not notice
 //! that its database was restored from a backup until the next change came, which may be days, and one that
 //! writes would not notice that it is to fill its tables; so it looks now and then, and opens anew when its place
 //! is not as it left it.
@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use sqlx::PgConnection;
 
-use super::error::{LaneError, WriteError};
+use super::error::{WriteError, WriterFailure};
 use super::shared::{Shared, acquire};
-use super::writer::Place;
+use super::transaction::WritePosition;
 use crate::columns::{log_index, partition_number};
 use crate::database::within;
 
@@ -24,7 +24,7 @@ pub(super) const LOOK_WAIT: Duration = Duration::from_secs(20);
 ///
 /// # Errors
 /// As a write at the same place would fail.
-pub(super) async fn look(shared: &Shared, place: &Place) -> Result<(), LaneError> {
+pub(super) async fn look(shared: &Shared, place: &WritePosition) -> Result<(), WriterFailure> {
     let mut lease = acquire(shared).await?;
     match within(LOOK_WAIT, is_unmoved(&mut lease, place)).await {
         Ok(is_unmoved) => {
@@ -48,7 +48,7 @@ pub(super) async fn look(shared: &Shared, place: &Place) -> Result<(), LaneError
 /// Whether the place is as this pump left it, not paused, and not to be filled.
 pub(super) async fn is_unmoved(
     connection: &mut PgConnection,
-    place: &Place,
+    place: &WritePosition,
 ) -> Result<bool, sqlx::Error> {
     sqlx::query_scalar(
         "SELECT EXISTS (SELECT FROM pump_checkpoint

@@ -1,11 +1,11 @@
 //! The data pump: every change of every partition that this node leads, into PostgreSQL.
 //!
-//! One lane a partition ([`lane`]) reads the feed, the [`planner`] turns changes into rows, the
-//! [`writer`] writes rows and checkpoint together. A lane is active only on the partition's leader;
+//! Each partition's [`partition_writer`] reads the feed, the [`planner`] turns changes into rows, one
+//! [`transaction`] writes rows and checkpoint together. A writer is active only on the partition's leader;
 //! the Raft term in the checkpoint keeps a deposed leader's late write out.
 //!
 //! What it deliberately does not do: hold changes back from anybody, or keep them in memory while the
-//! database is away. The log is the queue; what a lane reads ahead while it rests is bounded.
+//! database is away. The log is the queue; what a writer reads ahead while it rests is bounded.
 
 mod archiving;
 mod backoff;
@@ -13,13 +13,13 @@ mod claim;
 mod clock;
 mod connections;
 mod control;
+mod dead_lettering;
 mod dead_letters;
 mod error;
-mod lane;
 mod look;
 mod months;
 mod pacing;
-mod parking;
+mod partition_writer;
 mod paused;
 mod pending;
 pub(crate) mod planner;
@@ -38,11 +38,13 @@ mod status;
 mod telling;
 mod thread;
 mod trail;
+mod transaction;
 mod trouble;
-mod writer;
 
 #[cfg(test)]
 mod connection_tests;
+#[cfg(test)]
+mod dead_lettering_tests;
 #[cfg(test)]
 pub(crate) mod fixtures;
 #[cfg(test)]
@@ -51,8 +53,6 @@ mod history_tests;
 mod migration_tests;
 #[cfg(test)]
 mod months_tests;
-#[cfg(test)]
-mod parking_tests;
 #[cfg(test)]
 mod planner_tests;
 #[cfg(test)]
@@ -86,22 +86,23 @@ use crate::audit::AuditKey;
 use connections::Connections;
 pub use control::{OperatorError, PartitionControl, PumpOperator};
 pub use dead_letters::{
-    ChangePlace, Dropped, ParkedChange, ParkedEntity, ParkedFilter, Refused, Retried,
+    ChangePlace, DeadLetterFilter, DeadLetteredChange, DeadLetteredEntity, Dropped, Refused,
+    Retried,
 };
 pub use error::WriteError;
-use lane::Lane;
+use partition_writer::PartitionWriter;
 pub use purchases::Purchase;
 pub use resync::{EntityKind, Remade};
 pub use served_deposits::ServedReporter;
 pub use served_hours::ServedRequests;
 use shared::Shared;
-pub use status::{FenceOutcomes, LaneState, LaneStatus};
+pub use status::{FenceOutcomes, WriterState, WriterStatus};
 use thread::PumpThread;
-pub use trouble::LaneTrouble;
 #[cfg(test)]
-pub(crate) use writer::Place;
+pub(crate) use transaction::WritePosition;
+pub use trouble::WriterTrouble;
 
-/// How long a shutdown waits for the lanes' last transactions.
+/// How long a shutdown waits for the writers' last transactions.
 const SHUTDOWN_WAIT: Duration = Duration::from_secs(5);
 /// And then for the mark of a clean end.
 const MARK_WAIT: Duration = Duration::from_secs(2);
@@ -119,7 +120,7 @@ pub struct PumpOptions {
     pub database_url: String,
     /// Whether the database answers one connection at a time.
     pub single_connection: bool,
-    /// Whether the database shares this machine with the nodes, so that lanes step back while clients
+    /// Whether the database shares this machine with the nodes, so that writers step back while clients
     /// wait (see [`pacing`]).
     pub steps_back: bool,
     /// Batches, waits and connections.
@@ -146,7 +147,7 @@ pub enum PumpError {
 pub struct Pump {
     shared: Arc<Shared>,
     stop: watch::Sender<bool>,
-    lanes: JoinSet<()>,
+    writers: JoinSet<()>,
     reporter: JoinHandle<()>,
     statuses: Statuses,
     connections: Arc<Connections>,
@@ -156,11 +157,11 @@ pub struct Pump {
 #[derive(Clone, Debug)]
 struct Statuses {
     client: GridClient<Unit>,
-    lanes: Arc<Vec<watch::Receiver<LaneStatus>>>,
+    writers: Arc<Vec<watch::Receiver<WriterStatus>>>,
 }
 
 impl Pump {
-    /// Starts a lane for every partition. It returns at once: schema and connections are the lanes'
+    /// Starts a writer for every partition. It returns at once: schema and connections are the writers'
     /// affair, and they wait for a database that is away.
     ///
     /// # Errors
@@ -189,33 +190,33 @@ impl Pump {
             seal: Seal::new(options.archive_key, options.grid_id),
             audit_key: options.audit_key,
             stop: stopped,
-            active_lanes: AtomicUsize::new(0),
+            active_writers: AtomicUsize::new(0),
         });
-        let mut lanes = JoinSet::new();
+        let mut writers = JoinSet::new();
         let mut receivers = Vec::new();
         for partition in layout.iter() {
-            let (status, receiver) = watch::channel(LaneStatus::new(partition));
+            let (status, receiver) = watch::channel(WriterStatus::new(partition));
             receivers.push(receiver);
-            lanes.spawn(Lane::new(Arc::clone(&shared), partition, status).run());
+            writers.spawn(PartitionWriter::new(Arc::clone(&shared), partition, status).run());
         }
-        lanes.spawn(months::keep_months(Arc::clone(&shared)));
+        writers.spawn(months::keep_months(Arc::clone(&shared)));
         let deposits = options.client.deposits();
-        lanes.spawn(served_deposits::keep_deposited(
+        writers.spawn(served_deposits::keep_deposited(
             Arc::clone(&shared),
             deposits,
         ));
         let statuses = Statuses {
             client: options.client,
-            lanes: Arc::new(receivers),
+            writers: Arc::new(receivers),
         };
         let reporter = tokio::spawn(publish_lag(statuses.clone()));
-        lanes.spawn(archiving::run(Arc::clone(&shared)));
-        lanes.spawn(clock::tell_time(Arc::clone(&shared)));
+        writers.spawn(archiving::run(Arc::clone(&shared)));
+        writers.spawn(clock::tell_time(Arc::clone(&shared)));
         drop(entered);
         Ok(Self {
             shared,
             stop,
-            lanes,
+            writers,
             reporter,
             statuses,
             connections,
@@ -233,7 +234,7 @@ impl Pump {
     ) {
         let way = served::Way::Pump(Arc::clone(&self.shared));
         let keeping = served::keep_served(way, self.shared.stop.clone(), objectives, read);
-        self.lanes.spawn_on(keeping, self.thread.handle());
+        self.writers.spawn_on(keeping, self.thread.handle());
     }
 
     /// Keeps what this node's gateway notes of purchases, which waits in a folder of its own while the database is away.
@@ -245,37 +246,37 @@ impl Pump {
     ) {
         let way = served::Way::Pump(Arc::clone(&self.shared));
         let keeping = purchases::keep_purchases(way, self.shared.stop.clone(), folder, take);
-        self.lanes.spawn_on(keeping, self.thread.handle());
+        self.writers.spawn_on(keeping, self.thread.handle());
     }
 
-    /// How every lane stands, by partition.
+    /// How every writer stands, by partition.
     #[must_use]
-    pub fn status(&self) -> Vec<LaneStatus> {
+    pub fn status(&self) -> Vec<WriterStatus> {
         self.statuses.read()
     }
 
     /// A handle that outlives the borrow of the pump, for whoever serves its status.
-    pub fn status_reader(&self) -> impl Fn() -> Vec<LaneStatus> + Clone + Send + Sync + 'static {
+    pub fn status_reader(&self) -> impl Fn() -> Vec<WriterStatus> + Clone + Send + Sync + 'static {
         let statuses = self.statuses.clone();
         move || statuses.read()
     }
 
-    /// Lets the lanes write what is left, as far as they can in a few seconds, and closes the connections.
+    /// Lets the writers write what is left, as far as they can in a few seconds, and closes the connections.
     #[boxed]
     pub async fn shutdown(self) {
         self.drain().await.close().await;
     }
 
-    /// Lets the lanes write what is left, as far as they can in a few seconds. Hand what comes back to
+    /// Lets the writers write what is left, as far as they can in a few seconds. Hand what comes back to
     /// [`Drained::mark`] once the node has ended.
     #[boxed]
     pub async fn drain(mut self) -> Drained {
         self.reporter.abort();
         self.stop.send_replace(true);
-        let finish = async { while self.lanes.join_next().await.is_some() {} };
+        let finish = async { while self.writers.join_next().await.is_some() {} };
         if tokio::time::timeout(SHUTDOWN_WAIT, finish).await.is_err() {
             tracing::warn!("the pump's last transactions did not end in time");
-            self.lanes.shutdown().await;
+            self.writers.shutdown().await;
         }
         Drained {
             shared: self.shared,
@@ -285,7 +286,7 @@ impl Pump {
     }
 }
 
-/// A pump whose lanes have ended.
+/// A pump whose writers have ended.
 #[derive(Debug)]
 pub struct Drained {
     shared: Arc<Shared>,
@@ -315,14 +316,14 @@ impl Drained {
 }
 
 impl Statuses {
-    fn read(&self) -> Vec<LaneStatus> {
-        let now_ms = lane::wall_clock_ms();
-        let mut statuses = Vec::with_capacity(self.lanes.len());
-        for lane in self.lanes.iter() {
-            let mut status = lane.borrow().clone();
+    fn read(&self) -> Vec<WriterStatus> {
+        let now_ms = partition_writer::wall_clock_ms();
+        let mut statuses = Vec::with_capacity(self.writers.len());
+        for writer in self.writers.iter() {
+            let mut status = writer.borrow().clone();
             let applied = self.client.applied_index(status.partition);
             if let (true, Some(applied)) = (status.active, applied) {
-                // A lane that has not seen the database yet goes by what the grid was told of it.
+                // A writer that has not seen the database yet goes by what the grid was told of it.
                 let told = || self.client.pumped_index(status.partition).unwrap_or(0);
                 let checkpoint = status.checkpoint_index.unwrap_or_else(told);
                 status.behind_entries = Some(applied.saturating_sub(checkpoint));
@@ -357,7 +358,7 @@ async fn publish_lag(statuses: Statuses) {
                 .set(status.behind_ms as f64 / 1_000.0);
             // What another node leads now is that node's to tell.
             metrics::gauge!("pump_parked_changes", "partition" => partition.clone())
-                .set(status.parked_in_all as f64);
+                .set(status.dead_lettered_in_all as f64);
             metrics::gauge!("pump_paused", "partition" => partition)
                 .set(f64::from(u8::from(status.paused)));
         }

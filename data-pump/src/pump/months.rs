@@ -121,7 +121,7 @@ async fn look(shared: &Shared) -> bool {
     }
 }
 
-/// Makes the first months, unless facts wait for them already: moving those may take longer than a lane has to
+/// Makes the first months, unless facts wait for them already: moving those may take longer than a partition writer has to
 /// begin, and is left to the next look.
 pub(super) async fn make_first_months(connection: &mut PgConnection) -> Result<(), sqlx::Error> {
     let do_facts_wait: bool = sqlx::query_scalar("SELECT EXISTS (SELECT FROM changes_default)")

@@ -7,7 +7,7 @@ use super::fixtures::{
 };
 use super::months::look_once;
 use super::resync::EntityKind;
-use super::{OperatorError, Place, PumpOperator};
+use super::{OperatorError, PumpOperator, WritePosition};
 use crate::audit::{AuditKey, Fault, PartitionReport, Signing, VerifyOptions, verify};
 use crate::schema::migrate_to;
 
@@ -22,7 +22,7 @@ async fn execute(connection: &mut PgConnection, sql: &str) {
         .expect("done");
 }
 
-async fn sign(connection: &mut PgConnection, place: &Place) {
+async fn sign(connection: &mut PgConnection, place: &WritePosition) {
     let signing = Signing {
         grid_id: place.grid_id,
         partition: 0,

@@ -1,8 +1,8 @@
-//! How a lane steps back for the sale where the database shares the machine with the nodes.
+//! How a partition writer steps back for the sale where the database shares the machine with the nodes.
 //!
-//! While writes of clients wait, a lane rests after each transaction for a multiple of what the
-//! transaction took and for as many such times as lanes of the node have something to write: all of them
-//! together then keep the database busy for the same part of the time as one lane would. It reads ahead
+//! While writes of clients wait, a writer rests after each transaction for a multiple of what the
+//! transaction took and for as many such times as writers of the node have something to write: all of them
+//! together then keep the database busy for the same part of the time as one writer would. It reads ahead
 //! meanwhile, so that it stays within the feed's recent changes. How long it rests depends on how far it is
 //! behind:
 //!
@@ -13,16 +13,16 @@
 //! ```
 //!
 //! A machine that has no more to give ([`SATURATED_COMMAND_DELAY`]) knows no full speed before the
-//! backlog: there the lane goes on resting, since whatever it took would be taken from buyers.
+//! backlog: there the writer goes on resting, since whatever it took would be taken from buyers.
 //!
-//! A backlog is large, and would keep a processor busy for minutes. So there a lane rests while anybody buys,
+//! A backlog is large, and would keep a processor busy for minutes. So there a writer rests while anybody buys,
 //! not only while they wait, and writes short transactions: as long as something runs, at whatever
 //! priority, schedulers see no idle processor, and leave nodes queueing behind each other at another one.
 //!
 //! Reports are thus about half a second old while a sale runs. After ten times the load, or a database that was
 //! away, they are late for longer, and nobody who buys has to wait for that. Niceness alone does not do it:
 //! schedulers let a process that has begun its slice end it, and a database runs in the gaps between syncs.
-//! Nor does a rest after every few hundred rows: each wait costs a turn at the processor, and the lanes fall
+//! Nor does a rest after every few hundred rows: each wait costs a turn at the processor, and the writers fall
 //! behind. Nor one of two processors for the database: with the machine full somebody waits, and the clients
 //! are on it too.
 
@@ -40,31 +40,31 @@ const SATURATED_COMMAND_DELAY: Duration = Duration::from_millis(25);
 const ACTIVE_COMMIT_DELAY: Duration = Duration::from_micros(1_500);
 /// ... or commands: a grid that has nothing else to do is faster.
 const ACTIVE_COMMAND_DELAY: Duration = Duration::from_millis(3);
-/// A rest is this many times as long as the transaction before it, and that for each lane.
+/// A rest is this many times as long as the transaction before it, and that for each writer.
 const REST_FACTOR: u32 = 9;
-/// The most changes that a node's lanes hold together, unwritten, before they read no more ahead; about
+/// The most changes that a node's writers hold together, unwritten, before they read no more ahead; about
 /// 200 bytes each.
 pub(super) const HELD_CHANGES_MAX: usize = 250_000;
-/// A lane rests no longer than until its oldest change, written then, will have waited so long.
+/// A writer rests no longer than until its oldest change, written then, will have waited so long.
 const BEHIND_MAX: Duration = Duration::from_millis(450);
-/// A lane that is so far behind has a backlog...
+/// A writer that is so far behind has a backlog...
 const BACKLOG_MIN: Duration = Duration::from_secs(5);
 /// ... which it works off in transactions of about so many changes, ...
 const BACKLOG_CHANGES_MAX: usize = 2_000;
-/// ... with rests at first this many times as long as each of them, and that for each lane...
+/// ... with rests at first this many times as long as each of them, and that for each writer...
 const BACKLOG_REST_FACTOR: u32 = 4;
 /// ... and with none at all when it is so far behind: the log is kept until it is written, and disks end.
 const BACKLOG_MAX: Duration = Duration::from_secs(600);
 
-/// What the lanes of a node have read and not written.
+/// What the writers of a node have read and not written.
 #[derive(Debug, Default)]
 pub(super) struct HeldByAll {
     changes: AtomicUsize,
-    /// Lanes that are writing or resting.
-    lanes: AtomicUsize,
+    /// Writers that are writing or resting.
+    writers: AtomicUsize,
 }
 
-/// One lane's part of it, from its first transaction until all is written; gone with it.
+/// One writer's part of it, from its first transaction until all is written; gone with it.
 #[derive(Debug)]
 pub(super) struct Held {
     all: Arc<HeldByAll>,
@@ -73,11 +73,11 @@ pub(super) struct Held {
 
 impl Held {
     pub(super) fn new(all: Arc<HeldByAll>) -> Self {
-        all.lanes.fetch_add(1, Ordering::Relaxed);
+        all.writers.fetch_add(1, Ordering::Relaxed);
         Self { all, here: 0 }
     }
 
-    /// Says how many changes this lane holds now and returns how many all lanes hold.
+    /// Says how many changes this writer holds now and returns how many all writers hold.
     pub(super) fn set(&mut self, here: usize) -> usize {
         self.all.changes.fetch_add(here, Ordering::Relaxed);
         let before = self.all.changes.fetch_sub(self.here, Ordering::Relaxed);
@@ -86,32 +86,32 @@ impl Held {
         all
     }
 
-    /// How many lanes have something to write, this one among them.
-    pub(super) fn lanes(&self) -> usize {
-        self.all.lanes.load(Ordering::Relaxed)
+    /// How many writers have something to write, this one among them.
+    pub(super) fn writers(&self) -> usize {
+        self.all.writers.load(Ordering::Relaxed)
     }
 }
 
 impl Drop for Held {
     fn drop(&mut self) {
         self.all.changes.fetch_sub(self.here, Ordering::Relaxed);
-        self.all.lanes.fetch_sub(1, Ordering::Relaxed);
+        self.all.writers.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
-/// What a lane knows when a transaction has been written.
+/// What a writer knows when a transaction has been written.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Situation {
     pub(super) waits: Waits,
     /// What the transaction took.
     pub(super) took: Duration,
-    /// Lanes of the node that have something to write.
-    pub(super) lanes: usize,
+    /// Writers of the node that have something to write.
+    pub(super) writers: usize,
     /// The age of the oldest change that is not written.
     pub(super) behind: Duration,
 }
 
-/// Whether a lane that is so far behind works a backlog off.
+/// Whether a writer that is so far behind works a backlog off.
 fn is_backlog(behind: Duration) -> bool {
     (BACKLOG_MIN..BACKLOG_MAX).contains(&behind)
 }
@@ -119,7 +119,7 @@ fn is_backlog(behind: Duration) -> bool {
 /// How long clients wait.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Waits {
-    /// What entries of the lane's partition take from proposal to applied.
+    /// What entries of the writer's partition take from proposal to applied.
     pub(super) entries: Duration,
     /// What commands of the node's clients take.
     pub(super) commands: Duration,
@@ -139,7 +139,7 @@ impl Waits {
         self.entries >= ACTIVE_COMMIT_DELAY || self.commands >= ACTIVE_COMMAND_DELAY
     }
 
-    /// Whether a lane that is so far behind has a reason to rest.
+    /// Whether a writer that is so far behind has a reason to rest.
     pub(super) fn are_reason_to_rest(self, behind: Duration) -> bool {
         match is_backlog(behind) {
             true => self.tell_of_clients(),
@@ -147,7 +147,7 @@ impl Waits {
         }
     }
 
-    /// How many changes a transaction of a lane that is so far behind has, at most, where others may have
+    /// How many changes a transaction of a writer that is so far behind has, at most, where others may have
     /// `usual`.
     pub(super) fn transaction_changes(self, behind: Duration, usual: usize) -> usize {
         match is_backlog(behind) && self.tell_of_clients() {
@@ -163,13 +163,13 @@ impl Situation {
         if !self.waits.are_reason_to_rest(self.behind) {
             return Duration::ZERO;
         }
-        let lanes = u32::try_from(self.lanes.max(1)).unwrap_or(u32::MAX);
-        let for_each_lane = self.took.saturating_mul(lanes);
+        let writers = u32::try_from(self.writers.max(1)).unwrap_or(u32::MAX);
+        let for_each_writer = self.took.saturating_mul(writers);
         if is_backlog(self.behind) {
             let left = 1.0 - self.behind.div_duration_f64(BACKLOG_MAX);
-            return for_each_lane.mul_f64(f64::from(BACKLOG_REST_FACTOR) * left);
+            return for_each_writer.mul_f64(f64::from(BACKLOG_REST_FACTOR) * left);
         }
-        let rest = for_each_lane.saturating_mul(REST_FACTOR);
+        let rest = for_each_writer.saturating_mul(REST_FACTOR);
         if self.waits.are_long() && self.behind < BACKLOG_MIN {
             return rest;
         }
@@ -190,28 +190,28 @@ mod tests {
     }
 
     #[test]
-    fn what_lanes_hold_is_summed_and_leaves_with_them() {
+    fn what_writers_hold_is_summed_and_leaves_with_them() {
         let all = Arc::new(HeldByAll::default());
         let (mut one, mut other) = (Held::new(Arc::clone(&all)), Held::new(Arc::clone(&all)));
         assert_eq!(one.set(10), 10);
         assert_eq!(other.set(5), 15);
         assert_eq!(one.set(3), 8);
-        assert_eq!(one.lanes(), 2);
+        assert_eq!(one.writers(), 2);
         drop(other);
-        assert_eq!(one.lanes(), 1);
+        assert_eq!(one.writers(), 1);
         assert_eq!(one.set(0), 0);
     }
 
     #[test]
-    fn a_lane_rests_only_while_clients_wait_and_within_its_bounds() {
+    fn a_writer_rests_only_while_clients_wait_and_within_its_bounds() {
         let busy = Situation {
             waits: entries_take(11),
             took: Duration::from_millis(50),
-            lanes: 1,
+            writers: 1,
             behind: Duration::from_millis(20),
         };
         assert_eq!(busy.rest(), Duration::from_millis(380));
-        let among_others = Situation { lanes: 4, ..busy };
+        let among_others = Situation { writers: 4, ..busy };
         assert_eq!(among_others.rest(), Duration::from_millis(380));
         let quick = Situation {
             took: Duration::from_millis(5),
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn on_a_saturated_machine_a_lane_goes_on_resting_while_it_falls_behind() {
+    fn on_a_saturated_machine_a_writer_goes_on_resting_while_it_falls_behind() {
         let waits = Waits {
             entries: Duration::ZERO,
             commands: SATURATED_COMMAND_DELAY,
@@ -248,7 +248,7 @@ mod tests {
         let saturated = |behind_ms| Situation {
             waits,
             took: Duration::from_millis(50),
-            lanes: 2,
+            writers: 2,
             behind: Duration::from_millis(behind_ms),
         };
         let rests = [0, 450, 4_999, 5_000].map(|behind_ms| saturated(behind_ms).rest().as_millis());
@@ -260,7 +260,7 @@ mod tests {
         let with_backlog = |behind_s, entries| Situation {
             waits: entries_take(entries),
             took: Duration::from_millis(50),
-            lanes: 3,
+            writers: 3,
             behind: Duration::from_secs(behind_s),
         };
         let rests = |entries_ms| {

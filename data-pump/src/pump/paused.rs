@@ -1,7 +1,7 @@
-//! A paused lane: it leaves the database alone, but for a look whether it may go on.
+//! A paused partition writer: it leaves the database alone, but for a look whether it may go on.
 //!
 //! The pause itself is in the database (see `control`), and every write meets it; this only spares the
-//! lane the trying.
+//! writer the trying.
 
 use std::time::Duration;
 
@@ -9,25 +9,25 @@ use grid::Leadership;
 use grid_core::PartitionId;
 use tokio::sync::watch;
 
-use super::error::{End, LaneError, WriteError};
+use super::error::{End, WriteError, WriterFailure};
 use super::look::LOOK_WAIT;
 use super::shared::{Shared, acquire};
-use super::status::LaneStatus;
-use super::writer::is_paused;
+use super::status::WriterStatus;
+use super::transaction::is_paused;
 use crate::database::within;
 
-/// How often a paused lane looks whether it may go on.
+/// How often a paused writer looks whether it may go on.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Waits until somebody resumes the partition, or this node no longer leads it.
 pub(super) async fn wait_while_paused(
     shared: &Shared,
     partition: PartitionId,
-    status: &watch::Sender<LaneStatus>,
+    status: &watch::Sender<WriterStatus>,
     term: u64,
     leadership: &mut watch::Receiver<Leadership>,
     stop: &mut watch::Receiver<bool>,
-) -> Result<End, LaneError> {
+) -> Result<End, WriterFailure> {
     tracing::info!(partition = partition.0, "the pump is paused");
     status.send_modify(|status| {
         status.paused = true;

@@ -1,4 +1,4 @@
-//! What a lane has read and not yet written, and how it is cut into transactions.
+//! What a partition writer has read and not yet written, and how it is cut into transactions.
 
 use grid::FeedSlice;
 use grid_core::{ChangeBatch, StateHash};

@@ -23,8 +23,8 @@ use tokio::sync::watch;
 use uuid::Uuid;
 
 use super::connections::WRITE_WAIT;
-use super::error::{LaneError, WriteError};
-use super::lane::settle;
+use super::error::{WriteError, WriterFailure};
+use super::partition_writer::settle;
 use super::served::Way;
 use super::shared::{Shared, acquire};
 
@@ -257,7 +257,7 @@ impl Way {
 pub(super) async fn write_records(
     shared: &Arc<Shared>,
     records: &Records,
-) -> Result<(), LaneError> {
+) -> Result<(), WriterFailure> {
     shared.make_schema().await?;
     let mut lease = acquire(shared).await?;
     let written = tokio::time::timeout(WRITE_WAIT, write(&mut lease, records)).await;

@@ -1,6 +1,6 @@
 //! A reader of the feed that may be interrupted: a read that was begun goes on at the next call.
 //!
-//! A read may replay much log, or be half through an exchange with a peer. A lane that looks at its
+//! A read may replay much log, or be half through an exchange with a peer. A partition writer that looks at its
 //! clock in between must not make it start over, or it might never end.
 
 use std::future::Future;

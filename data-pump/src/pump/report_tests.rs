@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::fixtures::{TestDatabase, id};
 use super::planner::placed;
 use super::report_fixtures::{self, NINE_MS, history};
-use super::writer::Place;
+use super::transaction::WritePosition;
 use crate::reports::{REPORTS, ReportError, Selection, run, write_csv};
 
 /// A database with the tables, the views and the whole history. Its connection is closed again, since
@@ -16,7 +16,7 @@ use crate::reports::{REPORTS, ReportError, Selection, run, write_csv};
 pub(super) async fn filled() -> Option<TestDatabase> {
     let database = TestDatabase::start().await?;
     let mut connection = database.migrated().await;
-    let mut place = Place::open(&mut connection, id(77), 0, 3)
+    let mut place = WritePosition::open(&mut connection, id(77), 0, 3)
         .await
         .expect("first");
     // In two transactions, so that some rows are updated after they were written.
@@ -33,7 +33,7 @@ pub(super) async fn filled() -> Option<TestDatabase> {
             )
             .await
             .expect("written");
-        assert_eq!((written.parked, written.missing), (0, 0));
+        assert_eq!((written.dead_lettered, written.missing), (0, 0));
     }
     connection
         .execute(

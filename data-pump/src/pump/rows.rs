@@ -249,10 +249,10 @@ pub(super) struct PostingRow {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Written {
     pub(super) rows: u64,
-    /// Changes parked in `dead_letter`, seats sold twice included.
-    pub(super) parked: u64,
+    /// Changes put in `dead_letter`, seats sold twice included.
+    pub(super) dead_lettered: u64,
     /// Updates of rows that are not there.
     pub(super) missing: u64,
-    /// Changes of the partition that are parked now.
-    pub(super) parked_in_all: u64,
+    /// Changes of the partition that are dead-lettered now.
+    pub(super) dead_lettered_in_all: u64,
 }

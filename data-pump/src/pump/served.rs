@@ -5,7 +5,7 @@
 //!   a gateway of its own ──── sums ─► hours ─► a node ─► its pump ────┘   (served_deposits)
 //! ```
 //!
-//! It is no part of the log and has no place in a lane: a node that leads nothing serves clients too. While
+//! It is no part of the log and has no place in a partition writer: a node that leads nothing serves clients too. While
 //! the database is away the hours wait ([`served_hours`](super::served_hours)), and no client does. A process that is
 //! killed takes its last minute with it.
 //!
@@ -23,8 +23,8 @@ use uuid::Uuid;
 
 use super::claim::refuse_foreign;
 use super::connections::WRITE_WAIT;
-use super::error::{LaneError, WriteError};
-use super::lane::{settle, wall_clock_ms};
+use super::error::{WriteError, WriterFailure};
+use super::partition_writer::{settle, wall_clock_ms};
 use super::served_deposits::deposit;
 use super::served_hours::{ServedHours, ServedRequests};
 use super::shared::{Shared, acquire};
@@ -122,7 +122,7 @@ pub(super) async fn write_rows(
     gateway: Gateway,
     objectives: &ObjectiveSettings,
     rows: &[(u64, ServedRequests)],
-) -> Result<(), LaneError> {
+) -> Result<(), WriterFailure> {
     shared.make_schema().await?;
     let mut lease = acquire(shared).await?;
     let writing = write(&mut lease, shared.grid_id, gateway, objectives, rows);

@@ -18,7 +18,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
 use super::connections::WRITE_WAIT;
-use super::lane::wall_clock_ms;
+use super::partition_writer::wall_clock_ms;
 use super::purchases::{Purchase, Records, keep_purchases, write_records};
 use super::served::{Gateway, Way, keep_served, write_rows};
 use super::served_hours::{HOUR_MS, HOURS_MAX, ServedRequests};

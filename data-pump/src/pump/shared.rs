@@ -1,4 +1,4 @@
-//! What all lanes of a pump share: the grid and the database, who has made the schema, what they hold.
+//! What all partition writers of a pump share: the grid and the database, who has made the schema, what they hold.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -29,20 +29,20 @@ pub(super) struct Shared {
     pub(super) is_schema_ready: Mutex<bool>,
     /// Whether the server works on them just now.
     pub(super) makes_schema: AtomicBool,
-    /// Whether lanes rest while clients wait.
+    /// Whether writers rest while clients wait.
     pub(super) steps_back: bool,
-    /// What lanes hold while they rest.
+    /// What writers hold while they rest.
     pub(super) held: Arc<HeldByAll>,
     pub(super) settings: PumpSettings,
-    /// Where lanes stood that had written everything when they ended.
+    /// Where writers stood that had written everything when they ended.
     pub(super) drained: Arc<DrainedPlaces>,
     /// Under which the log is archived.
     pub(super) seal: Seal,
     /// With which roots over the audit trail are signed.
     pub(super) audit_key: Option<AuditKey>,
     pub(super) stop: watch::Receiver<bool>,
-    /// Lanes of partitions that this node leads.
-    pub(super) active_lanes: AtomicUsize,
+    /// Writers of partitions that this node leads.
+    pub(super) active_writers: AtomicUsize,
 }
 
 impl Shared {

@@ -1,7 +1,7 @@
-//! When a lane signs: a while after the last root, if there are facts since.
+//! When a partition writer signs: a while after the last root, if there are facts since.
 //!
 //! Signing fails without consequence for the writing: facts and blocks are in the database, and the next
-//! interval signs them. What would be signed and is not what was written is told in the lane's status.
+//! interval signs them. What would be signed and is not what was written is told in the writer's status.
 
 use std::time::{Duration, Instant};
 
@@ -9,8 +9,8 @@ use tokio::sync::watch;
 
 use super::connections::WRITE_WAIT;
 use super::shared::{Shared, acquire};
-use super::status::LaneStatus;
-use super::writer::Place;
+use super::status::WriterStatus;
+use super::transaction::WritePosition;
 use crate::audit::{SignError, Signing};
 use crate::columns::partition_number;
 
@@ -26,7 +26,7 @@ pub(super) struct RootSchedule {
 
 impl RootSchedule {
     /// Nothing is signed at once: a leader that only just began would sign alone what little there is.
-    pub(super) fn new(shared: &Shared, status: &watch::Sender<LaneStatus>) -> Self {
+    pub(super) fn new(shared: &Shared, status: &watch::Sender<WriterStatus>) -> Self {
         status.send_modify(|status| status.roots_unsigned = shared.audit_key.is_none());
         let interval = Duration::from_secs(shared.settings.audit_root_interval_s);
         Self {
@@ -38,7 +38,7 @@ impl RootSchedule {
     }
 
     /// Waits until a root is due; for ever where nothing is to be signed.
-    pub(super) async fn due(&self, shared: &Shared, place: &Place) {
+    pub(super) async fn due(&self, shared: &Shared, place: &WritePosition) {
         let leaves = place.trail.head.leaves;
         let has_news = leaves > 0 && self.signed_leaves != Some(leaves);
         if shared.audit_key.is_none() || !has_news {
@@ -58,8 +58,8 @@ impl RootSchedule {
     pub(super) async fn sign(
         &mut self,
         shared: &Shared,
-        place: &Place,
-        status: &watch::Sender<LaneStatus>,
+        place: &WritePosition,
+        status: &watch::Sender<WriterStatus>,
     ) {
         self.next_at = Instant::now() + self.interval;
         self.has_failed = true;

@@ -1,16 +1,16 @@
-//! What a lane says of itself.
+//! What a partition writer says of itself.
 
 use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 
-use super::trouble::LaneTrouble;
+use super::trouble::WriterTrouble;
 use crate::database::AccessTrouble;
 
-/// What a lane does, in one word.
+/// What a writer does, in one word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum LaneState {
-    /// This node does not lead the partition; another node's lane writes it.
+pub enum WriterState {
+    /// This node does not lead the partition; another node's writer writes it.
     NotLeading,
     /// It writes, or has nothing to write.
     Running,
@@ -26,7 +26,7 @@ pub enum LaneState {
     Stopped,
 }
 
-impl std::fmt::Display for LaneState {
+impl std::fmt::Display for WriterState {
     /// The word, for people.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
@@ -41,7 +41,7 @@ impl std::fmt::Display for LaneState {
     }
 }
 
-/// Where the database stood each time that a lane opened, against where it was last known to be.
+/// Where the database stood each time that a writer opened, against where it was last known to be.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct FenceOutcomes {
@@ -54,7 +54,7 @@ pub struct FenceOutcomes {
 }
 
 impl FenceOutcomes {
-    /// Counts an opening that found the database at `index`, where this lane left it at `left_at` and the
+    /// Counts an opening that found the database at `index`, where this writer left it at `left_at` and the
     /// grid was told that it has everything up to `told`. Returns the outcome's name.
     pub(super) fn count(&mut self, index: u64, left_at: Option<u64>, told: u64) -> &'static str {
         let (count, name) = if index < left_at.unwrap_or(0).max(told) {
@@ -62,7 +62,7 @@ impl FenceOutcomes {
         } else if left_at.is_some_and(|left_at| index > left_at) {
             (&mut self.ahead, "ahead")
         } else {
-            // Telling the grid lags, so a lane that comes new to the partition finds more than was told.
+            // Telling the grid lags, so a writer that comes new to the partition finds more than was told.
             (&mut self.equal, "equal")
         };
         *count += 1;
@@ -70,14 +70,14 @@ impl FenceOutcomes {
     }
 }
 
-/// One partition's pump on this node.
+/// One partition's writer on this node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LaneStatus {
+pub struct WriterStatus {
     /// The partition.
     pub partition: PartitionId,
     /// Whether this node leads the partition, so that its pump is this one.
     pub active: bool,
-    /// Everything up to this log index is in the database, as this lane last saw it; `None` before it
+    /// Everything up to this log index is in the database, as this writer last saw it; `None` before it
     /// has read the database's place.
     pub checkpoint_index: Option<u64>,
     /// Log entries applied here and not yet in the database.
@@ -85,13 +85,14 @@ pub struct LaneStatus {
     /// About how many bytes of the log those are.
     #[serde(default)]
     pub behind_bytes: Option<u64>,
-    /// The age of the oldest change that this lane has seen and not yet written; 0 when there is none.
+    /// The age of the oldest change that this writer has seen and not yet written; 0 when there is none.
     pub behind_ms: u64,
-    /// Changes parked in `dead_letter` by this lane since it started.
-    pub parked: u64,
-    /// Changes of the partition that were parked when this lane last wrote.
-    #[serde(default)]
-    pub parked_in_all: u64,
+    /// Changes put in `dead_letter` by this writer since it started.
+    #[serde(rename = "parked")]
+    pub dead_lettered: u64,
+    /// Changes of the partition that were dead-lettered when this writer last wrote.
+    #[serde(default, rename = "parked_in_all")]
+    pub dead_lettered_in_all: u64,
     /// Whether somebody has paused it.
     #[serde(default)]
     pub paused: bool,
@@ -101,18 +102,18 @@ pub struct LaneStatus {
     /// Whether it leaves the database alone just now, because clients wait.
     #[serde(default)]
     pub resting: bool,
-    /// How the database stood whenever this lane opened.
+    /// How the database stood whenever this writer opened.
     #[serde(default)]
     pub fence: FenceOutcomes,
     /// Why the last attempt failed; `None` once one has succeeded.
     pub last_error: Option<String>,
     /// What kind of trouble `last_error` is; `None` with it.
     #[serde(default)]
-    pub trouble: Option<LaneTrouble>,
+    pub trouble: Option<WriterTrouble>,
     /// What keeps it out of a database that answers, if that is the trouble.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub access: Option<AccessTrouble>,
-    /// Whether somebody must act: the lane cannot go on by itself.
+    /// Whether somebody must act: the writer cannot go on by itself.
     pub stuck: bool,
     /// Whether this node has no key to sign the audit trail with.
     #[serde(default)]
@@ -125,8 +126,8 @@ pub struct LaneStatus {
     pub oldest_unwritten_at_ms: Option<u64>,
 }
 
-impl LaneStatus {
-    /// A lane that has not begun.
+impl WriterStatus {
+    /// A writer that has not begun.
     #[must_use]
     pub fn new(partition: PartitionId) -> Self {
         Self {
@@ -136,8 +137,8 @@ impl LaneStatus {
             behind_entries: None,
             behind_bytes: None,
             behind_ms: 0,
-            parked: 0,
-            parked_in_all: 0,
+            dead_lettered: 0,
+            dead_lettered_in_all: 0,
             paused: false,
             filling: false,
             resting: false,
@@ -152,10 +153,10 @@ impl LaneStatus {
         }
     }
 
-    /// The same lane after its partition went to another leader: what it counted stays.
+    /// The same writer after its partition went to another leader: what it counted stays.
     pub(super) fn resigned(&self) -> Self {
         Self {
-            parked: self.parked,
+            dead_lettered: self.dead_lettered,
             fence: self.fence,
             ..Self::new(self.partition)
         }
@@ -166,7 +167,7 @@ impl LaneStatus {
     pub(super) fn opened(&mut self, has_everything: bool) {
         let is_over = matches!(
             self.trouble,
-            Some(LaneTrouble::DatabaseUnreachable | LaneTrouble::Passing)
+            Some(WriterTrouble::DatabaseUnreachable | WriterTrouble::Passing)
         );
         if is_over || self.access.is_some() || has_everything {
             self.troubled_no_more();
@@ -182,12 +183,12 @@ impl LaneStatus {
 
     /// What it does just now.
     #[must_use]
-    pub fn state(&self) -> LaneState {
+    pub fn state(&self) -> WriterState {
         match self {
-            Self { active: false, .. } => LaneState::NotLeading,
-            Self { stuck: true, .. } => LaneState::Stopped,
-            Self { paused: true, .. } => LaneState::Paused,
-            Self { filling: true, .. } => LaneState::Filling,
+            Self { active: false, .. } => WriterState::NotLeading,
+            Self { stuck: true, .. } => WriterState::Stopped,
+            Self { paused: true, .. } => WriterState::Paused,
+            Self { filling: true, .. } => WriterState::Filling,
             Self {
                 last_error: Some(_),
                 ..
@@ -195,9 +196,9 @@ impl LaneStatus {
             | Self {
                 checkpoint_index: None,
                 ..
-            } => LaneState::WaitingForDatabase,
-            Self { resting: true, .. } => LaneState::Resting,
-            _ => LaneState::Running,
+            } => WriterState::WaitingForDatabase,
+            Self { resting: true, .. } => WriterState::Resting,
+            _ => WriterState::Running,
         }
     }
 }
@@ -225,39 +226,39 @@ mod tests {
 
     #[test]
     fn a_database_that_answers_again_is_no_trouble_any_more() {
-        let troubled = |trouble| LaneStatus {
+        let troubled = |trouble| WriterStatus {
             last_error: Some("in its own words".to_owned()),
             trouble: Some(trouble),
-            ..LaneStatus::new(PartitionId(0))
+            ..WriterStatus::new(PartitionId(0))
         };
-        let mut away = troubled(LaneTrouble::DatabaseUnreachable);
+        let mut away = troubled(WriterTrouble::DatabaseUnreachable);
         away.opened(false);
         assert_eq!((away.last_error, away.trouble), (None, None));
-        let mut changed = troubled(LaneTrouble::SchemaChanged);
+        let mut changed = troubled(WriterTrouble::SchemaChanged);
         changed.opened(false);
-        assert_eq!(changed.trouble, Some(LaneTrouble::SchemaChanged));
+        assert_eq!(changed.trouble, Some(WriterTrouble::SchemaChanged));
         changed.opened(true);
         assert_eq!(changed.trouble, None);
     }
 
     #[test]
-    fn a_lane_says_what_it_does() {
-        let mut lane = LaneStatus::new(PartitionId(0));
-        assert_eq!(lane.state(), LaneState::NotLeading);
-        lane.active = true;
-        assert_eq!(lane.state(), LaneState::WaitingForDatabase);
-        lane.checkpoint_index = Some(1);
-        assert_eq!(lane.state(), LaneState::Running);
-        lane.resting = true;
-        assert_eq!(lane.state(), LaneState::Resting);
-        lane.filling = true;
-        assert_eq!(lane.state(), LaneState::Filling);
-        lane.paused = true;
-        assert_eq!(lane.state(), LaneState::Paused);
-        lane.last_error = Some("in its own words".to_owned());
-        (lane.paused, lane.filling) = (false, false);
-        assert_eq!(lane.state(), LaneState::WaitingForDatabase);
-        lane.stuck = true;
-        assert_eq!(lane.state(), LaneState::Stopped);
+    fn a_writer_says_what_it_does() {
+        let mut writer = WriterStatus::new(PartitionId(0));
+        assert_eq!(writer.state(), WriterState::NotLeading);
+        writer.active = true;
+        assert_eq!(writer.state(), WriterState::WaitingForDatabase);
+        writer.checkpoint_index = Some(1);
+        assert_eq!(writer.state(), WriterState::Running);
+        writer.resting = true;
+        assert_eq!(writer.state(), WriterState::Resting);
+        writer.filling = true;
+        assert_eq!(writer.state(), WriterState::Filling);
+        writer.paused = true;
+        assert_eq!(writer.state(), WriterState::Paused);
+        writer.last_error = Some("in its own words".to_owned());
+        (writer.paused, writer.filling) = (false, false);
+        assert_eq!(writer.state(), WriterState::WaitingForDatabase);
+        writer.stuck = true;
+        assert_eq!(writer.state(), WriterState::Stopped);
     }
 }

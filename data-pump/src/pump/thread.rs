@@ -2,7 +2,7 @@
 //!
 //! Turning changes into rows, hashing and compressing them takes milliseconds at a time, and a node has
 //! few threads for its clients: they would wait behind it. The pump's tasks therefore run on one thread
-//! of their own, which bounds what all lanes of a node take from the machine as well.
+//! of their own, which bounds what all partition writers of a node take from the machine as well.
 
 use tokio::runtime::{Builder, Handle, Runtime};
 

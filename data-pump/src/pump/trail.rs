@@ -99,7 +99,7 @@ impl Trail {
 
 impl Link {
     /// The fence, with a block or without: one statement either way. It returns how many changes are
-    /// parked, or nothing where the row is not as it was left.
+    /// dead-lettered, or nothing where the row is not as it was left.
     pub(super) fn fence_statement(&self) -> &'static str {
         match self.0 {
             None => {

@@ -1,15 +1,15 @@
-//! What kind of trouble a lane has, for whoever must say what to do about it.
+//! What kind of trouble a partition writer has, for whoever must say what to do about it.
 
 use serde::{Deserialize, Serialize};
 
-use super::error::{LaneError, WriteError};
+use super::error::{WriteError, WriterFailure};
 use crate::database::AccessTrouble;
 use crate::schema::SchemaError;
 
-/// A lane's trouble, as far as it decides what to do.
+/// A writer's trouble, as far as it decides what to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum LaneTrouble {
+pub enum WriterTrouble {
     /// Nothing answers at the database's address, or it is starting or stopping. Start it.
     DatabaseUnreachable,
     /// The database answers and refuses: access, rights, schema, version. The text says which.
@@ -22,73 +22,74 @@ pub enum LaneTrouble {
     DatabaseAhead,
     /// The tables are not as the pump made them, so that nothing can be written. Put them right.
     SchemaChanged,
-    /// As many changes are parked as may be. Retry or drop them.
-    TooManyParked,
+    /// As many changes are dead-lettered as may be. Retry or drop them.
+    #[serde(rename = "too_many_parked")]
+    TooManyDeadLetters,
     /// It passes by itself: another pump, a change of leadership, a deadlock.
     Passing,
 }
 
-fn of_sqlx(error: &sqlx::Error) -> LaneTrouble {
+fn of_sqlx(error: &sqlx::Error) -> WriterTrouble {
     if AccessTrouble::of(error).is_some() {
-        return LaneTrouble::DatabaseRefuses;
+        return WriterTrouble::DatabaseRefuses;
     }
     match error {
         sqlx::Error::Database(error) => {
             // Class 08: connections; 57P: being shut down or started.
             let code = error.code().unwrap_or_default();
             if code.starts_with("08") || code.starts_with("57P") {
-                LaneTrouble::DatabaseUnreachable
+                WriterTrouble::DatabaseUnreachable
             } else if code.starts_with("40") || code.starts_with("55") || code == "57014" {
                 // Deadlocks, locks, a statement that was cancelled or took too long.
-                LaneTrouble::Passing
+                WriterTrouble::Passing
             } else {
-                LaneTrouble::DatabaseRefuses
+                WriterTrouble::DatabaseRefuses
             }
         }
         sqlx::Error::Io(_) | sqlx::Error::PoolTimedOut | sqlx::Error::PoolClosed => {
-            LaneTrouble::DatabaseUnreachable
+            WriterTrouble::DatabaseUnreachable
         }
-        _ => LaneTrouble::DatabaseRefuses,
+        _ => WriterTrouble::DatabaseRefuses,
     }
 }
 
-/// What keeps a lane out of a database that answers, if that is why it stopped.
-pub(super) fn access_trouble(error: &LaneError) -> Option<AccessTrouble> {
+/// What keeps a writer out of a database that answers, if that is why it stopped.
+pub(super) fn access_trouble(error: &WriterFailure) -> Option<AccessTrouble> {
     match error {
-        LaneError::Write(WriteError::Database(error))
-        | LaneError::Schema(SchemaError::Database(error) | SchemaError::Unfinished(error, _)) => {
+        WriterFailure::Write(WriteError::Database(error))
+        | WriterFailure::Schema(SchemaError::Database(error) | SchemaError::Unfinished(error, _)) => {
             AccessTrouble::of(error)
         }
         _ => None,
     }
 }
 
-impl LaneTrouble {
-    pub(super) fn of(error: &LaneError) -> Self {
+impl WriterTrouble {
+    pub(super) fn of(error: &WriterFailure) -> Self {
         match error {
-            LaneError::Write(WriteError::Database(error))
-            | LaneError::Schema(SchemaError::Database(error) | SchemaError::Unfinished(error, _)) => {
-                of_sqlx(error)
-            }
-            LaneError::Write(WriteError::NoConnection { .. }) | LaneError::TimedOut => {
+            WriterFailure::Write(WriteError::Database(error))
+            | WriterFailure::Schema(
+                SchemaError::Database(error) | SchemaError::Unfinished(error, _),
+            ) => of_sqlx(error),
+            WriterFailure::Write(WriteError::NoConnection { .. }) | WriterFailure::TimedOut => {
                 Self::DatabaseUnreachable
             }
-            LaneError::Write(WriteError::ForeignGrid { .. }) => Self::ForeignDatabase,
-            LaneError::Write(WriteError::FillRefused { .. }) => Self::DatabaseRefuses,
-            LaneError::Schema(SchemaError::Migration(_) | SchemaError::TooOld { .. }) => {
+            WriterFailure::Write(WriteError::ForeignGrid { .. }) => Self::ForeignDatabase,
+            WriterFailure::Write(WriteError::FillRefused { .. }) => Self::DatabaseRefuses,
+            WriterFailure::Schema(SchemaError::Migration(_) | SchemaError::TooOld { .. }) => {
                 Self::DatabaseRefuses
             }
-            LaneError::ResyncNeeded => Self::ResyncNeeded,
-            LaneError::DatabaseAhead => Self::DatabaseAhead,
-            LaneError::Write(WriteError::Schema { .. }) => Self::SchemaChanged,
-            LaneError::Write(WriteError::TooManyParked { .. }) => Self::TooManyParked,
-            LaneError::Write(
+            WriterFailure::ResyncNeeded => Self::ResyncNeeded,
+            WriterFailure::DatabaseAhead => Self::DatabaseAhead,
+            WriterFailure::Write(WriteError::Schema { .. }) => Self::SchemaChanged,
+            WriterFailure::Write(WriteError::TooManyDeadLetters { .. }) => Self::TooManyDeadLetters,
+            WriterFailure::Write(
                 WriteError::CheckpointMoved { .. }
                 | WriteError::Deposed { .. }
                 | WriteError::Paused { .. },
             )
-            | LaneError::ReplicaStopped
-            | LaneError::Snapshot(_) => Self::Passing,
+            | WriterFailure::ReplicaStopped
+            | WriterFailure::Snapshot(_) => Self::Passing,
         }
     }
 }
@@ -100,13 +101,13 @@ mod tests {
     #[test]
     fn a_database_that_is_away_is_told_from_one_that_needs_somebody() {
         let away = sqlx::Error::Io(std::io::ErrorKind::ConnectionRefused.into());
-        let away = LaneError::Write(WriteError::Database(away));
-        assert_eq!(LaneTrouble::of(&away), LaneTrouble::DatabaseUnreachable);
+        let away = WriterFailure::Write(WriteError::Database(away));
+        assert_eq!(WriterTrouble::of(&away), WriterTrouble::DatabaseUnreachable);
         assert_eq!(
-            LaneTrouble::of(&LaneError::ResyncNeeded),
-            LaneTrouble::ResyncNeeded
+            WriterTrouble::of(&WriterFailure::ResyncNeeded),
+            WriterTrouble::ResyncNeeded
         );
-        let odd = LaneError::Write(WriteError::Database(sqlx::Error::RowNotFound));
-        assert_eq!(LaneTrouble::of(&odd), LaneTrouble::DatabaseRefuses);
+        let odd = WriterFailure::Write(WriteError::Database(sqlx::Error::RowNotFound));
+        assert_eq!(WriterTrouble::of(&odd), WriterTrouble::DatabaseRefuses);
     }
 }

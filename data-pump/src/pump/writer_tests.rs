@@ -15,7 +15,7 @@ use super::fixtures::{
     Entry, GRID, START_MS, TestDatabase, auction_created, auction_started, bid_placed, contents,
     entry, event_created, hold_lengthened, id, number, open, sale, seats_held, seats_sold, write,
 };
-use super::writer::Place;
+use super::transaction::WritePosition;
 use crate::schema::migrate;
 use crate::verify::Verifier;
 use crate::{reports, verify};
@@ -54,7 +54,7 @@ async fn a_sale_is_written_as_it_went() {
     let written = write(&mut place, &mut connection, &sale())
         .await
         .expect("written");
-    assert_eq!((written.parked, written.missing), (0, 0));
+    assert_eq!((written.dead_lettered, written.missing), (0, 0));
     let changes = number(&mut connection, "SELECT count(*) FROM changes").await;
     assert_eq!(changes, 15);
 
@@ -163,7 +163,7 @@ async fn of_two_writers_one_wins() {
     assert!(matches!(deposed, Err(WriteError::CheckpointMoved { .. })));
     let refused = open(&mut connection, 3).await;
     assert!(matches!(refused, Err(WriteError::Deposed { epoch: 4, .. })));
-    let foreign = Place::open(&mut connection, id(78), 0, 9).await;
+    let foreign = WritePosition::open(&mut connection, id(78), 0, 9).await;
     assert!(matches!(foreign, Err(WriteError::ForeignGrid { .. })));
     assert_eq!(
         number(&mut connection, "SELECT count(*) FROM changes").await,
@@ -182,11 +182,14 @@ async fn two_grids_never_share_a_database() {
     for partition in 0..8 {
         let mut connection = database.connect().await;
         let grid_id = id(70 + u128::from(partition % 2));
-        claims.spawn(async move { Place::open(&mut connection, grid_id, partition, 1).await });
+        claims.spawn(
+            async move { WritePosition::open(&mut connection, grid_id, partition, 1).await },
+        );
     }
     let claims = claims.join_all().await;
-    let refused =
-        |claim: &&Result<Place, WriteError>| matches!(claim, Err(WriteError::ForeignGrid { .. }));
+    let refused = |claim: &&Result<WritePosition, WriteError>| {
+        matches!(claim, Err(WriteError::ForeignGrid { .. }))
+    };
     assert_eq!(claims.iter().filter(refused).count(), 4, "{claims:?}");
     let owners: BTreeSet<Uuid> = claims.iter().flatten().map(|place| place.grid_id).collect();
     assert_eq!(owners.len(), 1);
@@ -234,14 +237,14 @@ async fn a_hold_that_is_lengthened_and_paid_for_in_one_batch_has_both() {
     for entries in [&[made][..], &paid] {
         let written = write(&mut place, &mut connection, entries).await;
         let written = written.expect("written");
-        assert_eq!((written.parked, written.missing), (0, 0));
+        assert_eq!((written.dead_lettered, written.missing), (0, 0));
     }
     let held_s = "SELECT extract(epoch FROM expires_at - created_at)::bigint FROM holds WHERE state = 'confirmed'";
     assert!(number(&mut connection, held_s).await > 500);
 }
 
 #[tokio::test]
-async fn a_large_batch_that_is_there_already_is_neither_doubled_nor_parked() {
+async fn a_large_batch_that_is_there_already_is_neither_doubled_nor_dead_lettered() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };
@@ -260,7 +263,7 @@ async fn a_large_batch_that_is_there_already_is_neither_doubled_nor_parked() {
     let written = write(&mut place, &mut connection, &entries[1..])
         .await
         .expect("found there");
-    assert_eq!((written.parked, place.applied_index), (0, 5));
+    assert_eq!((written.dead_lettered, place.applied_index), (0, 5));
     assert_eq!(contents(&mut connection).await, before);
 }
 
@@ -284,7 +287,7 @@ async fn a_killed_server_loses_and_doubles_nothing() {
     let deadline = Instant::now() + Duration::from_secs(120);
     let mut kills = 0;
     let mut place = None;
-    while place.is_none_or(|place: Place| place.applied_index < ENTRIES) {
+    while place.is_none_or(|place: WritePosition| place.applied_index < ENTRIES) {
         assert!(Instant::now() < deadline, "written in the end");
         let Ok(mut connection) = PgConnection::connect(&database.database.url).await else {
             tokio::time::sleep(Duration::from_millis(20)).await;
@@ -341,18 +344,19 @@ async fn a_seat_sold_twice_is_seen() {
     let written = write(&mut place, &mut connection, &entries)
         .await
         .expect("goes on");
-    assert_eq!(written.parked, 1);
+    assert_eq!(written.dead_lettered, 1);
     connection.close().await.expect("said goodbye");
     let mut verifier = Verifier::connect(&database.database.url)
         .await
         .expect("answers");
     assert_eq!(verifier.seats_sold_twice(id(5)).await.expect("read"), 2);
-    let parked = verifier.dead_letters(10).await.expect("read");
-    assert_eq!(parked[0].reason, "seat_sold_twice");
+    let dead_lettered = verifier.dead_letters(10).await.expect("read");
+    assert_eq!(dead_lettered[0].reason, "seat_sold_twice");
     assert!(
-        parked[0].error.contains("seat 0 has ticket") && parked[0].error.contains("seat 1 has"),
+        dead_lettered[0].error.contains("seat 0 has ticket")
+            && dead_lettered[0].error.contains("seat 1 has"),
         "{}",
-        parked[0].error
+        dead_lettered[0].error
     );
     let tickets = verifier.tickets(id(5)).await.expect("read");
     assert_eq!(tickets.len(), 3, "the first two and seat 4");
@@ -366,12 +370,12 @@ async fn an_only_connection_is_passed_on_and_closed_at_the_end_of_the_round() {
     let url = &database.database.url;
     drop(database.migrated().await);
     let connections = Connections::new(url, true, 1).expect("a URL");
-    let mut lanes = tokio::task::JoinSet::new();
+    let mut writers = tokio::task::JoinSet::new();
     for partition in 0..8_u32 {
         let connections = Arc::clone(&connections);
-        lanes.spawn(async move {
+        writers.spawn(async move {
             let mut lease = connections.acquire().await.expect("answers");
-            let opened = Place::open(&mut lease, GRID, partition, 1).await;
+            let opened = WritePosition::open(&mut lease, GRID, partition, 1).await;
             let backend: i32 = sqlx::query_scalar("SELECT pg_backend_pid()")
                 .fetch_one(&mut *lease)
                 .await
@@ -381,10 +385,10 @@ async fn an_only_connection_is_passed_on_and_closed_at_the_end_of_the_round() {
             backend
         });
     }
-    while let Some(backend) = lanes.join_next().await {
+    while let Some(backend) = writers.join_next().await {
         backend.expect("no panic");
     }
-    // Nobody waits, so the last lane said goodbye: another client may have the database.
+    // Nobody waits, so the last partition writer said goodbye: another client may have the database.
     let mut connection = database.connect().await;
     let rows = number(&mut connection, "SELECT count(*) FROM pump_checkpoint").await;
     assert_eq!(rows, 8);
@@ -405,12 +409,12 @@ async fn an_only_connection_is_passed_on_and_closed_at_the_end_of_the_round() {
 
 #[cfg(feature = "embedded-postgres")]
 #[tokio::test]
-async fn the_embedded_database_serves_lanes_and_reports_in_turns() {
+async fn the_embedded_database_serves_writers_and_reports_in_turns() {
     use catching_up::bids;
 
     use crate::database::{DatabaseChoice, DatabaseOptions, DatabaseSource, provide};
 
-    const LANES: u32 = 4;
+    const WRITERS: u32 = 4;
     let database = TestDatabase::start_with(DatabaseChoice::Embedded)
         .await
         .expect("built in");
@@ -421,13 +425,13 @@ async fn the_embedded_database_serves_lanes_and_reports_in_turns() {
     migrated.close().await.expect("said goodbye");
 
     let connections = Connections::new(&url, true, 1).expect("a URL");
-    let mut lanes = tokio::task::JoinSet::new();
-    for partition in 0..LANES {
+    let mut writers = tokio::task::JoinSet::new();
+    for partition in 0..WRITERS {
         let connections = Arc::clone(&connections);
-        lanes.spawn(async move {
+        writers.spawn(async move {
             for batch in bids(2_000, partition) {
                 let mut lease = connections.acquire().await.expect("answers");
-                let mut place = Place::open(&mut lease, GRID, partition, 1)
+                let mut place = WritePosition::open(&mut lease, GRID, partition, 1)
                     .await
                     .expect("opened");
                 write(&mut place, &mut lease, &[batch])
@@ -441,9 +445,9 @@ async fn the_embedded_database_serves_lanes_and_reports_in_turns() {
     let report = reports::run(&url, "pump_lag", &reports::Selection::default())
         .await
         .expect("its turn");
-    assert!(report.rows.len() <= LANES as usize);
-    while let Some(lane) = lanes.join_next().await {
-        lane.expect("no panic");
+    assert!(report.rows.len() <= WRITERS as usize);
+    while let Some(writer) = writers.join_next().await {
+        writer.expect("no panic");
     }
     connections.close().await;
     let TestDatabase { database, folder } = database;
@@ -454,7 +458,7 @@ async fn the_embedded_database_serves_lanes_and_reports_in_turns() {
     let database = provide(options).await.expect("starts again");
     let mut connection = PgConnection::connect(&database.url).await.expect("answers");
     let bids = number(&mut connection, "SELECT count(*) FROM bids").await;
-    assert_eq!(bids, i64::from(LANES) * 2_048);
+    assert_eq!(bids, i64::from(WRITERS) * 2_048);
     connection.close().await.expect("said goodbye");
     database.stop().await.expect("stops");
 }

@@ -218,7 +218,7 @@ impl Verifier {
         Ok(chain.close(&rows))
     }
 
-    /// How many log entries are in the database with a gap among their changes, parked ones counted in.
+    /// How many log entries are in the database with a gap among their changes, dead-lettered ones counted in.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use data_pump::audit::{Gap, VerifyOptions, verify};
-use data_pump::pump::{EntityKind, LaneStatus, OperatorError, PartitionControl, PumpOperator};
+use data_pump::pump::{EntityKind, OperatorError, PartitionControl, PumpOperator, WriterStatus};
 use grid_core::Slot;
 use processing_unit::auction::{self, Actor, IncrementStep, NewAuction, NewItem, WithdrawalPolicy};
 use processing_unit::{AuctionId, ItemId};
@@ -151,18 +151,18 @@ fn wall_clock_ms() -> u64 {
 
 /// The partitions whose pumps say that they can go no further, once each has noticed that its database went back.
 async fn cut_off(running: &Pump) -> Vec<u32> {
-    let is_cut_off = |lane: &LaneStatus| lane.trouble == Some(LaneTrouble::ResyncNeeded);
+    let is_cut_off = |writer: &WriterStatus| writer.trouble == Some(WriterTrouble::ResyncNeeded);
     wait_until("each is cut off, or up to date", async || {
-        let lanes = running.status();
-        lanes.iter().all(|lane| {
-            lane.fence.behind > 0 && (is_cut_off(lane) || lane.behind_entries == Some(0))
+        let writers = running.status();
+        writers.iter().all(|writer| {
+            writer.fence.behind > 0 && (is_cut_off(writer) || writer.behind_entries == Some(0))
         })
     })
     .await;
-    let lanes = running.status();
-    let cut_off = lanes.iter().filter(|lane| is_cut_off(lane));
-    let cut_off: Vec<u32> = cut_off.map(|lane| lane.partition.0).collect();
-    assert!(!cut_off.is_empty(), "{lanes:?}");
+    let writers = running.status();
+    let cut_off = writers.iter().filter(|writer| is_cut_off(writer));
+    let cut_off: Vec<u32> = cut_off.map(|writer| writer.partition.0).collect();
+    assert!(!cut_off.is_empty(), "{writers:?}");
     cut_off
 }
 
@@ -210,8 +210,8 @@ async fn a_database_from_before_the_log_is_filled_while_people_buy() {
     sell(&client, 5).await;
     await_filled(&database).await;
     compare(&client, &database).await;
-    let lanes = running.status();
-    assert!(lanes.iter().all(|lane| !lane.stuck), "{lanes:?}");
+    let writers = running.status();
+    assert!(writers.iter().all(|writer| !writer.stuck), "{writers:?}");
 
     // The trail says what is not there, and vouches for the rest.
     let report = verify(&database.url, VerifyOptions::default(), |_| {}).await;

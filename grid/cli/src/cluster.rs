@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use data_pump::pump::LaneStatus;
+use data_pump::pump::WriterStatus;
 use errands::OutsideService;
 use grid::health::GridHealth;
 use grid::{GatewayEntry, NodeReport, NodeStatus, ReplicaRole, ReplicaStatus};
@@ -51,8 +51,9 @@ pub(crate) struct AttachedGateway {
 pub(crate) struct AttachedPump {
     /// Whether the node was told to write to a database.
     pub(crate) wanted: bool,
-    /// Its lanes; none before the database is known.
-    pub(crate) lanes: Vec<LaneStatus>,
+    /// Its partition writers; none before the database is known.
+    #[serde(rename = "lanes")]
+    pub(crate) writers: Vec<WriterStatus>,
 }
 
 /// A node's gateway, if it says something of it.
@@ -137,9 +138,9 @@ impl ClusterStatus {
 
 #[cfg(test)]
 mod tests {
-    use data_pump::pump::{LaneState, LaneStatus};
+    use data_pump::pump::{WriterState, WriterStatus};
     use grid::balance::View;
-    use grid_console::view::{ClusterView, LaneView};
+    use grid_console::view::{ClusterView, WriterView};
     use grid_core::PartitionId;
     use serde_json::json;
 
@@ -180,31 +181,31 @@ mod tests {
     }
 
     #[test]
-    fn a_lane_is_at_work_for_both_programs_or_for_none() {
-        let lane = LaneStatus {
+    fn a_writer_is_at_work_for_both_programs_or_for_none() {
+        let writer = WriterStatus {
             active: true,
             checkpoint_index: Some(1),
-            ..LaneStatus::new(PartitionId(0))
+            ..WriterStatus::new(PartitionId(0))
         };
-        let changes: [fn(&mut LaneStatus); 8] = [
+        let changes: [fn(&mut WriterStatus); 8] = [
             |_| (),
-            |lane| lane.active = false,
-            |lane| lane.stuck = true,
-            |lane| lane.paused = true,
-            |lane| lane.filling = true,
-            |lane| lane.resting = true,
-            |lane| lane.last_error = Some("away".to_owned()),
-            |lane| lane.checkpoint_index = None,
+            |writer| writer.active = false,
+            |writer| writer.stuck = true,
+            |writer| writer.paused = true,
+            |writer| writer.filling = true,
+            |writer| writer.resting = true,
+            |writer| writer.last_error = Some("away".to_owned()),
+            |writer| writer.checkpoint_index = None,
         ];
         for change in changes {
-            let mut lane = lane.clone();
-            change(&mut lane);
-            let shared = serde_json::to_value(&lane).expect("plain");
-            let shared: LaneView = serde_json::from_value(shared).expect("readable");
-            let state = lane.state();
-            let writes = matches!(state, LaneState::Running | LaneState::Resting);
+            let mut writer = writer.clone();
+            change(&mut writer);
+            let shared = serde_json::to_value(&writer).expect("plain");
+            let shared: WriterView = serde_json::from_value(shared).expect("readable");
+            let state = writer.state();
+            let writes = matches!(state, WriterState::Running | WriterState::Resting);
             assert_eq!(shared.writes(), writes, "{state}");
-            assert_eq!(shared.is_paused(), state == LaneState::Paused, "{state}");
+            assert_eq!(shared.is_paused(), state == WriterState::Paused, "{state}");
         }
     }
 }

@@ -127,13 +127,14 @@ pub struct PumpView {
     /// Whether the node was told to write to a database.
     pub wanted: bool,
     /// One for each partition; none before the database is known.
-    pub lanes: Vec<LaneView>,
+    #[serde(rename = "lanes")]
+    pub writers: Vec<WriterView>,
 }
 
 /// One partition's pump on a node.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
-pub struct LaneView {
+pub struct WriterView {
     /// Whether the node leads the partition, so that its pump is this one.
     pub active: bool,
     /// Everything up to here is in the database; `None` before that was asked.
@@ -154,7 +155,7 @@ pub struct LaneView {
     pub stuck: bool,
 }
 
-/// Where the database stood each time that a lane opened, against where it was last known to be.
+/// Where the database stood each time that a partition writer opened, against where it was last known to be.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct Fence {
@@ -166,7 +167,7 @@ pub struct Fence {
     pub behind: u64,
 }
 
-impl LaneView {
+impl WriterView {
     /// Whether somebody has paused it, and nothing worse.
     #[must_use]
     pub fn is_paused(&self) -> bool {

@@ -143,8 +143,9 @@ pub struct PartitionReport {
     pub to_index: i64,
     /// Facts that are as they were written.
     pub facts: u64,
-    /// Of those, changes that the database refused and that are parked or were given up.
-    pub parked_facts: u64,
+    /// Of those, changes that the database refused and that are dead-lettered or were given up.
+    #[serde(rename = "parked_facts")]
+    pub dead_lettered_facts: u64,
     /// Facts up to this log index were dropped for their age; 0 if none were.
     pub dropped_index: i64,
     /// Of those, facts that blocks still list.

@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::finding::{Fault, Findings};
 use super::naming::name_missing;
 use super::roots::Roots;
-use super::rows::{Comparison, Place};
+use super::rows::{Comparison, FactPlace};
 use super::{Gap, PartitionReport, RootName, VerifyOptions};
 use crate::audit::block::Head;
 use crate::audit::cut::{Cut, read_cut};
@@ -116,7 +116,7 @@ struct Walk<'a> {
     /// Rows up to here are compared,
     compared_index: i64,
     /// and these come next.
-    expected: Vec<(Place, Hash)>,
+    expected: Vec<(FactPlace, Hash)>,
     dropped_index: i64,
     earlier_facts: i64,
     gaps: Vec<Gap>,
@@ -175,7 +175,7 @@ impl<'a> Walk<'a> {
                 .await?
             }
         };
-        let has_parked: bool = sqlx::query_scalar(
+        let has_dead_letters: bool = sqlx::query_scalar(
             "SELECT EXISTS (SELECT FROM dead_letter WHERE partition = $1)
                  OR EXISTS (SELECT FROM dead_letter_dropped WHERE partition = $1)",
         )
@@ -195,7 +195,7 @@ impl<'a> Walk<'a> {
             earlier_facts,
             gaps: Vec::new(),
             blocks: 0,
-            comparison: Comparison::new(partition, dropped_index, has_parked),
+            comparison: Comparison::new(partition, dropped_index, has_dead_letters),
             roots: Roots::new(
                 (grid_id, first_grid),
                 partition,
@@ -337,7 +337,7 @@ impl<'a> Walk<'a> {
             from_index: self.from_index,
             to_index: self.last_index,
             facts: compared.facts,
-            parked_facts: compared.parked,
+            dead_lettered_facts: compared.dead_lettered,
             dropped_index: self.dropped_index,
             expired_facts: compared.expired,
             met_hashes: self.roots.met_hashes,

@@ -23,9 +23,9 @@ const KEPT_MAX: usize = 64;
 const US_PER_MS: i64 = 1_000;
 
 /// A fact's place: log index, and number among its entry's changes.
-pub(super) type Place = (i64, i32);
+pub(super) type FactPlace = (i64, i32);
 
-/// A row of `changes`, or a change that is parked.
+/// A row of `changes`, or a change that is dead-lettered.
 #[derive(Clone, Debug)]
 pub(super) struct Row {
     log_index: i64,
@@ -46,12 +46,12 @@ read_by_name!(Row {
 });
 
 impl Row {
-    fn place(&self) -> Place {
+    fn place(&self) -> FactPlace {
         (self.log_index, self.seq)
     }
 
     /// Its hash at a place, with its own payload in canonical form; `None` if it can be none.
-    fn leaf_at(&self, partition: i32, place: Place, payload: &str) -> Option<Hash> {
+    fn leaf_at(&self, partition: i32, place: FactPlace, payload: &str) -> Option<Hash> {
         let at_ms = (self.at.0 % US_PER_MS == 0).then_some(self.at.0 / US_PER_MS)?;
         let fact = Fact {
             partition,
@@ -73,7 +73,7 @@ impl Row {
 /// A fact that is not where a block says, or not as.
 #[derive(Debug)]
 struct Hole {
-    place: Place,
+    place: FactPlace,
     leaf: Hash,
     /// What is there instead.
     found: Option<Row>,
@@ -84,8 +84,8 @@ struct Hole {
 pub(super) struct Compared {
     /// Facts that are as they were written.
     pub(super) facts: u64,
-    /// Of those, facts that are parked or were dropped from there.
-    pub(super) parked: u64,
+    /// Of those, facts that are dead-lettered or were dropped from there.
+    pub(super) dead_lettered: u64,
     /// Facts that are gone for their age.
     pub(super) expired: u64,
 }
@@ -96,19 +96,19 @@ pub(super) struct Comparison {
     partition: i32,
     /// Facts up to this index may be gone.
     expired_index: i64,
-    /// Whether there are parked changes at all.
-    has_parked: bool,
+    /// Whether there are dead-lettered changes at all.
+    has_dead_letters: bool,
     holes: Vec<Hole>,
     strays: Vec<Row>,
     pub(super) compared: Compared,
 }
 
 impl Comparison {
-    pub(super) fn new(partition: i32, expired_index: i64, has_parked: bool) -> Self {
+    pub(super) fn new(partition: i32, expired_index: i64, has_dead_letters: bool) -> Self {
         Self {
             partition,
             expired_index,
-            has_parked,
+            has_dead_letters,
             holes: Vec::new(),
             strays: Vec::new(),
             compared: Compared::default(),
@@ -120,11 +120,11 @@ impl Comparison {
         &mut self,
         connection: &mut PgConnection,
         (after, upto): (i64, i64),
-        expected: &[(Place, Hash)],
+        expected: &[(FactPlace, Hash)],
         findings: &mut Findings,
     ) -> Result<(), sqlx::Error> {
-        let parked = match self.has_parked {
-            true => parked(connection, self.partition, (after, upto)).await?,
+        let dead_lettered = match self.has_dead_letters {
+            true => dead_lettered(connection, self.partition, (after, upto)).await?,
             false => BTreeMap::new(),
         };
         let mut rows = sqlx::query_as::<_, Row>(
@@ -139,7 +139,7 @@ impl Comparison {
         let mut expected = expected.iter().peekable();
         while let Some(row) = rows.try_next().await? {
             while let Some((place, leaf)) = expected.next_if(|(place, _)| *place < row.place()) {
-                self.absent(*place, *leaf, &parked);
+                self.absent(*place, *leaf, &dead_lettered);
             }
             match expected.next_if(|(place, _)| *place == row.place()) {
                 Some((_, leaf)) if row.leaf(self.partition) == Some(*leaf) => {
@@ -157,18 +157,18 @@ impl Comparison {
             }
         }
         for (place, leaf) in expected {
-            self.absent(*place, *leaf, &parked);
+            self.absent(*place, *leaf, &dead_lettered);
         }
         // What is too much to keep was told at once.
         self.spill(findings);
         Ok(())
     }
 
-    fn absent(&mut self, place: Place, leaf: Hash, parked: &BTreeMap<Place, Row>) {
-        match parked.get(&place) {
+    fn absent(&mut self, place: FactPlace, leaf: Hash, dead_lettered: &BTreeMap<FactPlace, Row>) {
+        match dead_lettered.get(&place) {
             Some(row) if row.leaf(self.partition) == Some(leaf) => {
                 self.compared.facts += 1;
-                self.compared.parked += 1;
+                self.compared.dead_lettered += 1;
             }
             found => {
                 if found.is_none() && place.0 <= self.expired_index {
@@ -256,7 +256,13 @@ impl Comparison {
             .any(|row| row.leaf_at(self.partition, hole.place, &payload) == Some(hole.leaf))
     }
 
-    fn finding(&self, fault: Fault, place: Place, row: Option<&Row>, detail: String) -> Finding {
+    fn finding(
+        &self,
+        fault: Fault,
+        place: FactPlace,
+        row: Option<&Row>,
+        detail: String,
+    ) -> Finding {
         Finding {
             fault,
             place: Some(format!("{}:{}:{}", self.partition, place.0, place.1)),
@@ -324,12 +330,12 @@ impl Comparison {
     }
 }
 
-/// Parked changes, and those that were dropped from there, by their places.
-async fn parked(
+/// Dead-lettered changes, and those that were dropped from there, by their places.
+async fn dead_lettered(
     connection: &mut PgConnection,
     partition: i32,
     (after, upto): (i64, i64),
-) -> Result<BTreeMap<Place, Row>, sqlx::Error> {
+) -> Result<BTreeMap<FactPlace, Row>, sqlx::Error> {
     let rows: Vec<Row> = sqlx::query_as(
         "SELECT log_index, seq, at, kind, entity, payload FROM dead_letter
          WHERE partition = $1 AND log_index > $2 AND log_index <= $3

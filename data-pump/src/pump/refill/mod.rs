@@ -29,26 +29,26 @@ use processing_unit::Unit;
 use tokio::sync::watch;
 
 use super::connections::WRITE_WAIT;
-use super::error::{End, LaneError};
-use super::lane::{Lane, settle};
+use super::error::{End, WriterFailure};
+use super::partition_writer::{PartitionWriter, settle};
 use super::pending::Pending;
 use super::reader::Reader;
 use super::shared::{Shared, acquire};
-use super::writer::Place;
+use super::transaction::WritePosition;
 use story::Story;
 
 /// How long the snapshot may take.
 const SNAPSHOT_WAIT: Duration = Duration::from_secs(60);
 
-impl Lane {
+impl PartitionWriter {
     /// Carries out the order to fill the partition's tables.
     pub(super) async fn refill(
         &mut self,
-        mut place: Place,
+        mut place: WritePosition,
         term: u64,
         leadership: &watch::Receiver<Leadership>,
         stop: &mut watch::Receiver<bool>,
-    ) -> Result<End, LaneError> {
+    ) -> Result<End, WriterFailure> {
         let partition = self.partition;
         tracing::info!(%partition, "the tables are filled from the grid's memory");
         self.status.send_modify(|status| {
@@ -61,7 +61,7 @@ impl Lane {
         };
         let mut story = Story::new(state);
         if story.index() < place.applied_index {
-            return Err(LaneError::DatabaseAhead);
+            return Err(WriterFailure::DatabaseAhead);
         }
         self.come_to(&mut place, story.index(), stop).await?;
         let total = story.total();
@@ -94,10 +94,10 @@ impl Lane {
     /// Brings the database to a log index: from the log, and where that no longer reaches back, with a gap.
     async fn come_to(
         &mut self,
-        place: &mut Place,
+        place: &mut WritePosition,
         index: u64,
         stop: &mut watch::Receiver<bool>,
-    ) -> Result<(), LaneError> {
+    ) -> Result<(), WriterFailure> {
         let from = Cursor::after_entry(self.partition, place.applied_index);
         let mut reader = Reader::new(self.shared.client.follow(self.partition, Some(from)));
         let mut pending = Pending::new(place.applied_index);
@@ -115,7 +115,7 @@ impl Lane {
         Ok(())
     }
 
-    async fn leap(&mut self, place: &mut Place, index: u64) -> Result<(), LaneError> {
+    async fn leap(&mut self, place: &mut WritePosition, index: u64) -> Result<(), WriterFailure> {
         let (partition, left) = (self.partition, place.applied_index);
         tracing::warn!(%partition, left, index, "what happened in between will not be in the database");
         let shared = &self.shared;
@@ -148,8 +148,8 @@ fn interrupted(
 async fn snapshot(
     shared: &Shared,
     partition: PartitionId,
-) -> Result<PartitionState<Unit>, LaneError> {
-    let failed = |error: &dyn std::fmt::Display| LaneError::Snapshot(error.to_string());
+) -> Result<PartitionState<Unit>, WriterFailure> {
+    let failed = |error: &dyn std::fmt::Display| WriterFailure::Snapshot(error.to_string());
     let client = &shared.client;
     let deadline = Instant::now() + SNAPSHOT_WAIT;
     client

@@ -5,7 +5,7 @@ use sqlx::{Connection, PgConnection, PgTransaction};
 
 use super::super::error::WriteError;
 use super::super::statements::{self, Route};
-use super::super::writer::{Place, not_moved};
+use super::super::transaction::{WritePosition, not_moved};
 use super::story::Batch;
 use crate::archive::Passage;
 use crate::columns::{log_index, partition_number};
@@ -27,7 +27,7 @@ const OTHERS_OF_EVENTS: [&str; 3] = [
                                  AND s.ticket_id = t.ticket_id AND s.version <= $2)",
 ];
 
-impl Place {
+impl WritePosition {
     /// Goes on at `new_index` without the facts up to there, and says so: in the audit trail, and in the
     /// partition's row.
     pub(super) async fn leap(
@@ -141,10 +141,10 @@ impl Place {
     }
 }
 
-/// There is no change to be parked: what the grid has must be written.
+/// There is no change to be dead-lettered: what the grid has must be written.
 fn refused(error: sqlx::Error) -> WriteError {
     match judge(&error) {
-        Verdict::Park => WriteError::FillRefused {
+        Verdict::DeadLetter => WriteError::FillRefused {
             sqlstate: sqlstate(&error).unwrap_or_default(),
             source: error,
         },

@@ -75,7 +75,7 @@ fn field(out: &mut Vec<u8>, bytes: &[u8]) {
 }
 
 fn length(out: &mut Vec<u8>, bytes: usize) {
-    // A gibibyte is the most that PostgreSQL takes; a longer one is refused there, and parked.
+    // A gibibyte is the most that PostgreSQL takes; a longer one is refused there, and dead-lettered.
     out.extend(i32::try_from(bytes).unwrap_or(i32::MAX).to_be_bytes());
 }
 

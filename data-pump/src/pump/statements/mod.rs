@@ -52,7 +52,7 @@ pub(super) enum Route {
 pub(super) struct Applied {
     /// Rows written.
     pub(super) rows: u64,
-    /// Updates of rows that are not there: what made them was parked, or the tables were edited.
+    /// Updates of rows that are not there: what made them was dead-lettered, or the tables were edited.
     pub(super) missing: u64,
     /// Tickets for seats that have another ticket.
     pub(super) conflicts: Vec<TicketConflict>,

@@ -10,7 +10,7 @@ use crate::pump::connections::Connections;
 use crate::pump::fixtures::{
     TestDatabase, auction_created, bid_placed, entry, event_created, seats_held, seats_sold,
 };
-use crate::pump::writer::Place;
+use crate::pump::transaction::WritePosition;
 
 /// How fast a pump that is behind catches up; run it alone, in a release build:
 /// `cargo test --release -p data-pump catching_up -- --ignored --nocapture`.
@@ -49,13 +49,13 @@ async fn catching_up() {
                 .flat_map(|(_, entries)| entries)
                 .map(|entry| entry.changes.len())
                 .sum();
-            let mut lanes = tokio::task::JoinSet::new();
+            let mut tasks = tokio::task::JoinSet::new();
             let started = Instant::now();
             for (partition, entries) in loads {
                 let connections = Arc::clone(&connections);
-                lanes.spawn(async move {
+                tasks.spawn(async move {
                     let mut lease = connections.acquire().await.expect("answers");
-                    let mut place = Place::open(&mut lease, GRID, partition, 1)
+                    let mut place = WritePosition::open(&mut lease, GRID, partition, 1)
                         .await
                         .expect("opened");
                     let mut from = 0;
@@ -74,8 +74,8 @@ async fn catching_up() {
                     lease.release().await;
                 });
             }
-            while let Some(lane) = lanes.join_next().await {
-                lane.expect("no panic");
+            while let Some(task) = tasks.join_next().await {
+                task.expect("no panic");
             }
             let seconds = started.elapsed().as_secs_f64();
             println!(

@@ -19,12 +19,12 @@ pub(crate) enum CertsCommand {
     /// Make the certificate and key of a gateway that is a process of its own, or make them again
     CreateGateway(CreateGatewayArgs),
     /// Show the certificates and how long they are good
-    Show(Place),
+    Show(CertsDirectory),
 }
 
 /// Where the files are.
 #[derive(Debug, Args)]
-pub(crate) struct Place {
+pub(crate) struct CertsDirectory {
     /// The directory of the certificates [default: certs in the data directory]
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
@@ -34,7 +34,7 @@ pub(crate) struct Place {
 #[derive(Debug, Args)]
 pub(crate) struct CreateCaArgs {
     #[command(flatten)]
-    place: Place,
+    place: CertsDirectory,
     /// How long it is good
     #[arg(long, value_name = "DAYS", default_value_t = CA_DAYS, value_parser = clap::value_parser!(u32).range(1..=36_500))]
     days: u32,
@@ -50,7 +50,7 @@ pub(crate) struct CreateNodeArgs {
     #[arg(long, value_name = "ADDRESS")]
     address: Vec<String>,
     #[command(flatten)]
-    place: Place,
+    place: CertsDirectory,
     /// How long it is good
     #[arg(long, value_name = "DAYS", default_value_t = NODE_DAYS, value_parser = clap::value_parser!(u32).range(1..=36_500))]
     days: u32,
@@ -63,7 +63,7 @@ pub(crate) struct CreateGatewayArgs {
     #[arg(long, value_name = "NAME", value_parser = gateway_number)]
     name: u64,
     #[command(flatten)]
-    place: Place,
+    place: CertsDirectory,
     /// How long it is good
     #[arg(long, value_name = "DAYS", default_value_t = NODE_DAYS, value_parser = clap::value_parser!(u32).range(1..=36_500))]
     days: u32,
@@ -86,7 +86,7 @@ fn node_number(name: &str) -> Result<u64, String> {
 
 /// Makes or shows certificates.
 pub(crate) fn run(context: &Context, command: CertsCommand) -> anyhow::Result<()> {
-    let open = |place: Place| match place.dir {
+    let open = |place: CertsDirectory| match place.dir {
         Some(directory) => Certificates::new(directory),
         None => context.data_dir.certificates(),
     };

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
-use data_pump::pump::{LaneStatus, Pump, PumpOptions, Purchase, ServedRequests};
+use data_pump::pump::{Pump, PumpOptions, Purchase, ServedRequests, WriterStatus};
 use gateway::Gateway;
 use grid::GridClient;
 use grid_config::{ObjectiveSettings, PumpSettings};
@@ -119,12 +119,12 @@ pub(super) fn purchases(gateway: &Gateway) -> Purchases {
 pub(super) fn attach_pump(
     client: &GridClient<Unit>,
     wanted: bool,
-    lanes: impl Fn() -> Vec<LaneStatus> + Send + Sync + 'static,
+    writers: impl Fn() -> Vec<WriterStatus> + Send + Sync + 'static,
 ) {
     client.attach(ATTACHED_PUMP, move || {
         let pump = AttachedPump {
             wanted,
-            lanes: lanes(),
+            writers: writers(),
         };
         serde_json::to_value(pump).unwrap_or_default()
     });

@@ -18,9 +18,9 @@ use super::database;
 use crate::chart::{self, ChartError};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::lanes::Lanes;
 use crate::moment::Moment;
 use crate::output::table;
+use crate::writers::Writers;
 
 /// How long a report waits for tables that are still being made, and how often it looks.
 const TABLES_WAIT: Duration = Duration::from_secs(30);
@@ -91,12 +91,12 @@ pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<(
         return Err(database::unknown().into());
     };
     // Asked before the rows, which may only be newer then.
-    let lanes = match &args.database_url {
+    let writers = match &args.database_url {
         // Somebody else's, or a copy.
         Some(_) => None,
         None => freshness(context, &url).await,
     };
-    if let Some(warning) = lanes.and_then(|lanes| lanes.warning()) {
+    if let Some(warning) = writers.and_then(|writers| writers.warning()) {
         tracing::warn!("{warning}");
     }
     if args.csv {
@@ -124,23 +124,23 @@ pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<(
     let rows = reports::run(&url, name, &selection)
         .await
         .map_err(failure)?;
-    show(context, name, &rows, lanes)
+    show(context, name, &rows, writers)
 }
 
 /// How far the database is behind the running grid, where one is known and says it.
-async fn freshness(context: &Context, url: &str) -> Option<Lanes> {
+async fn freshness(context: &Context, url: &str) -> Option<Writers> {
     let api = context.api().ok()?;
-    let lanes = Lanes::glance(&api).await?;
+    let writers = Writers::glance(&api).await?;
     // Right after the first start the tables are still being made.
     let deadline = Instant::now() + TABLES_WAIT;
     let mut waited = false;
-    while !lanes.all_run && owner(url).await.is_none() && Instant::now() < deadline {
+    while !writers.all_run && owner(url).await.is_none() && Instant::now() < deadline {
         waited = true;
         tokio::time::sleep(TABLES_PAUSE).await;
     }
     match waited {
-        true => Lanes::glance(&api).await,
-        false => Some(lanes),
+        true => Writers::glance(&api).await,
+        false => Some(writers),
     }
 }
 
@@ -159,7 +159,7 @@ fn show(
     context: &Context,
     name: &str,
     rows: &ReportTable,
-    lanes: Option<Lanes>,
+    writers: Option<Writers>,
 ) -> anyhow::Result<()> {
     let names: Vec<&str> = rows
         .columns
@@ -171,7 +171,7 @@ fn show(
         "columns": names,
         "rows": rows.rows.iter().map(|row| object(rows, row)).collect::<Vec<Value>>(),
         "more": rows.is_cut,
-        "pump": lanes,
+        "pump": writers,
     });
     context.output.result(&document, || {
         let mut shown = table(&names);

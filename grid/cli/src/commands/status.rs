@@ -18,7 +18,7 @@ use crate::failure::Failure;
 use crate::output::{clear_screen, grouped, plain, table};
 use crate::supervise::refusal_in;
 
-/// The most parked changes that are counted one by one.
+/// The most dead-lettered changes that are counted one by one.
 const DEAD_LETTERS_MAX: u32 = 1_000;
 /// How long the database may take; the grid's own state is shown without it.
 const DATABASE_WAIT: Duration = Duration::from_secs(5);
@@ -351,14 +351,17 @@ fn gateways(gateways: &[GatewayEntry]) -> String {
 
 /// What the pumps of all nodes say.
 fn pump_text(cluster: &ClusterStatus, database: &Written) -> String {
-    let lanes: Vec<(u64, data_pump::pump::LaneStatus)> = cluster
+    let writers: Vec<(u64, data_pump::pump::WriterStatus)> = cluster
         .statuses()
         .flat_map(|status: &NodeStatus| {
-            let lanes = cluster::pump(status).map(|pump| pump.lanes);
+            let writers = cluster::pump(status).map(|pump| pump.writers);
             let node = status.node_id;
-            lanes.into_iter().flatten().map(move |lane| (node, lane))
+            writers
+                .into_iter()
+                .flatten()
+                .map(move |writer| (node, writer))
         })
-        .filter(|(_, lane)| lane.active)
+        .filter(|(_, writer)| writer.active)
         .collect();
     let mut text = match (database.state, &database.error) {
         ("running", _) => format!(
@@ -368,19 +371,21 @@ fn pump_text(cluster: &ClusterStatus, database: &Written) -> String {
         (state, Some(error)) => format!("database: {state} ({error})\n"),
         (state, None) => format!("database: {state}\n"),
     };
-    if !lanes.is_empty() {
-        let behind = lanes.iter().filter_map(|(_, lane)| lane.behind_entries);
-        let oldest_ms = lanes.iter().map(|(_, lane)| lane.behind_ms).max();
+    if !writers.is_empty() {
+        let behind = writers
+            .iter()
+            .filter_map(|(_, writer)| writer.behind_entries);
+        let oldest_ms = writers.iter().map(|(_, writer)| writer.behind_ms).max();
         text.push_str(&format!(
             "pump: {} lanes write, {} entries behind, the oldest change waits {} ms\n",
-            lanes.len(),
+            writers.len(),
             grouped(behind.sum()),
             oldest_ms.unwrap_or(0)
         ));
     }
-    for (node, lane) in &lanes {
-        if let Some(error) = &lane.last_error {
-            let (partition, stuck) = (lane.partition, if lane.stuck { ", STUCK" } else { "" });
+    for (node, writer) in &writers {
+        if let Some(error) = &writer.last_error {
+            let (partition, stuck) = (writer.partition, if writer.stuck { ", STUCK" } else { "" });
             text.push_str(&format!(
                 "pump of partition {partition} on node {node}{stuck}: {error}\n"
             ));

@@ -1,25 +1,25 @@
 //! Checks of the audit trail: whether it is signed at all, and whether somebody has edited it.
 
-use data_pump::pump::LaneStatus;
+use data_pump::pump::WriterStatus;
 
 use super::facts::{Facts, node_list};
 use super::{Finding, Severity};
 
 pub(super) fn check(facts: &Facts, findings: &mut Vec<Finding>) {
-    let active: Vec<(u64, LaneStatus)> = facts
+    let active: Vec<(u64, WriterStatus)> = facts
         .pumps()
-        .flat_map(|(node, pump)| pump.lanes.into_iter().map(move |lane| (node, lane)))
-        .filter(|(_, lane)| lane.active)
+        .flat_map(|(node, pump)| pump.writers.into_iter().map(move |writer| (node, writer)))
+        .filter(|(_, writer)| writer.active)
         .collect();
     findings.extend(edited(&active));
     findings.extend(unsigned(&active));
 }
 
-fn edited(active: &[(u64, LaneStatus)]) -> Option<Finding> {
+fn edited(active: &[(u64, WriterStatus)]) -> Option<Finding> {
     let evidence: Vec<String> = active
         .iter()
-        .filter_map(|(node, lane)| {
-            let trouble = lane.audit_trouble.as_ref()?;
+        .filter_map(|(node, writer)| {
+            let trouble = writer.audit_trouble.as_ref()?;
             Some(format!("node {node}: {trouble}"))
         })
         .collect();
@@ -35,10 +35,10 @@ fn edited(active: &[(u64, LaneStatus)]) -> Option<Finding> {
     })
 }
 
-fn unsigned(active: &[(u64, LaneStatus)]) -> Option<Finding> {
+fn unsigned(active: &[(u64, WriterStatus)]) -> Option<Finding> {
     let mut nodes: Vec<u64> = active
         .iter()
-        .filter(|(_, lane)| lane.roots_unsigned)
+        .filter(|(_, writer)| writer.roots_unsigned)
         .map(|(node, _)| *node)
         .collect();
     nodes.dedup();
@@ -57,16 +57,16 @@ fn unsigned(active: &[(u64, LaneStatus)]) -> Option<Finding> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::fixtures::{by_code, healthy, lanes, set_lanes};
+    use super::super::fixtures::{by_code, healthy, set_writers, writers};
     use super::*;
 
     #[test]
     fn a_node_without_a_key_and_an_edited_trail_are_told() {
         let mut facts = healthy();
-        let mut lanes = lanes();
-        lanes[0].roots_unsigned = true;
-        lanes[0].audit_trouble = Some("the newest blocks".to_owned());
-        set_lanes(&mut facts, 2, lanes);
+        let mut writers = writers();
+        writers[0].roots_unsigned = true;
+        writers[0].audit_trouble = Some("the newest blocks".to_owned());
+        set_writers(&mut facts, 2, writers);
         let unsigned = by_code(&facts, "audit_roots_unsigned");
         assert_eq!(
             (unsigned.severity, unsigned.subject.as_str()),

@@ -3,7 +3,7 @@
 //! Each kind of refusal is a finding of its own, since each has something else to be done about it.
 
 use data_pump::database::AccessTrouble;
-use data_pump::pump::LaneTrouble;
+use data_pump::pump::WriterTrouble;
 
 use super::facts::{DatabaseFacts, Facts};
 use super::pumps::{Active, examples};
@@ -12,7 +12,7 @@ use super::{Finding, Severity};
 /// How long a node may wait to be told of its database.
 const DATABASE_AWAITED_MS_MAX: u64 = 60_000;
 
-/// Why nothing can be written, by what the pumps' lanes say and what was found on asking from here.
+/// Why nothing can be written, by what the pumps' partition writers say and what was found on asking from here.
 pub(super) fn unusable(facts: &Facts, active: &[Active]) -> Vec<Finding> {
     let refusals = refusals(facts, active);
     match refusals.is_empty() {
@@ -32,15 +32,15 @@ fn refusals(facts: &Facts, active: &[Active]) -> Vec<Finding> {
     };
     let mut troubles: Vec<AccessTrouble> = active
         .iter()
-        .filter_map(|(_, lane)| lane.access)
+        .filter_map(|(_, writer)| writer.access)
         .chain(own.map(|(trouble, _)| trouble))
         .collect();
     troubles.sort_unstable();
     troubles.dedup();
     let finding = |trouble: AccessTrouble| {
-        let lanes: Vec<&Active> = active
+        let writers: Vec<&Active> = active
             .iter()
-            .filter(|(_, lane)| lane.access == Some(trouble))
+            .filter(|(_, writer)| writer.access == Some(trouble))
             .collect();
         let own = own.filter(|(own, _)| *own == trouble);
         let own = own.map(|(_, error)| format!("asked from here: {error}"));
@@ -52,7 +52,7 @@ fn refusals(facts: &Facts, active: &[Active]) -> Vec<Finding> {
             cause: format!(
                 "{trouble}. Sales go on; what they change waits in the nodes' logs, which grow meanwhile"
             ),
-            evidence: own.into_iter().chain(examples(&lanes)).collect(),
+            evidence: own.into_iter().chain(examples(&writers)).collect(),
             action: action.to_owned(),
         }
     };
@@ -108,7 +108,7 @@ fn remedy(trouble: AccessTrouble) -> (&'static str, &'static str) {
 fn stopped(facts: &Facts, active: &[Active]) -> Option<Finding> {
     let failing: Vec<&Active> = active
         .iter()
-        .filter(|(_, lane)| lane.trouble == Some(LaneTrouble::DatabaseUnreachable))
+        .filter(|(_, writer)| writer.trouble == Some(WriterTrouble::DatabaseUnreachable))
         .collect();
     let own = match &facts.database {
         DatabaseFacts::Unreachable(error) => Some(format!("asked from here: {error}")),
@@ -139,7 +139,7 @@ fn stopped(facts: &Facts, active: &[Active]) -> Option<Finding> {
 pub(super) fn not_given(facts: &Facts) -> Option<Finding> {
     let waiting: Vec<String> = facts
         .pumps()
-        .filter(|(_, pump)| pump.wanted && pump.lanes.is_empty())
+        .filter(|(_, pump)| pump.wanted && pump.writers.is_empty())
         .filter_map(|(id, _)| {
             let status = facts.nodes.get(&id)?.status.as_ref()?;
             (status.uptime_ms > DATABASE_AWAITED_MS_MAX).then(|| format!("node {id}"))
@@ -160,7 +160,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::super::examine;
-    use super::super::fixtures::{by_code, healthy, lanes, set_lanes};
+    use super::super::fixtures::{by_code, healthy, set_writers, writers};
     use super::super::pumps::tests::troubled;
     use super::*;
 
@@ -180,11 +180,11 @@ mod tests {
         let mut codes = BTreeSet::new();
         for trouble in TROUBLES {
             let mut facts = healthy();
-            let mut lanes = lanes();
-            lanes[0].last_error = Some("in its own words".to_owned());
-            lanes[0].trouble = Some(LaneTrouble::DatabaseRefuses);
-            lanes[0].access = Some(trouble);
-            set_lanes(&mut facts, 1, lanes);
+            let mut writers = writers();
+            writers[0].last_error = Some("in its own words".to_owned());
+            writers[0].trouble = Some(WriterTrouble::DatabaseRefuses);
+            writers[0].access = Some(trouble);
+            set_writers(&mut facts, 1, writers);
             facts.database = DatabaseFacts::Refuses(trouble, "no".to_owned());
             let findings = examine(&facts);
             assert_eq!(findings.len(), 1, "{findings:#?}");
@@ -198,7 +198,7 @@ mod tests {
 
     #[test]
     fn a_stopped_database_is_named_once() {
-        let mut facts = troubled(LaneTrouble::DatabaseUnreachable, false);
+        let mut facts = troubled(WriterTrouble::DatabaseUnreachable, false);
         facts.database = DatabaseFacts::Unreachable("connection refused".to_owned());
         let findings = examine(&facts);
         assert_eq!(findings.len(), 1, "{findings:#?}");
@@ -220,7 +220,7 @@ mod tests {
     #[test]
     fn a_node_that_waits_for_a_database_says_so() {
         let mut facts = healthy();
-        set_lanes(&mut facts, 2, Vec::new());
+        set_writers(&mut facts, 2, Vec::new());
         assert_eq!(by_code(&facts, "database_not_given").subject, "node 2");
     }
 }

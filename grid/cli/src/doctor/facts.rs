@@ -46,10 +46,10 @@ pub(crate) struct NodeFacts {
 pub(crate) enum DatabaseFacts {
     /// The doctor does not know where it is.
     Unknown,
-    /// It answers; so many changes are parked, the last of them described.
+    /// It answers; so many changes are dead-lettered, the last of them described.
     Running {
         /// How many, up to a bound.
-        parked: usize,
+        dead_lettered: usize,
         /// The last few.
         examples: Vec<String>,
     },

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use data_pump::pump::LaneStatus;
+use data_pump::pump::WriterStatus;
 use grid::{
     BacklogStatus, FollowerStatus, NodeReport, NodeStatus, ReplicaRole, ReplicaStatus, ScrubStatus,
     WalStatus, health,
@@ -100,13 +100,13 @@ fn status(node: u64) -> NodeStatus {
     }
 }
 
-/// A lane that writes.
-pub(super) fn lanes() -> Vec<LaneStatus> {
-    vec![LaneStatus {
+/// A partition writer that writes.
+pub(super) fn writers() -> Vec<WriterStatus> {
+    vec![WriterStatus {
         active: true,
         checkpoint_index: Some(100),
         behind_entries: Some(0),
-        ..LaneStatus::new(PartitionId(0))
+        ..WriterStatus::new(PartitionId(0))
     }]
 }
 
@@ -130,13 +130,13 @@ pub(crate) fn healthy() -> Facts {
         nodes,
         health: health::assess(&[], 0),
         database: DatabaseFacts::Running {
-            parked: 0,
+            dead_lettered: 0,
             examples: Vec::new(),
         },
         unread: Vec::new(),
     };
     for id in NODES {
-        set_lanes(&mut facts, id, lanes());
+        set_writers(&mut facts, id, writers());
     }
     reassess(&mut facts);
     facts
@@ -159,11 +159,11 @@ pub(super) fn lead(facts: &mut Facts, id: u64, partition: u32) {
     node(facts, id).replicas[partition as usize] = led;
 }
 
-/// Gives a node's pump other lanes.
-pub(super) fn set_lanes(facts: &mut Facts, id: u64, lanes: Vec<LaneStatus>) {
+/// Gives a node's pump other writers.
+pub(super) fn set_writers(facts: &mut Facts, id: u64, writers: Vec<WriterStatus>) {
     let pump = AttachedPump {
         wanted: true,
-        lanes,
+        writers,
     };
     let pump = serde_json::to_value(pump).expect("plain");
     node(facts, id)

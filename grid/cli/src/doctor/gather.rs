@@ -22,8 +22,8 @@ use crate::supervise::refusal_in;
 const GATEWAY_WAIT: Duration = Duration::from_secs(4);
 /// How long the database may take.
 const DATABASE_WAIT: Duration = Duration::from_secs(5);
-/// Parked changes that are counted, and described.
-const PARKED_MAX: u32 = 1_000;
+/// Dead-lettered changes that are counted, and described.
+const DEAD_LETTERS_MAX: u32 = 1_000;
 const EXAMPLES_MAX: usize = 3;
 
 #[derive(Debug, Deserialize)]
@@ -230,9 +230,9 @@ async fn ask_database(url: Option<String>) -> DatabaseFacts {
     };
     let asking = async {
         let mut verifier = Verifier::connect(&url).await?;
-        // A database that no pump has written to yet has no tables, and nothing parked.
+        // A database that no pump has written to yet has no tables, and nothing dead-lettered.
         let letters = match verifier.has_schema().await? {
-            true => verifier.dead_letters(PARKED_MAX).await?,
+            true => verifier.dead_letters(DEAD_LETTERS_MAX).await?,
             false => Vec::new(),
         };
         verifier.pause().await;
@@ -240,7 +240,7 @@ async fn ask_database(url: Option<String>) -> DatabaseFacts {
     };
     match tokio::time::timeout(DATABASE_WAIT, asking).await {
         Ok(Ok(letters)) => DatabaseFacts::Running {
-            parked: letters.len(),
+            dead_lettered: letters.len(),
             examples: letters
                 .iter()
                 .take(EXAMPLES_MAX)

@@ -1,6 +1,6 @@
-//! The way to the database: paused, behind, stuck; changes that were parked.
+//! The way to the database: paused, behind, stuck; changes that were dead-lettered.
 
-use data_pump::pump::{LaneStatus, LaneTrouble};
+use data_pump::pump::{WriterStatus, WriterTrouble};
 use grid::{BacklogState, BacklogStatus};
 
 use super::database;
@@ -11,19 +11,19 @@ use super::{Finding, Severity};
 const BEHIND_MS_MAX: u64 = 10_000;
 /// As do this many entries.
 const BEHIND_ENTRIES_MAX: u64 = 50_000;
-/// Lanes that a finding quotes.
+/// Partition writers that a finding quotes.
 const EXAMPLES_MAX: usize = 4;
 
-/// A lane that writes, with its node.
-pub(super) type Active = (u64, LaneStatus);
+/// A writer that writes, with its node.
+pub(super) type Active = (u64, WriterStatus);
 
 pub(super) fn check(facts: &Facts, findings: &mut Vec<Finding>) {
     let active: Vec<Active> = facts
         .pumps()
-        .flat_map(|(node, pump)| pump.lanes.into_iter().map(move |lane| (node, lane)))
-        .filter(|(_, lane)| lane.active)
+        .flat_map(|(node, pump)| pump.writers.into_iter().map(move |writer| (node, writer)))
+        .filter(|(_, writer)| writer.active)
         .collect();
-    findings.extend(parked(facts, &active));
+    findings.extend(dead_lettered(facts, &active));
     findings.extend(backlog(facts));
     let unusable = database::unusable(facts, &active);
     if !unusable.is_empty() {
@@ -37,14 +37,14 @@ pub(super) fn check(facts: &Facts, findings: &mut Vec<Finding>) {
     findings.extend(behind(&active));
 }
 
-pub(super) fn examples(lanes: &[&Active]) -> Vec<String> {
-    lanes
+pub(super) fn examples(writers: &[&Active]) -> Vec<String> {
+    writers
         .iter()
         .take(EXAMPLES_MAX)
-        .map(|(node, lane)| {
-            let error = lane.last_error.as_deref().unwrap_or("no error");
-            let behind = lane.behind_entries.unwrap_or(0);
-            let partition = lane.partition;
+        .map(|(node, writer)| {
+            let error = writer.last_error.as_deref().unwrap_or("no error");
+            let behind = writer.behind_entries.unwrap_or(0);
+            let partition = writer.partition;
             format!("partition {partition} on node {node}, {behind} entries behind: {error}")
         })
         .collect()
@@ -54,60 +54,60 @@ fn stuck(active: &[Active]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (trouble, cause, action) in [
         (
-            LaneTrouble::ForeignDatabase,
+            WriterTrouble::ForeignDatabase,
             "the database holds another grid's data",
             "give the nodes another database",
         ),
         (
-            LaneTrouble::ResyncNeeded,
+            WriterTrouble::ResyncNeeded,
             "the log no longer reaches back to where the database is, which was restored from an \
              older backup or is new",
             "restore a newer backup of the database, which keeps the history; or fill its tables from the \
              grid's memory: `grid pump resync` says what that leaves out, `grid pump resync --repair` does it",
         ),
         (
-            LaneTrouble::DatabaseAhead,
+            WriterTrouble::DatabaseAhead,
             "the database is of a later time than the grid's own data",
             "restore a newer backup of the grid, or give it another database",
         ),
         (
-            LaneTrouble::SchemaChanged,
+            WriterTrouble::SchemaChanged,
             "the database's tables are not as the pump made them, so that every change is refused; none \
              was set aside",
             "undo what was done to the column, table or right that the error names; the pump goes on by \
              itself",
         ),
         (
-            LaneTrouble::TooManyParked,
+            WriterTrouble::TooManyDeadLetters,
             "the database refused so many changes that no more are set aside \
              (pump.parked_changes_max); the log keeps what follows",
             "put right what they met (`grid pump dlq list`), then `grid pump dlq retry --all`; the pump \
              goes on by itself",
         ),
         (
-            LaneTrouble::DatabaseRefuses,
+            WriterTrouble::DatabaseRefuses,
             "the database answers and refuses what the pump asks",
             "read the error: most often rights, a full disk of the database, or another version's \
              schema",
         ),
     ] {
-        let lanes: Vec<&Active> = active
+        let writers: Vec<&Active> = active
             .iter()
-            .filter(|(_, lane)| lane.trouble == Some(trouble))
+            .filter(|(_, writer)| writer.trouble == Some(trouble))
             .collect();
-        if lanes.is_empty() {
+        if writers.is_empty() {
             continue;
         }
-        let is_stuck = lanes.iter().any(|(_, lane)| lane.stuck);
+        let is_stuck = writers.iter().any(|(_, writer)| writer.stuck);
         findings.push(Finding {
             code: "pump_stuck",
             severity: match is_stuck {
                 true => Severity::Critical,
                 false => Severity::Warning,
             },
-            subject: format!("the pump of {} partitions", lanes.len()),
+            subject: format!("the pump of {} partitions", writers.len()),
             cause: cause.to_owned(),
-            evidence: examples(&lanes),
+            evidence: examples(&writers),
             action: action.to_owned(),
         });
     }
@@ -115,7 +115,7 @@ fn stuck(active: &[Active]) -> Vec<Finding> {
 }
 
 fn paused(active: &[Active]) -> Option<Finding> {
-    let paused: Vec<&Active> = active.iter().filter(|(_, lane)| lane.paused).collect();
+    let paused: Vec<&Active> = active.iter().filter(|(_, writer)| writer.paused).collect();
     (!paused.is_empty()).then(|| Finding {
         code: "pump_paused",
         severity: Severity::Warning,
@@ -126,9 +126,9 @@ fn paused(active: &[Active]) -> Option<Finding> {
         evidence: paused
             .iter()
             .take(EXAMPLES_MAX)
-            .map(|(node, lane)| {
-                let behind = lane.behind_entries.unwrap_or(0);
-                let partition = lane.partition;
+            .map(|(node, writer)| {
+                let behind = writer.behind_entries.unwrap_or(0);
+                let partition = writer.partition;
                 format!("partition {partition} on node {node}, {behind} entries behind")
             })
             .collect(),
@@ -178,12 +178,12 @@ fn backlog(facts: &Facts) -> Option<Finding> {
 fn behind(active: &[Active]) -> Option<Finding> {
     let late: Vec<&Active> = active
         .iter()
-        .filter(|(_, lane)| {
-            !lane.stuck
-                && !lane.paused
-                && !lane.filling
-                && (lane.behind_ms > BEHIND_MS_MAX
-                    || lane.behind_entries.unwrap_or(0) > BEHIND_ENTRIES_MAX)
+        .filter(|(_, writer)| {
+            !writer.stuck
+                && !writer.paused
+                && !writer.filling
+                && (writer.behind_ms > BEHIND_MS_MAX
+                    || writer.behind_entries.unwrap_or(0) > BEHIND_ENTRIES_MAX)
         })
         .collect();
     (!late.is_empty()).then(|| Finding {
@@ -200,12 +200,16 @@ fn behind(active: &[Active]) -> Option<Finding> {
     })
 }
 
-fn parked(facts: &Facts, active: &[Active]) -> Option<Finding> {
+fn dead_lettered(facts: &Facts, active: &[Active]) -> Option<Finding> {
     let (count, evidence) = match &facts.database {
-        DatabaseFacts::Running { parked, examples } => (*parked as u64, examples.clone()),
-        DatabaseFacts::Unknown | DatabaseFacts::Unreachable(_) | DatabaseFacts::Refuses(..) => {
-            (active.iter().map(|(_, lane)| lane.parked).sum(), Vec::new())
-        }
+        DatabaseFacts::Running {
+            dead_lettered,
+            examples,
+        } => (*dead_lettered as u64, examples.clone()),
+        DatabaseFacts::Unknown | DatabaseFacts::Unreachable(_) | DatabaseFacts::Refuses(..) => (
+            active.iter().map(|(_, writer)| writer.dead_lettered).sum(),
+            Vec::new(),
+        ),
     };
     (count > 0).then(|| Finding {
         code: "parked_changes",
@@ -225,43 +229,43 @@ fn parked(facts: &Facts, active: &[Active]) -> Option<Finding> {
 #[cfg(test)]
 pub(super) mod tests {
     use super::super::examine;
-    use super::super::fixtures::{by_code, healthy, lanes, set_lanes};
+    use super::super::fixtures::{by_code, healthy, set_writers, writers};
     use super::*;
 
     /// The pump of partition 0 has some trouble.
-    pub(in super::super) fn troubled(trouble: LaneTrouble, stuck: bool) -> Facts {
+    pub(in super::super) fn troubled(trouble: WriterTrouble, stuck: bool) -> Facts {
         let mut facts = healthy();
-        let mut lanes = lanes();
-        lanes[0].last_error = Some("in its own words".to_owned());
-        lanes[0].trouble = Some(trouble);
-        lanes[0].stuck = stuck;
-        set_lanes(&mut facts, 1, lanes);
+        let mut writers = writers();
+        writers[0].last_error = Some("in its own words".to_owned());
+        writers[0].trouble = Some(trouble);
+        writers[0].stuck = stuck;
+        set_writers(&mut facts, 1, writers);
         facts
     }
 
     #[test]
     fn each_kind_of_stuck_pump_says_what_to_do() {
         for trouble in [
-            LaneTrouble::ForeignDatabase,
-            LaneTrouble::ResyncNeeded,
-            LaneTrouble::DatabaseAhead,
-            LaneTrouble::DatabaseRefuses,
-            LaneTrouble::SchemaChanged,
-            LaneTrouble::TooManyParked,
+            WriterTrouble::ForeignDatabase,
+            WriterTrouble::ResyncNeeded,
+            WriterTrouble::DatabaseAhead,
+            WriterTrouble::DatabaseRefuses,
+            WriterTrouble::SchemaChanged,
+            WriterTrouble::TooManyDeadLetters,
         ] {
             let finding = by_code(&troubled(trouble, true), "pump_stuck");
             assert_eq!(finding.severity, Severity::Critical);
             assert!(finding.evidence[0].contains("in its own words"));
         }
-        assert_eq!(examine(&troubled(LaneTrouble::Passing, false)), []);
+        assert_eq!(examine(&troubled(WriterTrouble::Passing, false)), []);
     }
 
     #[test]
     fn a_late_pump_is_told() {
         let mut facts = healthy();
-        let mut late = lanes();
+        let mut late = writers();
         late[0].behind_ms = 11_000;
-        set_lanes(&mut facts, 1, late);
+        set_writers(&mut facts, 1, late);
         assert_eq!(by_code(&facts, "pump_behind").severity, Severity::Warning);
     }
 
@@ -284,10 +288,10 @@ pub(super) mod tests {
     #[test]
     fn a_paused_pump_is_told_and_not_called_late() {
         let mut facts = healthy();
-        let mut paused = lanes();
+        let mut paused = writers();
         paused[0].paused = true;
         paused[0].behind_entries = Some(80_000);
-        set_lanes(&mut facts, 1, paused);
+        set_writers(&mut facts, 1, paused);
         let findings = examine(&facts);
         assert_eq!(findings.len(), 1, "{findings:#?}");
         assert_eq!(findings[0].code, "pump_paused");
@@ -295,10 +299,10 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn parked_changes_are_told_with_examples() {
+    fn dead_lettered_changes_are_told_with_examples() {
         let mut facts = healthy();
         facts.database = DatabaseFacts::Running {
-            parked: 2,
+            dead_lettered: 2,
             examples: vec!["seats_sold of …".to_owned()],
         };
         assert_eq!(

@@ -69,14 +69,14 @@ async fn await_event(sql: &mut PgConnection) {
     .await;
 }
 
-/// What names a parked change.
-fn place_of(parked: &Value) -> String {
-    let part = |name: &str| parked[name].to_string();
+/// What names a dead-lettered change.
+fn place_of(dead_lettered: &Value) -> String {
+    let part = |name: &str| dead_lettered[name].to_string();
     [part("partition"), part("log_index"), part("seq")].join(":")
 }
 
-/// What is listed once one change is parked.
-async fn one_parked(grid: &Grid) -> Value {
+/// What is listed once one change is dead-lettered.
+async fn one_dead_lettered(grid: &Grid) -> Value {
     wait_for("the hold is parked", async || {
         let list = grid.run(&["pump", "dlq", "list"]).done();
         (list["parked"] == 1).then_some(list)
@@ -203,13 +203,13 @@ async fn what_the_database_refuses_is_listed_retried_and_dropped() {
     )
     .await;
     hold(&grid, &event_id, 1, 4).await;
-    let list = one_parked(&grid).await;
-    let parked = &list["changes"][0];
+    let list = one_dead_lettered(&grid).await;
+    let dead_lettered = &list["changes"][0];
     assert_eq!(
-        (&parked["sqlstate"], &parked["reason"]),
+        (&dead_lettered["sqlstate"], &dead_lettered["reason"]),
         (&json!("23514"), &json!("rejected"))
     );
-    assert_eq!(parked["entity"], event["event_id"]);
+    assert_eq!(dead_lettered["entity"], event["event_id"]);
     // A later change of the same event waits behind it, though nothing is wrong with it.
     hold(&grid, &event_id, 2, 1).await;
     wait_for("the next is parked", async || {
@@ -218,7 +218,7 @@ async fn what_the_database_refuses_is_listed_retried_and_dropped() {
     .await;
     assert!(findings(&grid).contains(&"parked_changes".to_owned()));
 
-    let place = place_of(parked);
+    let place = place_of(dead_lettered);
     let shown = grid.run(&["pump", "dlq", "show", &place]).done();
     let held = &shown["payload"]["BoxOffice"]["SeatsHeld"];
     assert_eq!(held["event_id"], event["event_id"], "{shown}");
@@ -243,9 +243,9 @@ async fn what_the_database_refuses_is_listed_retried_and_dropped() {
     )
     .await;
     hold(&grid, &event_id, 3, 4).await;
-    let list = one_parked(&grid).await;
-    let parked = &list["changes"][0];
-    let place = place_of(parked);
+    let list = one_dead_lettered(&grid).await;
+    let dead_lettered = &list["changes"][0];
+    let place = place_of(dead_lettered);
     let refused = grid.run(&["pump", "dlq", "drop", &place, "--reason", "tried"]);
     assert_eq!(refused.code, 2, "{refused:?}");
     let dropped = grid.run(&[

@@ -153,7 +153,7 @@ impl Rig {
         }
     }
 
-    /// How often lanes found the database ahead of where they left it, and behind.
+    /// How often partition writers found the database ahead of where they left it, and behind.
     fn fences(&self) -> (u64, u64) {
         let sum = |name: &str| {
             let pumps = self.pumps();

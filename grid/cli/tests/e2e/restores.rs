@@ -232,12 +232,12 @@ async fn what_may_be_lost_must_be_accepted_and_the_old_grid_is_locked_out() {
     buy(&old, &event_id, 5, 1).await;
     wait_for("the old grid's pumps are refused", async || {
         let status = old.run(&["pump", "status"]).done();
-        let lanes = status["partitions"].as_array().expect("a list").clone();
-        let refused = |lane: &Value| {
-            let error = lane["last_error"].as_str().unwrap_or_default();
-            lane["state"] == "stopped" && error.contains("belongs to grid")
+        let writers = status["partitions"].as_array().expect("a list").clone();
+        let refused = |writer: &Value| {
+            let error = writer["last_error"].as_str().unwrap_or_default();
+            writer["state"] == "stopped" && error.contains("belongs to grid")
         };
-        lanes.iter().all(refused).then_some(())
+        writers.iter().all(refused).then_some(())
     })
     .await;
     drop(old);

@@ -100,7 +100,7 @@ fn text(report: &Report) -> String {
             partition.partition.to_string(),
             format!("{} to {}", partition.from_index + 1, partition.to_index),
             grouped(partition.facts),
-            grouped(partition.parked_facts),
+            grouped(partition.dead_lettered_facts),
             grouped(partition.roots),
             grouped(partition.unsigned_facts),
             match partition.findings_in_all {

@@ -2,7 +2,8 @@
 
 use clap::{ArgGroup, Args, Subcommand};
 use data_pump::pump::{
-    ChangePlace, Dropped, OperatorError, ParkedChange, ParkedEntity, ParkedFilter, Retried,
+    ChangePlace, DeadLetterFilter, DeadLetteredChange, DeadLetteredEntity, Dropped, OperatorError,
+    Retried,
 };
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -23,13 +24,13 @@ const ERROR_CHARS_MAX: usize = 80;
 /// `grid pump dlq …`
 #[derive(Debug, Subcommand)]
 pub(crate) enum DlqCommand {
-    /// List parked changes in the order of their logs
+    /// List dead-lettered changes in the order of their logs
     List(ListArgs),
     /// Show one with the whole change
     Show(ShowArgs),
-    /// Write an entity's parked changes in their order, once what they met is put right
+    /// Write an entity's dead-lettered changes in their order, once what they met is put right
     Retry(RetryArgs),
-    /// Give parked changes up for good; what is dropped is recorded in dead_letter_dropped
+    /// Give dead-lettered changes up for good; what is dropped is recorded in dead_letter_dropped
     Drop(DropArgs),
 }
 
@@ -65,7 +66,7 @@ pub(crate) struct RetryArgs {
     /// This auction, event or item
     #[arg(long, value_name = "UUID")]
     entity: Option<Uuid>,
-    /// Every parked entity
+    /// Every dead-lettered entity
     #[arg(long)]
     all: bool,
     #[command(flatten)]
@@ -78,7 +79,7 @@ pub(crate) struct RetryArgs {
 pub(crate) struct DropArgs {
     /// One change: PARTITION:INDEX:SEQ, as listed
     place: Option<ChangePlace>,
-    /// Every parked change of this auction, event or item
+    /// Every dead-lettered change of this auction, event or item
     #[arg(long, value_name = "UUID")]
     entity: Option<Uuid>,
     /// Why, which is recorded
@@ -93,10 +94,11 @@ pub(crate) struct DropArgs {
 
 #[derive(Debug, Serialize)]
 struct List {
-    /// How many are parked in all, over the limit too.
-    parked: i64,
-    entities: Vec<ParkedEntity>,
-    changes: Vec<ParkedChange>,
+    /// How many are dead-lettered in all, over the limit too.
+    #[serde(rename = "parked")]
+    dead_lettered: i64,
+    entities: Vec<DeadLetteredEntity>,
+    changes: Vec<DeadLetteredChange>,
 }
 
 /// Carries one out.
@@ -111,19 +113,19 @@ pub(super) async fn run(context: &Context, command: DlqCommand) -> anyhow::Resul
 
 async fn list(context: &Context, args: &ListArgs) -> anyhow::Result<()> {
     let mut operator = operator(&args.database, context).await?;
-    let filter = ParkedFilter {
+    let filter = DeadLetterFilter {
         partition: args.partition,
         entity: args.entity,
     };
     let partitions = operator.partitions().await.map_err(Cause::failure)?;
     let list = List {
-        parked: partitions.iter().map(|row| row.parked_changes).sum(),
+        dead_lettered: partitions.iter().map(|row| row.dead_lettered_changes).sum(),
         entities: operator
-            .parked_entities(filter)
+            .dead_lettered_entities(filter)
             .await
             .map_err(Cause::failure)?,
         changes: operator
-            .parked(filter, args.limit)
+            .dead_lettered(filter, args.limit)
             .await
             .map_err(Cause::failure)?,
     };
@@ -133,7 +135,10 @@ async fn list(context: &Context, args: &ListArgs) -> anyhow::Result<()> {
 
 fn list_text(list: &List) -> String {
     if list.changes.is_empty() {
-        return format!("nothing of that is parked ({} changes in all)", list.parked);
+        return format!(
+            "nothing of that is parked ({} changes in all)",
+            list.dead_lettered
+        );
     }
     let mut rows = table([
         "place", "kind", "entity", "why", "SQLSTATE", "tried", "error",
@@ -156,19 +161,19 @@ fn list_text(list: &List) -> String {
     format!(
         "{rows}\n{} of {} parked changes, {} entities",
         list.changes.len(),
-        list.parked,
+        list.dead_lettered,
         list.entities.len()
     )
 }
 
-fn place(change: &ParkedChange) -> String {
+fn place(change: &DeadLetteredChange) -> String {
     format!("{}:{}:{}", change.partition, change.log_index, change.seq)
 }
 
 async fn show(context: &Context, args: &ShowArgs) -> anyhow::Result<()> {
     let mut operator = operator(&args.database, context).await?;
     let change = operator
-        .parked_at(args.place)
+        .dead_lettered_at(args.place)
         .await
         .map_err(Cause::failure)?;
     operator.close().await;
@@ -193,16 +198,16 @@ async fn show(context: &Context, args: &ShowArgs) -> anyhow::Result<()> {
 
 async fn retry(context: &Context, args: &RetryArgs) -> anyhow::Result<()> {
     let mut operator = operator(&args.database, context).await?;
-    let filter = ParkedFilter {
+    let filter = DeadLetterFilter {
         partition: None,
         entity: args.entity,
     };
     let entities = operator
-        .parked_entities(filter)
+        .dead_lettered_entities(filter)
         .await
         .map_err(Cause::failure)?;
     if entities.is_empty() && args.entity.is_some() {
-        return Err(OperatorError::NotParked.failure().into());
+        return Err(OperatorError::NotDeadLettered.failure().into());
     }
     let bar = context.output.bar(entities.len() as u64, "entities");
     let mut retried: Vec<Retried> = Vec::with_capacity(entities.len());
@@ -262,7 +267,7 @@ async fn give_up(context: &Context, args: &DropArgs) -> anyhow::Result<()> {
     let mut operator = operator(&args.database, context).await?;
     let by = context.user.to_string();
     let dropped = operator
-        .drop_parked(what, &by, &args.reason)
+        .drop_dead_letters(what, &by, &args.reason)
         .await
         .map_err(Cause::failure)?;
     operator.close().await;

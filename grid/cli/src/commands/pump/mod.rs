@@ -1,6 +1,6 @@
 //! `grid pump`: how the way to the database stands, pauses of it, and what the database refused.
 //!
-//! States come from the nodes; pauses and parked changes are in the database, which these commands ask
+//! States come from the nodes; pauses and dead-lettered changes are in the database, which these commands ask
 //! directly, as the reports do.
 
 mod dead_letters;
@@ -20,7 +20,7 @@ use crate::failure::Failure;
 /// `grid pump …`
 #[derive(Debug, Subcommand)]
 pub(crate) enum PumpCommand {
-    /// Show each partition's pump: its state, how far behind it is, what is parked, its last error
+    /// Show each partition's pump: its state, how far behind it is, what is dead-lettered, its last error
     Status(status::StatusArgs),
     /// Stop writing to the database, in the whole grid, until `resume`; sales go on
     Pause(pauses::PauseArgs),
@@ -33,7 +33,7 @@ pub(crate) enum PumpCommand {
     Dlq(dead_letters::DlqCommand),
 }
 
-/// What pauses and parked changes are read and changed through.
+/// What pauses and dead-lettered changes are read and changed through.
 async fn operator(database: &DatabaseArgs, context: &Context) -> anyhow::Result<PumpOperator> {
     let url = database.url(context)?;
     Ok(PumpOperator::connect(&url).await.map_err(Cause::failure)?)
@@ -42,7 +42,7 @@ async fn operator(database: &DatabaseArgs, context: &Context) -> anyhow::Result<
 impl Cause for OperatorError {
     fn failure(self) -> Failure {
         match self {
-            OperatorError::NotParked => Failure::Refused {
+            OperatorError::NotDeadLettered => Failure::Refused {
                 code: "not_parked".to_owned(),
                 message: self.to_string(),
             },

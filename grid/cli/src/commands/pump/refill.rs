@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use data_pump::pump::{LaneTrouble, PartitionControl, PumpOperator};
+use data_pump::pump::{PartitionControl, PumpOperator, WriterTrouble};
 use serde::Serialize;
 
 use crate::cause::Cause;
@@ -32,9 +32,9 @@ pub(super) struct Fill {
 pub(super) fn needed(cluster: &ClusterStatus, rows: &[PartitionControl]) -> Vec<Fill> {
     let pumps = cluster.statuses().filter_map(cluster::pump);
     let cut_off: Vec<u32> = pumps
-        .flat_map(|pump| pump.lanes)
-        .filter(|lane| lane.active && lane.trouble == Some(LaneTrouble::ResyncNeeded))
-        .map(|lane| lane.partition.0)
+        .flat_map(|pump| pump.writers)
+        .filter(|writer| writer.active && writer.trouble == Some(WriterTrouble::ResyncNeeded))
+        .map(|writer| writer.partition.0)
         .collect();
     let applied = cluster.applied();
     rows.iter()

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use data_pump::pump::{EntityKind, OperatorError, ParkedFilter, PumpOperator, Remade};
+use data_pump::pump::{DeadLetterFilter, EntityKind, OperatorError, PumpOperator, Remade};
 use data_pump::verify::Verifier;
 use grid_core::SlotLayout;
 use serde::Serialize;
@@ -64,8 +64,9 @@ struct Difference {
     /// Facts that differ.
     facts: usize,
     examples: Vec<String>,
-    /// Changes of it are parked, which explains it: see `grid pump dlq`.
-    parked: bool,
+    /// Changes of it are dead-lettered, which explains it: see `grid pump dlq`.
+    #[serde(rename = "parked")]
+    dead_lettered: bool,
     /// What was done about it.
     remade: Option<Remade>,
     /// Whether its partition's tables were filled from the grid's memory.
@@ -251,11 +252,11 @@ impl Comparison<'_> {
         entity: Uuid,
         look: &Look,
     ) -> anyhow::Result<Difference> {
-        let filter = ParkedFilter {
+        let filter = DeadLetterFilter {
             partition: None,
             entity: Some(entity),
         };
-        let parked = self.operator().await?.parked_entities(filter).await;
+        let dead_lettered = self.operator().await?.dead_lettered_entities(filter).await;
         let mut difference = Difference {
             kind,
             entity,
@@ -266,13 +267,13 @@ impl Comparison<'_> {
                 .take(EXAMPLES_MAX)
                 .map(|(name, (grid, sql))| format!("{name}: {grid} in the grid, {sql} in SQL"))
                 .collect(),
-            parked: !parked.map_err(Cause::failure)?.is_empty(),
+            dead_lettered: !dead_lettered.map_err(Cause::failure)?.is_empty(),
             remade: None,
             filled: false,
             left: None,
         };
-        // What is parked comes with its retry, and is written by nothing else until then.
-        if self.args.repair && !difference.parked {
+        // What is dead-lettered comes with its retry, and is written by nothing else until then.
+        if self.args.repair && !difference.dead_lettered {
             self.mend(&mut difference).await?;
         }
         self.release().await;
@@ -345,7 +346,7 @@ fn text(document: &Document) -> String {
     }
     let mut rows = table(["kind", "entity", "facts that differ", "for example", "done"]);
     for difference in &document.differences {
-        let done = match (difference.parked, difference.remade, difference.left) {
+        let done = match (difference.dead_lettered, difference.remade, difference.left) {
             (true, _, _) => "changes of it are parked: see `grid pump dlq`".to_owned(),
             (_, _, None) => "nothing; --repair mends it".to_owned(),
             (_, _, Some(0)) if difference.filled => "mended from the grid's memory".to_owned(),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use data_pump::archive::{ArchiveReader, PartitionReach, PartitionReadiness};
-use data_pump::pump::{FenceOutcomes, LaneState, LaneStatus, LaneTrouble, PartitionControl};
+use data_pump::pump::{FenceOutcomes, PartitionControl, WriterState, WriterStatus, WriterTrouble};
 use serde::Serialize;
 
 use super::operator;
@@ -30,22 +30,24 @@ struct Entry {
     partition: u32,
     /// The node whose pump it is; `None` when no node says that it leads.
     node_id: Option<u64>,
-    state: LaneState,
+    state: WriterState,
     checkpoint_index: Option<u64>,
     behind_entries: Option<u64>,
     /// About how many bytes of the log.
     behind_bytes: Option<u64>,
     behind_ms: u64,
-    parked_changes: u64,
+    #[serde(rename = "parked_changes")]
+    dead_lettered_changes: u64,
     /// `None` when the database was not asked.
-    parked_entities: Option<u64>,
+    #[serde(rename = "parked_entities")]
+    dead_lettered_entities: Option<u64>,
     paused: bool,
     paused_by: Option<String>,
     pause_reason: Option<String>,
     fence: FenceOutcomes,
     /// `None` when the database was not asked, or archives nothing.
     archive: Option<Archive>,
-    trouble: Option<LaneTrouble>,
+    trouble: Option<WriterTrouble>,
     last_error: Option<String>,
 }
 
@@ -95,19 +97,22 @@ pub(crate) async fn run(context: &Context, args: &StatusArgs) -> anyhow::Result<
             (Vec::new(), Vec::new(), Some(error))
         }
     };
-    let lanes: Vec<(u64, LaneStatus)> = cluster
+    let writers: Vec<(u64, WriterStatus)> = cluster
         .statuses()
         .flat_map(|status| {
-            let lanes = cluster::pump(status).map(|pump| pump.lanes);
+            let writers = cluster::pump(status).map(|pump| pump.writers);
             let node = status.node_id;
-            lanes.into_iter().flatten().map(move |lane| (node, lane))
+            writers
+                .into_iter()
+                .flatten()
+                .map(move |writer| (node, writer))
         })
-        .filter(|(_, lane)| lane.active)
+        .filter(|(_, writer)| writer.active)
         .collect();
     let partitions = cluster
         .partitions()
         .into_iter()
-        .map(|partition| entry(partition, &lanes, &rows, &reach))
+        .map(|partition| entry(partition, &writers, &rows, &reach))
         .collect();
     let document = Document {
         partitions,
@@ -138,39 +143,42 @@ async fn read_archive(url: &str) -> Vec<PartitionReach> {
 
 fn entry(
     partition: u32,
-    lanes: &[(u64, LaneStatus)],
+    writers: &[(u64, WriterStatus)],
     rows: &[PartitionControl],
     reach: &[PartitionReach],
 ) -> Entry {
-    let lane = lanes.iter().find(|(_, lane)| lane.partition.0 == partition);
+    let writer = writers
+        .iter()
+        .find(|(_, writer)| writer.partition.0 == partition);
     let row = rows
         .iter()
         .find(|row| u32::try_from(row.partition) == Ok(partition));
     let count = |number: i64| u64::try_from(number).unwrap_or(0);
-    let status = lane.map(|(_, lane)| lane);
-    let paused = row.map_or(status.is_some_and(|lane| lane.paused), |row| {
+    let status = writer.map(|(_, writer)| writer);
+    let paused = row.map_or(status.is_some_and(|writer| writer.paused), |row| {
         row.paused_at_ms.is_some()
     });
-    let state = match status.map(LaneStatus::state) {
-        // The lane looks once a second.
-        Some(LaneState::Running | LaneState::Resting) if paused => LaneState::Paused,
+    let state = match status.map(WriterStatus::state) {
+        // The partition writer looks once a second.
+        Some(WriterState::Running | WriterState::Resting) if paused => WriterState::Paused,
         Some(state) => state,
-        None => LaneState::NotLeading,
+        None => WriterState::NotLeading,
     };
     Entry {
         partition,
-        node_id: lane.map(|(node, _)| *node),
+        node_id: writer.map(|(node, _)| *node),
         state,
         checkpoint_index: row
             .map(|row| count(row.applied_index))
-            .or(status.and_then(|lane| lane.checkpoint_index)),
-        behind_entries: status.and_then(|lane| lane.behind_entries),
-        behind_bytes: status.and_then(|lane| lane.behind_bytes),
-        behind_ms: status.map_or(0, |lane| lane.behind_ms),
-        parked_changes: row.map_or(status.map_or(0, |lane| lane.parked_in_all), |row| {
-            count(row.parked_changes)
-        }),
-        parked_entities: row.map(|row| count(row.parked_entities)),
+            .or(status.and_then(|writer| writer.checkpoint_index)),
+        behind_entries: status.and_then(|writer| writer.behind_entries),
+        behind_bytes: status.and_then(|writer| writer.behind_bytes),
+        behind_ms: status.map_or(0, |writer| writer.behind_ms),
+        dead_lettered_changes: row.map_or(
+            status.map_or(0, |writer| writer.dead_lettered_in_all),
+            |row| count(row.dead_lettered_changes),
+        ),
+        dead_lettered_entities: row.map(|row| count(row.dead_lettered_entities)),
         paused,
         paused_by: row.and_then(|row| row.paused_by.clone()),
         pause_reason: row.and_then(|row| row.pause_reason.clone()),
@@ -178,9 +186,9 @@ fn entry(
             .iter()
             .find(|reach| reach.partition.0 == partition)
             .map(Archive::from),
-        fence: status.map_or_else(FenceOutcomes::default, |lane| lane.fence),
-        trouble: status.and_then(|lane| lane.trouble),
-        last_error: status.and_then(|lane| lane.last_error.clone()),
+        fence: status.map_or_else(FenceOutcomes::default, |writer| writer.fence),
+        trouble: status.and_then(|writer| writer.trouble),
+        last_error: status.and_then(|writer| writer.last_error.clone()),
     }
 }
 
@@ -199,10 +207,13 @@ fn text(document: &Document) -> String {
         "note",
     ]);
     for entry in &document.partitions {
-        let parked = match entry.parked_entities {
-            Some(0) | None => grouped(entry.parked_changes),
+        let dead_lettered = match entry.dead_lettered_entities {
+            Some(0) | None => grouped(entry.dead_lettered_changes),
             Some(entities) => {
-                format!("{} of {entities} entities", grouped(entry.parked_changes))
+                format!(
+                    "{} of {entities} entities",
+                    grouped(entry.dead_lettered_changes)
+                )
             }
         };
         let note = entry.last_error.clone().or_else(|| {
@@ -221,7 +232,7 @@ fn text(document: &Document) -> String {
             number(entry.behind_entries),
             number(entry.behind_bytes),
             format!("{:.1} s", entry.behind_ms as f64 / 1_000.0),
-            parked,
+            dead_lettered,
             format!(
                 "{}/{}/{}",
                 entry.fence.equal, entry.fence.ahead, entry.fence.behind

@@ -1,17 +1,18 @@
-//! What a real database refuses: parked by entity, in order, bounded, retried, dropped; and pauses.
+//! What a real database refuses: dead-lettered by entity, in order, bounded, retried, dropped; and pauses.
 
 use sqlx::{AssertSqlSafe, PgConnection};
 
 use super::control::{OperatorError, PumpOperator};
-use super::dead_letters::{ChangePlace, Dropped, ParkedChange, ParkedFilter};
+use super::dead_letters::{ChangePlace, DeadLetterFilter, DeadLetteredChange, Dropped};
 use super::error::WriteError;
 use super::fixtures::{
     TestDatabase, auction_created, bid_placed, contents, entry, event_created, id, item_created,
     number, open, sale, seats_held, write,
 };
 use super::resync::EntityKind;
+use super::rows::Written;
 
-const ALL: ParkedFilter = ParkedFilter {
+const ALL: DeadLetterFilter = DeadLetterFilter {
     partition: None,
     entity: None,
 };
@@ -29,9 +30,9 @@ async fn operator(database: &TestDatabase) -> PumpOperator {
         .expect("answers")
 }
 
-/// What is parked, as (place, reason, SQLSTATE, attempts).
-fn outline(parked: &[ParkedChange]) -> Vec<(i64, i32, &str, Option<&str>, i32)> {
-    let outline = parked.iter().map(|change| {
+/// What is dead-lettered, as (place, reason, SQLSTATE, attempts).
+fn outline(letters: &[DeadLetteredChange]) -> Vec<(i64, i32, &str, Option<&str>, i32)> {
+    let outline = letters.iter().map(|change| {
         (
             change.log_index,
             change.seq,
@@ -43,7 +44,12 @@ fn outline(parked: &[ParkedChange]) -> Vec<(i64, i32, &str, Option<&str>, i32)> 
     outline.collect()
 }
 
-async fn parked_count(connection: &mut PgConnection) -> i64 {
+/// Changes that a write dead-lettered, and those of its partition in all.
+fn counts(written: &Written) -> (u64, u64) {
+    (written.dead_lettered, written.dead_lettered_in_all)
+}
+
+async fn dead_letter_count(connection: &mut PgConnection) -> i64 {
     number(connection, "SELECT parked FROM pump_checkpoint").await
 }
 
@@ -72,7 +78,7 @@ async fn undisturbed() -> Option<Vec<String>> {
 }
 
 #[tokio::test]
-async fn a_refused_change_parks_its_entity_and_the_rest_goes_on() {
+async fn a_refused_change_dead_letters_its_entity_and_the_rest_goes_on() {
     let Some(expected) = undisturbed().await else {
         return;
     };
@@ -87,23 +93,23 @@ async fn a_refused_change_parks_its_entity_and_the_rest_goes_on() {
     .await;
     let mut place = open(&mut connection, 1).await.expect("first");
     let entries = sale();
-    // In one batch, up to and beyond the refused bid; then batches that find the entity parked.
+    // In one batch, up to and beyond the refused bid; then batches that find the entity dead-lettered.
     let written = write(&mut place, &mut connection, &entries[..8])
         .await
         .expect("goes on");
-    assert_eq!((written.parked, written.parked_in_all), (2, 2));
+    assert_eq!(counts(&written), (2, 2));
     let mut later = entries[8..].to_vec();
     later.push(entry(13, vec![seats_held(5, 24, &[5])]));
     let written = write(&mut place, &mut connection, &later)
         .await
         .expect("goes on");
-    assert_eq!((written.parked, written.parked_in_all), (2, 4));
+    assert_eq!(counts(&written), (2, 4));
     assert_eq!(place.applied_index, 13);
 
     let mut operator = operator(&database).await;
-    let parked = operator.parked(ALL, 10).await.expect("read");
+    let letters = operator.dead_lettered(ALL, 10).await.expect("read");
     assert_eq!(
-        outline(&parked),
+        outline(&letters),
         [
             (8, 0, "rejected", Some("23514"), 1),
             (9, 0, "behind", None, 0),
@@ -111,10 +117,18 @@ async fn a_refused_change_parks_its_entity_and_the_rest_goes_on() {
             (12, 0, "behind", None, 0),
         ]
     );
-    assert!(parked[0].error.contains("not_15000"), "{}", parked[0].error);
-    assert_eq!(parked[0].entity, id(3));
-    assert!(parked[0].payload.contains("15000"), "{}", parked[0].payload);
-    // The event went on, also after the auction was parked.
+    assert!(
+        letters[0].error.contains("not_15000"),
+        "{}",
+        letters[0].error
+    );
+    assert_eq!(letters[0].entity, id(3));
+    assert!(
+        letters[0].payload.contains("15000"),
+        "{}",
+        letters[0].payload
+    );
+    // The event went on, also after the auction was dead-lettered.
     assert_eq!(
         number(&mut connection, "SELECT count(*) FROM holds").await,
         5
@@ -125,7 +139,7 @@ async fn a_refused_change_parks_its_entity_and_the_rest_goes_on() {
     );
 
     // A retry that meets the same writes nothing and counts.
-    let entities = operator.parked_entities(ALL).await.expect("read");
+    let entities = operator.dead_lettered_entities(ALL).await.expect("read");
     assert_eq!((entities.len(), entities[0].changes), (1, 4));
     let retried = operator.retry(&entities[0]).await.expect("tried");
     assert_eq!((retried.written, retried.left), (0, 4));
@@ -134,8 +148,8 @@ async fn a_refused_change_parks_its_entity_and_the_rest_goes_on() {
         (refused.place.as_str(), refused.sqlstate.as_deref()),
         ("0:8:0", Some("23514"))
     );
-    let parked = operator.parked(ALL, 1).await.expect("read");
-    assert_eq!(outline(&parked), [(8, 0, "rejected", Some("23514"), 2)]);
+    let letters = operator.dead_lettered(ALL, 1).await.expect("read");
+    assert_eq!(outline(&letters), [(8, 0, "rejected", Some("23514"), 2)]);
 
     // Another constraint lets the first through and stops at the next.
     execute(
@@ -145,7 +159,7 @@ async fn a_refused_change_parks_its_entity_and_the_rest_goes_on() {
     .await;
     let retried = operator.retry(&entities[0]).await.expect("tried");
     assert_eq!((retried.written, retried.left), (1, 3));
-    assert_eq!(parked_count(&mut connection).await, 3);
+    assert_eq!(dead_letter_count(&mut connection).await, 3);
 
     execute(
         &mut connection,
@@ -157,7 +171,7 @@ async fn a_refused_change_parks_its_entity_and_the_rest_goes_on() {
         (retried.written, retried.left, retried.refused),
         (3, 0, None)
     );
-    assert_eq!(parked_count(&mut connection).await, 0);
+    assert_eq!(dead_letter_count(&mut connection).await, 0);
 
     // The entity is an ordinary one again, and everything is as if nothing had been refused.
     let mut expected = expected;
@@ -168,7 +182,7 @@ async fn a_refused_change_parks_its_entity_and_the_rest_goes_on() {
     )
     .await
     .expect("goes on");
-    assert_eq!((written.parked, written.missing), (0, 0));
+    assert_eq!((written.dead_lettered, written.missing), (0, 0));
     forget_later(&mut connection).await;
     expected.sort();
     let mut found = contents(&mut connection).await;
@@ -177,7 +191,7 @@ async fn a_refused_change_parks_its_entity_and_the_rest_goes_on() {
 }
 
 #[tokio::test]
-async fn a_number_out_of_range_parks_and_a_nul_does_not() {
+async fn a_number_out_of_range_dead_letters_and_a_nul_does_not() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };
@@ -214,7 +228,7 @@ async fn a_number_out_of_range_parks_and_a_nul_does_not() {
     let written = write(&mut place, &mut connection, &entries)
         .await
         .expect("goes on");
-    assert_eq!(written.parked, 1);
+    assert_eq!(written.dead_lettered, 1);
     let (code, text): (String, String) =
         sqlx::query_as("SELECT sqlstate, error FROM dead_letter WHERE entity = $1")
             .bind(id(3))
@@ -234,7 +248,7 @@ async fn a_number_out_of_range_parks_and_a_nul_does_not() {
 }
 
 #[tokio::test]
-async fn a_renamed_column_stops_the_lane_and_parks_nothing() {
+async fn a_renamed_column_stops_the_writer_and_dead_letters_nothing() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };
@@ -257,7 +271,10 @@ async fn a_renamed_column_stops_the_lane_and_parks_nothing() {
     let text = error.to_string();
     assert!(text.contains("42703") && text.contains("bids"), "{text}");
     assert_eq!(
-        (place.applied_index, parked_count(&mut connection).await),
+        (
+            place.applied_index,
+            dead_letter_count(&mut connection).await
+        ),
         (7, 0)
     );
     execute(
@@ -268,7 +285,7 @@ async fn a_renamed_column_stops_the_lane_and_parks_nothing() {
     let written = write(&mut place, &mut connection, &entries[6..])
         .await
         .expect("goes on by itself");
-    assert_eq!(written.parked, 0);
+    assert_eq!(written.dead_lettered, 0);
     assert_eq!(
         number(&mut connection, "SELECT count(*) FROM bids").await,
         3
@@ -276,7 +293,7 @@ async fn a_renamed_column_stops_the_lane_and_parks_nothing() {
 }
 
 #[tokio::test]
-async fn no_more_is_parked_than_may_be() {
+async fn no_more_is_dead_lettered_than_may_be() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };
@@ -287,19 +304,22 @@ async fn no_more_is_parked_than_may_be() {
     )
     .await;
     let mut place = open(&mut connection, 1).await.expect("first");
-    place.parked_max = 2;
+    place.dead_letters_max = 2;
     let entries = sale();
     let written = write(&mut place, &mut connection, &entries[..7])
         .await
         .expect("two may be parked");
-    assert_eq!(written.parked_in_all, 2);
+    assert_eq!(written.dead_lettered_in_all, 2);
     let refused = write(&mut place, &mut connection, &entries[7..]).await;
     assert!(
-        matches!(refused, Err(WriteError::TooManyParked { max: 2, .. })),
+        matches!(refused, Err(WriteError::TooManyDeadLetters { max: 2, .. })),
         "{refused:?}"
     );
     assert_eq!(
-        (place.applied_index, parked_count(&mut connection).await),
+        (
+            place.applied_index,
+            dead_letter_count(&mut connection).await
+        ),
         (8, 2)
     );
     let letters = number(&mut connection, "SELECT count(*) FROM dead_letter").await;
@@ -328,10 +348,10 @@ async fn what_is_dropped_is_recorded() {
         seq: 0,
     };
     let dropped = operator
-        .drop_parked(Dropped::Change(first), "somebody", "a typing error")
+        .drop_dead_letters(Dropped::Change(first), "somebody", "a typing error")
         .await
         .expect("dropped");
-    assert_eq!((dropped, parked_count(&mut connection).await), (1, 3));
+    assert_eq!((dropped, dead_letter_count(&mut connection).await), (1, 3));
     let reason: String = sqlx::query_scalar(
         "SELECT dropped_by || ': ' || drop_reason FROM dead_letter_dropped
          WHERE log_index = 8 AND payload LIKE '%15000%'",
@@ -341,11 +361,11 @@ async fn what_is_dropped_is_recorded() {
     .expect("recorded");
     assert_eq!(reason, "somebody: a typing error");
     let again = operator
-        .drop_parked(Dropped::Change(first), "somebody", "again")
+        .drop_dead_letters(Dropped::Change(first), "somebody", "again")
         .await;
-    assert!(matches!(again, Err(OperatorError::NotParked)));
+    assert!(matches!(again, Err(OperatorError::NotDeadLettered)));
     // What was behind it can be written now.
-    let entities = operator.parked_entities(ALL).await.expect("read");
+    let entities = operator.dead_lettered_entities(ALL).await.expect("read");
     let retried = operator.retry(&entities[0]).await.expect("tried");
     assert_eq!((retried.written, retried.left), (3, 0));
     assert_eq!(
@@ -353,9 +373,9 @@ async fn what_is_dropped_is_recorded() {
         2
     );
     let gone = operator
-        .drop_parked(Dropped::Entity(id(3)), "somebody", "nothing is left")
+        .drop_dead_letters(Dropped::Entity(id(3)), "somebody", "nothing is left")
         .await;
-    assert!(matches!(gone, Err(OperatorError::NotParked)));
+    assert!(matches!(gone, Err(OperatorError::NotDeadLettered)));
 }
 
 #[tokio::test]
@@ -446,5 +466,5 @@ async fn rows_that_were_edited_are_made_anew_from_the_changes() {
     let written = write(&mut place, &mut connection, &[next])
         .await
         .expect("goes on");
-    assert_eq!((written.parked, written.missing), (0, 0));
+    assert_eq!((written.dead_lettered, written.missing), (0, 0));
 }

@@ -1,4 +1,4 @@
-//! A lane: the task that writes one partition while this node leads it.
+//! A partition writer: the task that writes one partition while this node leads it.
 //!
 //! ```text
 //!   wait until we lead ──► open: read the database's place ──► follow the feed from there ──► write …
@@ -7,8 +7,8 @@
 //! ```
 //!
 //! There is one way to open and every failure takes it: what was read and not committed is dropped
-//! and read again from the feed. A lane reads on only while it gathers a transaction's worth or rests
-//! (see `pacing`, which bounds what all lanes hold), so a database that is away is felt by nobody.
+//! and read again from the feed. A writer reads on only while it gathers a transaction's worth or rests
+//! (see `pacing`, which bounds what all writers hold), so a database that is away is felt by nobody.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -22,7 +22,7 @@ use tokio::time::error::Elapsed;
 
 use super::backoff::Backoff;
 use super::connections::{Lease, WRITE_WAIT};
-use super::error::{End, LaneError, WriteError};
+use super::error::{End, WriteError, WriterFailure};
 use super::look::{LOOK_INTERVAL, look};
 use super::pacing::{HELD_CHANGES_MAX, Held, Situation, Waits};
 use super::paused::wait_while_paused;
@@ -31,37 +31,37 @@ use super::reader::{Reader, read_while};
 use super::rows::Written;
 use super::shared::{Shared, acquire};
 use super::signing::RootSchedule;
-use super::status::LaneStatus;
+use super::status::WriterStatus;
 use super::telling::Report;
-use super::trouble::{LaneTrouble, access_trouble};
-use super::writer::Place;
+use super::transaction::WritePosition;
+use super::trouble::{WriterTrouble, access_trouble};
 use crate::archive::unmark_drained;
 use crate::database::AccessTrouble;
 use crate::schema::SchemaError;
 
 /// The checkpoint moves over entries without changes at most this often.
 const IDLE_CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
-/// How long the schema may take to be in place before a lane says that it waits for it.
+/// How long the schema may take to be in place before a writer says that it waits for it.
 const SCHEMA_PATIENCE: Duration = Duration::from_secs(5);
-/// The longest that changes wait for more of them because other lanes write too.
+/// The longest that changes wait for more of them because other writers write too.
 const GATHER_WAIT_MAX: Duration = Duration::from_millis(250);
-/// How often a lane that rests looks whether clients still wait.
+/// How often a writer that rests looks whether clients still wait.
 const REST_LOOK_INTERVAL: Duration = Duration::from_millis(100);
-/// The least wait for more changes where all lanes share one connection, which is opened for a round.
+/// The least wait for more changes where all writers share one connection, which is opened for a round.
 const SINGLE_FLUSH_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The task of one partition.
-pub(super) struct Lane {
+pub(super) struct PartitionWriter {
     pub(super) shared: Arc<Shared>,
     pub(super) partition: PartitionId,
-    pub(super) status: watch::Sender<LaneStatus>,
-    metrics: LaneMetrics,
+    pub(super) status: watch::Sender<WriterStatus>,
+    metrics: WriterMetrics,
     pub(super) report: Report,
-    /// Where this lane left the database, while it leads.
+    /// Where this writer left the database, while it leads.
     pub(super) confirmed_index: Option<u64>,
 }
 
-struct LaneMetrics {
+struct WriterMetrics {
     flush_seconds: metrics::Histogram,
     flush_rows: metrics::Histogram,
     retries: metrics::Counter,
@@ -69,18 +69,18 @@ struct LaneMetrics {
     missing_rows: metrics::Counter,
 }
 
-impl Lane {
+impl PartitionWriter {
     pub(super) fn new(
         shared: Arc<Shared>,
         partition: PartitionId,
-        status: watch::Sender<LaneStatus>,
+        status: watch::Sender<WriterStatus>,
     ) -> Self {
         let label = partition.to_string();
         Self {
             shared,
             partition,
             status,
-            metrics: LaneMetrics {
+            metrics: WriterMetrics {
                 flush_seconds: metrics::histogram!("pump_flush_seconds", "partition" => label.clone()),
                 flush_rows: metrics::histogram!("pump_flush_rows", "partition" => label.clone()),
                 retries: metrics::counter!("pump_retries_total", "partition" => label.clone()),
@@ -95,7 +95,7 @@ impl Lane {
     pub(super) async fn run(mut self) {
         let Ok(mut leadership) = self.shared.client.leadership(self.partition) else {
             let text = "the grid has no such partition";
-            self.fail(text, true, LaneTrouble::Passing, None);
+            self.fail(text, true, WriterTrouble::Passing, None);
             return;
         };
         let mut stop = self.shared.stop.clone();
@@ -115,9 +115,9 @@ impl Lane {
             };
             self.status.send_modify(|status| status.active = true);
             let written_before = self.status.borrow().checkpoint_index;
-            self.shared.active_lanes.fetch_add(1, Ordering::Relaxed);
+            self.shared.active_writers.fetch_add(1, Ordering::Relaxed);
             let outcome = self.session(term, &mut leadership, &mut stop).await;
-            self.shared.active_lanes.fetch_sub(1, Ordering::Relaxed);
+            self.shared.active_writers.fetch_sub(1, Ordering::Relaxed);
             match outcome {
                 Ok(End::Stopped) => return,
                 Ok(End::NotLeader) => {
@@ -136,12 +136,12 @@ impl Lane {
                     continue;
                 }
                 // It opens anew and finds the pause there.
-                Err(LaneError::Write(WriteError::Paused { .. })) => continue,
+                Err(WriterFailure::Write(WriteError::Paused { .. })) => continue,
                 Err(error) => {
                     self.fail(
                         &error.to_string(),
                         error.needs_somebody(),
-                        LaneTrouble::of(&error),
+                        WriterTrouble::of(&error),
                         access_trouble(&error),
                     );
                     tracing::warn!(partition = self.partition.0, %error, "the pump will try again");
@@ -171,7 +171,7 @@ impl Lane {
         term: u64,
         leadership: &mut watch::Receiver<Leadership>,
         stop: &mut watch::Receiver<bool>,
-    ) -> Result<End, LaneError> {
+    ) -> Result<End, WriterFailure> {
         let mut place = tokio::select! {
             _ = stop.wait_for(|stop| *stop) => return Ok(End::Stopped),
             // Opening may wait for hours until the tables are there.
@@ -185,7 +185,7 @@ impl Lane {
             let (shared, status) = (&self.shared, &self.status);
             return wait_while_paused(shared, self.partition, status, term, leadership, stop).await;
         }
-        place.parked_max = self.shared.settings.parked_changes_max;
+        place.dead_letters_max = self.shared.settings.parked_changes_max;
         if place.is_refill_asked {
             return self.refill(place, term, leadership, stop).await;
         }
@@ -209,7 +209,7 @@ impl Lane {
                     is_root_due = true;
                     false
                 }
-                // What was read ahead while the lane rested goes first.
+                // What was read ahead while the writer rested goes first.
                 () = std::future::ready(()), if pending.changes > 0 => false,
                 slice = reader.next() => {
                     pending.add(slice?);
@@ -244,16 +244,16 @@ impl Lane {
         }
     }
 
-    /// Writes what is left, and notes where the lane stood when nothing was.
+    /// Writes what is left, and notes where the writer stood when nothing was.
     async fn drain(
         &mut self,
-        mut place: Place,
+        mut place: WritePosition,
         mut pending: Pending,
         mut reader: Reader,
         stop: &mut watch::Receiver<bool>,
-    ) -> Result<End, LaneError> {
+    ) -> Result<End, WriterFailure> {
         self.report.close().await;
-        let applied = |lane: &Self| lane.shared.client.applied_index(lane.partition);
+        let applied = |writer: &Self| writer.shared.client.applied_index(writer.partition);
         while let Some(applied) = applied(self)
             && applied > place.applied_index
         {
@@ -267,7 +267,7 @@ impl Lane {
         Ok(End::Stopped)
     }
 
-    /// Counts how the database stands against where it was last known to be: where this lane left it,
+    /// Counts how the database stands against where it was last known to be: where this writer left it,
     /// or as far as the grid was told.
     fn compare_fence(&mut self, index: u64) {
         let client = &self.shared.client;
@@ -297,7 +297,7 @@ impl Lane {
     }
 
     /// The one way to begin: schema, connection, the database's place.
-    async fn open(&self, term: u64) -> Result<Place, LaneError> {
+    async fn open(&self, term: u64) -> Result<WritePosition, WriterFailure> {
         self.await_schema().await?;
         let shared = &self.shared;
         let mut lease = acquire(shared).await?;
@@ -318,7 +318,7 @@ impl Lane {
             }
             if self.shared.makes_schema.load(Ordering::Relaxed) {
                 let text = "the tables are brought up to date, which takes long where there are many changes";
-                self.fail(text, false, LaneTrouble::Passing, None);
+                self.fail(text, false, WriterTrouble::Passing, None);
             }
         }
     }
@@ -327,9 +327,10 @@ impl Lane {
         &self,
         connection: &mut PgConnection,
         term: u64,
-    ) -> Result<Place, WriteError> {
+    ) -> Result<WritePosition, WriteError> {
         let epoch = i64::try_from(term).unwrap_or(i64::MAX);
-        let place = Place::open(connection, self.shared.grid_id, self.partition.0, epoch).await?;
+        let place =
+            WritePosition::open(connection, self.shared.grid_id, self.partition.0, epoch).await?;
         unmark_drained(connection, self.partition).await?;
         Ok(place)
     }
@@ -340,23 +341,23 @@ impl Lane {
         pending: &mut Pending,
         reader: &mut Reader,
         stop: &mut watch::Receiver<bool>,
-    ) -> Result<(), LaneError> {
+    ) -> Result<(), WriterFailure> {
         self.status.send_modify(|status| {
             if status.oldest_unwritten_at_ms.is_none() {
                 status.oldest_unwritten_at_ms = pending.oldest_at_ms();
             }
         });
         let settings = &self.shared.settings;
-        // A sync costs the machine the same for one row as for a thousand, so the lanes of a node
+        // A sync costs the machine the same for one row as for a thousand, so the writers of a node
         // together commit about once an interval.
-        let lanes = self.shared.active_lanes.load(Ordering::Relaxed).max(1);
+        let writers = self.shared.active_writers.load(Ordering::Relaxed).max(1);
         let interval = Duration::from_millis(settings.flush_interval_ms);
-        let mut wait = interval.saturating_mul(u32::try_from(lanes).unwrap_or(u32::MAX));
+        let mut wait = interval.saturating_mul(u32::try_from(writers).unwrap_or(u32::MAX));
         wait = wait.min(interval.max(GATHER_WAIT_MAX));
         if self.shared.connections.is_single() {
             wait = wait.max(SINGLE_FLUSH_INTERVAL);
         }
-        // What was read while the lane rested or wrote has waited already.
+        // What was read while the writer rested or wrote has waited already.
         let waited = pending.oldest_at_ms().map_or(Duration::ZERO, age);
         let deadline = Instant::now() + wait.saturating_sub(waited);
         while pending.changes < settings.batch_changes_max {
@@ -369,15 +370,15 @@ impl Lane {
         Ok(())
     }
 
-    /// Writes what is pending, whole entries a transaction. Between transactions other lanes have
+    /// Writes what is pending, whole entries a transaction. Between transactions other writers have
     /// their turn. Returns what was read meanwhile.
     pub(super) async fn flush(
         &mut self,
-        place: &mut Place,
+        place: &mut WritePosition,
         pending: Pending,
         reader: &mut Reader,
         stop: &mut watch::Receiver<bool>,
-    ) -> Result<Pending, LaneError> {
+    ) -> Result<Pending, WriterFailure> {
         let shared = Arc::clone(&self.shared);
         let mut ahead = Pending::new(pending.upto_index);
         let mut unwritten = pending.changes;
@@ -418,7 +419,7 @@ impl Lane {
                 let situation = Situation {
                     waits: self.waits(),
                     took,
-                    lanes: held.lanes(),
+                    writers: held.writers(),
                     behind,
                 };
                 tracing::trace!(
@@ -452,7 +453,7 @@ impl Lane {
     fn note(&self, index: u64, written: &Written, took: Duration) {
         self.metrics.flush_seconds.record(took.as_secs_f64());
         self.metrics.flush_rows.record(written.rows as f64);
-        self.metrics.dead_letters.increment(written.parked);
+        self.metrics.dead_letters.increment(written.dead_lettered);
         self.metrics.missing_rows.increment(written.missing);
         if written.missing > 0 {
             tracing::warn!(
@@ -464,13 +465,19 @@ impl Lane {
         }
         self.status.send_modify(|status| {
             status.checkpoint_index = Some(index);
-            status.parked += written.parked;
-            status.parked_in_all = written.parked_in_all;
+            status.dead_lettered += written.dead_lettered;
+            status.dead_lettered_in_all = written.dead_lettered_in_all;
             status.troubled_no_more();
         });
     }
 
-    fn fail(&self, error: &str, stuck: bool, trouble: LaneTrouble, access: Option<AccessTrouble>) {
+    fn fail(
+        &self,
+        error: &str,
+        stuck: bool,
+        trouble: WriterTrouble,
+        access: Option<AccessTrouble>,
+    ) {
         self.status.send_modify(|status| {
             status.paused = false;
             status.filling = false;
@@ -490,7 +497,7 @@ async fn rest(
     (ahead, ahead_max): (&mut Pending, usize),
     is_over: impl Fn() -> bool,
     stop: &mut watch::Receiver<bool>,
-) -> Result<(), LaneError> {
+) -> Result<(), WriterFailure> {
     let until = Instant::now() + time;
     while Instant::now() < until && !is_over() {
         let look_again_at = until.min(Instant::now() + REST_LOOK_INTERVAL);
@@ -518,10 +525,10 @@ pub(super) fn wall_clock_ms() -> u64 {
 pub(super) async fn settle<T>(
     lease: Lease<'_>,
     written: Result<Result<T, WriteError>, Elapsed>,
-) -> Result<T, LaneError> {
+) -> Result<T, WriterFailure> {
     let outcome = match written {
-        Ok(written) => written.map_err(LaneError::from),
-        Err(_) => Err(LaneError::TimedOut),
+        Ok(written) => written.map_err(WriterFailure::from),
+        Err(_) => Err(WriterFailure::TimedOut),
     };
     match outcome {
         Ok(_) => lease.release().await,

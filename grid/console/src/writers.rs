@@ -5,42 +5,42 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::api::Api;
-use crate::view::{ClusterView, Fence, LaneView};
+use crate::view::{ClusterView, Fence, WriterView};
 
 /// Changes that wait no longer than this are on their usual way.
 const USUAL_MS: u64 = 1_000;
 /// How long the grid may take to say it to somebody who wants to know something else.
 const GLANCE_WAIT: Duration = Duration::from_secs(2);
 
-/// All lanes at one moment.
+/// All partition writers at one moment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Lanes {
+pub struct Writers {
     /// The age of the oldest change that is not written, over all partitions.
     pub behind_ms: u64,
     /// Log entries that are not in the database, over all partitions.
     pub behind_entries: u64,
-    /// Whether every partition has a lane that writes or rests.
+    /// Whether every partition has a writer that writes or rests.
     pub all_run: bool,
-    /// How the database stood whenever one of the present lanes opened.
+    /// How the database stood whenever one of the present writers opened.
     #[serde(skip)]
     pub fence: Fence,
 }
 
-impl Lanes {
+impl Writers {
     /// From what the nodes say.
     #[must_use]
     pub fn of(cluster: &ClusterView) -> Self {
-        let lanes: Vec<&LaneView> = cluster.pumps().flat_map(|pump| &pump.lanes).collect();
-        Self::sum(&lanes, cluster.partitions().len())
+        let writers: Vec<&WriterView> = cluster.pumps().flat_map(|pump| &pump.writers).collect();
+        Self::sum(&writers, cluster.partitions().len())
     }
 
-    fn sum(lanes: &[&LaneView], partitions: usize) -> Self {
-        let active = || lanes.iter().filter(|lane| lane.active);
-        let sum = |of: fn(&Fence) -> u64| lanes.iter().map(|lane| of(&lane.fence)).sum();
+    fn sum(writers: &[&WriterView], partitions: usize) -> Self {
+        let active = || writers.iter().filter(|writer| writer.active);
+        let sum = |of: fn(&Fence) -> u64| writers.iter().map(|writer| of(&writer.fence)).sum();
         Self {
-            behind_ms: active().map(|lane| lane.behind_ms).max().unwrap_or(0),
-            behind_entries: active().filter_map(|lane| lane.behind_entries).sum(),
-            all_run: lanes.iter().filter(|lane| lane.writes()).count() >= partitions,
+            behind_ms: active().map(|writer| writer.behind_ms).max().unwrap_or(0),
+            behind_entries: active().filter_map(|writer| writer.behind_entries).sum(),
+            all_run: writers.iter().filter(|writer| writer.writes()).count() >= partitions,
             fence: Fence {
                 equal: sum(|fence| fence.equal),
                 ahead: sum(|fence| fence.ahead),
@@ -85,26 +85,26 @@ impl Lanes {
 mod tests {
     use super::*;
 
-    fn lane(behind_ms: u64, checkpoint_index: Option<u64>) -> LaneView {
-        LaneView {
+    fn writer(behind_ms: u64, checkpoint_index: Option<u64>) -> WriterView {
+        WriterView {
             active: true,
             behind_ms,
             checkpoint_index,
-            ..LaneView::default()
+            ..WriterView::default()
         }
     }
 
     #[test]
     fn a_reader_is_told_when_something_is_missing() {
-        let warned = |lanes: &[LaneView]| {
-            let lanes: Vec<&LaneView> = lanes.iter().collect();
-            Lanes::sum(&lanes, 2).warning().unwrap_or_default()
+        let warned = |writers: &[WriterView]| {
+            let writers: Vec<&WriterView> = writers.iter().collect();
+            Writers::sum(&writers, 2).warning().unwrap_or_default()
         };
-        assert_eq!(warned(&[lane(20, Some(1)), lane(900, Some(1))]), "");
-        let late = warned(&[lane(20, Some(1)), lane(3_210, Some(1))]);
+        assert_eq!(warned(&[writer(20, Some(1)), writer(900, Some(1))]), "");
+        let late = warned(&[writer(20, Some(1)), writer(3_210, Some(1))]);
         assert!(late.contains("3.2 s behind"), "{late}");
-        let opening = warned(&[lane(0, Some(1)), lane(0, None)]);
+        let opening = warned(&[writer(0, Some(1)), writer(0, None)]);
         assert!(opening.contains("not every partition"), "{opening}");
-        assert_eq!(warned(&[lane(0, Some(1))]), opening, "one has no leader");
+        assert_eq!(warned(&[writer(0, Some(1))]), opening, "one has no leader");
     }
 }

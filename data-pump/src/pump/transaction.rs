@@ -1,4 +1,4 @@
-//! The writer: one transaction a batch, guarded by the checkpoint.
+//! How a partition writer writes: one transaction a batch, guarded by the checkpoint.
 //!
 //! ```text
 //!   open     take the partition's row over for this term, read the index it stands at
@@ -6,7 +6,7 @@
 //! ```
 //!
 //! A change that the database refuses is found by trying halves, and halves of those, and its entity is
-//! parked (see `parking`); what kind of error means that, `sqlstate` says.
+//! dead-lettered (see `dead_lettering`); what kind of error means that, `sqlstate` says.
 //!
 //! Whatever a write ends with other than a clean commit, the caller opens anew and goes on from where
 //! the database then stands. That is right in all three cases: the database is where we left it (the
@@ -19,8 +19,8 @@ use sqlx::{Connection, FromRow, PgConnection, PgTransaction, Row};
 use uuid::Uuid;
 
 use super::claim::{claim, refuse_foreign};
+use super::dead_lettering::DeadLettering;
 use super::error::WriteError;
-use super::parking::Parking;
 use super::planner::{PlacedChange, plan};
 use super::rows::Written;
 use super::statements::{self, Route};
@@ -29,12 +29,12 @@ use crate::archive::Passage;
 use crate::columns::{log_index, partition_number};
 use crate::database::{Verdict, judge};
 
-/// Parked changes of one partition unless somebody says otherwise.
-pub(super) const PARKED_CHANGES_MAX: u64 = 100_000;
+/// Dead-lettered changes of one partition unless somebody says otherwise.
+pub(super) const DEAD_LETTERS_MAX: u64 = 100_000;
 
 /// Who writes a partition, and how far it is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct WritePosition {
     pub(crate) grid_id: Uuid,
     pub(super) partition: u32,
     pub(super) epoch: i64,
@@ -43,8 +43,8 @@ pub(crate) struct Place {
     pub(super) is_paused: bool,
     /// Whether somebody has asked for its tables to be filled from memory; nothing else comes before.
     pub(super) is_refill_asked: bool,
-    /// The most changes that may be parked.
-    pub(super) parked_max: u64,
+    /// The most changes that may be dead-lettered.
+    pub(super) dead_letters_max: u64,
     /// Where its audit trail stands.
     pub(crate) trail: Trail,
 }
@@ -89,7 +89,7 @@ async fn take(
     .await
 }
 
-impl Place {
+impl WritePosition {
     /// Takes the partition over for the leader of `epoch` and reads where the database stands.
     pub(super) async fn open(
         connection: &mut PgConnection,
@@ -110,7 +110,7 @@ impl Place {
                 applied_index: u64::try_from(opened.applied_index).unwrap_or(0),
                 is_paused: opened.is_paused,
                 is_refill_asked: opened.is_refill_asked,
-                parked_max: PARKED_CHANGES_MAX,
+                dead_letters_max: DEAD_LETTERS_MAX,
                 trail: Trail::open(grid_id, partition_number(partition), &opened.trail),
             });
         }
@@ -137,24 +137,25 @@ impl Place {
             .trail
             .next(partition_number(self.partition), &rows.changes);
         let mut transaction = connection.begin().await?;
-        let mut parking = self
+        let mut dead_lettering = self
             .fence(&mut transaction, changes, new_index, &link, passage)
             .await?;
-        let (free, behind) = parking.split(changes);
+        let (free, behind) = dead_lettering.split(changes);
         if !behind.is_empty() {
             rows = plan(&free);
         }
         let partition = partition_number(self.partition);
         match statements::apply(&mut transaction, partition, &rows, Route::Fast).await {
             Ok(applied) => {
-                parking
+                dead_lettering
                     .note(&mut transaction, &free, applied, &mut written)
                     .await?;
-                parking.follow(&mut transaction, &behind).await?;
-                (written.parked, written.parked_in_all) = parking.close(&mut transaction).await?;
+                dead_lettering.follow(&mut transaction, &behind).await?;
+                (written.dead_lettered, written.dead_lettered_in_all) =
+                    dead_lettering.close(&mut transaction).await?;
                 transaction.commit().await?;
             }
-            Err(error) if judge(&error) == Verdict::Park => {
+            Err(error) if judge(&error) == Verdict::DeadLetter => {
                 transaction.rollback().await?;
                 written = self
                     .write_carefully(connection, changes, new_index, &link, passage)
@@ -168,7 +169,7 @@ impl Place {
     }
 
     /// The same for a batch that holds something the database refuses: halves are tried, and halves
-    /// of those, until what is refused stands alone and is parked with what follows of its entity.
+    /// of those, until what is refused stands alone and is dead-lettered with what follows of its entity.
     async fn write_carefully(
         &self,
         connection: &mut PgConnection,
@@ -180,14 +181,14 @@ impl Place {
         let partition = partition_number(self.partition);
         let mut written = Written::default();
         let mut transaction = connection.begin().await?;
-        let mut parking = self
+        let mut dead_lettering = self
             .fence(&mut transaction, changes, new_index, link, passage)
             .await?;
         let mut parts = vec![changes.to_vec()];
         while let Some(part) = parts.pop() {
-            // Parts come in log order, so whatever was parked so far is earlier than this one.
-            let (mut free, behind) = parking.split(&part);
-            parking.follow(&mut transaction, &behind).await?;
+            // Parts come in log order, so whatever was dead-lettered so far is earlier than this one.
+            let (mut free, behind) = dead_lettering.split(&part);
+            dead_lettering.follow(&mut transaction, &behind).await?;
             if free.is_empty() {
                 continue;
             }
@@ -195,15 +196,17 @@ impl Place {
             let rows = plan(&free);
             match statements::apply(&mut attempt, partition, &rows, Route::Tolerant).await {
                 Ok(applied) => {
-                    parking
+                    dead_lettering
                         .note(&mut attempt, &free, applied, &mut written)
                         .await?;
                     attempt.commit().await?;
                 }
-                Err(error) if judge(&error) == Verdict::Park => {
+                Err(error) if judge(&error) == Verdict::DeadLetter => {
                     attempt.rollback().await?;
                     if let [change] = free.as_slice() {
-                        parking.reject(&mut transaction, change, &error).await?;
+                        dead_lettering
+                            .reject(&mut transaction, change, &error)
+                            .await?;
                     } else {
                         let second = free.split_off(free.len() / 2);
                         parts.extend([second, free]);
@@ -212,13 +215,14 @@ impl Place {
                 Err(error) => return Err(WriteError::of(error)),
             }
         }
-        (written.parked, written.parked_in_all) = parking.close(&mut transaction).await?;
+        (written.dead_lettered, written.dead_lettered_in_all) =
+            dead_lettering.close(&mut transaction).await?;
         transaction.commit().await?;
         Ok(written)
     }
 
     /// Moves the checkpoint, archives the entries that it passes, and reads which of the changes must be
-    /// parked.
+    /// dead-lettered.
     async fn fence(
         &self,
         transaction: &mut PgTransaction<'_>,
@@ -226,26 +230,26 @@ impl Place {
         new_index: u64,
         link: &Link,
         passage: &Passage<'_>,
-    ) -> Result<Parking, WriteError> {
-        let parked = self.move_checkpoint(transaction, new_index, link).await?;
+    ) -> Result<DeadLettering, WriteError> {
+        let dead_lettered = self.move_checkpoint(transaction, new_index, link).await?;
         let partition = PartitionId(self.partition);
         passage
             .archive(transaction, partition, self.applied_index, new_index)
             .await
             .map_err(WriteError::of)?;
-        let parking = Parking::open(
+        let dead_lettering = DeadLettering::open(
             transaction,
             self.partition,
-            parked,
-            self.parked_max,
+            dead_lettered,
+            self.dead_letters_max,
             changes,
         )
         .await?;
-        Ok(parking)
+        Ok(dead_lettering)
     }
 
     /// The fence: moves the checkpoint if it is still this pump's, where this pump left it, and not
-    /// paused. Returns how many changes are parked.
+    /// paused. Returns how many changes are dead-lettered.
     pub(super) async fn move_checkpoint(
         &self,
         connection: &mut PgConnection,
@@ -264,7 +268,7 @@ impl Place {
             .await
             .map_err(WriteError::of)?;
         match moved {
-            Some(parked) => Ok(u64::try_from(parked).unwrap_or(0)),
+            Some(dead_lettered) => Ok(u64::try_from(dead_lettered).unwrap_or(0)),
             None => Err(not_moved(connection, self.partition).await),
         }
     }

@@ -1,9 +1,9 @@
-//! Parking: which entities have a change in `dead_letter`, and the putting there of more.
+//! Dead-lettering: which entities have a change in `dead_letter`, and the putting there of more.
 //!
-//! An entity's changes are written in their order or not at all: once one is parked, those that follow
-//! are parked behind it. Everything happens inside the writer's transaction, with the checkpoint.
+//! An entity's changes are written in their order or not at all: once one is dead-lettered, those that follow
+//! are dead-lettered behind it. Everything happens inside the writer's transaction, with the checkpoint.
 //!
-//! Invariants: a change is in `changes` or parked (or was dropped), never both, never neither; the
+//! Invariants: a change is in `changes` or dead-lettered (or was dropped), never both, never neither; the
 //! checkpoint's `parked` is the number of the partition's rows in `dead_letter`; there are never more
 //! than the bound.
 
@@ -28,8 +28,8 @@ pub(super) struct Why<'a> {
     pub(super) error: &'a str,
 }
 
-/// A transaction's view of a partition's parked entities.
-pub(super) struct Parking {
+/// A transaction's view of a partition's dead-lettered entities.
+pub(super) struct DeadLettering {
     partition: u32,
     entities: BTreeSet<Uuid>,
     /// Rows in `dead_letter` before this transaction, and those that it added.
@@ -38,17 +38,17 @@ pub(super) struct Parking {
     max: u64,
 }
 
-impl Parking {
-    /// Reads which of these changes' entities are parked; asks nothing where nothing is.
+impl DeadLettering {
+    /// Reads which of these changes' entities are dead-lettered; asks nothing where nothing is.
     pub(super) async fn open(
         transaction: &mut PgTransaction<'_>,
         partition: u32,
-        parked: u64,
+        dead_lettered: u64,
         max: u64,
         changes: &[PlacedChange<'_>],
     ) -> Result<Self, sqlx::Error> {
         let mut entities = BTreeSet::new();
-        if parked > 0 && !changes.is_empty() {
+        if dead_lettered > 0 && !changes.is_empty() {
             let wanted: BTreeSet<Uuid> =
                 changes.iter().map(|placed| entity(placed.change)).collect();
             let wanted: Vec<Uuid> = wanted.into_iter().collect();
@@ -65,13 +65,13 @@ impl Parking {
         Ok(Self {
             partition,
             entities,
-            before: parked,
+            before: dead_lettered,
             added: 0,
             max,
         })
     }
 
-    /// What may be written, and what must wait behind a parked change, both in order.
+    /// What may be written, and what must wait behind a dead-lettered change, both in order.
     pub(super) fn split<'a>(
         &self,
         changes: &[PlacedChange<'a>],
@@ -98,12 +98,12 @@ impl Parking {
             sqlstate: code.as_deref(),
             error: &text,
         };
-        self.park(connection, change, &why).await?;
+        self.dead_letter(connection, change, &why).await?;
         self.entities.insert(entity(change.change));
         Ok(())
     }
 
-    /// Sets changes aside whose entity is parked.
+    /// Sets changes aside whose entity is dead-lettered.
     pub(super) async fn follow(
         &mut self,
         connection: &mut PgConnection,
@@ -115,7 +115,7 @@ impl Parking {
             error: "an earlier change of the same entity is parked",
         };
         for change in changes {
-            self.park(connection, change, &why).await?;
+            self.dead_letter(connection, change, &why).await?;
         }
         Ok(())
     }
@@ -153,20 +153,20 @@ impl Parking {
                     sqlstate: None,
                     error: &text,
                 };
-                self.park(connection, change, &why).await?;
+                self.dead_letter(connection, change, &why).await?;
             }
         }
         Ok(())
     }
 
-    async fn park(
+    async fn dead_letter(
         &mut self,
         connection: &mut PgConnection,
         change: &PlacedChange<'_>,
         why: &Why<'_>,
     ) -> Result<(), WriteError> {
         if self.before + self.added >= self.max {
-            return Err(WriteError::TooManyParked {
+            return Err(WriteError::TooManyDeadLetters {
                 partition: self.partition,
                 max: self.max,
                 error: why.error.to_owned(),
@@ -185,7 +185,7 @@ impl Parking {
                 "a change is parked in dead_letter"
             );
         }
-        let parked = sqlx::query(
+        let dead_lettered = sqlx::query(
             "INSERT INTO dead_letter (partition, log_index, seq, at, kind, entity, reason, sqlstate,
                                       error, payload, attempts)
              VALUES ($1, $2, $3, 'epoch'::timestamptz + $4::bigint * interval '1 millisecond', $5, $6,
@@ -204,7 +204,7 @@ impl Parking {
         .bind(row.payload)
         .execute(connection)
         .await?;
-        self.added += parked.rows_affected();
+        self.added += dead_lettered.rows_affected();
         Ok(())
     }
 
