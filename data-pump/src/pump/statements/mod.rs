@@ -6,46 +6,19 @@
 
 mod auction;
 mod box_office;
+mod columns;
 mod copied;
 mod domains;
 
 use sqlx::PgConnection;
 use uuid::Uuid;
 
-use super::rows::{ChangeRow, RowSets};
-
-/// Collects one column.
-macro_rules! column {
-    ($rows:expr, $row:ident => $value:expr) => {
-        $rows.iter().map(|$row| $value).collect::<Vec<_>>()
-    };
-}
-use column;
-
-/// An insert for a route: rows that are there are left alone, or replaced as `$replace` says.
-macro_rules! insert {
-    ($route:expr, $insert:literal, $replace:literal) => {
-        match $route {
-            Route::Replace => concat!($insert, " ON CONFLICT ", $replace),
-            Route::Fast | Route::Tolerant => concat!($insert, " ON CONFLICT DO NOTHING"),
-        }
-    };
-}
-use insert;
+use super::rows::RowSets;
+pub(super) use columns::Route;
+use columns::{Columns, Statement, execute, fetch};
 
 /// The most seats in one statement; an event may bring 200,000.
 const SEATS_PER_STATEMENT_MAX: usize = 10_000;
-
-/// How rows are written that may be there already.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Route {
-    /// As fast as can be; a change that is there already is an error.
-    Fast,
-    /// What is there already is left as it is.
-    Tolerant,
-    /// What is there already is overwritten, but for what memory does not know: when it came to be.
-    Replace,
-}
 
 /// What writing a batch's rows met with.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -88,25 +61,25 @@ pub(super) async fn apply(
     inserted += if route == Route::Fast && sets.changes.len() >= copied::COPY_ROWS_MIN {
         copied::changes(connection, partition, &sets.changes).await?
     } else {
-        changes(connection, partition, &sets.changes).await?
+        execute(connection, changes(partition, sets)).await?
     };
-    inserted += auction::items(connection, &sets.items, route).await?;
-    inserted += auction::auctions(connection, partition, &sets.auctions, route).await?;
-    inserted += auction::bids(connection, &sets.bids, route).await?;
-    inserted += box_office::events(connection, partition, &sets.events, route).await?;
+    inserted += execute(connection, auction::items(sets, route)).await?;
+    inserted += execute(connection, auction::auctions(partition, sets, route)).await?;
+    inserted += execute(connection, auction::bids(sets, route)).await?;
+    inserted += execute(connection, box_office::events(partition, sets, route)).await?;
     for seats_chunk in sets.seats.chunks(SEATS_PER_STATEMENT_MAX) {
-        inserted += box_office::seats(connection, seats_chunk, route).await?;
+        inserted += execute(connection, box_office::seats(seats_chunk, route)).await?;
     }
-    inserted += box_office::holds(connection, sets, route).await?;
+    inserted += execute(connection, box_office::holds(sets, route)).await?;
     // Their seats may have new tickets in the same batch.
-    let ended = box_office::ticket_ends(connection, sets).await?;
-    inserted += box_office::brief_tickets(connection, sets).await?;
-    let written = box_office::tickets(connection, &sets.tickets, route).await?;
+    let ended = execute(connection, box_office::ticket_ends(sets)).await?;
+    inserted += execute(connection, box_office::brief_tickets(sets)).await?;
+    let written = execute(connection, box_office::tickets(sets, route)).await?;
     if written < sets.tickets.len() as u64 {
-        applied.conflicts = box_office::ticket_conflicts(connection, &sets.tickets).await?;
+        applied.conflicts = fetch(connection, box_office::ticket_conflicts(sets)).await?;
     }
-    inserted += domains::records(connection, partition, sets).await?;
-    inserted += domains::postings(connection, partition, &sets.postings).await?;
+    inserted += execute(connection, domains::records(partition, sets)).await?;
+    inserted += execute(connection, domains::postings(partition, sets)).await?;
     let wanted = sets.auction_updates.len()
         + sets.bid_withdrawals.len()
         + sets.seat_updates.len()
@@ -115,41 +88,25 @@ pub(super) async fn apply(
         + sets.event_moves.len()
         + sets.ticket_ends.len();
     let mut updated = ended;
-    updated += auction::auction_updates(connection, sets).await?;
-    updated += auction::bid_withdrawals(connection, sets).await?;
-    updated += box_office::seat_updates(connection, sets).await?;
-    updated += box_office::hold_updates(connection, sets).await?;
-    updated += box_office::hold_changes(connection, sets).await?;
-    updated += box_office::event_moves(connection, sets).await?;
+    updated += execute(connection, auction::auction_updates(sets)).await?;
+    updated += execute(connection, auction::bid_withdrawals(sets)).await?;
+    updated += execute(connection, box_office::seat_updates(sets)).await?;
+    updated += execute(connection, box_office::hold_updates(sets)).await?;
+    updated += execute(connection, box_office::hold_changes(sets)).await?;
+    updated += execute(connection, box_office::event_moves(sets)).await?;
     applied.rows = inserted + written + updated;
     applied.missing = (wanted as u64).saturating_sub(updated);
     Ok(applied)
 }
 
-async fn changes(
-    connection: &mut PgConnection,
-    partition: i32,
-    rows: &[ChangeRow],
-) -> Result<u64, sqlx::Error> {
-    if rows.is_empty() {
-        return Ok(0);
-    }
-    let done = sqlx::query(
-        "INSERT INTO changes (partition, log_index, seq, at, kind, entity, payload)
-         SELECT $1, log_index, seq, 'epoch'::timestamptz + at_ms * interval '1 millisecond', kind,
-                entity, payload::jsonb
-         FROM UNNEST($2::bigint[], $3::integer[], $4::bigint[], $5::text[], $6::uuid[], $7::text[])
-              AS u (log_index, seq, at_ms, kind, entity, payload)
-         ON CONFLICT DO NOTHING",
-    )
-    .bind(partition)
-    .bind(column!(rows, row => row.log_index))
-    .bind(column!(rows, row => row.seq))
-    .bind(column!(rows, row => row.at))
-    .bind(column!(rows, row => row.kind))
-    .bind(column!(rows, row => row.entity))
-    .bind(column!(rows, row => row.payload.as_str()))
-    .execute(connection)
-    .await?;
-    Ok(done.rows_affected())
+fn changes(partition: i32, sets: &RowSets) -> Option<Statement> {
+    let columns = Columns::of(&sets.changes)?
+        .partition(partition)
+        .column("log_index", |row| row.log_index)
+        .column("seq", |row| row.seq)
+        .time("at", |row| row.at)
+        .column("kind", |row| row.kind)
+        .column("entity", |row| row.entity)
+        .json("payload", |row| row.payload.as_str());
+    Some(columns.insert("changes", Route::Tolerant))
 }
