@@ -2,9 +2,19 @@
 //!
 //! sqlx derives the former too, for which it and all that it needs are compiled a second time.
 
-/// `read_by_name!(Row { first, second })`, with every field of the struct.
+/// Declares a struct that is read from rows.
 macro_rules! read_by_name {
-    ($row:ident { $($field:ident),+ $(,)? }) => {
+    (
+        $(#[$attribute:meta])*
+        $visibility:vis struct $row:ident {
+            $($(#[$field_attribute:meta])* $field_visibility:vis $field:ident: $type:ty,)+
+        }
+    ) => {
+        $(#[$attribute])*
+        $visibility struct $row {
+            $($(#[$field_attribute])* $field_visibility $field: $type,)+
+        }
+
         impl sqlx::FromRow<'_, sqlx::postgres::PgRow> for $row {
             fn from_row(row: &sqlx::postgres::PgRow) -> Result<Self, sqlx::Error> {
                 Ok(Self { $($field: sqlx::Row::try_get(row, stringify!($field))?),+ })

@@ -18,154 +18,105 @@ use crate::database::Address;
 /// Why the database could not be asked, for callers that do not know its driver.
 pub type DatabaseError = sqlx::Error;
 
-/// How many seats of an event are in which state.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "plain names")]
-pub struct SeatCounts {
-    pub available: i64,
-    pub held: i64,
-    pub sold: i64,
+read_by_name! {
+    /// How many seats of an event are in which state.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+    #[expect(missing_docs, reason = "plain names")]
+    pub struct SeatCounts {
+        pub available: i64,
+        pub held: i64,
+        pub sold: i64,
+    }
 }
 
-read_by_name!(SeatCounts {
-    available,
-    held,
-    sold
-});
-
-/// A ticket as written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "plain names; the price in minor units")]
-pub struct WrittenTicket {
-    pub seat_index: i32,
-    pub ticket_id: Uuid,
-    pub buyer: Uuid,
-    pub price: i64,
+read_by_name! {
+    /// A ticket as written.
+    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    #[expect(missing_docs, reason = "plain names; the price in minor units")]
+    pub struct WrittenTicket {
+        pub seat_index: i32,
+        pub ticket_id: Uuid,
+        pub buyer: Uuid,
+        pub price: i64,
+    }
 }
 
-read_by_name!(WrittenTicket {
-    seat_index,
-    ticket_id,
-    buyer,
-    price
-});
-
-/// An auction as written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "plain names; amounts in minor units")]
-pub struct WrittenAuction {
-    pub auction_id: Uuid,
-    pub item_id: Uuid,
-    pub host: Uuid,
-    pub title: String,
-    pub category: String,
-    pub currency: String,
-    pub starting_price: i64,
-    pub status: String,
-    /// Rows of accepted bids, withdrawn ones included.
-    pub bids: i64,
-    /// Bids that stand, by the auction's own row.
-    pub standing: i32,
-    /// The highest of those.
-    pub current_price: Option<i64>,
-    pub minimum_next: i64,
-    /// With `estimate_high`, or neither.
-    pub estimate_low: Option<i64>,
-    pub estimate_high: Option<i64>,
-    pub details: Option<serde_json::Value>,
-    /// When it opened or will open, in milliseconds since the Unix epoch.
-    pub start_ms: i64,
-    /// When it ends or ended, in milliseconds since the Unix epoch.
-    pub end_ms: i64,
-    pub extensions: i32,
-    pub outcome: Option<String>,
-    pub winner: Option<Uuid>,
-    pub winning_bid: Option<Uuid>,
-    pub winning_amount: Option<i64>,
+read_by_name! {
+    /// An auction as written.
+    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    #[expect(missing_docs, reason = "plain names; amounts in minor units")]
+    pub struct WrittenAuction {
+        pub auction_id: Uuid,
+        pub item_id: Uuid,
+        pub host: Uuid,
+        pub title: String,
+        pub category: String,
+        pub currency: String,
+        pub starting_price: i64,
+        pub status: String,
+        /// Rows of accepted bids, withdrawn ones included.
+        pub bids: i64,
+        /// Bids that stand, by the auction's own row.
+        pub standing: i32,
+        /// The highest of those.
+        pub current_price: Option<i64>,
+        pub minimum_next: i64,
+        /// With `estimate_high`, or neither.
+        pub estimate_low: Option<i64>,
+        pub estimate_high: Option<i64>,
+        pub details: Option<serde_json::Value>,
+        /// When it opened or will open, in milliseconds since the Unix epoch.
+        pub start_ms: i64,
+        /// When it ends or ended, in milliseconds since the Unix epoch.
+        pub end_ms: i64,
+        pub extensions: i32,
+        pub outcome: Option<String>,
+        pub winner: Option<Uuid>,
+        pub winning_bid: Option<Uuid>,
+        pub winning_amount: Option<i64>,
+    }
 }
 
-read_by_name!(WrittenAuction {
-    auction_id,
-    item_id,
-    host,
-    title,
-    category,
-    currency,
-    starting_price,
-    status,
-    bids,
-    standing,
-    current_price,
-    minimum_next,
-    estimate_low,
-    estimate_high,
-    details,
-    start_ms,
-    end_ms,
-    extensions,
-    outcome,
-    winner,
-    winning_bid,
-    winning_amount
-});
-
-/// How something stands, as written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "plain names")]
-pub struct WrittenRecord {
-    pub kind: String,
-    pub entity: Uuid,
-    pub part: String,
-    pub data: serde_json::Value,
+read_by_name! {
+    /// How something stands, as written.
+    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    #[expect(missing_docs, reason = "plain names")]
+    pub struct WrittenRecord {
+        pub kind: String,
+        pub entity: Uuid,
+        pub part: String,
+        pub data: serde_json::Value,
+    }
 }
 
-read_by_name!(WrittenRecord {
-    kind,
-    entity,
-    part,
-    data
-});
-
-/// How far a partition is written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub struct WrittenCheckpoint {
-    /// The partition.
-    pub partition: i32,
-    /// Every change up to this log index is in the database.
-    pub applied_index: i64,
-    /// The term of the leader whose pump wrote last.
-    pub epoch: i64,
+read_by_name! {
+    /// How far a partition is written.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+    pub struct WrittenCheckpoint {
+        /// The partition.
+        pub partition: i32,
+        /// Every change up to this log index is in the database.
+        pub applied_index: i64,
+        /// The term of the leader whose pump wrote last.
+        pub epoch: i64,
+    }
 }
 
-read_by_name!(WrittenCheckpoint {
-    partition,
-    applied_index,
-    epoch
-});
-
-/// A change that is dead-lettered.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "plain names")]
-pub struct DeadLetter {
-    pub partition: i32,
-    pub log_index: i64,
-    pub seq: i32,
-    pub kind: String,
-    pub entity: Uuid,
-    /// `rejected` or `seat_sold_twice`.
-    pub reason: String,
-    pub error: String,
+read_by_name! {
+    /// A change that is dead-lettered.
+    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    #[expect(missing_docs, reason = "plain names")]
+    pub struct DeadLetter {
+        pub partition: i32,
+        pub log_index: i64,
+        pub seq: i32,
+        pub kind: String,
+        pub entity: Uuid,
+        /// `rejected` or `seat_sold_twice`.
+        pub reason: String,
+        pub error: String,
+    }
 }
-
-read_by_name!(DeadLetter {
-    partition,
-    log_index,
-    seq,
-    kind,
-    entity,
-    reason,
-    error
-});
 
 impl std::fmt::Display for DeadLetter {
     /// The change and its place in the log.

@@ -34,28 +34,20 @@ pub(crate) struct Owner {
     pub(crate) epoch: i64,
 }
 
-/// What a partition's archive has, as far as it decides whether a state is due.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Extent {
-    first_index: Option<i64>,
-    entry_bytes: i64,
-    blocks: i64,
-    base_index: Option<i64>,
-    base_entry_bytes: Option<i64>,
-    base_blocks: Option<i64>,
-    /// When the last entry of the last state was made, or else the first one, in ms since the Unix epoch.
-    since_ms: Option<i64>,
+read_by_name! {
+    /// What a partition's archive has, as far as it decides whether a state is due.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+    struct Extent {
+        first_index: Option<i64>,
+        entry_bytes: i64,
+        blocks: i64,
+        base_index: Option<i64>,
+        base_entry_bytes: Option<i64>,
+        base_blocks: Option<i64>,
+        /// When the last entry of the last state was made, or else the first one, in ms since the Unix epoch.
+        since_ms: Option<i64>,
+    }
 }
-
-read_by_name!(Extent {
-    first_index,
-    entry_bytes,
-    blocks,
-    base_index,
-    base_entry_bytes,
-    base_blocks,
-    since_ms
-});
 
 impl Extent {
     /// The least index that a state must stand at, if one is due.

@@ -175,41 +175,25 @@ fn hash_of(bytes: &[u8]) -> Option<StateHash> {
     bytes.try_into().ok().map(StateHash)
 }
 
-struct ReachRow {
-    partition: i32,
-    grid_id: Uuid,
-    applied_index: i64,
-    is_paused: bool,
-    partitions: Option<i32>,
-    first_index: Option<i64>,
-    last_index: Option<i64>,
-    known_index: Option<i64>,
-    is_drained: bool,
-    updated_at_ms: i64,
-    block_bytes: Option<i64>,
-    bases: i64,
-    newest_base_index: Option<i64>,
-    earliest_base_ms: Option<i64>,
-    beginning_ms: Option<i64>,
+read_by_name! {
+    struct ReachRow {
+        partition: i32,
+        grid_id: Uuid,
+        applied_index: i64,
+        is_paused: bool,
+        partitions: Option<i32>,
+        first_index: Option<i64>,
+        last_index: Option<i64>,
+        known_index: Option<i64>,
+        is_drained: bool,
+        updated_at_ms: i64,
+        block_bytes: Option<i64>,
+        bases: i64,
+        newest_base_index: Option<i64>,
+        earliest_base_ms: Option<i64>,
+        beginning_ms: Option<i64>,
+    }
 }
-
-read_by_name!(ReachRow {
-    partition,
-    grid_id,
-    applied_index,
-    is_paused,
-    partitions,
-    first_index,
-    last_index,
-    known_index,
-    is_drained,
-    updated_at_ms,
-    block_bytes,
-    bases,
-    newest_base_index,
-    earliest_base_ms,
-    beginning_ms
-});
 
 impl From<ReachRow> for PartitionReach {
     fn from(row: ReachRow) -> Self {

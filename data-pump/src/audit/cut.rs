@@ -11,32 +11,23 @@ use uuid::Uuid;
 
 use super::key::{AuditKey, AuditPublicKey};
 
-/// A cut of one partition.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Cut {
-    pub(crate) grid_id: Uuid,
-    pub(crate) partition: i32,
-    /// Facts up to this index may be gone.
-    pub(crate) last_index: i64,
-    /// Blocks up to the end of this root are gone; 0 if none are.
-    pub(crate) root_number: i64,
-    /// Facts before this time were dropped, in milliseconds since the Unix epoch.
-    pub(crate) dropped_before_ms: i64,
-    pub(crate) signed_at_ms: i64,
-    public_key: Option<Vec<u8>>,
-    signature: Option<Vec<u8>>,
+read_by_name! {
+    /// A cut of one partition.
+    #[derive(Clone, Debug, PartialEq, Eq)]
+    pub(crate) struct Cut {
+        pub(crate) grid_id: Uuid,
+        pub(crate) partition: i32,
+        /// Facts up to this index may be gone.
+        pub(crate) last_index: i64,
+        /// Blocks up to the end of this root are gone; 0 if none are.
+        pub(crate) root_number: i64,
+        /// Facts before this time were dropped, in milliseconds since the Unix epoch.
+        pub(crate) dropped_before_ms: i64,
+        pub(crate) signed_at_ms: i64,
+        public_key: Option<Vec<u8>>,
+        signature: Option<Vec<u8>>,
+    }
 }
-
-read_by_name!(Cut {
-    grid_id,
-    partition,
-    last_index,
-    root_number,
-    dropped_before_ms,
-    signed_at_ms,
-    public_key,
-    signature
-});
 
 impl Cut {
     fn text(&self) -> String {

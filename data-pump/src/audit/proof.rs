@@ -363,19 +363,14 @@ async fn find(
     }))
 }
 
-struct FactRow {
-    at: Micros,
-    kind: String,
-    entity: Uuid,
-    payload: String,
+read_by_name! {
+    struct FactRow {
+        at: Micros,
+        kind: String,
+        entity: Uuid,
+        payload: String,
+    }
 }
-
-read_by_name!(FactRow {
-    at,
-    kind,
-    entity,
-    payload
-});
 
 /// The fact at a place, written or dead-lettered.
 async fn read_fact(

@@ -37,27 +37,19 @@ impl<'r> sqlx::Decode<'r, Postgres> for Micros {
     }
 }
 
-/// A row of `audit_block`.
-#[derive(Debug)]
-struct BlockRow {
-    number: i64,
-    first_leaf: i64,
-    first_index: i64,
-    last_index: i64,
-    entries: Vec<u8>,
-    leaves: Vec<u8>,
-    chain: Vec<u8>,
+read_by_name! {
+    /// A row of `audit_block`.
+    #[derive(Debug)]
+    struct BlockRow {
+        number: i64,
+        first_leaf: i64,
+        first_index: i64,
+        last_index: i64,
+        entries: Vec<u8>,
+        leaves: Vec<u8>,
+        chain: Vec<u8>,
+    }
 }
-
-read_by_name!(BlockRow {
-    number,
-    first_leaf,
-    first_index,
-    last_index,
-    entries,
-    leaves,
-    chain
-});
 
 /// A block with the link that the database has of it.
 #[derive(Clone, Debug)]
@@ -96,41 +88,26 @@ pub(crate) async fn blocks_after(
     Ok(blocks.collect())
 }
 
-/// A row of `audit_root` with its key.
-#[derive(Debug)]
-struct RootRow {
-    grid_id: Uuid,
-    partition: i32,
-    number: i64,
-    first_leaf: i64,
-    leaves: i64,
-    first_block: i64,
-    last_block: i64,
-    last_index: i64,
-    root: Vec<u8>,
-    chain: Vec<u8>,
-    previous: Vec<u8>,
-    signed_at_ms: i64,
-    public_key: Vec<u8>,
-    signature: Vec<u8>,
+read_by_name! {
+    /// A row of `audit_root` with its key.
+    #[derive(Debug)]
+    struct RootRow {
+        grid_id: Uuid,
+        partition: i32,
+        number: i64,
+        first_leaf: i64,
+        leaves: i64,
+        first_block: i64,
+        last_block: i64,
+        last_index: i64,
+        root: Vec<u8>,
+        chain: Vec<u8>,
+        previous: Vec<u8>,
+        signed_at_ms: i64,
+        public_key: Vec<u8>,
+        signature: Vec<u8>,
+    }
 }
-
-read_by_name!(RootRow {
-    grid_id,
-    partition,
-    number,
-    first_leaf,
-    leaves,
-    first_block,
-    last_block,
-    last_index,
-    root,
-    chain,
-    previous,
-    signed_at_ms,
-    public_key,
-    signature
-});
 
 /// A root as the database has it; `None` where a hash, the key or the signature has another length.
 pub(crate) type StoredRoot = (i64, i64, Option<SignedRoot>);

@@ -59,49 +59,36 @@ impl OperatorError {
     }
 }
 
-/// A partition's pump, by what the database says.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[expect(
-    missing_docs,
-    reason = "plain names; times in milliseconds since the Unix epoch"
-)]
-pub struct PartitionControl {
-    pub partition: i32,
-    /// Every change up to this log index is written or dead-lettered.
-    pub applied_index: i64,
-    /// The term of the leader whose pump wrote last.
-    pub epoch: i64,
-    #[serde(rename = "parked_changes")]
-    pub dead_lettered_changes: i64,
-    /// Entities whose later changes dead-letter too.
-    #[serde(rename = "parked_entities")]
-    pub dead_lettered_entities: i64,
-    pub paused_at_ms: Option<i64>,
-    pub paused_by: Option<String>,
-    pub pause_reason: Option<String>,
-    /// When somebody ordered its tables to be filled from the grid's memory; `None` once they are.
-    pub refill_asked_at_ms: Option<i64>,
-    /// Of `refill_total` auctions, bids and seats, so many are in place.
-    pub refill_done: i64,
-    pub refill_total: i64,
-    /// Up to this log index changes may be missing, because tables were filled after a gap; 0 if none are.
-    pub filled_index: i64,
+read_by_name! {
+    /// A partition's pump, by what the database says.
+    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    #[expect(
+        missing_docs,
+        reason = "plain names; times in milliseconds since the Unix epoch"
+    )]
+    pub struct PartitionControl {
+        pub partition: i32,
+        /// Every change up to this log index is written or dead-lettered.
+        pub applied_index: i64,
+        /// The term of the leader whose pump wrote last.
+        pub epoch: i64,
+        #[serde(rename = "parked_changes")]
+        pub dead_lettered_changes: i64,
+        /// Entities whose later changes dead-letter too.
+        #[serde(rename = "parked_entities")]
+        pub dead_lettered_entities: i64,
+        pub paused_at_ms: Option<i64>,
+        pub paused_by: Option<String>,
+        pub pause_reason: Option<String>,
+        /// When somebody ordered its tables to be filled from the grid's memory; `None` once they are.
+        pub refill_asked_at_ms: Option<i64>,
+        /// Of `refill_total` auctions, bids and seats, so many are in place.
+        pub refill_done: i64,
+        pub refill_total: i64,
+        /// Up to this log index changes may be missing, because tables were filled after a gap; 0 if none are.
+        pub filled_index: i64,
+    }
 }
-
-read_by_name!(PartitionControl {
-    partition,
-    applied_index,
-    epoch,
-    dead_lettered_changes,
-    dead_lettered_entities,
-    paused_at_ms,
-    paused_by,
-    pause_reason,
-    refill_asked_at_ms,
-    refill_done,
-    refill_total,
-    filled_index
-});
 
 /// An operator's connection.
 #[derive(Debug)]

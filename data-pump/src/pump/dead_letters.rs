@@ -63,48 +63,34 @@ impl FromStr for ChangePlace {
     }
 }
 
-/// A dead-lettered change.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[expect(
-    missing_docs,
-    reason = "plain names; times in milliseconds since the Unix epoch"
-)]
-pub struct DeadLetteredChange {
-    pub partition: i32,
-    pub log_index: i64,
-    pub seq: i32,
-    /// When it happened in the grid.
-    pub at_ms: i64,
-    pub kind: String,
-    pub entity: Uuid,
-    /// `rejected`, `behind` or `seat_sold_twice`.
-    pub reason: String,
-    pub sqlstate: Option<String>,
-    pub error: String,
-    /// How often it was refused.
-    pub attempts: i32,
-    #[serde(rename = "parked_at_ms")]
-    pub dead_lettered_at_ms: i64,
-    pub tried_at_ms: i64,
-    /// The change, as JSON.
-    pub payload: String,
+read_by_name! {
+    /// A dead-lettered change.
+    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    #[expect(
+        missing_docs,
+        reason = "plain names; times in milliseconds since the Unix epoch"
+    )]
+    pub struct DeadLetteredChange {
+        pub partition: i32,
+        pub log_index: i64,
+        pub seq: i32,
+        /// When it happened in the grid.
+        pub at_ms: i64,
+        pub kind: String,
+        pub entity: Uuid,
+        /// `rejected`, `behind` or `seat_sold_twice`.
+        pub reason: String,
+        pub sqlstate: Option<String>,
+        pub error: String,
+        /// How often it was refused.
+        pub attempts: i32,
+        #[serde(rename = "parked_at_ms")]
+        pub dead_lettered_at_ms: i64,
+        pub tried_at_ms: i64,
+        /// The change, as JSON.
+        pub payload: String,
+    }
 }
-
-read_by_name!(DeadLetteredChange {
-    partition,
-    log_index,
-    seq,
-    at_ms,
-    kind,
-    entity,
-    reason,
-    sqlstate,
-    error,
-    attempts,
-    dead_lettered_at_ms,
-    tried_at_ms,
-    payload
-});
 
 /// Which dead-lettered changes are meant.
 #[derive(Clone, Copy, Debug, Default)]
@@ -115,22 +101,18 @@ pub struct DeadLetterFilter {
     pub entity: Option<Uuid>,
 }
 
-/// An entity with dead-lettered changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub struct DeadLetteredEntity {
-    /// Its partition.
-    pub partition: i32,
-    /// Its id.
-    pub entity: Uuid,
-    /// How many of its changes are dead-lettered.
-    pub changes: i64,
+read_by_name! {
+    /// An entity with dead-lettered changes.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+    pub struct DeadLetteredEntity {
+        /// Its partition.
+        pub partition: i32,
+        /// Its id.
+        pub entity: Uuid,
+        /// How many of its changes are dead-lettered.
+        pub changes: i64,
+    }
 }
-
-read_by_name!(DeadLetteredEntity {
-    partition,
-    entity,
-    changes
-});
 
 /// What a retry of an entity came to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -20,24 +20,18 @@ pub(crate) struct Trail {
     pub(crate) head: Head,
 }
 
-/// The same as it lies in the checkpoint's row.
-#[derive(Debug)]
-pub(super) struct StoredTrail {
-    /// The grid that began it, if this one was restored from it.
-    audit_grid: Option<Uuid>,
-    audit_base: i64,
-    audit_blocks: i64,
-    audit_leaves: i64,
-    audit_chain: Option<Vec<u8>>,
+read_by_name! {
+    /// The same as it lies in the checkpoint's row.
+    #[derive(Debug)]
+    pub(super) struct StoredTrail {
+        /// The grid that began it, if this one was restored from it.
+        audit_grid: Option<Uuid>,
+        audit_base: i64,
+        audit_blocks: i64,
+        audit_leaves: i64,
+        audit_chain: Option<Vec<u8>>,
+    }
 }
-
-read_by_name!(StoredTrail {
-    audit_grid,
-    audit_base,
-    audit_blocks,
-    audit_leaves,
-    audit_chain
-});
 
 /// What a transaction adds: nothing, or a block and the head after it.
 pub(super) struct Link(Option<(Block, Head)>);

@@ -155,23 +155,17 @@ impl Chain {
     }
 }
 
-/// An order of a payment provider's, as the view `orders` has it. Amounts are in the currency's major unit.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OrderRow {
-    pub order_id: Uuid,
-    pub stage: String,
-    pub total: String,
-    pub refunded: String,
-    pub good_tickets: i32,
+read_by_name! {
+    /// An order of a payment provider's, as the view `orders` has it. Amounts are in the currency's major unit.
+    #[derive(Clone, Debug, PartialEq, Eq)]
+    pub struct OrderRow {
+        pub order_id: Uuid,
+        pub stage: String,
+        pub total: String,
+        pub refunded: String,
+        pub good_tickets: i32,
+    }
 }
-
-read_by_name!(OrderRow {
-    order_id,
-    stage,
-    total,
-    refunded,
-    good_tickets
-});
 
 impl Verifier {
     /// The orders of an event.

@@ -8,128 +8,92 @@ use uuid::Uuid;
 
 use super::Verifier;
 
-/// A seat as written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct WrittenSeat {
-    /// `available`, `held` or `sold`.
-    pub state: String,
-    /// `SECTION-ROW-SEAT`.
-    pub label: String,
-    /// In minor units.
-    pub price: i64,
-    /// Who holds or bought it.
-    pub buyer: Option<Uuid>,
-    /// With which hold.
-    pub hold_id: Option<Uuid>,
+read_by_name! {
+    /// A seat as written.
+    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    pub struct WrittenSeat {
+        /// `available`, `held` or `sold`.
+        pub state: String,
+        /// `SECTION-ROW-SEAT`.
+        pub label: String,
+        /// In minor units.
+        pub price: i64,
+        /// Who holds or bought it.
+        pub buyer: Option<Uuid>,
+        /// With which hold.
+        pub hold_id: Option<Uuid>,
+    }
 }
 
-read_by_name!(WrittenSeat {
-    state,
-    label,
-    price,
-    buyer,
-    hold_id
-});
-
-/// An event as written, without its seats.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "as in the grid's own view")]
-pub struct WrittenEvent {
-    pub name: String,
-    pub artist: String,
-    pub venue: String,
-    pub host: Uuid,
-    /// In milliseconds since the Unix epoch.
-    pub starts_ms: i64,
-    /// As `starts_ms`.
-    pub on_sale_ms: i64,
-    pub currency: String,
-    pub max_seats_per_buyer: i32,
-    pub hold_ms: i64,
-    pub seats: i32,
+read_by_name! {
+    /// An event as written, without its seats.
+    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    #[expect(missing_docs, reason = "as in the grid's own view")]
+    pub struct WrittenEvent {
+        pub name: String,
+        pub artist: String,
+        pub venue: String,
+        pub host: Uuid,
+        /// In milliseconds since the Unix epoch.
+        pub starts_ms: i64,
+        /// As `starts_ms`.
+        pub on_sale_ms: i64,
+        pub currency: String,
+        pub max_seats_per_buyer: i32,
+        pub hold_ms: i64,
+        pub seats: i32,
+    }
 }
 
-read_by_name!(WrittenEvent {
-    name,
-    artist,
-    venue,
-    host,
-    starts_ms,
-    on_sale_ms,
-    currency,
-    max_seats_per_buyer,
-    hold_ms,
-    seats
-});
-
-/// A hold that has seats, as written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct WrittenHold {
-    /// Its id.
-    pub hold_id: Uuid,
-    /// Who made it.
-    pub buyer: Uuid,
-    /// How many seats it has.
-    pub seats: i32,
-    /// When one that is not paid expires, in milliseconds since the Unix epoch.
-    pub expires_ms: Option<i64>,
-    /// Of a paid one.
-    pub payment_reference: Option<String>,
+read_by_name! {
+    /// A hold that has seats, as written.
+    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    pub struct WrittenHold {
+        /// Its id.
+        pub hold_id: Uuid,
+        /// Who made it.
+        pub buyer: Uuid,
+        /// How many seats it has.
+        pub seats: i32,
+        /// When one that is not paid expires, in milliseconds since the Unix epoch.
+        pub expires_ms: Option<i64>,
+        /// Of a paid one.
+        pub payment_reference: Option<String>,
+    }
 }
 
-read_by_name!(WrittenHold {
-    hold_id,
-    buyer,
-    seats,
-    expires_ms,
-    payment_reference
-});
-
-/// An item as written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "as in the grid's own view")]
-pub struct WrittenItem {
-    pub owner: Uuid,
-    pub name: String,
-    pub description: String,
-    pub category: String,
-    /// Their addresses.
-    pub images: Vec<String>,
+read_by_name! {
+    /// An item as written.
+    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    #[expect(missing_docs, reason = "as in the grid's own view")]
+    pub struct WrittenItem {
+        pub owner: Uuid,
+        pub name: String,
+        pub description: String,
+        pub category: String,
+        /// Their addresses.
+        pub images: Vec<String>,
+    }
 }
 
-read_by_name!(WrittenItem {
-    owner,
-    name,
-    description,
-    category,
-    images
-});
-
-/// A bid as written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct WrittenBid {
-    /// Its id.
-    pub bid_id: Uuid,
-    /// Who placed it.
-    pub bidder: Uuid,
-    /// The bidder's number in this auction.
-    pub alias: i32,
-    /// In minor units.
-    pub amount: i64,
-    /// When it was accepted, in milliseconds since the Unix epoch.
-    pub at_ms: i64,
-    /// Whether it was taken back.
-    pub withdrawn: bool,
+read_by_name! {
+    /// A bid as written.
+    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    pub struct WrittenBid {
+        /// Its id.
+        pub bid_id: Uuid,
+        /// Who placed it.
+        pub bidder: Uuid,
+        /// The bidder's number in this auction.
+        pub alias: i32,
+        /// In minor units.
+        pub amount: i64,
+        /// When it was accepted, in milliseconds since the Unix epoch.
+        pub at_ms: i64,
+        /// Whether it was taken back.
+        pub withdrawn: bool,
+    }
 }
-
-read_by_name!(WrittenBid {
-    bid_id,
-    bidder,
-    alias,
-    amount,
-    at_ms,
-    withdrawn
-});
 
 /// A text of the grid's as the database has it: PostgreSQL knows no NUL character.
 #[must_use]

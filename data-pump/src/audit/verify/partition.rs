@@ -21,24 +21,17 @@ use crate::audit::tables::{StoredBlock, blocks_after, newest_root, root_at};
 const SESSION: &str = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY; \
      SET LOCAL statement_timeout = '600s'; SET LOCAL jit = off; SET LOCAL enable_seqscan = off";
 
-#[derive(Debug)]
-struct Checkpoint {
-    grid_id: Uuid,
-    applied_index: i64,
-    audit_grid: Option<Uuid>,
-    audit_base: i64,
-    audit_blocks: i64,
-    audit_chain: Option<Vec<u8>>,
+read_by_name! {
+    #[derive(Debug)]
+    struct Checkpoint {
+        grid_id: Uuid,
+        applied_index: i64,
+        audit_grid: Option<Uuid>,
+        audit_base: i64,
+        audit_blocks: i64,
+        audit_chain: Option<Vec<u8>>,
+    }
 }
-
-read_by_name!(Checkpoint {
-    grid_id,
-    applied_index,
-    audit_grid,
-    audit_base,
-    audit_blocks,
-    audit_chain
-});
 
 /// Verifies a partition; `progress` is told of facts as they are looked at.
 pub(super) async fn verify_partition(

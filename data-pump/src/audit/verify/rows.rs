@@ -25,25 +25,18 @@ const US_PER_MS: i64 = 1_000;
 /// A fact's place: log index, and number among its entry's changes.
 pub(super) type FactPlace = (i64, i32);
 
-/// A row of `changes`, or a change that is dead-lettered.
-#[derive(Clone, Debug)]
-pub(super) struct Row {
-    log_index: i64,
-    seq: i32,
-    at: Micros,
-    kind: String,
-    entity: Uuid,
-    payload: String,
+read_by_name! {
+    /// A row of `changes`, or a change that is dead-lettered.
+    #[derive(Clone, Debug)]
+    pub(super) struct Row {
+        log_index: i64,
+        seq: i32,
+        at: Micros,
+        kind: String,
+        entity: Uuid,
+        payload: String,
+    }
 }
-
-read_by_name!(Row {
-    log_index,
-    seq,
-    at,
-    kind,
-    entity,
-    payload
-});
 
 impl Row {
     fn place(&self) -> FactPlace {

@@ -31,23 +31,17 @@ pub(super) struct Applied {
     pub(super) conflicts: Vec<TicketConflict>,
 }
 
-/// A ticket that was not written.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct TicketConflict {
-    pub(super) log_index: i64,
-    pub(super) seq: i32,
-    pub(super) seat_index: i32,
-    pub(super) ticket_id: Uuid,
-    pub(super) other_ticket_id: Uuid,
+read_by_name! {
+    /// A ticket that was not written.
+    #[derive(Clone, Debug, PartialEq, Eq)]
+    pub(super) struct TicketConflict {
+        pub(super) log_index: i64,
+        pub(super) seq: i32,
+        pub(super) seat_index: i32,
+        pub(super) ticket_id: Uuid,
+        pub(super) other_ticket_id: Uuid,
+    }
 }
-
-read_by_name!(TicketConflict {
-    log_index,
-    seq,
-    seat_index,
-    ticket_id,
-    other_ticket_id
-});
 
 /// Writes every set, within the caller's transaction.
 pub(super) async fn apply(
