@@ -3,7 +3,6 @@
 //! What it deliberately does not do: draw a part and keep quiet about the rest. Too many rows, or sums
 //! of different currencies, are refused with a way out.
 
-mod axis;
 mod bars;
 mod draw;
 
@@ -48,9 +47,6 @@ pub(crate) enum ChartError {
     /// A row that a picture cannot be made of: the view is another build's.
     #[error("the report's rows do not fit this build: {0}")]
     Unreadable(String),
-    /// The drawing library's own words.
-    #[error("the picture cannot be drawn: {0}")]
-    Drawing(String),
 }
 
 /// The picture of a report's rows, as SVG.
@@ -83,7 +79,7 @@ pub(crate) fn svg(report: &'static Report, table: &ReportTable) -> Result<String
             id,
         } => {
             let timeline = bars::timeline(table, [at, value, series, id], hint)?;
-            draw::timeline(&title, value, &timeline)
+            Ok(draw::timeline(&title, value, &timeline))
         }
         data_pump::reports::Chart::Bars {
             labels,
@@ -100,7 +96,7 @@ pub(crate) fn svg(report: &'static Report, table: &ReportTable) -> Result<String
                 .chain(rows.common.iter().cloned())
                 .collect::<Vec<_>>()
                 .join(", ");
-            draw::rows(&title, &unit, values, &rows)
+            Ok(draw::rows(&title, &unit, values, &rows))
         }
     }
 }
@@ -169,7 +165,8 @@ mod tests {
         for text in ["Floor", "Balcony", "sold", "held", "available"] {
             assert!(svg.contains(text), "{text}");
         }
-        assert_eq!(svg.matches("Concert").count(), 1, "in the title alone");
+        let (_, drawn) = svg.split_once("</title>").expect("it has a name");
+        assert_eq!(drawn.matches("Concert").count(), 1, "in the title alone");
     }
 
     #[test]

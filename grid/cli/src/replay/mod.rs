@@ -13,7 +13,6 @@
 //! What it deliberately does not do: decide what is public. The wire is the gateway's own; in text and
 //! pictures, people are their public aliases and reserves are hidden, unless the operator asks.
 
-mod clock;
 mod entries;
 mod picture;
 #[cfg(test)]

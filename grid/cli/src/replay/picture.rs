@@ -6,11 +6,9 @@
 //! What it is drawn from is bounded, however long the history: beyond that, points are left out evenly.
 
 mod auction;
-mod axis;
 mod event;
 mod film;
 mod sampled;
-mod svg;
 
 use std::io::Write;
 

@@ -7,11 +7,11 @@ use grid_core::Timestamp;
 use processing_unit::UserId;
 use processing_unit::auction::{Change, NewAuction, NotSoldReason, Outcome};
 
-use super::axis::{TimeAxis, ValueAxis};
 use super::film::Film;
 use super::sampled::Sampled;
-use super::svg::{Anchor, COLOURS, FAINT_INK, INK, Svg, px, shortened};
-use crate::replay::clock;
+use crate::clock;
+use crate::drawing::axis::{TimeAxis, ValueAxis};
+use crate::drawing::svg::{Anchor, COLOURS, FAINT_INK, INK, Svg, px, shortened};
 use crate::replay::text::{alias_of, count};
 
 const WIDTH_PX: u32 = 1_000;

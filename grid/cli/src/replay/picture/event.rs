@@ -5,12 +5,12 @@ use std::fmt::Write as _;
 use grid_core::Timestamp;
 use processing_unit::box_office::{Change, NewEvent, RowSeats};
 
-use super::axis::{TimeAxis, ValueAxis};
 use super::film::Film;
 use super::sampled::Sampled;
-use super::svg::{Anchor, FAINT_INK, INK, Svg, px, shortened};
+use crate::clock;
+use crate::drawing::axis::{TimeAxis, ValueAxis};
+use crate::drawing::svg::{Anchor, FAINT_INK, INK, Svg, px, shortened};
 use crate::output::grouped;
-use crate::replay::clock;
 use crate::replay::seats::{SeatBoard, SeatCounts, SeatState};
 
 const WIDTH_PX: u32 = 1_000;

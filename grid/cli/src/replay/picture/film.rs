@@ -5,7 +5,7 @@
 
 use std::fmt::Write as _;
 
-use super::svg::{Anchor, FAINT_INK, INK, Svg, px, text_element};
+use crate::drawing::svg::{Anchor, FAINT_INK, INK, Svg, px, text_element};
 
 /// How long it plays.
 const DURATION_S: f64 = 12.0;

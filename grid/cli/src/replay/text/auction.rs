@@ -6,8 +6,8 @@ use grid_core::Timestamp;
 use processing_unit::auction::{Change, NewAuction, NotSoldReason, Outcome};
 use processing_unit::{Currency, UserId};
 
+use crate::clock;
 use crate::output::grouped;
-use crate::replay::clock;
 
 /// An auction on its way through its history.
 pub(super) struct AuctionText {

@@ -6,7 +6,7 @@ use grid_core::Timestamp;
 use processing_unit::box_office::{Change, NewEvent, ReleaseReason, SeatIndex, TicketEnd};
 use processing_unit::{Currency, HoldId, UserId};
 
-use crate::replay::clock;
+use crate::clock;
 use crate::replay::seats::SeatBoard;
 
 /// Seats that a line names; the rest are counted.

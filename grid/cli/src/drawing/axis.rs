@@ -3,7 +3,7 @@
 use grid_core::Timestamp;
 
 use super::svg::{Anchor, FAINT_INK, GRID, Svg};
-use crate::replay::clock;
+use crate::clock;
 
 /// Where one of these shares of all that happened takes less than [`DENSE_TIME_SHARE`] of the time, that
 /// time is stretched to [`DENSE_WIDTH_SHARE`] of the width.
@@ -69,13 +69,15 @@ struct Segment {
 ///
 /// Invariant: the segments follow each other without a gap, in time and in the picture.
 #[derive(Clone, Debug)]
-pub(super) struct TimeAxis {
+pub(crate) struct TimeAxis {
     segments: Vec<Segment>,
+    /// Labels are at least so far apart.
+    step_min_ms: u64,
 }
 
 impl TimeAxis {
     /// From one time to another over a width; `times` are those of what happened, ascending.
-    pub(super) fn new(
+    pub(crate) fn new(
         (from, to): (Timestamp, Timestamp),
         times: &[Timestamp],
         (left, right): (f64, f64),
@@ -83,13 +85,7 @@ impl TimeAxis {
         let from_ms = from.as_millis();
         let to_ms = to.as_millis().max(from_ms + 1);
         let Some((begin, end)) = dense_part(from_ms, to_ms, times) else {
-            let segments = vec![Segment {
-                from_ms,
-                to_ms,
-                left,
-                right,
-            }];
-            return Self { segments };
+            return Self::even((from, to), (left, right), 0);
         };
         let width = right - left;
         let (has_before, has_after) = (begin > from_ms, end < to_ms);
@@ -117,11 +113,30 @@ impl TimeAxis {
             });
         Self {
             segments: segments.collect(),
+            step_min_ms: 0,
+        }
+    }
+
+    /// Nowhere stretched, with labels that are at least `step_min_ms` apart.
+    pub(crate) fn even(
+        (from, to): (Timestamp, Timestamp),
+        (left, right): (f64, f64),
+        step_min_ms: u64,
+    ) -> Self {
+        let segments = vec![Segment {
+            from_ms: from.as_millis(),
+            to_ms: to.as_millis().max(from.as_millis() + 1),
+            left,
+            right,
+        }];
+        Self {
+            segments,
+            step_min_ms,
         }
     }
 
     /// Where a time is; one outside lies on the edge.
-    pub(super) fn x(&self, at: Timestamp) -> f64 {
+    pub(crate) fn x(&self, at: Timestamp) -> f64 {
         let at_ms = at.as_millis();
         let next = self.segments.partition_point(|part| part.to_ms < at_ms);
         let part = &self.segments[next.min(self.segments.len() - 1)];
@@ -131,13 +146,13 @@ impl TimeAxis {
     }
 
     /// Whether a time is on the axis.
-    pub(super) fn has(&self, at: Timestamp) -> bool {
+    pub(crate) fn has(&self, at: Timestamp) -> bool {
         let (first, last) = (&self.segments[0], &self.segments[self.segments.len() - 1]);
         (first.from_ms..=last.to_ms).contains(&at.as_millis())
     }
 
     /// Draws the axis below a plot, with lines through it.
-    pub(super) fn draw(&self, svg: &mut Svg, top: f64, bottom: f64) {
+    pub(crate) fn draw(&self, svg: &mut Svg, top: f64, bottom: f64) {
         let (from_ms, to_ms) = (
             self.segments[0].from_ms,
             self.segments[self.segments.len() - 1].to_ms,
@@ -153,6 +168,7 @@ impl TimeAxis {
             let labels_max = ((part.right - part.left) / label_px).max(1.0) as u64;
             let step = STEPS_MS
                 .into_iter()
+                .filter(|step| *step >= self.step_min_ms)
                 .find(|step| (part.to_ms - part.from_ms) / step <= labels_max)
                 .unwrap_or(STEPS_MS[STEPS_MS.len() - 1]);
             let form = match (step, days.0 == days.1) {
@@ -238,7 +254,7 @@ fn dense_part(from_ms: u64, to_ms: u64, times: &[Timestamp]) -> Option<(u64, u64
 
 /// Amounts or counts from the bottom to the top.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct ValueAxis {
+pub(crate) struct ValueAxis {
     low: i64,
     high: i64,
     step: i64,
@@ -248,7 +264,7 @@ pub(super) struct ValueAxis {
 
 impl ValueAxis {
     /// Over a height, with room for everything between two values.
-    pub(super) fn new((low, high): (i64, i64), (top, bottom): (f64, f64)) -> Self {
+    pub(crate) fn new((low, high): (i64, i64), (top, bottom): (f64, f64)) -> Self {
         let range = high.saturating_sub(low).max(1);
         let step = round_step(range);
         let low = low.div_euclid(step) * step;
@@ -262,13 +278,13 @@ impl ValueAxis {
         }
     }
 
-    pub(super) fn y(&self, value: i64) -> f64 {
+    pub(crate) fn y(&self, value: i64) -> f64 {
         let share = (value - self.low) as f64 / (self.high - self.low) as f64;
         self.bottom - share.clamp(0.0, 1.0) * (self.bottom - self.top)
     }
 
     /// Draws the axis to the left of a plot, with lines through it.
-    pub(super) fn draw(&self, svg: &mut Svg, left: f64, right: f64, label: impl Fn(i64) -> String) {
+    pub(crate) fn draw(&self, svg: &mut Svg, left: f64, right: f64, label: impl Fn(i64) -> String) {
         let mut value = self.low;
         while value <= self.high {
             let y = self.y(value);
@@ -285,7 +301,7 @@ impl ValueAxis {
 }
 
 /// 1, 2 or 5 times a power of ten, so that a range has few steps.
-fn round_step(range: i64) -> i64 {
+pub(crate) fn round_step(range: i64) -> i64 {
     let mut power = 1_i64;
     loop {
         for factor in [1, 2, 5] {

@@ -3,19 +3,19 @@
 use std::fmt::Write as _;
 
 /// Colours that people with any colour vision tell apart (Okabe and Ito), the last ones darker.
-pub(super) const COLOURS: [&str; 8] = [
+pub(crate) const COLOURS: [&str; 8] = [
     "#0072b2", "#e69f00", "#009e73", "#cc79a7", "#56b4e9", "#d55e00", "#5a3c8c", "#6e6e6e",
 ];
 /// Text.
-pub(super) const INK: &str = "#222";
+pub(crate) const INK: &str = "#222";
 /// Text that matters less, and axes.
-pub(super) const FAINT_INK: &str = "#777";
+pub(crate) const FAINT_INK: &str = "#777";
 /// Lines behind everything.
-pub(super) const GRID: &str = "#e4e4e4";
+pub(crate) const GRID: &str = "#e4e4e4";
 
 /// Where a text hangs.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Anchor {
+pub(crate) enum Anchor {
     Start,
     Middle,
     End,
@@ -23,13 +23,13 @@ pub(super) enum Anchor {
 
 /// A picture being written.
 #[derive(Debug)]
-pub(super) struct Svg {
+pub(crate) struct Svg {
     text: String,
 }
 
 impl Svg {
     /// An empty picture with a white ground.
-    pub(super) fn new(width: u32, height: u32, title: &str) -> Self {
+    pub(crate) fn new(width: u32, height: u32, title: &str) -> Self {
         let mut text = String::new();
         // Writing to a string cannot fail.
         let _ = write!(
@@ -43,13 +43,13 @@ impl Svg {
     }
 
     /// Adds markup; whoever writes it has escaped what people wrote.
-    pub(super) fn raw(&mut self, markup: &str) {
+    pub(crate) fn raw(&mut self, markup: &str) {
         self.text.push_str(markup);
         self.text.push('\n');
     }
 
     /// A line of text, in a colour and size.
-    pub(super) fn text(
+    pub(crate) fn text(
         &mut self,
         (x, y): (f64, f64),
         anchor: Anchor,
@@ -66,28 +66,28 @@ impl Svg {
         ));
     }
 
-    pub(super) fn line(&mut self, from: (f64, f64), to: (f64, f64), style: &str) {
+    pub(crate) fn line(&mut self, from: (f64, f64), to: (f64, f64), style: &str) {
         let (x1, y1, x2, y2) = (px(from.0), px(from.1), px(to.0), px(to.1));
         self.raw(&format!(
             "<line x1=\"{x1}\" y1=\"{y1}\" x2=\"{x2}\" y2=\"{y2}\" {style}/>"
         ));
     }
 
-    pub(super) fn rect(&mut self, (x, y): (f64, f64), (width, height): (f64, f64), style: &str) {
+    pub(crate) fn rect(&mut self, (x, y): (f64, f64), (width, height): (f64, f64), style: &str) {
         let (x, y, width, height) = (px(x), px(y), px(width.max(0.0)), px(height.max(0.0)));
         self.raw(&format!(
             "<rect x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"{height}\" {style}/>"
         ));
     }
 
-    pub(super) fn finish(mut self) -> String {
+    pub(crate) fn finish(mut self) -> String {
         self.text.push_str("</svg>\n");
         self.text
     }
 }
 
 /// A text with further attributes and with elements inside.
-pub(super) fn text_element(
+pub(crate) fn text_element(
     (x, y): (f64, f64),
     anchor: Anchor,
     (colour, size_px): (&str, u32),
@@ -112,7 +112,7 @@ pub(super) fn text_element(
 }
 
 /// A length with one decimal at most.
-pub(super) fn px(value: f64) -> String {
+pub(crate) fn px(value: f64) -> String {
     let text = format!("{value:.1}");
     match text.strip_suffix(".0") {
         Some("-0") => "0".to_owned(),
@@ -122,7 +122,7 @@ pub(super) fn px(value: f64) -> String {
 }
 
 /// Text as it stands in markup. Characters that XML has no place for become U+FFFD.
-pub(super) fn escaped(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for letter in text.chars() {
         match letter {
@@ -141,7 +141,7 @@ pub(super) fn escaped(text: &str) -> String {
 }
 
 /// The beginning of a text that has room for so many characters.
-pub(super) fn shortened(text: &str, chars_max: usize) -> String {
+pub(crate) fn shortened(text: &str, chars_max: usize) -> String {
     if text.chars().count() <= chars_max {
         return text.to_owned();
     }

@@ -1,4 +1,4 @@
-//! Times as replays show them: UTC with milliseconds, and how far from a mark such as the close.
+//! Times as replays and pictures show them: UTC with milliseconds, and how far from a mark such as the close.
 
 use grid_core::Timestamp;
 
@@ -8,19 +8,19 @@ const MS_PER_HOUR: u64 = 60 * MS_PER_MINUTE;
 const MS_PER_DAY: u64 = 24 * MS_PER_HOUR;
 
 /// `at` in a form of `strftime`'s, UTC.
-pub(super) fn formatted(at: Timestamp, form: &str) -> String {
+pub(crate) fn formatted(at: Timestamp, form: &str) -> String {
     let millis = i64::try_from(at.as_millis()).unwrap_or(i64::MAX);
     let at = jiff::Timestamp::from_millisecond(millis).unwrap_or(jiff::Timestamp::MAX);
     at.strftime(form).to_string()
 }
 
 /// `2026-01-31 20:00:00.000Z`
-pub(super) fn full(at: Timestamp) -> String {
+pub(crate) fn full(at: Timestamp) -> String {
     formatted(at, "%Y-%m-%d %H:%M:%S.%3fZ")
 }
 
 /// `-1d 02:03:04.005`: how long before (-) or after (+) the mark.
-pub(super) fn offset(at: Timestamp, mark: Timestamp) -> String {
+pub(crate) fn offset(at: Timestamp, mark: Timestamp) -> String {
     let (sign, millis) = if at < mark {
         ('-', mark.millis_since(at))
     } else {
