@@ -5,7 +5,7 @@ mod event;
 
 use std::io::Write;
 
-use processing_unit::Change;
+use processing_unit::{Change, Named};
 
 use super::{Entry, Telling};
 use crate::output::plain;
@@ -60,6 +60,7 @@ impl<W: Write> Text<W> {
             }
             (Change::Auction(change), Some(Of::Auction(text))) => Ok(text.line(entry.at, change)),
             (Change::BoxOffice(change), Some(Of::Event(text))) => Ok(text.line(entry.at, change)),
+            (Change::Domain(Named(fact)), Some(Of::Event(text))) => Ok(text.fact(entry.at, fact)),
             (Change::WaitingRoom(_) | Change::Domain(_), _) => Ok(None),
             (Change::Auction(_) | Change::BoxOffice(_), _) => Err(gateway::NoBeginning.into()),
         }
@@ -92,7 +93,11 @@ impl<W: Write> Telling for Text<W> {
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::auction;
+    use grid_core::Timestamp;
+    use processing_unit::domains::Fact;
+    use processing_unit::{Currency, Moment, Money, auction};
+    use serde_json::json;
+    use uuid::Uuid;
 
     use super::*;
     use crate::replay::sample;
@@ -122,6 +127,45 @@ mod tests {
         let private = told(&sample::event(), true);
         assert!(private.contains("payment pay-1"), "{private}");
         assert!(!told(&sample::event(), false).contains("pay-1"));
+    }
+
+    #[test]
+    fn facts_of_the_declared_domains_are_told_by_their_names_alone() {
+        let [event, other, order, buyer, ticket] = [5, 6, 77, 88, 99].map(Uuid::from_u128);
+        let total = Money {
+            minor: 5_000,
+            currency: Currency::from_code("EUR").expect("known"),
+        };
+        let at = Moment::from(Timestamp::from_millis(sample::START_MS));
+        let ordered = |event| {
+            json!({"order": {"order_id": order, "event_id": event, "buyer": buyer, "ordered_at": at,
+                "seats": ["Floor-1-1"], "total": total, "stage": "open", "url": "https://pay.example/secret"}})
+        };
+        let let_in = json!({"event_id": event,
+            "admission": {"ticket_id": ticket, "seat": "Floor-1-1", "at": at, "by": buyer}});
+        let facts = [
+            json!({"Changed": ordered(event)}),
+            json!({"OwnChanged": ordered(event)}),
+            json!({"Changed": ordered(other)}),
+            json!({"LetIn": let_in}),
+        ];
+        let mut history = sample::event();
+        let last = history.last_mut().expect("something happened");
+        last.changes.extend((100..).zip(facts).map(|(seq, fact)| {
+            let fact = Fact::Tickets(serde_json::from_value(fact).expect("a fact of orders"));
+            (seq, Change::Domain(Named(fact)))
+        }));
+
+        let public = told(&history, false);
+        let added = public.strip_prefix(&told(&sample::event(), false));
+        let columns =
+            "2026-01-31 19:05:00.200Z      +00:04:59.200       37       2       6          ";
+        let expected = format!("{columns}  order changed\n{columns}  let in\n");
+        assert_eq!(added, Some(&*expected));
+        let private = told(&history, true);
+        let named = format!("order changed  (order {order})\n");
+        assert!(private.contains(&named), "{private}");
+        assert!(!private.contains("secret") && !private.contains(&buyer.to_string()));
     }
 
     #[test]

@@ -4,7 +4,8 @@ use std::fmt::Write as _;
 
 use grid_core::Timestamp;
 use processing_unit::box_office::{Change, NewEvent, ReleaseReason, SeatIndex, TicketEnd};
-use processing_unit::{Currency, HoldId, UserId};
+use processing_unit::domains::Fact;
+use processing_unit::{Currency, EventId, HoldId, UserId};
 
 use crate::clock;
 use crate::replay::seats::SeatBoard;
@@ -18,7 +19,7 @@ const HOLD_DIGITS: usize = 8;
 pub(super) struct EventText {
     name: String,
     place: String,
-    event_id: String,
+    event_id: EventId,
     on_sale_at: Timestamp,
     starts_at: Timestamp,
     currency: Currency,
@@ -33,7 +34,7 @@ impl EventText {
         Self {
             name: event.name.clone(),
             place: place.join(", "),
-            event_id: event.event_id.to_string(),
+            event_id: event.event_id,
             on_sale_at: event.on_sale_at,
             starts_at: event.starts_at,
             currency: event.currency,
@@ -150,22 +151,42 @@ impl EventText {
         Some(self.step(at, *hold, *buyer, &what))
     }
 
+    /// A fact of the declared domains as a line, if it is this event's. It is told by its name, and to the
+    /// host and staff with the keys of its records in SQL: nobody here knows what of its content may be shown.
+    pub(super) fn fact(&self, at: Timestamp, fact: &Fact) -> Option<String> {
+        let kind = fact.kind();
+        if kind.entity != self.event_id.0 {
+            return None;
+        }
+        let mut text = self.columns(at, "", &kind.name.replace('_', " "));
+        if self.is_private {
+            for record in fact.records() {
+                let key = record.key();
+                let name = format!("{} {}", key.kind, key.part);
+                let _ = write!(text, "  ({})", name.trim_end());
+            }
+        }
+        Some(text)
+    }
+
     fn step(&self, at: Timestamp, hold: HoldId, buyer: UserId, what: &str) -> String {
+        let mut text = self.columns(at, &hold.0.simple().to_string(), what);
+        if self.is_private {
+            let _ = write!(text, "  ({buyer})");
+        }
+        text
+    }
+
+    fn columns(&self, at: Timestamp, hold: &str, what: &str) -> String {
         let counts = self.board.counts();
-        let mut hold = hold.0.simple().to_string();
-        hold.truncate(HOLD_DIGITS);
-        let mut text = format!(
-            "{}  {:>17}  {:>7} {:>7} {:>7}  {hold}  {what}",
+        format!(
+            "{}  {:>17}  {:>7} {:>7} {:>7}  {hold:HOLD_DIGITS$.HOLD_DIGITS$}  {what}",
             clock::full(at),
             clock::offset(at, self.on_sale_at),
             counts.free,
             counts.held,
             counts.sold,
-        );
-        if self.is_private {
-            let _ = write!(text, "  ({buyer})");
-        }
-        text
+        )
     }
 
     fn named(&self, verb: &str, seats: &[SeatIndex]) -> String {
