@@ -9,7 +9,7 @@ pub use facts::SaleFacts;
 pub use rows::{WrittenBid, WrittenEvent, WrittenHold, WrittenItem, WrittenSeat, as_written};
 
 use async_recursion::async_recursion as boxed;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
@@ -43,7 +43,7 @@ read_by_name! {
 
 read_by_name! {
     /// An auction as written.
-    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
     #[expect(missing_docs, reason = "plain names; amounts in minor units")]
     pub struct WrittenAuction {
         pub auction_id: Uuid,
@@ -78,8 +78,8 @@ read_by_name! {
 }
 
 read_by_name! {
-    /// How something stands, as written.
-    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    /// How something stands, as written, and as the grid lists it.
+    #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
     #[expect(missing_docs, reason = "plain names")]
     pub struct WrittenRecord {
         pub kind: String,

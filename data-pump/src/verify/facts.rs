@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 
 use async_recursion::async_recursion as boxed;
 use futures_util::TryStreamExt;
-use processing_unit::Change;
-use processing_unit::box_office::Change as Fact;
+use processing_unit::box_office::{Change as Fact, SoldSeat};
+use processing_unit::{Change, HoldId};
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -66,59 +66,43 @@ struct Chain {
 }
 
 impl Chain {
-    fn contradiction(&mut self, place: (i64, i32), what: &str) {
+    /// A seat goes from one state to another, `None` being free; if it was in a third, that is a contradiction.
+    fn step(
+        &mut self,
+        (log_index, seq): (i64, i32),
+        (seat, what): (u32, &str),
+        from: Option<Seat>,
+        to: Option<Seat>,
+    ) {
+        let before = match to {
+            Some(state) => self.seats.insert(seat, state),
+            None => self.seats.remove(&seat),
+        };
+        if before == from {
+            return;
+        }
         self.facts.contradictions += 1;
         if self.facts.examples.len() < EXAMPLES_MAX {
-            let (log_index, seq) = place;
-            self.facts
-                .examples
-                .push(format!("{log_index}:{seq}: {what}"));
-        }
-    }
-
-    fn held(&mut self, place: (i64, i32), seat: u32, hold: Uuid) {
-        if let Some(before) = self.seats.insert(seat, Seat::Held(hold)) {
-            self.contradiction(place, &format!("seat {seat} is held, and was {before:?}"));
-        }
-    }
-
-    fn let_go(&mut self, place: (i64, i32), seat: u32, hold: Uuid) {
-        let before = self.seats.remove(&seat);
-        if before != Some(Seat::Held(hold)) {
-            self.contradiction(place, &format!("seat {seat} is let go, and was {before:?}"));
-        }
-    }
-
-    fn sold(&mut self, place: (i64, i32), (seat, ticket): (u32, Uuid), hold: Uuid) {
-        let before = self.seats.insert(seat, Seat::Sold(ticket));
-        if before != Some(Seat::Held(hold)) {
-            self.contradiction(place, &format!("seat {seat} is sold, and was {before:?}"));
-        }
-    }
-
-    fn ended(&mut self, place: (i64, i32), seat: u32, ticket: Uuid) {
-        let before = self.seats.remove(&seat);
-        if before != Some(Seat::Sold(ticket)) {
-            self.contradiction(
-                place,
-                &format!("seat {seat} is given back, and was {before:?}"),
-            );
+            let example = format!("{log_index}:{seq}: seat {seat} is {what}, and was {before:?}");
+            self.facts.examples.push(example);
         }
     }
 
     fn add(&mut self, place: (i64, i32), fact: &Fact) {
+        let held = |hold_id: &HoldId| Some(Seat::Held(hold_id.0));
+        let sold = |ticket: &SoldSeat| Some(Seat::Sold(ticket.ticket_id.0));
         match fact {
-            Fact::EventCreated { .. } | Fact::HoldLengthened { .. } => {}
+            Fact::EventCreated { .. } | Fact::HoldLengthened { .. } | Fact::EventMoved { .. } => {}
             Fact::SeatsHeld { hold_id, seats, .. } => {
                 self.facts.holds += 1;
                 for seat in seats {
-                    self.held(place, *seat, hold_id.0);
+                    self.step(place, (*seat, "held"), None, held(hold_id));
                 }
             }
             Fact::SeatsReleased { hold_id, seats, .. } => {
                 self.facts.releases += 1;
                 for seat in seats {
-                    self.let_go(place, *seat, hold_id.0);
+                    self.step(place, (*seat, "let go"), held(hold_id), None);
                 }
             }
             Fact::SeatsSold {
@@ -127,14 +111,13 @@ impl Chain {
                 self.facts.sales += 1;
                 self.facts.tickets += tickets.len() as u64;
                 for ticket in tickets {
-                    self.sold(place, (ticket.seat, ticket.ticket_id.0), hold_id.0);
+                    self.step(place, (ticket.seat, "sold"), held(hold_id), sold(ticket));
                 }
             }
-            Fact::EventMoved { .. } => {}
             Fact::TicketsEnded { tickets, .. } => {
                 self.facts.ended += tickets.len() as u64;
                 for ticket in tickets {
-                    self.ended(place, ticket.seat, ticket.ticket_id.0);
+                    self.step(place, (ticket.seat, "given back"), sold(ticket), None);
                 }
             }
         }
@@ -266,8 +249,8 @@ impl Verifier {
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::box_office::{self, ReleaseReason, SoldSeat};
-    use processing_unit::{EventId, HoldId, TicketId, UserId};
+    use processing_unit::box_office::{self, ReleaseReason};
+    use processing_unit::{EventId, TicketId, UserId};
 
     use super::*;
 

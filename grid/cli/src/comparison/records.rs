@@ -1,31 +1,23 @@
 //! How things stand in the domains that are declared once, such as balances of wallets: in the grid and in SQL.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use data_pump::verify::{Verifier, WrittenRecord};
-use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::database;
+use super::{EXAMPLES_MAX, RETRY_PAUSE, database};
 use crate::api::Api;
 use crate::cluster::ClusterStatus;
 
-const RETRY_PAUSE: Duration = Duration::from_millis(300);
-/// Records of one partition that are told one by one when they differ.
-const EXAMPLES_MAX: usize = 5;
-
-#[derive(Deserialize)]
-struct Recorded {
-    kind: String,
-    entity: Uuid,
-    part: String,
-    data: Value,
-}
-
 /// By kind, entity and part.
 type Records = BTreeMap<(String, Uuid, String), Value>;
+
+fn by_key(rows: Vec<WrittenRecord>) -> Records {
+    let keyed = |row: WrittenRecord| ((row.kind, row.entity, row.part), row.data);
+    rows.into_iter().map(keyed).collect()
+}
 
 /// Compares the records of all partitions until they are equal or time is up. Returns what differs.
 pub(crate) async fn compare_records(
@@ -37,15 +29,9 @@ pub(crate) async fn compare_records(
     for partition in ClusterStatus::ask(api).await?.partitions() {
         loop {
             let list = format!("/admin/v1/partitions/{partition}/records");
-            let grid: Vec<Recorded> = api.list(&list).await?;
-            let grid = grid.into_iter();
-            let grid: Records = grid
-                .map(|row| ((row.kind, row.entity, row.part), row.data))
-                .collect();
+            let grid = by_key(api.list(&list).await?);
             let sql = verifier.records(partition).await;
-            let sql = sql.map_err(|error| database(&error))?.into_iter();
-            let key = |row: WrittenRecord| ((row.kind, row.entity, row.part), row.data);
-            let sql: Records = sql.map(key).collect();
+            let sql = by_key(sql.map_err(|error| database(&error))?);
             if grid == sql || Instant::now() > deadline {
                 all.extend(differences(&grid, &sql));
                 break;

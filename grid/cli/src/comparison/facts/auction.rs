@@ -1,6 +1,7 @@
 //! Auctions, their bids, and who placed those.
 
 use data_pump::verify::{DatabaseError, Verifier, WrittenAuction};
+use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;
@@ -23,10 +24,10 @@ struct AuctionView {
     minimum_next: Money,
     estimate: Option<EstimateView>,
     details: Option<Value>,
-    bids: u32,
+    bids: i32,
     start_time: String,
     end_time: String,
-    extensions: u32,
+    extensions: i32,
     outcome: Option<OutcomeView>,
 }
 
@@ -50,33 +51,12 @@ struct Bidder {
     bidder_id: Uuid,
 }
 
-/// An auction without its bids; amounts in minor units.
-struct Auction {
-    item_id: Uuid,
-    host: Uuid,
-    title: String,
-    category: String,
-    currency: String,
-    status: String,
-    starting_price: i64,
-    current_price: Option<i64>,
-    minimum_next: i64,
-    estimate: Option<(i64, i64)>,
-    details: Option<Value>,
-    standing: i64,
-    start_time: String,
-    end_time: String,
-    extensions: i64,
-    outcome: Option<String>,
-    winning_bid: Option<Uuid>,
-    winning_amount: Option<i64>,
-}
-
 impl AuctionView {
-    fn into_auction(self) -> anyhow::Result<Auction> {
+    /// As SQL should have it. What the grid does not tell here is left empty, and is no fact.
+    fn into_row(self) -> anyhow::Result<WrittenAuction> {
         let minor = |money: Option<&Money>| money.map(Money::minor).transpose();
-        let outcome = self.outcome.as_ref();
-        Ok(Auction {
+        let (estimate, outcome) = (self.estimate.as_ref(), self.outcome.as_ref());
+        Ok(WrittenAuction {
             item_id: self.item_id,
             host: self.host_id,
             title: self.title,
@@ -86,80 +66,52 @@ impl AuctionView {
             starting_price: self.starting_price.minor()?,
             current_price: minor(self.current_price.as_ref())?,
             minimum_next: self.minimum_next.minor()?,
-            estimate: match &self.estimate {
-                Some(estimate) => Some((estimate.low.minor()?, estimate.high.minor()?)),
-                None => None,
-            },
+            estimate_low: minor(estimate.map(|estimate| &estimate.low))?,
+            estimate_high: minor(estimate.map(|estimate| &estimate.high))?,
             details: self.details,
-            standing: self.bids.into(),
-            start_time: self.start_time,
-            end_time: self.end_time,
-            extensions: self.extensions.into(),
+            standing: self.bids,
+            start_ms: self.start_time.parse::<Timestamp>()?.as_millisecond(),
+            end_ms: self.end_time.parse::<Timestamp>()?.as_millisecond(),
+            extensions: self.extensions,
             outcome: outcome.map(|outcome| match outcome.sold {
                 true => "sold".to_owned(),
                 false => outcome.reason.clone().unwrap_or_default(),
             }),
             winning_bid: outcome.and_then(|outcome| outcome.bid_id),
             winning_amount: minor(outcome.and_then(|outcome| outcome.amount.as_ref()))?,
+            ..WrittenAuction::default()
         })
     }
 }
 
-impl From<WrittenAuction> for Auction {
-    fn from(written: WrittenAuction) -> Self {
-        Self {
-            item_id: written.item_id,
-            host: written.host,
-            title: written.title,
-            category: written.category,
-            currency: written.currency,
-            status: written.status,
-            starting_price: written.starting_price,
-            current_price: written.current_price,
-            minimum_next: written.minimum_next,
-            estimate: written.estimate_low.zip(written.estimate_high),
-            details: written.details,
-            standing: written.standing.into(),
-            start_time: time(written.start_ms),
-            end_time: time(written.end_ms),
-            extensions: written.extensions.into(),
-            outcome: written.outcome,
-            winning_bid: written.winning_bid,
-            winning_amount: written.winning_amount,
-        }
-    }
+fn or_none(value: Option<impl ToString>) -> String {
+    value.map_or(NONE.to_owned(), |value| value.to_string())
 }
 
-impl Auction {
-    fn into_facts(self) -> Facts {
-        let or_none = |value: Option<String>| value.unwrap_or(NONE.to_owned());
-        let number = |number: Option<i64>| or_none(number.map(|number| number.to_string()));
-        let estimate = self.estimate.map(|(low, high)| format!("{low} to {high}"));
-        let winning_bid = self.winning_bid.map(|bid| bid.to_string());
-        named([
-            ("the item", self.item_id.to_string()),
-            ("the host", self.host.to_string()),
-            ("the title", self.title),
-            ("the category", self.category),
-            ("the currency", self.currency),
-            ("the status", self.status),
-            ("the starting price", self.starting_price.to_string()),
-            ("the highest bid", number(self.current_price)),
-            ("the least next bid", self.minimum_next.to_string()),
-            ("the estimate", or_none(estimate)),
-            (
-                "the details",
-                or_none(self.details.map(|details| details.to_string())),
-            ),
-            ("the number of standing bids", self.standing.to_string()),
-            ("the start", self.start_time),
-            ("the end", self.end_time),
-            ("the number of extensions", self.extensions.to_string()),
-            ("the outcome", or_none(self.outcome)),
-            ("the winning bid", or_none(winning_bid)),
-            ("the winning amount", number(self.winning_amount)),
-        ])
-    }
+/// An auction without its bids.
+fn terms(row: WrittenAuction) -> Facts {
+    let estimate = row.estimate_low.zip(row.estimate_high);
+    let estimate = estimate.map(|(low, high)| format!("{low} to {high}"));
+    named([
+        ("the item", row.item_id.to_string()),
+        ("the host", row.host.to_string()),
+        ("the title", row.title),
+        ("the category", row.category),
+        ("the currency", row.currency),
+        ("the status", row.status),
+        ("the starting price", row.starting_price.to_string()),
+        ("the highest bid", or_none(row.current_price)),
+        ("the least next bid", row.minimum_next.to_string()),
+        ("the estimate", or_none(estimate)),
+        ("the details", or_none(row.details)),
+        ("the number of standing bids", row.standing.to_string()),
+        ("the start", time(row.start_ms)),
+        ("the end", time(row.end_ms)),
+        ("the number of extensions", row.extensions.to_string()),
+        ("the outcome", or_none(row.outcome)),
+        ("the winning bid", or_none(row.winning_bid)),
+        ("the winning amount", or_none(row.winning_amount)),
+    ])
 }
 
 /// By whom is a fact apart, since the grid tells it apart.
@@ -178,7 +130,7 @@ fn bid(facts: &mut Facts, bid_id: Uuid, of: &str, amount: i64, at: &str, withdra
 pub(super) async fn in_grid(api: &Api, auction_id: Uuid) -> anyhow::Result<Facts> {
     let path = format!("/v1/auctions/{auction_id}");
     let view: AuctionView = api.get(&path).await?;
-    let mut facts = view.into_auction()?.into_facts();
+    let mut facts = terms(view.into_row()?);
     let bids: Vec<BidView> = api.list(&format!("{path}/bids")).await?;
     for placed in bids {
         let amount = placed.amount.minor()?;
@@ -199,7 +151,7 @@ pub(super) async fn in_sql(
     let Some(written) = verifier.auction(auction_id).await? else {
         return Ok(Facts::new());
     };
-    let mut facts = Auction::from(written).into_facts();
+    let mut facts = terms(written);
     for row in verifier.bids(auction_id).await? {
         let (of, at) = (alias_of(row.alias.cast_unsigned()), time(row.at_ms));
         bid(&mut facts, row.bid_id, &of, row.amount, &at, row.withdrawn);
