@@ -79,6 +79,19 @@ pub(crate) fn pump(status: &NodeStatus) -> Option<AttachedPump> {
     serde_json::from_value(attached.clone()).ok()
 }
 
+/// The partition writers that are at work on these nodes, each with its node.
+pub(crate) fn active_writers<'a>(
+    statuses: impl Iterator<Item = &'a NodeStatus>,
+) -> Vec<(u64, WriterStatus)> {
+    let of_node = |status: &NodeStatus| {
+        let node = status.node_id;
+        let writers = pump(status).into_iter().flat_map(|pump| pump.writers);
+        writers.map(move |writer| (node, writer))
+    };
+    let writers = statuses.flat_map(of_node);
+    writers.filter(|(_, writer)| writer.active).collect()
+}
+
 /// The services outside that a node asks; none from a node that does not say.
 pub(crate) fn outside(status: &NodeStatus) -> Vec<OutsideService> {
     let attached = status.attached.get(ATTACHED_OUTSIDE).cloned();

@@ -7,7 +7,7 @@ use comfy_table::{Cell, Color};
 use data_pump::database::explain;
 use data_pump::verify::{DatabaseError, DeadLetter, Verifier, WrittenCheckpoint};
 use grid::health::{HealthState, NodeHealth, PartitionHealth};
-use grid::{ClockJump, GatewayEntry, NodeReport, NodeStatus};
+use grid::{ClockJump, GatewayEntry, NodeReport};
 use grid_core::PartitionId;
 use serde::Serialize;
 
@@ -351,18 +351,7 @@ fn gateways(gateways: &[GatewayEntry]) -> String {
 
 /// What the pumps of all nodes say.
 fn pump_text(cluster: &ClusterStatus, database: &Written) -> String {
-    let writers: Vec<(u64, data_pump::pump::WriterStatus)> = cluster
-        .statuses()
-        .flat_map(|status: &NodeStatus| {
-            let writers = cluster::pump(status).map(|pump| pump.writers);
-            let node = status.node_id;
-            writers
-                .into_iter()
-                .flatten()
-                .map(move |writer| (node, writer))
-        })
-        .filter(|(_, writer)| writer.active)
-        .collect();
+    let writers = cluster::active_writers(cluster.statuses());
     let mut text = match (database.state, &database.error) {
         ("running", _) => format!(
             "database: running, {} changes parked\n",

@@ -4,13 +4,10 @@ use data_pump::pump::WriterStatus;
 
 use super::facts::{Facts, node_list};
 use super::{Finding, Severity};
+use crate::cluster::active_writers;
 
 pub(super) fn check(facts: &Facts, findings: &mut Vec<Finding>) {
-    let active: Vec<(u64, WriterStatus)> = facts
-        .pumps()
-        .flat_map(|(node, pump)| pump.writers.into_iter().map(move |writer| (node, writer)))
-        .filter(|(_, writer)| writer.active)
-        .collect();
+    let active = active_writers(facts.statuses().map(|(_, status)| status));
     findings.extend(edited(&active));
     findings.extend(unsigned(&active));
 }

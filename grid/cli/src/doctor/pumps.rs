@@ -6,6 +6,7 @@ use grid::{BacklogState, BacklogStatus};
 use super::database;
 use super::facts::{DatabaseFacts, Facts, node_list};
 use super::{Finding, Severity};
+use crate::cluster::active_writers;
 
 /// A change that waits longer than this to be written makes the pump late.
 const BEHIND_MS_MAX: u64 = 10_000;
@@ -18,11 +19,7 @@ const EXAMPLES_MAX: usize = 4;
 pub(super) type Active = (u64, WriterStatus);
 
 pub(super) fn check(facts: &Facts, findings: &mut Vec<Finding>) {
-    let active: Vec<Active> = facts
-        .pumps()
-        .flat_map(|(node, pump)| pump.writers.into_iter().map(move |writer| (node, writer)))
-        .filter(|(_, writer)| writer.active)
-        .collect();
+    let active = active_writers(facts.statuses().map(|(_, status)| status));
     findings.extend(dead_lettered(facts, &active));
     findings.extend(backlog(facts));
     let unusable = database::unusable(facts, &active);

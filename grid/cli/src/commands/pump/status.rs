@@ -97,18 +97,7 @@ pub(crate) async fn run(context: &Context, args: &StatusArgs) -> anyhow::Result<
             (Vec::new(), Vec::new(), Some(error))
         }
     };
-    let writers: Vec<(u64, WriterStatus)> = cluster
-        .statuses()
-        .flat_map(|status| {
-            let writers = cluster::pump(status).map(|pump| pump.writers);
-            let node = status.node_id;
-            writers
-                .into_iter()
-                .flatten()
-                .map(move |writer| (node, writer))
-        })
-        .filter(|(_, writer)| writer.active)
-        .collect();
+    let writers = cluster::active_writers(cluster.statuses());
     let partitions = cluster
         .partitions()
         .into_iter()
