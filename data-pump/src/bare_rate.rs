@@ -26,16 +26,8 @@ const CONNECTIONS_MAX: u32 = 16;
 /// As long as that of an ordinary change.
 const PAYLOAD: &str = r#"{"BoxOffice": {"SeatsHeld": {"buyer": "7f1c", "seats": [17], "expires_at": 1760000000000}}}"#;
 
-/// What came of a measurement.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct BareRate {
-    /// Connections that wrote at the same time.
-    pub connections: u32,
-    /// Changes a second, each an event's row and a seat's.
-    pub changes_per_s: f64,
-}
-
-/// Writes for about `duration` over so many connections, at most 16.
+/// Writes for about `duration` over so many connections, at most 16, and returns the changes a second: each
+/// is an event's row and a seat's.
 ///
 /// # Errors
 /// When the database is away or refuses. Retry, or read what it says.
@@ -44,7 +36,7 @@ pub async fn measure(
     database_url: &str,
     connections: u32,
     duration: Duration,
-) -> Result<BareRate, sqlx::Error> {
+) -> Result<f64, sqlx::Error> {
     let connections = connections.clamp(1, CONNECTIONS_MAX);
     let address = Address::parse(database_url)?;
     let schema = format!("bare_rate_{}", std::process::id());
@@ -55,10 +47,7 @@ pub async fn measure(
     let changes_per_s = measured?;
     dropped?;
     owner.close().await?;
-    Ok(BareRate {
-        connections,
-        changes_per_s,
-    })
+    Ok(changes_per_s)
 }
 
 async fn execute(connection: &mut PgConnection, sql: String) -> Result<(), sqlx::Error> {

@@ -143,7 +143,7 @@ impl Desk<'_> {
                 duration,
             } => {
                 let rate = bare_rate::measure(&self.url()?, connections, duration).await;
-                done(read(rate)?.changes_per_s)
+                done(read(rate)?)
             }
         }
     }
