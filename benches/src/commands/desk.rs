@@ -40,8 +40,5 @@ pub(super) async fn run(context: &Context, args: &DeskArgs) -> anyhow::Result<()
     };
     let asked = desk::run(context.output, &plan, &api).await?;
     asked.print(context.output)?;
-    match asked.is_ok() {
-        true => Ok(()),
-        false => Err(Failure::Reported.into()),
-    }
+    Failure::reported_unless(asked.is_ok())
 }

@@ -290,49 +290,31 @@ impl CommonArgs {
 /// Loads, checks, reports.
 pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Result<()> {
     match &command {
-        LoadCommand::Watch(args) => return watch::watch(context, args).await,
-        LoadCommand::Storm(args) => return watch::storm(context, args).await,
-        LoadCommand::Watchers(args) => return watch::watchers(args).await,
-        LoadCommand::BareWriter(args) => return watch::bare_writer(args),
-        LoadCommand::Neighbours(args) => return neighbours::run(context, args).await,
-        LoadCommand::Transfers(args) => return transfers::run(context, args).await,
-        LoadCommand::Payments(args) => return payments::run(context, args).await,
-        LoadCommand::Desk(args) => return desk::run(context, args).await,
-        _ => {}
-    }
-    let api = context.api()?;
-    let report = match &command {
-        LoadCommand::Onsale(args) => run_onsale(context, &api, args).await?,
-        LoadCommand::Bidding(args) => run_bidding(context, &api, args).await?,
-        LoadCommand::Rush(args) => return rush::run(context, args).await,
-        LoadCommand::Overload(args) => return run_overload(context, &api, args).await,
-        LoadCommand::Faults(args) => return scenarios::faults(context, args).await,
-        LoadCommand::Restart(args) => return scenarios::restart(context, args).await,
-        LoadCommand::Scale(args) => return scenarios::scale(context, args).await,
-        LoadCommand::Idle(args) => return run_idle(context, &api, args).await,
-        LoadCommand::Snapshot(args) => return scenarios::snapshot(context, args).await,
-        LoadCommand::Recovery(args) => return scenarios::recovery(context, args).await,
-        LoadCommand::PumpLag(args) => return pump_loads::lag(context, args).await,
-        LoadCommand::PumpFaults(args) => return pump_loads::faults(context, args).await,
-        LoadCommand::DatabaseAway(args) => return pump_loads::away(context, args).await,
-        LoadCommand::Watch(_)
-        | LoadCommand::Storm(_)
-        | LoadCommand::Neighbours(_)
-        | LoadCommand::Transfers(_)
-        | LoadCommand::Desk(_)
-        | LoadCommand::Payments(_)
-        | LoadCommand::Watchers(_)
-        | LoadCommand::BareWriter(_) => return Ok(()),
-    };
-    report.print(context.output)?;
-    if report.is_ok() {
-        Ok(())
-    } else {
-        Err(Failure::Reported.into())
+        LoadCommand::Onsale(args) => run_onsale(context, &context.api()?, args).await,
+        LoadCommand::Bidding(args) => run_bidding(context, &context.api()?, args).await,
+        LoadCommand::Overload(args) => run_overload(context, &context.api()?, args).await,
+        LoadCommand::Idle(args) => run_idle(context, &context.api()?, args).await,
+        LoadCommand::Rush(args) => rush::run(context, args).await,
+        LoadCommand::Neighbours(args) => neighbours::run(context, args).await,
+        LoadCommand::Transfers(args) => transfers::run(context, args).await,
+        LoadCommand::Payments(args) => payments::run(context, args).await,
+        LoadCommand::Desk(args) => desk::run(context, args).await,
+        LoadCommand::Faults(args) => scenarios::faults(context, args).await,
+        LoadCommand::Restart(args) => scenarios::restart(context, args).await,
+        LoadCommand::Scale(args) => scenarios::scale(context, args).await,
+        LoadCommand::Snapshot(args) => scenarios::snapshot(context, args).await,
+        LoadCommand::Recovery(args) => scenarios::recovery(context, args).await,
+        LoadCommand::PumpLag(args) => pump_loads::lag(context, args).await,
+        LoadCommand::PumpFaults(args) => pump_loads::faults(context, args).await,
+        LoadCommand::DatabaseAway(args) => pump_loads::away(context, args).await,
+        LoadCommand::Watch(args) => watch::watch(context, args).await,
+        LoadCommand::Storm(args) => watch::storm(context, args).await,
+        LoadCommand::Watchers(args) => watch::watchers(args).await,
+        LoadCommand::BareWriter(args) => watch::bare_writer(args),
     }
 }
 
-async fn run_onsale(context: &Context, api: &Api, args: &OnsaleArgs) -> anyhow::Result<Report> {
+async fn run_onsale(context: &Context, api: &Api, args: &OnsaleArgs) -> anyhow::Result<()> {
     let common = &args.common;
     let event_id = match args.event {
         Some(event_id) => event_id,
@@ -381,10 +363,11 @@ async fn run_onsale(context: &Context, api: &Api, args: &OnsaleArgs) -> anyhow::
         }
         report.add(run);
     }
-    Ok(report)
+    report.print(context.output)?;
+    Failure::reported_unless(report.is_ok())
 }
 
-async fn run_bidding(context: &Context, api: &Api, args: &BiddingArgs) -> anyhow::Result<Report> {
+async fn run_bidding(context: &Context, api: &Api, args: &BiddingArgs) -> anyhow::Result<()> {
     let common = &args.common;
     let seed = random_uuid()?.as_u128() as u64;
     let mut report = Report::new("bid", "bids");
@@ -400,7 +383,8 @@ async fn run_bidding(context: &Context, api: &Api, args: &BiddingArgs) -> anyhow
         }
         report.add(run);
     }
-    Ok(report)
+    report.print(context.output)?;
+    Failure::reported_unless(report.is_ok())
 }
 
 async fn run_overload(context: &Context, api: &Api, args: &OverloadArgs) -> anyhow::Result<()> {
@@ -427,10 +411,7 @@ async fn run_overload(context: &Context, api: &Api, args: &OverloadArgs) -> anyh
     };
     let report = overload::run(context.output, &plan, api, &context.data_dir, &event, &map).await?;
     report.print(context.output)?;
-    match report.ok {
-        true => Ok(()),
-        false => Err(Failure::Reported.into()),
-    }
+    Failure::reported_unless(report.ok)
 }
 
 async fn run_idle(context: &Context, api: &Api, args: &IdleArgs) -> anyhow::Result<()> {

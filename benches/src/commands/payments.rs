@@ -179,10 +179,7 @@ pub(super) async fn run(context: &Context, args: &PaymentsArgs) -> anyhow::Resul
         None => sell(&stage, offer).await?,
     };
     context.output.result(&sold, || sold.text())?;
-    match sold.ok {
-        true => Ok(()),
-        false => Err(Failure::Reported.into()),
-    }
+    Failure::reported_unless(sold.ok)
 }
 
 async fn sell(stage: &Stage<'_>, offer: Offer) -> anyhow::Result<Sold> {

@@ -156,8 +156,5 @@ fn print(context: &Context, rounds: &[Played<Away>]) -> anyhow::Result<()> {
         ));
         text
     })?;
-    match ok {
-        true => Ok(()),
-        false => Err(Failure::Reported.into()),
-    }
+    Failure::reported_unless(ok)
 }

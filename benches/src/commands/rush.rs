@@ -84,10 +84,7 @@ pub(crate) async fn run(context: &Context, args: &RushArgs) -> anyhow::Result<()
     };
     let report = crowd::run(context.output, &plan, &api).await?;
     context.output.result(&report, || text(&report))?;
-    match report["ok"].as_bool() {
-        Some(true) => Ok(()),
-        _ => Err(Failure::Reported.into()),
-    }
+    Failure::reported_unless(report["ok"] == true)
 }
 
 fn text(report: &Value) -> String {

@@ -282,10 +282,7 @@ async fn finish<T: Story>(
 ) -> anyhow::Result<()> {
     self::check(context, api, check, &mut played).await?;
     played.print(context.output)?;
-    match played.ok {
-        true => Ok(()),
-        false => Err(Failure::Reported.into()),
-    }
+    Failure::reported_unless(played.ok)
 }
 
 /// Checks what was acknowledged.

@@ -50,8 +50,5 @@ pub(super) async fn run(context: &Context, args: &TransfersArgs) -> anyhow::Resu
     };
     let transferred = transfers::run(context.output, &plan, &api, context.user).await?;
     transferred.print(context.output)?;
-    match transferred.is_ok() {
-        true => Ok(()),
-        false => Err(Failure::Reported.into()),
-    }
+    Failure::reported_unless(transferred.is_ok())
 }

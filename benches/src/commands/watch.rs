@@ -118,10 +118,7 @@ pub(crate) async fn watch(context: &Context, args: &WatchArgs) -> anyhow::Result
     };
     let watched = watch::run(context.output, &plan, &context.api()?).await?;
     watched.print(context.output)?;
-    match watched.ok {
-        true => Ok(()),
-        false => Err(Failure::Reported.into()),
-    }
+    Failure::reported_unless(watched.ok)
 }
 
 /// Cuts many off.
@@ -134,10 +131,7 @@ pub(crate) async fn storm(context: &Context, args: &StormArgs) -> anyhow::Result
     };
     let stormed = storm::run(context.output, &plan, &context.api()?).await?;
     stormed.print(context.output)?;
-    match stormed.ok {
-        true => Ok(()),
-        false => Err(Failure::Reported.into()),
-    }
+    Failure::reported_unless(stormed.ok)
 }
 
 /// Is one of the processes.

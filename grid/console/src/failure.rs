@@ -79,6 +79,17 @@ pub struct Told {
 pub const NODE_REMOVED: u8 = 8;
 
 impl Failure {
+    /// How a command ends that has printed its verdict.
+    ///
+    /// # Errors
+    /// [`Self::Reported`] where that was not good.
+    pub fn reported_unless(is_ok: bool) -> anyhow::Result<()> {
+        match is_ok {
+            true => Ok(()),
+            false => Err(Self::Reported.into()),
+        }
+    }
+
     fn exit_code(&self) -> u8 {
         match self {
             Self::Reported | Self::Refused { .. } => 1,

@@ -32,11 +32,7 @@ pub(crate) async fn run(context: &Context, DoctorArgs {}: DoctorArgs) -> anyhow:
         findings,
     };
     context.output.result(&report, || text(&report))?;
-    if report.ok {
-        Ok(())
-    } else {
-        Err(Failure::Reported.into())
-    }
+    Failure::reported_unless(report.ok)
 }
 
 fn text(report: &Report) -> String {

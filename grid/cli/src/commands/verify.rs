@@ -115,11 +115,7 @@ pub(crate) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<(
         differences,
     };
     context.output.result(&verdict, || text(&verdict))?;
-    if verdict.ok {
-        Ok(())
-    } else {
-        Err(Failure::Reported.into())
-    }
+    Failure::reported_unless(verdict.ok)
 }
 
 async fn compare_replicas(

@@ -202,8 +202,5 @@ async fn proof(context: &Context, event_id: &str) -> anyhow::Result<()> {
             grouped(proof.early.into()),
         )
     })?;
-    match proof.ok {
-        true => Ok(()),
-        false => Err(Failure::Reported.into()),
-    }
+    Failure::reported_unless(proof.ok)
 }

@@ -60,11 +60,7 @@ pub(super) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<(
     .map_err(Cause::failure)?;
     bar.finish_and_clear();
     context.output.result(&report, || text(&report))?;
-    if report.ok {
-        Ok(())
-    } else {
-        Err(Failure::Reported.into())
-    }
+    Failure::reported_unless(report.ok)
 }
 
 /// Roots that were kept elsewhere.

@@ -220,11 +220,7 @@ async fn retry(context: &Context, args: &RetryArgs) -> anyhow::Result<()> {
     let ok = retried.iter().all(|retried| retried.left == 0);
     let document = json!({"ok": ok, "entities": retried});
     context.output.result(&document, || retry_text(&retried))?;
-    if ok {
-        Ok(())
-    } else {
-        Err(Failure::Reported.into())
-    }
+    Failure::reported_unless(ok)
 }
 
 fn retry_text(retried: &[Retried]) -> String {

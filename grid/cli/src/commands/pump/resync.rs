@@ -149,11 +149,7 @@ pub(super) async fn run(context: &Context, args: &ResyncArgs) -> anyhow::Result<
     comparison.verifier.pause().await;
     comparison.release().await;
     context.output.result(&document, || text(&document))?;
-    if document.ok {
-        Ok(())
-    } else {
-        Err(Failure::Reported.into())
-    }
+    Failure::reported_unless(document.ok)
 }
 
 impl Comparison<'_> {
