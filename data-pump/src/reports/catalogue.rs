@@ -59,41 +59,48 @@ pub enum Chart {
     },
 }
 
+/// A report whose SQL is in the file of its name, which nothing narrows and which makes no picture.
+macro_rules! plain {
+    ($name:literal) => {
+        Report {
+            name: $name,
+            description: "",
+            by_event: false,
+            by_auction: false,
+            time_column: None,
+            chart: None,
+            sql: include_str!(concat!("../../reports/", $name, ".sql")),
+        }
+    };
+}
+
 /// Every report.
 pub const REPORTS: &[Report] = &[
     Report {
-        name: "sales_by_event",
         description: "seats sold, held and free, buyers and revenue of every event",
         by_event: true,
-        by_auction: false,
-        time_column: None,
         chart: Some(Chart::Bars {
             labels: &["name"],
             values: &["sold", "held", "available"],
             unit: "seats",
             same: None,
         }),
-        sql: include_str!("../../reports/sales_by_event.sql"),
+        ..plain!("sales_by_event")
     },
     Report {
-        name: "sales_by_section",
         description: "the same by section, with its price",
         by_event: true,
-        by_auction: false,
-        time_column: None,
         chart: Some(Chart::Bars {
             labels: &["event", "section"],
             values: &["sold", "held", "available"],
             unit: "seats",
             same: None,
         }),
-        sql: include_str!("../../reports/sales_by_section.sql"),
+        ..plain!("sales_by_section")
     },
     Report {
-        name: "sales_by_minute",
         description: "tickets and revenue of every event, minute by minute",
         by_event: true,
-        by_auction: false,
         time_column: Some("minute"),
         chart: Some(Chart::Timeline {
             at: "minute",
@@ -101,103 +108,72 @@ pub const REPORTS: &[Report] = &[
             series: "event",
             id: "event_id",
         }),
-        sql: include_str!("../../reports/sales_by_minute.sql"),
+        ..plain!("sales_by_minute")
     },
     Report {
-        name: "revenue_by_price",
         description: "revenue by event, section and price, the largest first",
         by_event: true,
-        by_auction: false,
-        time_column: None,
         chart: Some(Chart::Bars {
             labels: &["event", "section", "price"],
             values: &["revenue"],
             unit: "revenue",
             same: Some("currency"),
         }),
-        sql: include_str!("../../reports/revenue_by_price.sql"),
+        ..plain!("revenue_by_price")
     },
     Report {
-        name: "hold_to_sale",
         description: "what became of holds, and how long buyers took to pay",
         by_event: true,
-        by_auction: false,
-        time_column: None,
         chart: Some(Chart::Bars {
             labels: &["event"],
             values: &["confirmed", "released", "expired", "running"],
             unit: "holds",
             same: None,
         }),
-        sql: include_str!("../../reports/hold_to_sale.sql"),
+        ..plain!("hold_to_sale")
     },
     Report {
-        name: "unsold_seats",
         description: "every seat without a ticket, with its price",
         by_event: true,
-        by_auction: false,
-        time_column: None,
-        chart: None,
-        sql: include_str!("../../reports/unsold_seats.sql"),
+        ..plain!("unsold_seats")
     },
     Report {
-        name: "seat_occupancy",
         description: "a map of every row: # sold, + held, . free",
         by_event: true,
-        by_auction: false,
-        time_column: None,
-        chart: None,
-        sql: include_str!("../../reports/seat_occupancy.sql"),
+        ..plain!("seat_occupancy")
     },
     Report {
-        name: "purchase_log",
         description: "who bought what, when, for how much, with which payment; latest first",
         by_event: true,
-        by_auction: false,
         time_column: Some("sold_at"),
-        chart: None,
-        sql: include_str!("../../reports/purchase_log.sql"),
+        ..plain!("purchase_log")
     },
     Report {
-        name: "purchase_attempts",
         description: "every try to hold, buy, give back or pass on, refused ones too, with its network address",
         by_event: true,
-        by_auction: false,
         time_column: Some("at"),
-        chart: None,
-        sql: include_str!("../../reports/purchase_attempts.sql"),
+        ..plain!("purchase_attempts")
     },
     Report {
-        name: "auction_results",
         description: "every auction: its outcome, highest bid and winner, latest first",
-        by_event: false,
         by_auction: true,
         time_column: Some("ends_at"),
-        chart: None,
-        sql: include_str!("../../reports/auction_results.sql"),
+        ..plain!("auction_results")
     },
     Report {
-        name: "hammer_against_estimate",
         description: "ended auctions against their estimates",
-        by_event: false,
         by_auction: true,
         time_column: Some("ended_at"),
-        chart: None,
-        sql: include_str!("../../reports/hammer_against_estimate.sql"),
+        ..plain!("hammer_against_estimate")
     },
     Report {
-        name: "bid_history",
         description: "every bid in its order, by auction",
-        by_event: false,
         by_auction: true,
         time_column: Some("at"),
-        chart: None,
-        sql: include_str!("../../reports/bid_history.sql"),
+        ..plain!("bid_history")
     },
     Report {
-        name: "bids_by_minute",
         description: "bids of every auction, minute by minute",
-        by_event: false,
         by_auction: true,
         time_column: Some("minute"),
         chart: Some(Chart::Timeline {
@@ -206,86 +182,51 @@ pub const REPORTS: &[Report] = &[
             series: "title",
             id: "auction_id",
         }),
-        sql: include_str!("../../reports/bids_by_minute.sql"),
+        ..plain!("bids_by_minute")
     },
     Report {
-        name: "bidder_activity",
         description: "what every bidder bid, won and lost, the busiest first",
-        by_event: false,
-        by_auction: false,
         time_column: Some("last_bid_at"),
-        chart: None,
-        sql: include_str!("../../reports/bidder_activity.sql"),
+        ..plain!("bidder_activity")
     },
     Report {
-        name: "suspicious_bidding",
         description: "bidding that a person should look at, with the reason; no proof of anything",
-        by_event: false,
         by_auction: true,
         time_column: Some("at"),
-        chart: None,
-        sql: include_str!("../../reports/suspicious_bidding.sql"),
+        ..plain!("suspicious_bidding")
     },
     Report {
-        name: "waiting_rooms",
         description: "how many came to each waiting room, got in, bought and gave up",
         by_event: true,
-        by_auction: false,
-        time_column: None,
-        chart: None,
-        sql: include_str!("../../reports/waiting_rooms.sql"),
+        ..plain!("waiting_rooms")
     },
     Report {
-        name: "waiting_room_minutes",
         description: "the same minute by minute",
         by_event: true,
-        by_auction: false,
         time_column: Some("minute"),
-        chart: None,
-        sql: include_str!("../../reports/waiting_room_minutes.sql"),
+        ..plain!("waiting_room_minutes")
     },
     Report {
-        name: "wallet_balances",
         description: "what every person has in their wallets, the most first",
-        by_event: false,
-        by_auction: false,
-        time_column: None,
-        chart: None,
-        sql: include_str!("../../reports/wallet_balances.sql"),
+        ..plain!("wallet_balances")
     },
     Report {
-        name: "wallet_turnover",
         description: "what moved in wallets, by day and reason; latest first",
-        by_event: false,
-        by_auction: false,
         time_column: Some("day"),
-        chart: None,
-        sql: include_str!("../../reports/wallet_turnover.sql"),
+        ..plain!("wallet_turnover")
     },
     Report {
-        name: "trial_balance",
         description: "what every account of the books has; together zero in each currency",
-        by_event: false,
-        by_auction: false,
-        time_column: None,
-        chart: None,
-        sql: include_str!("../../reports/trial_balance.sql"),
+        ..plain!("trial_balance")
     },
     Report {
-        name: "broken_transfers",
         description: "money that left one wallet and never reached the other, or the reverse; none, unless parts of the \
                       grid were restored to different moments",
-        by_event: false,
-        by_auction: false,
         time_column: Some("at"),
-        chart: None,
-        sql: include_str!("../../reports/broken_transfers.sql"),
+        ..plain!("broken_transfers")
     },
     Report {
-        name: "desk_by_day",
         description: "what came of the requests to desks of the house, by day; latest first",
-        by_event: false,
-        by_auction: false,
         time_column: Some("day"),
         chart: Some(Chart::Bars {
             labels: &["day"],
@@ -293,22 +234,15 @@ pub const REPORTS: &[Report] = &[
             unit: "requests",
             same: Some("desk_id"),
         }),
-        sql: include_str!("../../reports/desk_by_day.sql"),
+        ..plain!("desk_by_day")
     },
     Report {
-        name: "desk_by_person",
         description: "who had how many requests at desks of the house, by day; latest first",
-        by_event: false,
-        by_auction: false,
         time_column: Some("day"),
-        chart: None,
-        sql: include_str!("../../reports/desk_by_person.sql"),
+        ..plain!("desk_by_person")
     },
     Report {
-        name: "slo_by_day",
         description: "how requests were served against what is promised, by day and kind; latest first",
-        by_event: false,
-        by_auction: false,
         time_column: Some("day"),
         chart: Some(Chart::Bars {
             labels: &["day", "kind"],
@@ -316,15 +250,10 @@ pub const REPORTS: &[Report] = &[
             unit: "requests",
             same: None,
         }),
-        sql: include_str!("../../reports/slo_by_day.sql"),
+        ..plain!("slo_by_day")
     },
     Report {
-        name: "pump_lag",
         description: "how far the database is written, by partition",
-        by_event: false,
-        by_auction: false,
-        time_column: None,
-        chart: None,
-        sql: include_str!("../../reports/pump_lag.sql"),
+        ..plain!("pump_lag")
     },
 ];
