@@ -316,10 +316,7 @@ pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Resu
 
 async fn run_onsale(context: &Context, api: &Api, args: &OnsaleArgs) -> anyhow::Result<()> {
     let common = &args.common;
-    let event_id = match args.event {
-        Some(event_id) => event_id,
-        None => latest_event(context, api).await?,
-    };
+    let event_id = chosen_event(context, api, args.event).await?;
     let event = EventView::read(api, event_id).await?;
     let seed = random_uuid()?.as_u128() as u64;
     let checked = if common.rate.is_some() {
@@ -391,10 +388,7 @@ async fn run_overload(context: &Context, api: &Api, args: &OverloadArgs) -> anyh
     if !(1.0..=1_000.0).contains(&args.factor) {
         return Err(Failure::Usage("--factor is between 1 and 1000".to_owned()).into());
     }
-    let event_id = match args.event {
-        Some(event_id) => event_id,
-        None => latest_event(context, api).await?,
-    };
+    let event_id = chosen_event(context, api, args.event).await?;
     let event = EventView::read(api, event_id).await?;
     let map = SeatMap::read(api, event_id).await?;
     let plan = OverloadPlan {
@@ -423,11 +417,14 @@ async fn run_idle(context: &Context, api: &Api, args: &IdleArgs) -> anyhow::Resu
     idle.print(output)
 }
 
-/// The sale imported last, or the only one.
-async fn latest_event(context: &Context, api: &Api) -> anyhow::Result<Uuid> {
+/// The sale that was named; otherwise the one imported last, or the only one.
+async fn chosen_event(context: &Context, api: &Api, named: Option<Uuid>) -> anyhow::Result<Uuid> {
     #[derive(Deserialize)]
     struct Listed {
         event_id: Uuid,
+    }
+    if let Some(event_id) = named {
+        return Ok(event_id);
     }
     let events: Vec<Listed> = api.list("/v1/events").await?;
     let remembered = context

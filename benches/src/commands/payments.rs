@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::json;
 use uuid::Uuid;
 
-use super::{CommonArgs, latest_event};
+use super::{CommonArgs, chosen_event};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::fault::Killed;
@@ -151,10 +151,7 @@ pub(super) async fn run(context: &Context, args: &PaymentsArgs) -> anyhow::Resul
         return Err(Failure::Usage(text.to_owned()).into());
     }
     let api = context.api()?;
-    let event_id = match args.event {
-        Some(event_id) => event_id,
-        None => latest_event(context, &api).await?,
-    };
+    let event_id = chosen_event(context, &api, args.event).await?;
     let event = EventView::read(&api, event_id).await?;
     if args.people.wallets > 0 && event.currency != "EUR" {
         let text = "--wallets needs a sale in EUR; name one with --event";

@@ -8,7 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::{latest_event, positive};
+use super::{chosen_event, positive};
 use crate::api::random_uuid;
 use crate::context::Context;
 use crate::crowd::{self, CrowdPlan};
@@ -49,10 +49,7 @@ pub(crate) struct RushArgs {
 pub(crate) async fn run(context: &Context, args: &RushArgs) -> anyhow::Result<()> {
     let api = context.api()?;
     let over = positive(args.over, "--over")?;
-    let event_id = match args.event {
-        Some(event_id) => event_id,
-        None => latest_event(context, &api).await?,
-    };
+    let event_id = chosen_event(context, &api, args.event).await?;
     let event = EventView::read(&api, event_id).await?;
     let map = SeatMap::read(&api, event_id).await?;
     let copy = create(&api, &event.copy(&map, 1, true)).await?;

@@ -8,7 +8,7 @@ use clap::Args;
 use jiff::SignedDuration;
 use uuid::Uuid;
 
-use super::{CheckArgs, latest_event, positive};
+use super::{CheckArgs, chosen_event, positive};
 use crate::api::{Api, random_uuid};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -219,10 +219,7 @@ pub(crate) async fn recovery(context: &Context, args: &RecoveryArgs) -> anyhow::
 impl ScenarioArgs {
     /// The sale whose seats are copied.
     pub(super) async fn event_id(&self, context: &Context, api: &Api) -> anyhow::Result<Uuid> {
-        match self.event {
-            Some(event_id) => Ok(event_id),
-            None => latest_event(context, api).await,
-        }
+        chosen_event(context, api, self.event).await
     }
 }
 
