@@ -1,6 +1,7 @@
 //! The writer against a real database: the fence, replay, a killed server, refused rows.
 
 mod catching_up;
+mod ended;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
