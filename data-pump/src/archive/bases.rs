@@ -1,6 +1,6 @@
 //! Archived states: when one is due, its chunks, and what may go because of it.
 //!
-//! Each function is one short transaction, so that the lanes have their turn in between. A state counts
+//! Each function is one short transaction, so that the partition writers have their turn in between. A state counts
 //! only once its row is there, which is written last and only for who still owns the partition; chunks
 //! without one are rubbish, and go before the next state is written.
 
@@ -34,28 +34,20 @@ pub(crate) struct Owner {
     pub(crate) epoch: i64,
 }
 
-/// What a partition's archive has, as far as it decides whether a state is due.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Extent {
-    first_index: Option<i64>,
-    entry_bytes: i64,
-    blocks: i64,
-    base_index: Option<i64>,
-    base_entry_bytes: Option<i64>,
-    base_blocks: Option<i64>,
-    /// When the last entry of the last state was made, or else the first one, in ms since the Unix epoch.
-    since_ms: Option<i64>,
+read_by_name! {
+    /// What a partition's archive has, as far as it decides whether a state is due.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+    struct Extent {
+        first_index: Option<i64>,
+        entry_bytes: i64,
+        blocks: i64,
+        base_index: Option<i64>,
+        base_entry_bytes: Option<i64>,
+        base_blocks: Option<i64>,
+        /// When the last entry of the last state was made, or else the first one, in ms since the Unix epoch.
+        since_ms: Option<i64>,
+    }
 }
-
-read_by_name!(Extent {
-    first_index,
-    entry_bytes,
-    blocks,
-    base_index,
-    base_entry_bytes,
-    base_blocks,
-    since_ms
-});
 
 impl Extent {
     /// The least index that a state must stand at, if one is due.
@@ -101,7 +93,7 @@ pub(crate) async fn due(
     Ok(extent.and_then(|extent| extent.due(policy)))
 }
 
-/// Whether the partition's lane has written, or at least opened it, in this term: from then on nobody else does.
+/// Whether the partition's writer has written, or at least opened it, in this term: from then on nobody else does.
 pub(crate) async fn is_open(
     connection: &mut PgConnection,
     owner: Owner,

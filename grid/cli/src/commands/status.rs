@@ -7,7 +7,7 @@ use comfy_table::{Cell, Color};
 use data_pump::database::explain;
 use data_pump::verify::{DatabaseError, DeadLetter, Verifier, WrittenCheckpoint};
 use grid::health::{HealthState, NodeHealth, PartitionHealth};
-use grid::{ClockJump, GatewayEntry, NodeReport, NodeStatus};
+use grid::{ClockJump, GatewayEntry, NodeReport};
 use grid_core::PartitionId;
 use serde::Serialize;
 
@@ -18,7 +18,7 @@ use crate::failure::Failure;
 use crate::output::{clear_screen, grouped, plain, table};
 use crate::supervise::refusal_in;
 
-/// The most parked changes that are counted one by one.
+/// The most dead-lettered changes that are counted one by one.
 const DEAD_LETTERS_MAX: u32 = 1_000;
 /// How long the database may take; the grid's own state is shown without it.
 const DATABASE_WAIT: Duration = Duration::from_secs(5);
@@ -351,15 +351,7 @@ fn gateways(gateways: &[GatewayEntry]) -> String {
 
 /// What the pumps of all nodes say.
 fn pump_text(cluster: &ClusterStatus, database: &Written) -> String {
-    let lanes: Vec<(u64, data_pump::pump::LaneStatus)> = cluster
-        .statuses()
-        .flat_map(|status: &NodeStatus| {
-            let lanes = cluster::pump(status).map(|pump| pump.lanes);
-            let node = status.node_id;
-            lanes.into_iter().flatten().map(move |lane| (node, lane))
-        })
-        .filter(|(_, lane)| lane.active)
-        .collect();
+    let writers = cluster::active_writers(cluster.statuses());
     let mut text = match (database.state, &database.error) {
         ("running", _) => format!(
             "database: running, {} changes parked\n",
@@ -368,19 +360,21 @@ fn pump_text(cluster: &ClusterStatus, database: &Written) -> String {
         (state, Some(error)) => format!("database: {state} ({error})\n"),
         (state, None) => format!("database: {state}\n"),
     };
-    if !lanes.is_empty() {
-        let behind = lanes.iter().filter_map(|(_, lane)| lane.behind_entries);
-        let oldest_ms = lanes.iter().map(|(_, lane)| lane.behind_ms).max();
+    if !writers.is_empty() {
+        let behind = writers
+            .iter()
+            .filter_map(|(_, writer)| writer.behind_entries);
+        let oldest_ms = writers.iter().map(|(_, writer)| writer.behind_ms).max();
         text.push_str(&format!(
             "pump: {} lanes write, {} entries behind, the oldest change waits {} ms\n",
-            lanes.len(),
+            writers.len(),
             grouped(behind.sum()),
             oldest_ms.unwrap_or(0)
         ));
     }
-    for (node, lane) in &lanes {
-        if let Some(error) = &lane.last_error {
-            let (partition, stuck) = (lane.partition, if lane.stuck { ", STUCK" } else { "" });
+    for (node, writer) in &writers {
+        if let Some(error) = &writer.last_error {
+            let (partition, stuck) = (writer.partition, if writer.stuck { ", STUCK" } else { "" });
             text.push_str(&format!(
                 "pump of partition {partition} on node {node}{stuck}: {error}\n"
             ));

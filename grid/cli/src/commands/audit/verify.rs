@@ -60,11 +60,7 @@ pub(super) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<(
     .map_err(Cause::failure)?;
     bar.finish_and_clear();
     context.output.result(&report, || text(&report))?;
-    if report.ok {
-        Ok(())
-    } else {
-        Err(Failure::Reported.into())
-    }
+    Failure::reported_unless(report.ok)
 }
 
 /// Roots that were kept elsewhere.
@@ -100,7 +96,7 @@ fn text(report: &Report) -> String {
             partition.partition.to_string(),
             format!("{} to {}", partition.from_index + 1, partition.to_index),
             grouped(partition.facts),
-            grouped(partition.parked_facts),
+            grouped(partition.dead_lettered_facts),
             grouped(partition.roots),
             grouped(partition.unsigned_facts),
             match partition.findings_in_all {
