@@ -338,7 +338,7 @@ pub struct PumpSettings {
     /// The most changes in one SQL transaction, which only a pump that catches up reaches: the more there
     /// are, the more of them are about the same seats. Default 10,000.
     pub batch_changes_max: usize,
-    /// How long a change waits for company in its transaction, for each lane that this node runs, at
+    /// How long a change waits for company in its transaction, for each partition that this node writes, at
     /// most 250 ms in all. Default 50 ms.
     pub flush_interval_ms: u64,
     /// SQL connections of the node's pump. Default 2; 1 for a database that allows only one.

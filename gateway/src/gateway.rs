@@ -47,7 +47,7 @@ const SHUTDOWN_TIMEOUT_MS: u64 = 5_000;
 
 /// Where a gateway lives.
 #[derive(Debug)]
-pub enum Place {
+pub enum Home {
     /// In a node's process. Operators reach the node, and by it the grid, through it.
     Node {
         /// The way to the node, and by it to the grid.
@@ -70,7 +70,7 @@ pub struct GatewayOptions {
     /// Another one for those who speak TLS.
     pub tls: Option<TlsOptions>,
     /// The grid, and the gateway's place in it.
-    pub place: Place,
+    pub home: Home,
     /// Its settings.
     pub settings: GatewaySettings,
     /// The secret Ed25519 key that ticket codes are signed with; the same on all gateways of a grid.
@@ -145,15 +145,15 @@ impl Gateway {
         let addresses = [Some(address), tls_address];
         let mut addresses = addresses.iter().flatten();
         let is_loopback = addresses.all(|address| address.ip().is_loopback());
-        let (client, admin) = match options.place {
-            Place::Node {
+        let (client, admin) = match options.home {
+            Home::Node {
                 client,
                 admin_token,
             } => {
                 let routing = client.routing();
                 (routing, Some(AdminGate::new(client, admin_token)))
             }
-            Place::Alone { client } => (client, None),
+            Home::Alone { client } => (client, None),
         };
         let random = |error: getrandom::Error| GatewayError::Io {
             what: "random bytes",

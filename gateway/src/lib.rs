@@ -11,7 +11,7 @@
 //! every command carries an idempotency key; every queue, cache and message is bounded; a client that is
 //! slow, silent or wrong costs itself, not others.
 //!
-//! It lives in a node's process, or in one of its own ([`Place`]) and then serves everything but operators.
+//! It lives in a node's process, or in one of its own ([`Home`]) and then serves everything but operators.
 //!
 //! What it deliberately does not do: decide anything about bids or seats, or keep state that matters (a
 //! gateway can be lost at any time).
@@ -44,7 +44,7 @@ pub use admin::{
     AdminToken, AdminTokenError, ErrandCourse, HistoryChange, HistoryEnd, HistoryLine, KnowsErrands,
 };
 pub use connection::tls::{TlsError, TlsOptions};
-pub use gateway::{Gateway, GatewayError, GatewayOptions, Place};
+pub use gateway::{Gateway, GatewayError, GatewayOptions, Home};
 pub use observe::{PurchaseNote, ServedRequests};
 pub use people::{
     AUDIT_LOG, IdentityKey, IdentityPublicKey, IdentityPublicKeyError, KeysError, Mode, TokenOrder,

@@ -1,4 +1,4 @@
-//! All domains of a partition, side by side: who carries an order out, reads a letter, answers a question, has its turn.
+//! All domains of a partition, side by side: who carries a command out, reads a letter, answers a question, has its turn.
 //!
 //! What there are is the [table](crate::domain::table). What clients can do with them, and who may, is one table in the gateway.
 
@@ -28,7 +28,7 @@ use unread::Unread;
 
 pub use crate::domain::message::{Audience, ErrandKind, FactKind, RecordKey};
 pub use crate::messages::{
-    Answer, Command, Done, Fact, Notice, Order, Own, Question, REFUSAL_CODES, Record, RecordData,
+    Answer, Command, Done, Fact, Issued, Notice, Own, Question, REFUSAL_CODES, Record, RecordData,
     Refusal, Task, UnreadLetters, read_task, write_result,
 };
 
@@ -37,7 +37,7 @@ const RECORDS_TOLD_MIN: usize = 1_000;
 
 macro_rules! states {
     ($($field:ident: $Space:ty = $Name:ident {
-        order $Order:ty => $apply:ident($($apply_with:ident),*) -> $Done:ty $(| $Refusal:ty)?,
+        command $Command:ty => $apply:ident($($apply_with:ident),*) -> $Done:ty $(| $Refusal:ty)?,
         $(question $Question:ty => $query:ident($($query_with:ident),*) -> $Answer:ty,)?
         $(fact $Fact:ty,)?
         $(letter $Letter:ident($Notice:ty) => $hear:ident($($hear_with:ident),*),)*
@@ -99,18 +99,18 @@ macro_rules! states {
                 true
             }
 
-            /// Carries out an order.
+            /// Carries out a command.
             ///
             /// # Errors
             /// A refusal: nothing was done.
             pub(crate) fn apply(
                 &mut self,
                 context: Context,
-                Command { by, order }: Command,
+                Issued { by, command }: Issued,
             ) -> Result<Done, Refusal> {
-                match order {
-                    $(Order::$Name(order) => {
-                        let done = self.$field.$apply(context, by, order $(, &mut self.$apply_with)*);
+                match command {
+                    $(Command::$Name(command) => {
+                        let done = self.$field.$apply(context, by, command $(, &mut self.$apply_with)*);
                         done.map(Done::$Name).map_err(Refusal::from)
                     })*
                 }

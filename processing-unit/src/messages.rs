@@ -65,7 +65,7 @@ macro_rules! wholes {
 
 macro_rules! messages {
     ($($field:ident: $Space:ty = $Name:ident {
-        order $Order:ty => $apply:ident($($apply_with:ident),*) -> $Done:ty $(| $Refusal:ty)?,
+        command $Command:ty => $apply:ident($($apply_with:ident),*) -> $Done:ty $(| $Refusal:ty)?,
         $(question $Question:ty => $query:ident($($query_with:ident),*) -> $Answer:ty,)?
         $(fact $Fact:ty,)?
         $(letter $Letter:ident($Notice:ty) => $hear:ident($($hear_with:ident),*),)*
@@ -75,7 +75,7 @@ macro_rules! messages {
     })*) => {
         wholes! {
             /// What somebody wants to be done.
-            Order: message::Order { $($Name($Order),)* }
+            Command: message::Command { $($Name($Command),)* }
 
             /// Why nothing was done.
             #[derive(thiserror::Error)]
@@ -263,7 +263,7 @@ where
 }
 
 // What clients send is one struct each.
-impl<T: message::Sent> From<T> for Order
+impl<T: message::Sent> From<T> for Command
 where
     Self: From<T::As>,
 {
@@ -293,14 +293,15 @@ impl Record {
     }
 }
 
-/// An order, with who gave it.
+/// A command, with who gave it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Command {
+pub struct Issued {
     /// Who.
     pub by: Actor,
     /// What.
-    pub order: Order,
+    #[serde(rename = "order")]
+    pub command: Command,
 }
 
 /// Everything that a person is told of, as it stands.

@@ -40,12 +40,17 @@ pub struct PassSpace {
 
 impl PassSpace {
     /// Carries out an order. What is too long is not kept: whoever asks is a gateway, which has looked.
-    pub(crate) fn apply(&mut self, _: Context, _: Actor, order: Order) -> Result<Kept, Refusal> {
-        let device = order.device();
+    pub(crate) fn apply(
+        &mut self,
+        _: Context,
+        _: Actor,
+        command: Command,
+    ) -> Result<Kept, Refusal> {
+        let device = command.device();
         let devices = self.slots.get_mut(Slot::of(device));
-        Ok(match order {
-            Order::Keep { push, .. } if push.len() > PUSH_BYTES_MAX => Kept::default(),
-            Order::Keep { push, pass, .. } => {
+        Ok(match command {
+            Command::Keep { push, .. } if push.len() > PUSH_BYTES_MAX => Kept::default(),
+            Command::Keep { push, pass, .. } => {
                 let Named(known) = Arc::make_mut(devices.entry(device).or_default());
                 known.push = push;
                 if known.passes.contains(&pass) {
@@ -57,7 +62,7 @@ impl PassSpace {
                 known.passes.push(pass);
                 Kept { is_new: true }
             }
-            Order::Drop { ticket_id, .. } => {
+            Command::Drop { ticket_id, .. } => {
                 if let Some(known) = devices.get_mut(&device) {
                     let Named(known) = Arc::make_mut(known);
                     let is_left =

@@ -56,19 +56,19 @@ impl RatesSpace {
     ///
     /// # Errors
     /// A refusal: they stay as they are.
-    pub fn set(&mut self, context: Context, _: Actor, order: SetRates) -> Result<Rates, Refusal> {
+    pub fn set(&mut self, context: Context, _: Actor, command: SetRates) -> Result<Rates, Refusal> {
         let invalid = |rule: &str| Refusal::Invalid(rule.to_owned());
-        if !is_date(&order.date) {
+        if !is_date(&command.date) {
             return Err(invalid("date: a day such as 2026-12-18"));
         }
         let now = context.now();
         let is_by_calendar = context.rules() >= RULES_MONEY;
         if is_by_calendar {
-            match has_come(&order.date, now) {
+            match has_come(&command.date, now) {
                 Some(true) => {}
-                Some(false) if order.anyway => {}
+                Some(false) if command.anyway => {}
                 Some(false) => {
-                    let date = &order.date;
+                    let date = &command.date;
                     return Err(Refusal::Invalid(format!(
                         "date: {date} is yet to come; if that is right, send `anyway` with it"
                     )));
@@ -76,13 +76,13 @@ impl RatesSpace {
                 None => return Err(invalid("date: there is no such day")),
             }
         }
-        if order.margin > MARGIN_MAX {
+        if command.margin > MARGIN_MAX {
             return Err(invalid("margin: at most 5000, which is half of everything"));
         }
-        if order.rates.is_empty() {
+        if command.rates.is_empty() {
             return Err(invalid("rates: at least one"));
         }
-        if let Some(unknown) = order
+        if let Some(unknown) = command
             .rates
             .keys()
             .find(|code| Currency::from_code(code).is_none())
@@ -95,16 +95,16 @@ impl RatesSpace {
         let counts =
             |present: &&Rates| !is_by_calendar || has_come(&present.date, now) == Some(true);
         let present = self.rates().filter(counts);
-        if let Some(present) = present.filter(|present| present.date > order.date) {
+        if let Some(present) = present.filter(|present| present.date > command.date) {
             return Err(Refusal::OlderRates {
                 present: present.date.clone(),
             });
         }
         let rates = Rates {
-            base: order.base,
-            date: order.date,
-            margin: order.margin,
-            rates: order.rates,
+            base: command.base,
+            date: command.date,
+            margin: command.margin,
+            rates: command.rates,
             set_at: context.now().into(),
         };
         self.slots.get_mut(Slot::of(RATES_ID)).0 = Some(rates.clone());

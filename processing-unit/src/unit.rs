@@ -33,7 +33,7 @@ pub enum Command {
     Auction(auction::Command),
     BoxOffice(box_office::Command),
     WaitingRoom(waiting_room::Command),
-    Domain(Named<domains::Command>),
+    Domain(Named<domains::Issued>),
 }
 
 /// A domain's reply; a refusal is one too.
@@ -152,7 +152,7 @@ impl Space for Unit {
             Command::Auction(command) => rules >= command.since(),
             Command::BoxOffice(command) => rules >= command.since(),
             Command::WaitingRoom(_) => rules >= RULES_WAITING_ROOM,
-            Command::Domain(Named(command)) => rules >= command.order.since(),
+            Command::Domain(Named(issued)) => rules >= issued.command.since(),
         }
     }
 

@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 use grid::{CommandRequest, GridClient};
 use grid_core::IdempotencyKey;
 use processing_unit::auction::Actor;
-use processing_unit::domains::{self, Order};
+use processing_unit::domains::{self, Command};
 use processing_unit::order::{LookAgain, OrderCommand, Refusal};
 use processing_unit::rates::RATES_ID;
-use processing_unit::{Command, EventId, HoldId, Named, Reply, Unit, UserId};
+use processing_unit::{EventId, HoldId, Named, Reply, Unit, UserId};
 use uuid::Uuid;
 
 use crate::budget::Urgency;
@@ -110,11 +110,11 @@ async fn tell(client: &GridClient<Unit>, whose: Whose) -> Result<(), Trouble> {
         user: UserId(Uuid::nil()),
         is_manager: true,
     };
-    let order = Order::Tickets(order);
+    let order = Command::Tickets(order);
     let request = CommandRequest {
         key: IdempotencyKey(Uuid::new_v4().as_u128()),
         fingerprint: 0,
-        command: Command::Domain(Named(domains::Command { by, order })),
+        command: processing_unit::Command::Domain(Named(domains::Issued { by, command: order })),
     };
     let partition = client.layout().partition_of(whose.entity);
     let deadline = Instant::now() + TELL_TIMEOUT;

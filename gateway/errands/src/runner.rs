@@ -24,7 +24,7 @@ use crate::mail::Mailer;
 use crate::phones::Phones;
 use crate::progress::Progress;
 use crate::providers::{Attempt, Providers, Try};
-use crate::schedule::{BANKS, Course, Next, PEOPLE, Place, Schedule, Word};
+use crate::schedule::{BANKS, Course, ErrandId, Next, PEOPLE, Schedule, Word};
 use crate::signals::{Sent, Signals};
 use crate::tasks::Waited;
 use crate::troubles::OutsideServices;
@@ -104,7 +104,7 @@ impl Outside {
 struct Lane {
     at_a_time: usize,
     schedule: Arc<Mutex<Schedule>>,
-    attempts: JoinSet<(Place, Option<Next>)>,
+    attempts: JoinSet<(ErrandId, Option<Next>)>,
 }
 
 impl Lane {
@@ -184,7 +184,7 @@ impl Lanes {
         [pages, watches, refunds, mails, signals]
     }
 
-    fn add(&mut self, place: Place, errand: &Errand, now: Instant) {
+    fn add(&mut self, place: ErrandId, errand: &Errand, now: Instant) {
         if self
             .all()
             .iter()
@@ -346,7 +346,7 @@ enum Step {
 async fn attempt(
     client: &GridClient<Unit>,
     outside: &Outside,
-    (partition, number): Place,
+    (partition, number): ErrandId,
     errand: &Errand,
     course: Course,
 ) -> Option<Next> {

@@ -42,7 +42,7 @@ impl Rhythm {
 }
 
 /// An errand: its partition and number.
-pub(crate) type Place = (PartitionId, u64);
+pub(crate) type ErrandId = (PartitionId, u64);
 
 /// What is known of an errand that is under way.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -109,15 +109,15 @@ pub struct Tried {
 /// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
-    known: BTreeMap<Place, Known>,
-    due: BTreeSet<(Instant, Place)>,
+    known: BTreeMap<ErrandId, Known>,
+    due: BTreeSet<(Instant, ErrandId)>,
     /// What kept the last one that was kept: a service that is away keeps thousands.
     last_word: Option<Arc<str>>,
 }
 
 impl Schedule {
     /// Adds an errand, unless it is known.
-    pub(crate) fn add(&mut self, place: Place, kind: ErrandKind, now: Instant) {
+    pub(crate) fn add(&mut self, place: ErrandId, kind: ErrandKind, now: Instant) {
         if let std::collections::btree_map::Entry::Vacant(free) = self.known.entry(place) {
             free.insert(Known {
                 kind,
@@ -131,12 +131,12 @@ impl Schedule {
     }
 
     /// Whether an errand is in it.
-    pub(crate) fn knows(&self, place: Place) -> bool {
+    pub(crate) fn knows(&self, place: ErrandId) -> bool {
         self.known.contains_key(&place)
     }
 
     /// The next errand whose time has come.
-    pub(crate) fn take(&mut self, now: Instant) -> Option<(Place, Course)> {
+    pub(crate) fn take(&mut self, now: Instant) -> Option<(ErrandId, Course)> {
         let (at, place) = *self.due.first().filter(|(at, _)| *at <= now)?;
         self.due.remove(&(at, place));
         let known = self.known.get_mut(&place)?;
@@ -151,7 +151,7 @@ impl Schedule {
     }
 
     /// Notes how an errand goes on that was tried.
-    pub(crate) fn go_on(&mut self, place: Place, next: Next, now: Instant) {
+    pub(crate) fn go_on(&mut self, place: ErrandId, next: Next, now: Instant) {
         let Some(known) = self.known.get_mut(&place) else {
             return;
         };
@@ -178,7 +178,7 @@ impl Schedule {
     }
 
     /// How an errand goes.
-    pub(crate) fn tried(&self, place: Place, now: Instant) -> Option<Tried> {
+    pub(crate) fn tried(&self, place: ErrandId, now: Instant) -> Option<Tried> {
         let known = self.known.get(&place)?;
         Some(Tried {
             tries: known.tries,
@@ -197,14 +197,14 @@ impl Schedule {
     }
 
     /// Forgets an errand that has ended.
-    pub(crate) fn end(&mut self, place: Place) {
+    pub(crate) fn end(&mut self, place: ErrandId) {
         if let Some(Known { at: Some(at), .. }) = self.known.remove(&place) {
             self.due.remove(&(at, place));
         }
     }
 
     /// Forgets all but these. Those that are being tried stay until that is over.
-    pub(crate) fn retain(&mut self, there: &BTreeSet<Place>) {
+    pub(crate) fn retain(&mut self, there: &BTreeSet<ErrandId>) {
         let gone = self.known.iter();
         let gone = gone.filter(|(place, known)| known.at.is_some() && !there.contains(*place));
         for place in gone.map(|(place, _)| *place).collect::<Vec<_>>() {

@@ -32,7 +32,8 @@ const HISTORY_CHUNKS_MAX: usize = 4;
 /// A client that takes nothing of its history for this long gets no more of it.
 const HISTORY_STALL_TIMEOUT_MS: u64 = 30_000;
 
-/// Tells the changes of the auction or event after the log entry `?after=`, or from the first on.
+/// Tells the changes of the auction or event after the log entry `?after=`, or from the first on. With `?facts=all` those
+/// of its orders, doors and rules are among them.
 pub(super) async fn history(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
@@ -40,6 +41,9 @@ pub(super) async fn history(
 ) -> Result<Response, Problem> {
     let id = http::id(&id)?;
     let after = after_index(uri.query().unwrap_or_default())?;
+    let has_all = uri
+        .query()
+        .is_some_and(|query| query.split('&').any(|pair| pair == "facts=all"));
     let Ok(turn) = Arc::clone(&shared.admin()?.history_turn).try_acquire_owned() else {
         let text = "this node reads another history just now";
         let retry_after_ms = shared.edge.chance.retry_after_ms();
@@ -54,7 +58,10 @@ pub(super) async fn history(
             sender,
             lines: Vec::new(),
         };
-        if tell(&job, id, after, upto, chunks).await.is_none() {
+        if tell(&job, (id, has_all), after, upto, chunks)
+            .await
+            .is_none()
+        {
             tracing::debug!(%id, "whoever asked for a history no longer takes it");
         }
     });
@@ -99,12 +106,13 @@ async fn position_of(grid: &Grid, id: Uuid) -> Result<Cursor, Failure> {
     }
 }
 
-fn concerns(change: &Change, id: Uuid) -> bool {
+fn concerns(change: &Change, (id, has_all): (Uuid, bool)) -> bool {
     match change {
         Change::Auction(change) => change.auction_id() == Some(AuctionId(id)),
         Change::BoxOffice(change) => change.event_id() == EventId(id),
+        Change::Domain(fact) => has_all && fact.0.kind().entity == id,
         // A history tells the sale; how people came to it is the waiting room's to tell.
-        Change::WaitingRoom(_) | Change::Domain(_) => false,
+        Change::WaitingRoom(_) => false,
     }
 }
 
@@ -138,7 +146,7 @@ impl Chunks {
 /// Writes the lines; `None` when the client takes nothing any more.
 async fn tell(
     shared: &Shared,
-    id: Uuid,
+    about: (Uuid, bool),
     after_index: u64,
     upto: Cursor,
     mut chunks: Chunks,
@@ -173,7 +181,7 @@ async fn tell(
                 continue;
             }
             for (seq, change) in (0u32..).zip(&batch.changes) {
-                if concerns(change, id) {
+                if concerns(change, about) {
                     let line = HistoryLine::Change(Box::new(HistoryChange {
                         index: batch.index,
                         seq,

@@ -92,7 +92,7 @@ struct Changed {
 /// The options of an order; each order uses those it knows.
 #[derive(Debug, Default, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-pub(crate) struct Order {
+pub(crate) struct MemberBody {
     dry_run: bool,
     fewer_copies: bool,
     drain: bool,
@@ -177,7 +177,7 @@ pub(super) async fn change(
     let node: NodeId = node
         .parse()
         .map_err(|_| Failure::bad_request("a node is a number"))?;
-    let Order {
+    let MemberBody {
         dry_run,
         fewer_copies,
         drain,

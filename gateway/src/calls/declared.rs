@@ -5,9 +5,9 @@ use std::marker::PhantomData;
 use axum::http::Method;
 use grid::Read;
 use processing_unit::auction::Actor;
-use processing_unit::domains::{self, Answer, Order, Question};
+use processing_unit::domains::{self, Answer, Command, Question};
 use processing_unit::order::OrderCommand;
-use processing_unit::{Command, Named, Reply, UserId, person};
+use processing_unit::{Named, Reply, UserId, person};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -44,10 +44,10 @@ impl<A: JsonSchema> asked::Answer for Told<A> {
 /// A command that sends an `S` and gets an `A`.
 pub(super) fn command<S, A>(name: &'static str, path: &'static str, who: Who) -> Call
 where
-    S: DeserializeOwned + JsonSchema + Into<Order> + Send + 'static,
+    S: DeserializeOwned + JsonSchema + Into<Command> + Send + 'static,
     A: JsonSchema + 'static,
 {
-    async fn serve<S: Into<Order>, A>(asked: Asked<'_>, (): (), sent: S) -> Done<A> {
+    async fn serve<S: Into<Command>, A>(asked: Asked<'_>, (): (), sent: S) -> Done<A> {
         let command = sent.into();
         let said = said(&command);
         execute(asked, &said, asked.by.caller.actor(), command)
@@ -102,7 +102,7 @@ pub(super) fn question<A: Usual + 'static>(
 }
 
 /// What tells a retry from another request: the client's own words, before anything is added to them.
-pub(super) fn said(command: &Order) -> String {
+pub(super) fn said(command: &Command) -> String {
     serde_json::to_string(command).unwrap_or_default()
 }
 
@@ -111,13 +111,14 @@ pub(super) async fn execute(
     asked: Asked<'_>,
     said: &str,
     by: Actor,
-    order: Order,
+    order: Command,
 ) -> Result<Value, Failure> {
     offered::check(asked.shared.settings.wallets, &order)?;
     let bought = purchase(&order);
     let done = async {
         let operation = asked.on(asked.name, order.entity(by.user))?.text(said);
-        let command = Command::Domain(Named(domains::Command { by, order }));
+        let command =
+            processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
         let replied = operation.execute(command).await;
         match replied.map_err(|failure| failure.too_new(&format!("`{}`", asked.name)))? {
             Reply::Domain(Named(Ok(done))) => Ok(plain(&done)),
@@ -134,8 +135,8 @@ pub(super) async fn execute(
 }
 
 /// The event, and the hold, order or ticket, of what belongs into the purchase log.
-fn purchase(order: &Order) -> Option<(Uuid, Uuid)> {
-    let Order::Tickets(order) = order else {
+fn purchase(order: &Command) -> Option<(Uuid, Uuid)> {
+    let Command::Tickets(order) = order else {
         return None;
     };
     let subject = match order {

@@ -3,8 +3,8 @@
 use grid::Read;
 use grid_core::Cursor;
 use processing_unit::auction::Actor;
-use processing_unit::domains::{self, Answer, Done, Order, Question};
-use processing_unit::{Command, Named, Query, Reply, UserId, desk, order, person};
+use processing_unit::domains::{self, Answer, Command, Done, Question};
+use processing_unit::{Named, Query, Reply, UserId, desk, order, person};
 use serde::Serialize;
 use serde_json::Value;
 use uuid::Uuid;
@@ -45,10 +45,10 @@ pub(crate) async fn execute(
     grid: &Grid,
     (key, name): (CommandKey, &str),
     by: Actor,
-    order: Order,
+    command: Command,
 ) -> Result<Done, Failure> {
-    let entity = order.entity(by.user);
-    let command = Command::Domain(Named(domains::Command { by, order }));
+    let entity = command.entity(by.user);
+    let command = processing_unit::Command::Domain(Named(domains::Issued { by, command }));
     let operation = Operation::create(grid, key, name, entity, "");
     match operation.execute(command).await? {
         Reply::Domain(Named(Ok(done))) => Ok(done),

@@ -1,27 +1,27 @@
 //! What this house does not offer, by its settings: refused here, hidden by pages.
 
 use grid_config::WalletSettings;
-use processing_unit::domains::Order;
+use processing_unit::domains::Command;
 use processing_unit::wallet;
 
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
 /// Refuses what the house does not offer.
-pub(super) fn check(offered: WalletSettings, order: &Order) -> Result<(), Failure> {
-    let Order::Wallet(order) = order else {
+pub(super) fn check(offered: WalletSettings, command: &Command) -> Result<(), Failure> {
+    let Command::Wallet(command) = command else {
         return Ok(());
     };
-    let (is_offered, what) = match order {
-        wallet::Order::Transfer(_) => (offered.transfers, "sending money to others"),
-        wallet::Order::Quote(_) | wallet::Order::Exchange(_) => {
+    let (is_offered, what) = match command {
+        wallet::Command::Transfer(_) => (offered.transfers, "sending money to others"),
+        wallet::Command::Quote(_) | wallet::Command::Exchange(_) => {
             (offered.exchange, "exchanging money")
         }
-        wallet::Order::TopUp(order) if order.quote_id.is_some() => {
+        wallet::Command::TopUp(command) if command.quote_id.is_some() => {
             (offered.exchange, "exchanging money")
         }
-        wallet::Order::Withdraw(_) => (offered.withdrawals, "paying money out of wallets"),
-        wallet::Order::TopUp(_) | wallet::Order::EndPayment(_) => return Ok(()),
+        wallet::Command::Withdraw(_) => (offered.withdrawals, "paying money out of wallets"),
+        wallet::Command::TopUp(_) | wallet::Command::EndPayment(_) => return Ok(()),
     };
     match is_offered {
         true => Ok(()),

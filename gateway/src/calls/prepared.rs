@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use grid::Read;
-use processing_unit::domains::{self, Answer, Order, Question};
+use processing_unit::domains::{self, Answer, Command, Question};
 use processing_unit::order::{self, Admission, LetIn, MoveEvent, SaleRules, SetTimeZone};
 use processing_unit::person::{self, PersonSaved, Subject};
 use processing_unit::wallet::{self, Quoted};
@@ -34,7 +34,7 @@ pub(super) struct Quote {
 
 /// At today's rate.
 pub(super) async fn quote(asked: Asked<'_>, (): (), Quote { sell, buy }: Quote) -> Done<Quoted> {
-    let at = |rate| Order::from(wallet::Quote { sell, buy, rate });
+    let at = |rate| Command::from(wallet::Quote { sell, buy, rate });
     offered::check(asked.shared.settings.wallets, &at(None))?;
     let rates = answer(
         asked.grid(),
@@ -132,7 +132,7 @@ pub(super) async fn move_event(asked: Asked<'_>, (): (), mut moved: MoveEvent) -
     as_made(asked, &said, moved.into()).await
 }
 
-async fn as_made<A>(asked: Asked<'_>, said: &str, order: Order) -> Done<A> {
+async fn as_made<A>(asked: Asked<'_>, said: &str, order: Command) -> Done<A> {
     let done = execute(asked, said, asked.by.caller.actor(), order).await;
     done.map(Told::from)
 }

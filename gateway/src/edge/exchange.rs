@@ -24,7 +24,7 @@ use tokio::sync::Notify;
 use tokio::time::Sleep;
 
 use super::Peer;
-use super::table::Place;
+use super::table::OpenConnection;
 
 /// What a connection is at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ enum Stage {
 
 #[derive(Debug)]
 pub(crate) struct Exchanges {
-    place: Option<Arc<Place>>,
+    place: Option<Arc<OpenConnection>>,
     stage: Mutex<Stage>,
     wanted: Arc<Notify>,
 }

@@ -40,7 +40,7 @@ use crate::protocol::code::ErrorCode;
 pub(crate) use chance::Chance;
 use handshakes::Handshakes;
 pub(crate) use rate::{Rate, RateLimit};
-use table::{Account, Place, Table};
+use table::{Account, OpenConnection, Table};
 
 /// What a client is told to wait whose address or user has too many connections: one of them may end.
 pub(crate) const PLACE_RETRY_AFTER_MS: u64 = 1_000;
@@ -127,14 +127,14 @@ impl Excess {
 #[derive(Clone, Debug)]
 pub(crate) struct Peer {
     pub(crate) address: IpAddr,
-    place: Option<Arc<Place>>,
+    place: Option<Arc<OpenConnection>>,
 }
 
 /// What the messages of one WebSocket draw on, and the places it has.
 #[derive(Debug, Default)]
 pub(crate) struct Quota {
     /// Held, not read.
-    _places: [Option<Place>; 2],
+    _places: [Option<OpenConnection>; 2],
     draws_on: Option<(Arc<Account>, RateLimit, Excess)>,
 }
 
@@ -217,7 +217,7 @@ impl Edge {
     }
 
     /// A place for one more connection of an address.
-    fn place(&self, address: IpAddr) -> Result<Place, Failure> {
+    fn place(&self, address: IpAddr) -> Result<OpenConnection, Failure> {
         let now_ns = self.now_ns();
         let account = self.addresses.account(key_of(address), now_ns);
         account

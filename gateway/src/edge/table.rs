@@ -45,7 +45,7 @@ struct Idle {
 impl Account {
     /// A place among the `max` that may be open at a time. Where all are taken, the one that has been idle longest goes
     /// to the new one; where none is idle, there is none.
-    pub(super) fn open(self: &Arc<Self>, max: usize) -> Option<Place> {
+    pub(super) fn open(self: &Arc<Self>, max: usize) -> Option<OpenConnection> {
         let has_room = self
             .open
             .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |open| {
@@ -58,7 +58,7 @@ impl Account {
             self.open.fetch_add(1, Ordering::Relaxed);
             idle.notify_one();
         }
-        Some(Place(Arc::clone(self)))
+        Some(OpenConnection(Arc::clone(self)))
     }
 
     fn is_as_new(&self, now_ns: u64) -> bool {
@@ -75,9 +75,9 @@ impl Account {
 
 /// Something open; closed when it is dropped.
 #[derive(Debug)]
-pub(crate) struct Place(Arc<Account>);
+pub(crate) struct OpenConnection(Arc<Account>);
 
-impl Place {
+impl OpenConnection {
     pub(super) fn account(&self) -> &Arc<Account> {
         &self.0
     }
@@ -97,7 +97,7 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for OpenConnection {
     fn drop(&mut self) {
         self.0.open.fetch_sub(1, Ordering::Relaxed);
     }

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
-use crate::admin::members::Order;
+use crate::admin::members::MemberBody;
 use crate::admin::operate::Target;
 use crate::auctions;
 use crate::connection::http::extract::harmless;
@@ -75,7 +75,7 @@ pub(crate) const BODIES: [(&str, Decoder); 16] = [
     ("device", |bytes| act::<Device>(bytes).map(drop)),
     ("device_log", |bytes| act::<Logs>(bytes).map(drop)),
     ("replica", |bytes| act::<Target>(bytes).map(drop)),
-    ("member", |bytes| act::<Order>(bytes).map(drop)),
+    ("member", |bytes| act::<MemberBody>(bytes).map(drop)),
 ];
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! What people say of themselves, and the codes that prove their mail addresses.
 
 use grid::Read;
-use processing_unit::domains::{self, Answer, Order, Question};
+use processing_unit::domains::{self, Answer, Command, Question};
 use processing_unit::mailbox::CountCode;
 use processing_unit::person::{self, Person, SetPerson};
 use processing_unit::{RULES_TICKETS, UserId};
@@ -31,7 +31,7 @@ pub(super) async fn count_code(
     shared.edge.code(caller)?;
     let mailbox = shared.mailboxes.of(address);
     let key = (key.of_part(b"count_code"), "count_code");
-    let counting = Order::Mailbox(CountCode { mailbox });
+    let counting = Command::Mailbox(CountCode { mailbox });
     calls::execute(&shared.grid, key, caller.actor(), counting).await?;
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use grid::Read;
-use processing_unit::domains::{self, Answer, Order, Question};
+use processing_unit::domains::{self, Answer, Command, Question};
 use processing_unit::person::{self, EndLinks, ShowAccessCode};
 use processing_unit::{RULES_TICKETS, UserId};
 use serde::Deserialize;
@@ -37,7 +37,7 @@ pub(crate) async fn end_links(shared: &Shared, user: UserId) -> Result<(), Failu
         return Ok(());
     }
     let by = calls::on_own_behalf(user);
-    let order = Order::Person(person::Order::EndLinks(EndLinks { user }));
+    let order = Command::Person(person::Command::EndLinks(EndLinks { user }));
     let key = (shared.grid.command_key(user, None)?, "end_links");
     calls::execute(&shared.grid, key, by, order).await?;
     Ok(())
@@ -81,7 +81,7 @@ pub(super) async fn send_code(
     };
     let key = known.asker().key(&shared.grid)?;
     count_code(&shared, (&caller, key), &addressee.mail).await?;
-    let order = Order::Person(person::Order::AskAccessCode {});
+    let order = Command::Person(person::Command::AskAccessCode {});
     calls::execute(
         &shared.grid,
         (key, "ask_access_code"),
@@ -103,7 +103,7 @@ pub(super) async fn log_in(
     // Before the code is used up.
     let login = shared.identity.welcome(Some(caller.user))?;
     let key = (known.asker().key(&shared.grid)?, "show_access_code");
-    let order = Order::Person(person::Order::ShowAccessCode(shown));
+    let order = Command::Person(person::Command::ShowAccessCode(shown));
     calls::execute(&shared.grid, key, caller.actor(), order).await?;
     created(&login)
 }

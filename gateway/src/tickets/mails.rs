@@ -12,9 +12,9 @@ use axum::routing::post;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use grid::Read;
-use processing_unit::domains::{self, Order};
+use processing_unit::domains::{self, Command};
 use processing_unit::person::{self, Mail, MailKind, Mute, Subject};
-use processing_unit::{Command, Moment, Money, Named, UserId, box_office};
+use processing_unit::{Moment, Money, Named, UserId, box_office};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tickets::{CALENDAR, House, PAGE, PrintedTicket, TicketSigner};
@@ -212,8 +212,8 @@ async fn stop(
     let user = UserId(stop.user);
     let by = calls::on_own_behalf(user);
     let subject = stop.about;
-    let order = Order::Person(person::Order::Mute(Mute { user, subject }));
-    let command = Command::Domain(Named(domains::Command { by, order }));
+    let order = Command::Person(person::Command::Mute(Mute { user, subject }));
+    let command = processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
     let key = shared.grid.command_key(user, None)?;
     Operation::create(&shared.grid, key, "stop_mail", stop.user, "")
         .execute(command)

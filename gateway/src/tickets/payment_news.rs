@@ -14,9 +14,9 @@ use axum::response::Response;
 use axum::routing::post;
 use futures_util::StreamExt;
 use processing_unit::auction::Actor;
-use processing_unit::domains::{self, Order};
+use processing_unit::domains::{self, Command};
 use processing_unit::order::{self, LookAgain, OrderCommand};
-use processing_unit::{Command, EventId, HoldId, Named, Reply, UserId};
+use processing_unit::{EventId, HoldId, Named, Reply, UserId};
 use ring::hmac;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -112,8 +112,8 @@ async fn look(grid: &Grid, event_id: Uuid, order_id: Uuid) -> bool {
         user: nobody,
         is_manager: true,
     };
-    let order = Order::Tickets(order);
-    let command = Command::Domain(Named(domains::Command { by, order }));
+    let order = Command::Tickets(order);
+    let command = processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
     let Ok(key) = grid.command_key(nobody, None) else {
         return false;
     };

@@ -16,7 +16,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use grid::Read;
-use processing_unit::domains::{Answer, Done, Order, Question};
+use processing_unit::domains::{Answer, Command, Done, Question};
 use processing_unit::passes::{self, Kept, PUSH_BYTES_MAX, SavedPass};
 use processing_unit::{Currency, EventId, Named, Query, RULES_TICKETS, TicketId, UserId, order};
 use serde::Deserialize;
@@ -79,7 +79,7 @@ pub(crate) async fn news(grid: &Grid, house: &House, event_id: EventId) -> Resul
 pub(crate) async fn forget(grid: &Grid, devices: Vec<Uuid>) {
     for device in devices {
         let ticket_id = None;
-        if let Err(failure) = order(grid, passes::Order::Drop { device, ticket_id }).await {
+        if let Err(failure) = order(grid, passes::Command::Drop { device, ticket_id }).await {
             tracing::debug!(code = failure.name(), "a device is forgotten later");
         }
     }
@@ -111,10 +111,10 @@ async fn devices(grid: &Grid, event_id: EventId) -> Result<Vec<(Uuid, String)>, 
     Ok(all)
 }
 
-async fn order(grid: &Grid, order: passes::Order) -> Result<Kept, Failure> {
+async fn order(grid: &Grid, order: passes::Command) -> Result<Kept, Failure> {
     let by = calls::on_own_behalf(UserId(order.device()));
     let key = (grid.command_key(by.user, None)?, "saved_pass");
-    match calls::execute(grid, key, by, Order::Passes(order)).await? {
+    match calls::execute(grid, key, by, Command::Passes(order)).await? {
         Done::Passes(kept) => Ok(kept),
         _ => Err(Failure::unexpected("a pass was kept")),
     }
@@ -158,7 +158,7 @@ async fn keep(
     if push.len() > PUSH_BYTES_MAX {
         return Err(Failure::bad_request("pushToken: it is too long").into());
     }
-    let wanted = passes::Order::Keep {
+    let wanted = passes::Command::Keep {
         device: device_id(&device),
         push,
         pass: SavedPass {
@@ -182,7 +182,7 @@ async fn drop_pass(
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let pass = known_pass(&shared, &headers, (&pass_type, &serial))?;
-    let wanted = passes::Order::Drop {
+    let wanted = passes::Command::Drop {
         device: device_id(&device),
         ticket_id: Some(TicketId(pass.ticket_id)),
     };

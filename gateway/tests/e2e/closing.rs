@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{SinkExt, StreamExt};
-use gateway::{AdminToken, Gateway, GatewayError, GatewayOptions, Mode, Place};
+use gateway::{AdminToken, Gateway, GatewayError, GatewayOptions, Home, Mode};
 use grid_config::GatewaySettings;
 use serde_json::json;
 use tokio::io::AsyncReadExt;
@@ -171,7 +171,7 @@ async fn trusted_mode_refuses_other_addresses() {
     let started = Gateway::start(GatewayOptions {
         listener,
         tls: None,
-        place: Place::Node {
+        home: Home::Node {
             client: grid.node.as_ref().expect("running").client(),
             admin_token: AdminToken::random().expect("random bytes"),
         },

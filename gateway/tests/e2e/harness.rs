@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use std::time::Duration;
 
 use futures_util::{SinkExt, StreamExt};
-use gateway::{AdminToken, Gateway, GatewayOptions, Mode, Place, SUBPROTOCOL, TlsOptions};
+use gateway::{AdminToken, Gateway, GatewayOptions, Home, Mode, SUBPROTOCOL, TlsOptions};
 use grid::{GridNode, NodeOptions};
 use grid_config::{ClusterSettings, GatewaySettings, NodeSettings};
 use processing_unit::Unit;
@@ -175,7 +175,7 @@ impl Grid {
         let gateway = Gateway::start(GatewayOptions {
             listener: free_port(),
             tls,
-            place: Place::Node {
+            home: Home::Node {
                 client: node.client(),
                 admin_token: AdminToken::parse(ADMIN_TOKEN).expect("a token"),
             },

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use gateway::{Gateway, GatewayOptions, Mode, Place};
+use gateway::{Gateway, GatewayOptions, Home, Mode};
 use grid::{ConnectOptions, GridConnection};
 use grid_config::{GatewaySettings, NodeSettings};
 use processing_unit::Unit;
@@ -67,7 +67,7 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
     let alone = Gateway::start(GatewayOptions {
         listener: free_port(),
         tls: None,
-        place: Place::Alone {
+        home: Home::Alone {
             client: connection.client(),
         },
         settings: GatewaySettings::default(),

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use gateway::{Gateway, GatewayError, GatewayOptions, Mode, Place, TlsOptions};
+use gateway::{Gateway, GatewayError, GatewayOptions, Home, Mode, TlsOptions};
 use grid_config::GatewaySettings;
 use reqwest::StatusCode;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -169,7 +169,7 @@ async fn trusted_mode_listens_to_this_machine_only() {
     let started = Gateway::start(GatewayOptions {
         listener: std::net::TcpListener::bind("127.0.0.1:0").expect("a free port"),
         tls: Some(options(directory.path(), "0.0.0.0:0")),
-        place: Place::Node {
+        home: Home::Node {
             client: grid.node.as_ref().expect("running").client(),
             admin_token: gateway::AdminToken::random().expect("random bytes"),
         },

@@ -445,7 +445,7 @@ impl Clients {
                 Reply::BoxOffice(_),
             ) => holds.retain(|held| held.hold_id != *hold_id),
             (
-                Command::Domain(Named(domains::Command { order, .. })),
+                Command::Domain(Named(domains::Issued { command: order, .. })),
                 Reply::Domain(Named(Ok(Done::Tickets(done)))),
             ) => remember_order(holds, order, done),
             _ => {}
@@ -454,9 +454,9 @@ impl Clients {
 }
 
 /// Seats go on under another number where some were added to them or left.
-fn remember_order(holds: &mut Vec<Held>, asked: &domains::Order, done: &order::Done) {
+fn remember_order(holds: &mut Vec<Held>, asked: &domains::Command, done: &order::Done) {
     match (asked, done) {
-        (domains::Order::Tickets(OrderCommand::Checkout(_)), order::Done::Order(order)) => {
+        (domains::Command::Tickets(OrderCommand::Checkout(_)), order::Done::Order(order)) => {
             let is_known = |held: &Held| order.seats.iter().any(|seat| held.seats.contains(seat));
             holds.retain(|held| held.event_id != order.event_id || !is_known(held));
             holds.push(Held {
@@ -465,7 +465,7 @@ fn remember_order(holds: &mut Vec<Held>, asked: &domains::Order, done: &order::D
                 seats: order.seats.clone(),
             });
         }
-        (domains::Order::Tickets(OrderCommand::Leave(leave)), order::Done::Left(left)) => {
+        (domains::Command::Tickets(OrderCommand::Leave(leave)), order::Done::Left(left)) => {
             holds.retain(|held| held.hold_id != leave.hold_id);
             holds.extend(left.hold_id.map(|hold_id| Held {
                 event_id: leave.event_id,

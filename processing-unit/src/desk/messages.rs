@@ -11,7 +11,7 @@ pub use super::questions::*;
 pub use super::receivers::{SIGNALS_KEPT_MAX, SignalKind, SignalNow, SignalStage};
 pub use super::request::*;
 pub use super::settings::*;
-use crate::domain::message::{self, FactKind, RecordKey, orders, refusals};
+use crate::domain::message::{self, FactKind, RecordKey, commands, refusals};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
 use crate::rules::RULES_DESK;
@@ -242,7 +242,7 @@ pub struct SendAgain {
     pub number: u64,
 }
 
-orders! {
+commands! {
     /// What somebody orders at a desk.
     DeskCommand {
         File(FileRequest),
@@ -260,7 +260,7 @@ orders! {
     }
 }
 
-impl message::Order for DeskCommand {
+impl message::Command for DeskCommand {
     fn entity(&self, _: UserId) -> Uuid {
         let named = match self {
             Self::File(order) => order.desk_id,

@@ -13,7 +13,7 @@ use super::messages::{DESK_ID, DeskCommand, Done, Notice, Refusal};
 use super::state::{Desk, DeskSlot};
 use super::work::Work;
 use crate::domain::Domain;
-use crate::domain::message::Order as _;
+use crate::domain::message::Command as _;
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, Record};
 use crate::order::asked::RefundNews;

@@ -6,11 +6,11 @@ use uuid::Uuid;
 use crate::ids::{Actor, UserId};
 
 /// What somebody wants to be done.
-pub trait Order {
-    /// The entity whose slot decides it, ordered by somebody.
+pub trait Command {
+    /// The entity whose slot decides it, given by somebody.
     fn entity(&self, by: UserId) -> Uuid;
 
-    /// The rules since which there is such an order, with these fields.
+    /// The rules since which there is such a command, with these fields.
     fn since(&self) -> u16;
 }
 
@@ -23,29 +23,29 @@ pub trait Sent {
     fn wrapped(self) -> Self::As;
 }
 
-/// Makes the orders of a domain of what clients send, a struct each.
-macro_rules! orders {
-    ($(#[$doc:meta])* $Orders:ident {
+/// Makes the commands of a domain of what clients send, a struct each.
+macro_rules! commands {
+    ($(#[$doc:meta])* $Commands:ident {
         $($(#[$about:meta])* $Name:ident $(($Sent:ty))? $({$($nothing:tt)*})?,)*
     }) => {
         $(#[$doc])*
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
         #[expect(missing_docs, reason = "each is what it holds")]
-        pub enum $Orders {
+        pub enum $Commands {
             $($(#[$about])* $Name $(($Sent))? $({$($nothing)*})?,)*
         }
 
         $($(impl $crate::domain::message::Sent for $Sent {
-            type As = $Orders;
+            type As = $Commands;
 
-            fn wrapped(self) -> $Orders {
-                $Orders::$Name(self)
+            fn wrapped(self) -> $Commands {
+                $Commands::$Name(self)
             }
         })?)*
     };
 }
 
-pub(crate) use orders;
+pub(crate) use commands;
 
 /// Why nothing was done.
 pub trait Refusal {

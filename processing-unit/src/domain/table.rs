@@ -4,10 +4,10 @@
 // 1. `name/messages.rs`: its messages, and what is to be said of them (the traits of `domain/message.rs`). It imports no space.
 // 2. `name/space.rs`: its state, an `impl Domain` for it, and the functions that the table names.
 // 3. An entry here, and a `use` of the first in `messages.rs`, of the second in `domains.rs`. What it does not have is left out.
-//    Its first word is its field in `Domains` and the name of its part of a slot, the word after `=` its variant in `Order`,
+//    Its first word is its field in `Domains` and the name of its part of a slot, the word after `=` its variant in `Command`,
 //    `Fact` and the like. Both are stored, and never change.
 //
-// `order` is called with the context, who orders, and what; `letter` with the context, the letter, and what it says; `errand`
+// `command` is called with the context, who gives it, and what it says; `letter` with the context, the letter, and what it says; `errand`
 // with the context, the errand, what was asked for, and what came of it. `deliver(people)` gets `&mut people` after that.
 // What is due at the same time has its turn in this order.
 
@@ -15,7 +15,7 @@ macro_rules! domains {
     ($make:ident) => {
         $make! {
             wallets: WalletSpace = Wallet {
-                order wallet::Order => apply() -> wallet::Done | wallet::Refusal,
+                command wallet::Command => apply() -> wallet::Done | wallet::Refusal,
                 question wallet::Question => query() -> wallet::Answer,
                 fact wallet::Fact,
                 letter Wallet(wallet::Notice) => deliver(),
@@ -23,12 +23,12 @@ macro_rules! domains {
                 record Wallet(wallet::Holding),
             }
             rates: RatesSpace = Rates {
-                order rates::SetRates => set() -> rates::Rates | rates::Refusal,
+                command rates::SetRates => set() -> rates::Rates | rates::Refusal,
                 fact rates::RatesSet,
                 record Rates(rates::Rates),
             }
             orders: OrderSpace = Tickets {
-                order order::OrderCommand => apply(sales) -> order::Done | order::Refusal,
+                command order::OrderCommand => apply(sales) -> order::Done | order::Refusal,
                 question order::Question => query(sales) -> order::Answer,
                 fact order::Fact,
                 letter Order(order::Notice) => deliver(people),
@@ -40,20 +40,20 @@ macro_rules! domains {
                 due next_deadline => fire_next(sales),
             }
             people: PersonSpace = Person {
-                order person::Order => apply(desks) -> person::PersonSaved | person::Refusal,
+                command person::Command => apply(desks) -> person::PersonSaved | person::Refusal,
                 question person::Question => query() -> person::Answer,
                 fact person::Fact,
                 errand Mail(person::Mail) => finish_mail(),
             }
             mailboxes: MailboxSpace = Mailbox {
-                order mailbox::CountCode => count() -> mailbox::Counted,
+                command mailbox::CountCode => count() -> mailbox::Counted,
             }
             passes: PassSpace = Passes {
-                order passes::Order => apply() -> passes::Kept,
+                command passes::Command => apply() -> passes::Kept,
                 question passes::Question => query() -> passes::Answer,
             }
             desks: DeskSpace = Desk {
-                order desk::DeskCommand => apply() -> desk::Done | desk::Refusal,
+                command desk::DeskCommand => apply() -> desk::Done | desk::Refusal,
                 question desk::Question => query() -> desk::Answer,
                 fact desk::Fact,
                 letter Desk(desk::Notice) => deliver(),

@@ -19,7 +19,7 @@ pub struct CountCode {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counted {}
 
-impl message::Order for CountCode {
+impl message::Command for CountCode {
     fn entity(&self, _: UserId) -> Uuid {
         self.mailbox
     }

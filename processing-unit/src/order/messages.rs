@@ -8,7 +8,7 @@ use uuid::Uuid;
 pub use super::model::*;
 pub use super::questions::*;
 use crate::box_office::messages as box_office;
-use crate::domain::message::{self, FactKind, RecordKey, orders, refusals};
+use crate::domain::message::{self, FactKind, RecordKey, commands, refusals};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -233,7 +233,7 @@ pub struct LookAgain {
     pub order_id: HoldId,
 }
 
-orders! {
+commands! {
     /// What somebody orders.
     OrderCommand {
         Checkout(Checkout),
@@ -276,7 +276,7 @@ impl OrderCommand {
     }
 }
 
-impl message::Order for OrderCommand {
+impl message::Command for OrderCommand {
     fn entity(&self, _: UserId) -> Uuid {
         self.event_id().0
     }

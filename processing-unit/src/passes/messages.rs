@@ -18,7 +18,7 @@ pub struct SavedPass {
 
 /// What a device wants.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Order {
+pub enum Command {
     /// To be told of changes.
     Keep {
         /// Which device.
@@ -37,7 +37,7 @@ pub enum Order {
     },
 }
 
-impl Order {
+impl Command {
     /// Whose slot decides it.
     #[must_use]
     pub const fn device(&self) -> Uuid {
@@ -47,7 +47,7 @@ impl Order {
     }
 }
 
-impl message::Order for Order {
+impl message::Command for Command {
     fn entity(&self, _: UserId) -> Uuid {
         self.device()
     }

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::domain::message::{self, ErrandKind, FactKind, orders, refusals};
+use crate::domain::message::{self, ErrandKind, FactKind, commands, refusals};
 use crate::ids::{Actor, EventId, HoldId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -107,9 +107,9 @@ pub struct ShowAccessCode {
     pub code: String,
 }
 
-orders! {
+commands! {
     /// What somebody orders.
-    Order {
+    Command {
         Set(SetPerson),
         Confirm(ConfirmMail),
         Consent(GiveConsent),
@@ -122,22 +122,22 @@ orders! {
     }
 }
 
-impl Order {
+impl Command {
     /// Who is forgotten by it, ordered by somebody.
     pub(super) fn forgets(&self, by: UserId) -> Option<UserId> {
         match self {
-            Self::Forget(order) => Some(order.user.unwrap_or(by)),
+            Self::Forget(command) => Some(command.user.unwrap_or(by)),
             _ => None,
         }
     }
 }
 
-impl message::Order for Order {
+impl message::Command for Command {
     fn entity(&self, by: UserId) -> Uuid {
         match self {
-            Self::Forget(order) => order.user.unwrap_or(by).0,
-            Self::Mute(order) => order.user.0,
-            Self::EndLinks(order) => order.user.0,
+            Self::Forget(command) => command.user.unwrap_or(by).0,
+            Self::Mute(command) => command.user.0,
+            Self::EndLinks(command) => command.user.0,
             _ => by.0,
         }
     }

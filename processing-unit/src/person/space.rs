@@ -7,9 +7,9 @@ use grid_core::{ApplyContext, CodecError, Slot, SlotMap};
 
 use super::address::read_address;
 use super::messages::{
-    Addressee, Answer, CODE_MS, CODE_TRIES, CONSENTS_MAX, Consent, Consented, EndLinks, Fact,
-    ForgetPerson, GiveConsent, LANGUAGE_BYTES_MAX, Mail, MailKind, MailOutcome, Mailed,
-    NAME_BYTES_MAX, Order, PURPOSE_BYTES_MAX, Person, PersonChanged, PersonForgotten, PersonSaved,
+    Addressee, Answer, CODE_MS, CODE_TRIES, CONSENTS_MAX, Command, Consent, Consented, EndLinks,
+    Fact, ForgetPerson, GiveConsent, LANGUAGE_BYTES_MAX, Mail, MailKind, MailOutcome, Mailed,
+    NAME_BYTES_MAX, PURPOSE_BYTES_MAX, Person, PersonChanged, PersonForgotten, PersonSaved,
     Question, Refusal, SetPerson, UNPROVEN_MAILS_MAX,
 };
 use super::state::{AccessCode, Kept, NewMail};
@@ -58,14 +58,14 @@ fn line(field: &str, text: &str, bytes_max: usize) -> Result<Option<String>, Ref
 ///
 /// # Errors
 /// What is wrong with it.
-pub fn check(order: &SetPerson) -> Result<(), Refusal> {
-    if let Some(name) = &order.name {
+pub fn check(command: &SetPerson) -> Result<(), Refusal> {
+    if let Some(name) = &command.name {
         line("name", name, NAME_BYTES_MAX)?;
     }
-    if let Some(text) = &order.language {
+    if let Some(text) = &command.language {
         read_language(text)?;
     }
-    match order.mail.as_deref().map(str::trim) {
+    match command.mail.as_deref().map(str::trim) {
         None | Some("") => Ok(()),
         Some(text) => read_mail(text).map(drop),
     }
@@ -103,12 +103,12 @@ impl PersonSpace {
         &mut self,
         context: Context,
         by: Actor,
-        order: Order,
+        command: Command,
         desks: &mut DeskSpace,
     ) -> Result<PersonSaved, Refusal> {
         let reached = self.person(by.user).and_then(Kept::reached).cloned();
-        let forgotten = order.forgets(by.user);
-        let done = self.carry_out(context, by, order)?;
+        let forgotten = command.forgets(by.user);
+        let done = self.carry_out(context, by, command)?;
         if let Some(user) = forgotten {
             desks.forget(context, user);
         }
@@ -126,26 +126,26 @@ impl PersonSpace {
         &mut self,
         context: Context,
         by: Actor,
-        order: Order,
+        command: Command,
     ) -> Result<PersonSaved, Refusal> {
-        match order {
-            Order::Set(order) => self.set(context, by.user, order),
-            Order::Confirm(order) => self.confirm(context, by.user, &order.code),
-            Order::AskAccessCode {} => self.send_access_code(context, by.user),
-            Order::ShowAccessCode(shown) => self.let_further(context, by.user, &shown.code),
-            Order::EndLinks(EndLinks { user }) if user != by.user && !by.is_manager => {
+        match command {
+            Command::Set(command) => self.set(context, by.user, command),
+            Command::Confirm(command) => self.confirm(context, by.user, &command.code),
+            Command::AskAccessCode {} => self.send_access_code(context, by.user),
+            Command::ShowAccessCode(shown) => self.let_further(context, by.user, &shown.code),
+            Command::EndLinks(EndLinks { user }) if user != by.user && !by.is_manager => {
                 Err(Refusal::Forbidden {})
             }
-            Order::EndLinks(EndLinks { user }) => {
+            Command::EndLinks(EndLinks { user }) => {
                 self.person_mut(user).links_ended += 1;
                 Ok(PersonSaved::default())
             }
-            Order::Consent(order) => self.consent(context, by.user, order),
-            Order::Forget(ForgetPerson { user }) => self.forget(context, by, user),
-            Order::Mute(order) if order.user != by.user => Err(Refusal::Forbidden {}),
-            Order::Mute(order) => {
-                if self.person(order.user).is_some() {
-                    self.person_mut(order.user).muted.insert(order.subject);
+            Command::Consent(command) => self.consent(context, by.user, command),
+            Command::Forget(ForgetPerson { user }) => self.forget(context, by, user),
+            Command::Mute(command) if command.user != by.user => Err(Refusal::Forbidden {}),
+            Command::Mute(command) => {
+                if self.person(command.user).is_some() {
+                    self.person_mut(command.user).muted.insert(command.subject);
                     changed(context, order.user, vec!["muted".to_owned()]);
                 }
                 Ok(PersonSaved::default())
@@ -157,22 +157,22 @@ impl PersonSpace {
         &mut self,
         context: Context,
         user: UserId,
-        order: SetPerson,
+        command: SetPerson,
     ) -> Result<PersonSaved, Refusal> {
         let mut kept = self.person(user).cloned().unwrap_or_default();
         let before = kept.clone();
-        if let Some(name) = &order.name {
+        if let Some(name) = &command.name {
             kept.name = line("name", name, NAME_BYTES_MAX)?;
         }
-        if let Some(language) = &order.language {
+        if let Some(language) = &command.language {
             kept.language = read_language(language)?;
         }
-        if let Some(muted) = order.muted {
+        if let Some(muted) = command.muted {
             kept.muted = muted;
         }
         let mut needs_code = false;
         let mut again = Vec::new();
-        match order.mail.as_deref().map(str::trim) {
+        match command.mail.as_deref().map(str::trim) {
             None => {}
             Some("") => {
                 kept.mail = None;
@@ -180,7 +180,7 @@ impl PersonSpace {
             }
             Some(text) => {
                 let mail = read_mail(text)?;
-                if order.is_proven == Some(true) || kept.mail.as_ref() == Some(&mail) {
+                if command.is_proven == Some(true) || kept.mail.as_ref() == Some(&mail) {
                     kept.mail = Some(mail);
                     let waiting = kept.new_mail.take().map(|new| new.waiting);
                     self.keep(user, kept.clone());
@@ -193,7 +193,7 @@ impl PersonSpace {
                 }
             }
         }
-        let is_typed = order.mail.is_some_and(|mail| !mail.trim().is_empty());
+        let is_typed = command.mail.is_some_and(|mail| !mail.trim().is_empty());
         if is_typed && reaches_buyers(context) {
             kept.mail_since = Some(context.now());
             kept.mail_unknown = false;

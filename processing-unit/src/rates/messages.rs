@@ -87,7 +87,7 @@ pub struct SetRates {
     pub rates: BTreeMap<String, Worth>,
 }
 
-impl message::Order for SetRates {
+impl message::Command for SetRates {
     fn entity(&self, _: UserId) -> Uuid {
         RATES_ID
     }

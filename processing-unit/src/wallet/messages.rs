@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::books::Account;
 use super::exchange::Rate;
-use crate::domain::message::{self, FactKind, RecordKey, orders, refusals};
+use crate::domain::message::{self, FactKind, RecordKey, commands, refusals};
 use crate::ids::{HoldId, UserId};
 use crate::moment::Moment;
 use crate::money::{Currency, Money, code};
@@ -94,9 +94,9 @@ pub struct Exchange {
     pub quote_id: Uuid,
 }
 
-orders! {
+commands! {
     /// What a person orders.
-    Order {
+    Command {
         Transfer(Transfer),
         TopUp(TopUp),
         Withdraw(Withdraw),
@@ -106,7 +106,7 @@ orders! {
     }
 }
 
-impl message::Order for Order {
+impl message::Command for Command {
     fn entity(&self, by: UserId) -> Uuid {
         match self {
             Self::Transfer(transfer) => transfer.from.unwrap_or(by).0,

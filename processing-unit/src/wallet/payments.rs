@@ -32,9 +32,9 @@ impl WalletSpace {
         &mut self,
         context: Context,
         by: UserId,
-        order: TopUp,
+        command: TopUp,
     ) -> Result<Done, Refusal> {
-        let TopUp { money, quote_id } = order;
+        let TopUp { money, quote_id } = command;
         check_amount("money", money)?;
         let payment = self.begin(context, by, money, PaymentStage::Opening)?;
         let is_followed = context.rules() >= RULES_MONEY;
@@ -55,9 +55,9 @@ impl WalletSpace {
         &mut self,
         context: Context,
         by: UserId,
-        order: Withdraw,
+        command: Withdraw,
     ) -> Result<Done, Refusal> {
-        let Withdraw { money } = order;
+        let Withdraw { money } = command;
         check_amount("money", money)?;
         self.check_funds(by, money)?;
         let payment = self.begin(context, by, money, PaymentStage::PayingOut)?;

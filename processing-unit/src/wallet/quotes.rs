@@ -15,9 +15,9 @@ impl WalletSpace {
         &mut self,
         context: Context,
         by: UserId,
-        order: Quote,
+        command: Quote,
     ) -> Result<Done, Refusal> {
-        let Quote { sell, buy, rate } = order;
+        let Quote { sell, buy, rate } = command;
         check_amount("sell", sell)?;
         if sell.currency == buy {
             return Err(invalid("buy: another currency"));

@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::books::{Account, Books};
 use super::exchange::Rate;
 use super::messages::{
-    Answer, Balance, Done, Fact, Holding, Moved, Movement, NOTE_BYTES_MAX, Notice, Order, Posted,
+    Answer, Balance, Command, Done, Fact, Holding, Moved, Movement, NOTE_BYTES_MAX, Notice, Posted,
     Question, Refusal, Transfer, WalletView, Wallets,
 };
 use super::state::{KeptEntry, Person, Wallet, WalletSlot};
@@ -76,30 +76,37 @@ impl WalletSpace {
         &mut self,
         context: Context,
         by: Actor,
-        order: Order,
+        command: Command,
     ) -> Result<Done, Refusal> {
         let is_manager = by.is_manager;
         let by = by.user;
-        match order {
-            Order::Transfer(order) if order.from.is_some_and(|from| from != by) && !is_manager => {
+        match command {
+            Command::Transfer(command)
+                if command.from.is_some_and(|from| from != by) && !is_manager =>
+            {
                 Err(Refusal::Forbidden {})
             }
-            Order::Transfer(order) => self.transfer(context, by, order),
-            Order::TopUp(order) => self.top_up(context, by, order),
-            Order::Withdraw(order) => self.withdraw(context, by, order),
-            Order::Quote(order) => self.quote(context, by, order),
-            Order::Exchange(order) => self.exchange(context, by, order.quote_id),
-            Order::EndPayment(order) => self.end_payment(context, by, order.payment_id),
+            Command::Transfer(command) => self.transfer(context, by, command),
+            Command::TopUp(command) => self.top_up(context, by, command),
+            Command::Withdraw(command) => self.withdraw(context, by, command),
+            Command::Quote(command) => self.quote(context, by, command),
+            Command::Exchange(command) => self.exchange(context, by, command.quote_id),
+            Command::EndPayment(command) => self.end_payment(context, by, command.payment_id),
         }
     }
 
-    fn transfer(&mut self, context: Context, by: UserId, order: Transfer) -> Result<Done, Refusal> {
+    fn transfer(
+        &mut self,
+        context: Context,
+        by: UserId,
+        command: Transfer,
+    ) -> Result<Done, Refusal> {
         let Transfer {
             from,
             to,
             money,
             note,
-        } = order;
+        } = command;
         let by = from.unwrap_or(by);
         check_amount("money", money)?;
         if to == by {

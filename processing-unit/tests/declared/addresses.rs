@@ -3,7 +3,7 @@
 use grid_core::Delivery;
 use grid_core::courier::errands::ErrandNews;
 use processing_unit::auction::Actor;
-use processing_unit::domains::{Answer, Done, Order, Question, Refusal, write_result};
+use processing_unit::domains::{Answer, Command, Done, Question, Refusal, write_result};
 use processing_unit::mailbox::{CODES_A_DAY_MAX, CODES_AN_HOUR_MAX, CountCode};
 use processing_unit::person::{
     self, CODES_MAX, EndLinks, ForgetPerson, MailKind, MailOutcome, ShowAccessCode,
@@ -28,8 +28,8 @@ fn links_ended(house: &mut House, of: UserId) -> u32 {
     }
 }
 
-fn person_order(house: &mut House, by: UserId, order: person::Order) -> Result<(), &'static str> {
-    match house.order(by, Order::Person(order)) {
+fn person_order(house: &mut House, by: UserId, order: person::Command) -> Result<(), &'static str> {
+    match house.order(by, Command::Person(order)) {
         Ok(_) => Ok(()),
         Err(refusal) => Err(refusal.code()),
     }
@@ -40,9 +40,9 @@ fn access_code(house: &mut House, of: UserId) -> String {
     wanted.and_then(|wanted| wanted.code).expect("six digits")
 }
 
-fn show(code: &str) -> person::Order {
+fn show(code: &str) -> person::Command {
     let code = code.to_owned();
-    person::Order::ShowAccessCode(ShowAccessCode { code })
+    person::Command::ShowAccessCode(ShowAccessCode { code })
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn under_older_rules_tickets_wait_for_the_code() {
 fn whoever_comes_by_a_link_shows_a_code_to_do_more() {
     let mut house = selling(4);
     let (ann, ben) = (user(1), user(2));
-    let ask = || person::Order::AskAccessCode {};
+    let ask = || person::Command::AskAccessCode {};
     assert_eq!(person_order(&mut house, ann, ask()), Err("not_found"));
     set(&mut house, ann, MAIL).expect("an address");
     person_order(&mut house, ann, ask()).expect("there is an address");
@@ -157,7 +157,7 @@ fn links_end_with_a_new_address_by_order_and_by_forgetting() {
     confirm(&mut house, ann, &code.expect("digits"));
     assert_eq!(links_ended(&mut house, ann), 1);
 
-    let end = person::Order::EndLinks(EndLinks { user: ann });
+    let end = person::Command::EndLinks(EndLinks { user: ann });
     assert_eq!(person_order(&mut house, ben, end.clone()), Err("forbidden"));
     person_order(&mut house, ann, end.clone()).expect("her own");
     let manager = Actor {
@@ -165,10 +165,10 @@ fn links_end_with_a_new_address_by_order_and_by_forgetting() {
         is_manager: true,
     };
     house
-        .order_as(manager, Order::Person(end))
+        .order_as(manager, Command::Person(end))
         .expect("a manager");
     assert_eq!(links_ended(&mut house, ann), 3);
-    let forget = person::Order::Forget(ForgetPerson { user: None });
+    let forget = person::Command::Forget(ForgetPerson { user: None });
     person_order(&mut house, ann, forget).expect("her own");
     assert_eq!(links_ended(&mut house, ann), 4);
 }
@@ -177,7 +177,7 @@ fn links_end_with_a_new_address_by_order_and_by_forgetting() {
 fn forgetting_does_not_have_more_codes_sent() {
     let mut house = House::new();
     let ann = user(1);
-    let forget = || person::Order::Forget(ForgetPerson { user: None });
+    let forget = || person::Command::Forget(ForgetPerson { user: None });
     for _ in 0..CODES_MAX {
         set(&mut house, ann, MAIL).expect("within the limit");
         person_order(&mut house, ann, forget()).expect("her own");
@@ -193,7 +193,7 @@ fn an_address_gets_so_many_codes_whoever_asks_for_them() {
     let mut asker = 0;
     let mut count = |house: &mut House| {
         asker += 1;
-        match house.order(user(asker), Order::Mailbox(CountCode { mailbox })) {
+        match house.order(user(asker), Command::Mailbox(CountCode { mailbox })) {
             Ok(Done::Mailbox(_)) => true,
             Err(Refusal::Person(person::Refusal::TooManyCodes {})) => false,
             other => panic!("{other:?}"),

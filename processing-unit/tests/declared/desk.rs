@@ -9,9 +9,9 @@ use processing_unit::desk::{
     MarkRead, OwnRequest, REQUESTS_OPEN_MAX, Refusal, RequestNow, RequestStatus, SetDesk,
     SetStatus, Staff, TEXTS_KEPT_MS, WriteMessage, WriteNote,
 };
-use processing_unit::domains::{self, Done, Order, Question, Record};
+use processing_unit::domains::{self, Command, Done, Question, Record};
 use processing_unit::person::ForgetPerson;
-use processing_unit::{Change, Command, Named, RULES_TICKETS, Unit, UserId};
+use processing_unit::{Change, Named, RULES_TICKETS, Unit, UserId};
 use uuid::Uuid;
 
 use crate::house::{House, restored, user};
@@ -52,7 +52,7 @@ pub(crate) fn set_staff(house: &mut House, staff: &[UserId]) {
 pub(crate) fn at_desk(
     house: &mut House,
     by: UserId,
-    order: impl Into<Order>,
+    order: impl Into<Command>,
 ) -> Result<desk::Done, Refusal> {
     match house.order(by, order.into()) {
         Ok(Done::Desk(done)) => Ok(done),
@@ -346,7 +346,7 @@ fn texts_are_nowhere_but_at_the_desk_and_go_with_whoever_is_forgotten() {
         request_id: id,
         text: text.to_owned(),
     };
-    let orders: [(UserId, Order); 3] = [
+    let orders: [(UserId, Command); 3] = [
         (ann, question("Marzipan two").into()),
         (ann, message("Marzipan three").into()),
         (eve, message("Marzipan four").into()),
@@ -354,7 +354,8 @@ fn texts_are_nowhere_but_at_the_desk_and_go_with_whoever_is_forgotten() {
     let mut facts = Vec::new();
     for (user, order) in orders {
         let by = by(user);
-        let command = Command::Domain(Named(domains::Command { by, order }));
+        let command =
+            processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
         let (reply, changes) = house.apply(partition, Some(command), vec![]);
         let reply = codec::encode(&reply).expect("plain");
         assert!(!has_marzipan(&reply), "replies are remembered");
@@ -591,7 +592,7 @@ fn under_older_rules_there_are_no_desks() {
     let ann = user(1);
     let by = manager();
     let order = question("Hello?").into();
-    let command = Command::Domain(Named(domains::Command { by, order }));
+    let command = processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
     assert!(!Unit::is_known(house.rules, &command));
     let forget = ForgetPerson { user: None };
     house.order(ann, forget.into()).expect("herself");

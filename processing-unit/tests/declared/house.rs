@@ -8,10 +8,10 @@ use grid_core::{
     SlotLayout, Space as _, Timestamp, codec,
 };
 use processing_unit::auction::Actor;
-use processing_unit::domains::{self, Done, Notice, Order, Refusal, Task, read_task};
+use processing_unit::domains::{self, Command, Done, Notice, Refusal, Task, read_task};
 use processing_unit::payment::TaskResult;
 use processing_unit::wallet::{self, Account, Answer, Books, Question, TopUp, Transfer};
-use processing_unit::{Change, Command, Currency, Money, Named, Reply, Unit, UserId};
+use processing_unit::{Change, Currency, Money, Named, Reply, Unit, UserId};
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
@@ -118,7 +118,7 @@ impl House {
         (reply, changes)
     }
 
-    pub(crate) fn order(&mut self, by: UserId, order: Order) -> Result<Done, Refusal> {
+    pub(crate) fn order(&mut self, by: UserId, order: Command) -> Result<Done, Refusal> {
         let is_manager = false;
         self.order_as(
             Actor {
@@ -129,9 +129,10 @@ impl House {
         )
     }
 
-    pub(crate) fn order_as(&mut self, by: Actor, order: Order) -> Result<Done, Refusal> {
+    pub(crate) fn order_as(&mut self, by: Actor, order: Command) -> Result<Done, Refusal> {
         let partition = self.layout.partition_of(order.entity(by.user));
-        let command = Command::Domain(Named(domains::Command { by, order }));
+        let command =
+            processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
         match self.apply(partition, Some(command), vec![]).0 {
             Some(Reply::Domain(Named(reply))) => reply,
             other => panic!("{other:?}"),
@@ -160,9 +161,9 @@ impl House {
     pub(crate) fn wallet(
         &mut self,
         by: UserId,
-        order: wallet::Order,
+        order: wallet::Command,
     ) -> Result<wallet::Done, Refusal> {
-        match self.order(by, Order::Wallet(order))? {
+        match self.order(by, Command::Wallet(order))? {
             Done::Wallet(done) => Ok(done),
             other => panic!("{other:?}"),
         }
@@ -180,7 +181,7 @@ impl House {
             money: money(minor),
             note: None,
         };
-        self.wallet(from, wallet::Order::Transfer(order))
+        self.wallet(from, wallet::Command::Transfer(order))
     }
 
     /// Carries out the oldest errand of a person as a provider would.
@@ -217,7 +218,8 @@ impl House {
             money: money(minor),
             quote_id: None,
         };
-        self.wallet(by, wallet::Order::TopUp(order)).expect("begun");
+        self.wallet(by, wallet::Command::TopUp(order))
+            .expect("begun");
         let opened = TaskResult::Opened {
             reference: "p-1".to_owned(),
             url: "http://127.0.0.1/p-1".to_owned(),

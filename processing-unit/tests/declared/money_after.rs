@@ -2,7 +2,7 @@
 //! take days or take money back, refunds that fail.
 
 use grid_core::Timestamp;
-use processing_unit::domains::{Done, Order as Ordered};
+use processing_unit::domains::{Command as Ordered, Done};
 use processing_unit::order::{
     self, ANSWER_MS, CancelEvent, Checkout, GiveBack, LeaveSeats, LetIn, LookAgain, Order,
     PAYING_MS, PassOn, RefundDetail, RefundStage, RetryRefunds, SetPayments, SettleRefund, Stage,

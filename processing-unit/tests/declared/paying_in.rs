@@ -16,7 +16,7 @@ fn top_up(house: &mut House, by: UserId, quote_id: Option<Uuid>) -> Result<Payme
         money: money(2_000),
         quote_id,
     };
-    match house.wallet(by, wallet::Order::TopUp(order))? {
+    match house.wallet(by, wallet::Command::TopUp(order))? {
         wallet::Done::Payment(payment) => Ok(payment),
         other => panic!("{other:?}"),
     }
@@ -24,7 +24,7 @@ fn top_up(house: &mut House, by: UserId, quote_id: Option<Uuid>) -> Result<Payme
 
 fn end(house: &mut House, by: UserId, payment: &Payment) -> Result<Payment, Refusal> {
     let payment_id = payment.payment_id;
-    match house.wallet(by, wallet::Order::EndPayment(EndPayment { payment_id }))? {
+    match house.wallet(by, wallet::Command::EndPayment(EndPayment { payment_id }))? {
         wallet::Done::Payment(payment) => Ok(payment),
         other => panic!("{other:?}"),
     }
@@ -207,7 +207,7 @@ fn a_quote_that_a_payment_relies_on_stays() {
                 margin: 0,
             }),
         };
-        match house.wallet(ann, wallet::Order::Quote(order))? {
+        match house.wallet(ann, wallet::Command::Quote(order))? {
             wallet::Done::Quoted(quoted) => Ok(quoted.quote_id),
             other => panic!("{other:?}"),
         }

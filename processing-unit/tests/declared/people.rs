@@ -6,7 +6,7 @@ use grid_core::courier::errands::ErrandNews;
 use grid_core::{Delivery, Timestamp, codec};
 use processing_unit::auction::Actor;
 use processing_unit::domains::{
-    Answer, Done, Fact, Order, Question, Refusal, Task, read_task, write_result,
+    Answer, Command, Done, Fact, Question, Refusal, Task, read_task, write_result,
 };
 use processing_unit::order::{MoveEvent, PassOn};
 use processing_unit::payment::TaskResult;
@@ -191,7 +191,7 @@ fn whoever_is_forgotten_is_in_no_state_fact_or_letter() {
         user: ann,
         is_manager: false,
     };
-    let orders: [Order; 4] = [
+    let orders: [Command; 4] = [
         SetPerson {
             name: Some("Ann Lee".to_owned()),
             mail: Some(MAIL.to_owned()),
@@ -204,14 +204,14 @@ fn whoever_is_forgotten_is_in_no_state_fact_or_letter() {
             is_given: true,
         }
         .into(),
-        Order::Person(person::Order::Mute(Mute {
+        Command::Person(person::Command::Mute(Mute {
             user: ann,
             subject: Subject::Events,
         })),
         ForgetPerson { user: None }.into(),
     ];
     for order in orders {
-        let command = processing_unit::domains::Command { by, order };
+        let command = processing_unit::domains::Issued { by, command: order };
         let command = processing_unit::Command::Domain(Named(command));
         facts.extend(house.apply(partition, Some(command), vec![]).1);
         restored(house.state(partition));

@@ -1,7 +1,7 @@
 //! The table of rates, and days that cannot be.
 
 use processing_unit::RULES_ORDERS;
-use processing_unit::domains::{Done, Order, Refusal};
+use processing_unit::domains::{Command, Done, Refusal};
 use processing_unit::rates::{self, SetRates, Worth};
 
 use crate::house::{House, euro, user};
@@ -18,7 +18,7 @@ fn set(house: &mut House, date: &str, anyway: bool) -> Result<String, String> {
         margin: 0,
         rates: [("USD".to_owned(), Worth::read("1.1").expect("a number"))].into(),
     };
-    match house.order(user(1), Order::Rates(order)) {
+    match house.order(user(1), Command::Rates(order)) {
         Ok(Done::Rates(rates)) => Ok(rates.date),
         Err(Refusal::Rates(refusal)) => Err(refusal.to_string()),
         other => panic!("{other:?}"),

@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 use grid_core::courier::errands::ErrandNews;
 use grid_core::{Delivery, PartitionId, Slot, Space as _, Timestamp, codec};
 use processing_unit::auction::Actor;
-use processing_unit::domains::{Done, Order, Question, Task, read_task, write_result};
+use processing_unit::domains::{Command, Done, Question, Task, read_task, write_result};
 use processing_unit::order::{
     self, AskOrders, AskRules, CancelEvent, Checkout, GiveBack, LeaveSeats, LetIn, LookAgain,
     MoveEvent, PassOn, RetryRefunds, ReturnStep, SetPayments, SetReturns, SetTimeZone,
@@ -67,7 +67,7 @@ struct Life {
 }
 
 impl Life {
-    fn wallet_order(&mut self) -> Order {
+    fn wallet_order(&mut self) -> Command {
         let dice = &mut self.dice;
         let amount = money(dice.roll(9_000) as i64);
         let known = dice.pick(&self.ids).unwrap_or_default();
@@ -104,21 +104,21 @@ impl Life {
         }
     }
 
-    fn person_order(&mut self) -> Order {
+    fn person_order(&mut self) -> Command {
         let (dice, of) = (&mut self.dice, user(2));
         let code = format!("{:06}", dice.roll(3));
         match dice.roll(12) {
             0 => ConfirmMail { code }.into(),
-            1 => Order::Person(person::Order::ShowAccessCode(ShowAccessCode { code })),
-            2 => Order::Person(person::Order::AskAccessCode {}),
-            3 => Order::Person(person::Order::EndLinks(EndLinks { user: of })),
+            1 => Command::Person(person::Command::ShowAccessCode(ShowAccessCode { code })),
+            2 => Command::Person(person::Command::AskAccessCode {}),
+            3 => Command::Person(person::Command::EndLinks(EndLinks { user: of })),
             4 => {
                 let user = dice.toss().then_some(of);
                 ForgetPerson { user }.into()
             }
             5 => {
                 let subject = Subject::Events;
-                Order::Person(person::Order::Mute(Mute { user: of, subject }))
+                Command::Person(person::Command::Mute(Mute { user: of, subject }))
             }
             6 => GiveConsent {
                 purpose: "news".to_owned(),
@@ -136,7 +136,7 @@ impl Life {
         }
     }
 
-    fn other_order(&mut self) -> Order {
+    fn other_order(&mut self) -> Command {
         let dice = &mut self.dice;
         // Slots with parts of many domains.
         let ids = [user(1).0, RATES_ID];
@@ -145,13 +145,13 @@ impl Life {
         match dice.roll(4) {
             0 => {
                 let mailbox = dice.pick(&ids).expect("two");
-                Order::Mailbox(mailbox::CountCode { mailbox })
+                Command::Mailbox(mailbox::CountCode { mailbox })
             }
-            1 => Order::Passes(passes::Order::Drop {
+            1 => Command::Passes(passes::Command::Drop {
                 device,
                 ticket_id: dice.toss().then_some(ticket_id),
             }),
-            2 => Order::Passes(passes::Order::Keep {
+            2 => Command::Passes(passes::Command::Keep {
                 device,
                 push: "token".to_owned(),
                 pass: passes::SavedPass {
@@ -186,7 +186,7 @@ impl Life {
     }
 
     /// What those who run the event want.
-    fn host_order(&mut self) -> Order {
+    fn host_order(&mut self) -> Command {
         let (order::Order { order_id, .. }, (ticket_id, seat), refund_id) = self.any_order();
         let (dice, event_id) = (&mut self.dice, EVENT);
         match dice.roll(24) {
@@ -241,7 +241,7 @@ impl Life {
     }
 
     /// What buyers want, with who it is.
-    fn buyer_order(&mut self) -> (UserId, Order) {
+    fn buyer_order(&mut self) -> (UserId, Command) {
         let newest = self.holds.len().saturating_sub(6);
         let (holder, hold_id) = self.dice.pick(&self.holds[newest..]).expect("held before");
         let event_id = EVENT;

@@ -2,7 +2,7 @@
 
 use grid_core::Timestamp;
 use processing_unit::auction::Actor;
-use processing_unit::domains::{Answer, Done, Order, Question, Refusal};
+use processing_unit::domains::{Answer, Command, Done, Question, Refusal};
 use processing_unit::order::{
     self, Admission, AskOrders, LetIn, MoveEvent, PassOn, SetTimeZone, UndoLetIn,
 };
@@ -175,8 +175,8 @@ fn phones_that_keep_a_ticket_are_found_when_its_event_is_moved() {
     };
     let keep = |house: &mut House, device, number| {
         let (push, pass) = (format!("push-{device}"), pass(number));
-        let order = passes::Order::Keep { device, push, pass };
-        match house.order(user(1), Order::Passes(order)) {
+        let order = passes::Command::Keep { device, push, pass };
+        match house.order(user(1), Command::Passes(order)) {
             Ok(Done::Passes(kept)) => kept.is_new,
             other => panic!("{other:?}"),
         }
@@ -210,8 +210,8 @@ fn phones_that_keep_a_ticket_are_found_when_its_event_is_moved() {
     let elsewhere = processing_unit::EventId(Uuid::from_u128(5));
     assert_eq!(told(&house, elsewhere), Vec::<Uuid>::new());
     let drop = |house: &mut House, device, ticket_id| {
-        let order = passes::Order::Drop { device, ticket_id };
-        house.order(user(1), Order::Passes(order)).expect("gone");
+        let order = passes::Command::Drop { device, ticket_id };
+        house.order(user(1), Command::Passes(order)).expect("gone");
     };
     drop(&mut house, device, Some(pass(1).ticket_id));
     assert_eq!(told(&house, EVENT), [device, other], "one is left");

@@ -8,13 +8,13 @@ use grid_core::{
     Timestamp, codec,
 };
 use processing_unit::auction::Actor;
-use processing_unit::domains::{self, Done, Order, Refusal, Task};
+use processing_unit::domains::{self, Command, Done, Refusal, Task};
 use processing_unit::payment::TaskResult;
 use processing_unit::rates::{SetRates, Worth};
 use processing_unit::wallet::{
     self, Account, Exchange, PaymentStage, Quote, TopUp, Transfer, Withdraw,
 };
-use processing_unit::{Command, Currency, Named, RULES_DOMAINS, Unit, UserId};
+use processing_unit::{Currency, Named, RULES_DOMAINS, Unit, UserId};
 use proptest::prelude::*;
 use uuid::Uuid;
 
@@ -116,7 +116,7 @@ fn only_managers_send_what_is_anothers() {
         money: money(5),
         note: None,
     };
-    let order = Order::Wallet(wallet::Order::Transfer(order));
+    let order = Command::Wallet(wallet::Command::Transfer(order));
     let refused = house.order(ben, order.clone());
     assert_eq!(refused, Err(Refusal::Wallet(wallet::Refusal::Forbidden {})));
     let by = Actor {
@@ -124,7 +124,7 @@ fn only_managers_send_what_is_anothers() {
         is_manager: true,
     };
     let partition = house.layout.partition_of(order.entity(ben));
-    let command = Command::Domain(Named(domains::Command { by, order }));
+    let command = processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
     house.apply(partition, Some(command), vec![]);
     assert_eq!(house.available(ann, "EUR"), 495);
 }
@@ -151,7 +151,7 @@ fn an_exchange_is_as_quoted_once_and_in_time() {
     let ann = user(1);
     house.pay_in(ann, 1_000);
     let rates = |date: &str, dollar: &str| {
-        Order::Rates(SetRates {
+        Command::Rates(SetRates {
             base: euro(),
             date: date.to_owned(),
             anyway: false,
@@ -172,13 +172,13 @@ fn an_exchange_is_as_quoted_once_and_in_time() {
             buy: dollar,
             rate: today.between(euro(), dollar),
         };
-        match house.wallet(ann, wallet::Order::Quote(order)) {
+        match house.wallet(ann, wallet::Command::Quote(order)) {
             Ok(wallet::Done::Quoted(quoted)) => quoted,
             other => panic!("{other:?}"),
         }
     };
     let exchange = |house: &mut House, quote_id| {
-        house.wallet(ann, wallet::Order::Exchange(Exchange { quote_id }))
+        house.wallet(ann, wallet::Command::Exchange(Exchange { quote_id }))
     };
     let first = quote(&mut house, 600);
     assert_eq!(first.buy.to_string(), "6.53 USD");
@@ -208,7 +208,7 @@ fn money_is_paid_out_or_comes_back() {
     house.pay_in(ann, 1_000);
     let withdraw = |house: &mut House| {
         let order = Withdraw { money: money(700) };
-        match house.wallet(ann, wallet::Order::Withdraw(order)) {
+        match house.wallet(ann, wallet::Command::Withdraw(order)) {
             Ok(wallet::Done::Payment(payment)) => payment.stage,
             other => panic!("{other:?}"),
         }
@@ -239,7 +239,7 @@ fn each_domain_alone_in_a_slot_is_restored() {
         margin: 0,
         rates: [("USD".to_owned(), Worth::read("1.1").expect("a number"))].into(),
     };
-    house.order(ann, Order::Rates(rates)).expect("set");
+    house.order(ann, Command::Rates(rates)).expect("set");
     let slots = [Slot::of(ann.0), Slot::of(processing_unit::rates::RATES_ID)];
     for slot in slots {
         let state = house.state(house.layout.owner(slot));
@@ -256,8 +256,8 @@ fn under_older_rules_there_are_no_such_commands() {
         user: user(1),
         is_manager: false,
     };
-    let order = Order::Wallet(wallet::Order::Withdraw(Withdraw { money: money(1) }));
-    let command = Command::Domain(Named(domains::Command { by, order }));
+    let order = Command::Wallet(wallet::Command::Withdraw(Withdraw { money: money(1) }));
+    let command = processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
     let body = codec::encode(&command).expect("plain");
     for (index, rules) in [(1, RULES_DOMAINS - 1), (2, RULES_DOMAINS)] {
         let mut entry = Entry::tick(Timestamp::from_millis(index), 0);
@@ -284,7 +284,7 @@ fn an_errand_says_what_to_pay() {
         quote_id: None,
     };
     house
-        .wallet(ann, wallet::Order::TopUp(order))
+        .wallet(ann, wallet::Command::TopUp(order))
         .expect("begun");
     let partition = house.layout.partition_of(ann.0);
     let grid = Delivery::Errand(ErrandNews::RunBy { grid: GRID });

@@ -37,18 +37,18 @@ pub(super) struct About {
 #[derive(Serialize)]
 struct Route {
     /// To be tried in this order.
-    gateways: Vec<Place>,
+    gateways: Vec<GatewayAddress>,
     /// How long to wait where none of them answers.
     retry_after_ms: u64,
 }
 
 #[derive(Serialize)]
-struct Place {
+struct GatewayAddress {
     url: String,
     websocket: String,
 }
 
-impl Place {
+impl GatewayAddress {
     /// `None` for an address that is not an HTTP one.
     fn at(url: String) -> Option<Self> {
         let rest = url.strip_prefix("http")?;
@@ -93,7 +93,7 @@ pub(super) async fn route(
     gateways.sort_unstable();
     gateways.dedup();
     shuffle(&mut gateways, || shared.edge.chance.unique());
-    let places = gateways.into_iter().filter_map(Place::at);
+    let places = gateways.into_iter().filter_map(GatewayAddress::at);
     ok(&Route {
         gateways: places.take(ROUTE_GATEWAYS_MAX).collect(),
         retry_after_ms: shared.edge.chance.retry_after_ms(),
@@ -160,8 +160,8 @@ mod tests {
 
     #[test]
     fn a_websocket_address_follows_from_a_gateways() {
-        let place = Place::at("https://grid.example/".to_owned()).expect("HTTP");
+        let place = GatewayAddress::at("https://grid.example/".to_owned()).expect("HTTP");
         assert_eq!(place.websocket, "wss://grid.example/v1/ws");
-        assert!(Place::at(String::new()).is_none());
+        assert!(GatewayAddress::at(String::new()).is_none());
     }
 }

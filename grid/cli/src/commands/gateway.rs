@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use clap::Args;
 use data_pump::pump::ServedReporter;
-use gateway::{Gateway, GatewayOptions, Mode, Place};
+use gateway::{Gateway, GatewayOptions, Home, Mode};
 use grid::{ConnectError, ConnectOptions, GridConnection, RoutingClient};
 use grid_config::{IdentityMode, Settings, is_gateway_url};
 use processing_unit::Unit;
@@ -148,7 +148,7 @@ async fn run_until_end(
         let gateway = Gateway::start(GatewayOptions {
             listener: listen(args.listen).await?,
             tls: gateway_tls::options(&settings.gateway.tls, args.tls_listen).await?,
-            place: Place::Alone {
+            home: Home::Alone {
                 client: connection.client(),
             },
             settings: open_files::leaving_room(settings.gateway.clone()),

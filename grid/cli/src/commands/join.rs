@@ -26,7 +26,7 @@ use crate::keys::Keys as _;
 use crate::membership::is_running;
 use crate::output::Output;
 use crate::rolling;
-use crate::supervise::{DatabaseAddress, Order, free_ports};
+use crate::supervise::{DatabaseAddress, Instruction, free_ports};
 
 /// How often it looks whether `grid up` has a database by now.
 const DATABASE_LOOK_PAUSE: Duration = Duration::from_secs(1);
@@ -312,12 +312,12 @@ fn plan(args: &JoinArgs, members: &Members) -> anyhow::Result<JoinFile> {
 }
 
 /// Waits until the data directory names a database of the grid, and passes it on. Another grid may be there by now.
-async fn find_database(data_dir: &DataDir, grid_id: Uuid, orders: &mpsc::Sender<Order>) {
+async fn find_database(data_dir: &DataDir, grid_id: Uuid, orders: &mpsc::Sender<Instruction>) {
     loop {
         let found = data_dir.read().ok().flatten();
         let found = found.filter(|grid| grid.grid_id == grid_id);
         if let Some(url) = found.and_then(|grid| grid.database_url) {
-            let order = Order::Database(DatabaseAddress {
+            let order = Instruction::Database(DatabaseAddress {
                 url,
                 single_connection: false,
                 is_private: false,

@@ -11,7 +11,7 @@ use clap::Args;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use errands::Providers;
-use gateway::{Gateway, GatewayOptions, Mode, Place};
+use gateway::{Gateway, GatewayOptions, Home, Mode};
 use grid::{GridClient, GridNode, NodeId, NodeOptions, StartError};
 use grid_config::{IdentityMode, IdentitySettings, PARTITIONS_MAX, PumpSettings, Settings};
 use processing_unit::Unit;
@@ -38,7 +38,7 @@ use crate::keys::{admin_token_of_node, identity_key_of, ticket_key_of};
 use crate::membership;
 use crate::open_files;
 use crate::setup::Setup;
-use crate::supervise::{DatabaseAddress, Order};
+use crate::supervise::{DatabaseAddress, Instruction};
 use crate::telemetry::{ProcessGauges, Telemetry};
 
 /// How long leaderships are handed over when the node stops; what is left then is elected anew.
@@ -142,7 +142,7 @@ pub(crate) struct NodeArgs {
 #[derive(Debug)]
 pub(crate) struct Watcher {
     /// Gets orders as those of `grid up`; it must stay open.
-    pub(crate) orders: mpsc::Receiver<Order>,
+    pub(crate) orders: mpsc::Receiver<Instruction>,
     /// Told when the node runs.
     pub(crate) started: oneshot::Sender<GridClient<Unit>>,
 }
@@ -223,7 +223,7 @@ async fn run_until_end(
         let gateway = Gateway::start(GatewayOptions {
             listener: listen(args.gateway_listen).await?,
             tls: gateway_tls::options(&settings.gateway.tls, args.gateway_tls_listen).await?,
-            place: Place::Node {
+            home: Home::Node {
                 client: node.client(),
                 admin_token,
             },

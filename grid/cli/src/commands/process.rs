@@ -15,7 +15,7 @@ use tokio::sync::mpsc;
 use crate::failure::Failure;
 use crate::output::Output;
 use crate::private_file;
-use crate::supervise::{DatabaseAddress, LastWords, Order};
+use crate::supervise::{DatabaseAddress, Instruction, LastWords};
 
 /// How long a predecessor of a killed `grid up` may take to let go of the ports and the log.
 const PREDECESSOR_WAIT: Duration = Duration::from_secs(20);
@@ -38,7 +38,7 @@ pub(super) enum End {
 pub(super) struct Requests {
     terminate: Signal,
     interrupt: Signal,
-    pub(super) orders: Option<mpsc::Receiver<Order>>,
+    pub(super) orders: Option<mpsc::Receiver<Instruction>>,
     /// The database that was named last and is not used yet.
     pub(super) database: Option<DatabaseAddress>,
     /// Whether `grid up` wants to know why the process ends.
@@ -115,11 +115,11 @@ impl Requests {
         };
         tokio::select! {
             order = order => match order {
-                Some(Order::Database(database)) => {
+                Some(Instruction::Database(database)) => {
                     self.database = Some(database);
                     None
                 }
-                Some(Order::Stop) => Some(End::Ordered("the whole grid stops")),
+                Some(Instruction::Stop) => Some(End::Ordered("the whole grid stops")),
                 None => Some(End::Ordered("grid up has ended")),
             },
             _ = self.terminate.recv() => Some(End::Planned("SIGTERM")),
@@ -129,7 +129,7 @@ impl Requests {
 }
 
 /// Reads orders until standard input ends.
-async fn read_orders(sender: mpsc::Sender<Order>) {
+async fn read_orders(sender: mpsc::Sender<Instruction>) {
     let mut lines = BufReader::new(tokio::io::stdin()).lines();
     while let Ok(Some(line)) = lines.next_line().await {
         match serde_json::from_str(&line) {

@@ -222,7 +222,10 @@ impl Reading {
         bar: &ProgressBar,
         entries: &mut Entries<'_>,
     ) -> Cut {
-        let path = format!("/admin/v1/history/{id}?after={}", self.after_index);
+        let path = format!(
+            "/admin/v1/history/{id}?facts=all&after={}",
+            self.after_index
+        );
         let mut answer = match api.open(&path).await {
             Ok(response) => Lines::new(response),
             Err(error) => return Cut::Final(Err(error)),
@@ -442,7 +445,7 @@ mod tests {
         assert_eq!(seen, [(2, 1), (6, 2), (8, 1)]);
         let asked = asked.await.expect("no panic");
         let paths: Vec<_> = asked.iter().map(|line| line.split(' ').nth(1)).collect();
-        let path = |after: u64| format!("/admin/v1/history/{ID}?after={after}");
+        let path = |after: u64| format!("/admin/v1/history/{ID}?facts=all&after={after}");
         assert_eq!(paths, [Some(&*path(0)), Some(&*path(4)), Some(&*path(4))]);
     }
 

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::fellows::{Fellows, Running};
 use super::node_log::{LOG_LOOK_PAUSE, NodeLog};
-use super::{LastWords, Order, refusal};
+use super::{Instruction, LastWords, refusal};
 use crate::failure::NODE_REMOVED;
 use crate::private_file;
 
@@ -82,7 +82,7 @@ impl NodeProcess {
     /// Starts it, and again whenever it ends. `orders` is told to every process that is started.
     pub(crate) fn start(
         spec: NodeSpec,
-        orders: watch::Receiver<Option<Order>>,
+        orders: watch::Receiver<Option<Instruction>>,
     ) -> anyhow::Result<Self> {
         let (sender, state) = watch::channel(ChildState::default());
         let stop = CancellationToken::new();
@@ -136,7 +136,7 @@ struct Keeper {
     spec: NodeSpec,
     log: NodeLog,
     state: watch::Sender<ChildState>,
-    orders: watch::Receiver<Option<Order>>,
+    orders: watch::Receiver<Option<Instruction>>,
     stop: CancellationToken,
 }
 
@@ -248,7 +248,7 @@ impl Keeper {
     async fn live(&mut self, mut child: Child) -> Option<End> {
         let mut input = child.stdin.take();
         let output = child.stdout.take();
-        let mut told: Option<Order> = None;
+        let mut told: Option<Instruction> = None;
         loop {
             let order = self.orders.borrow_and_update().clone();
             if order != told
@@ -264,7 +264,7 @@ impl Keeper {
                 ended = child.wait() => return Some(describe(ended, last_words(output).await)),
                 () = self.stop.cancelled() => {
                     if let Some(mut pipe) = input.take()
-                        && let Ok(mut line) = serde_json::to_vec(&Order::Stop)
+                        && let Ok(mut line) = serde_json::to_vec(&Instruction::Stop)
                     {
                         line.push(b'\n');
                         // A node that no longer reads has ended, which is what is wanted.

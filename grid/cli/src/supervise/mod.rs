@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 /// A line on a node's standard input.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Order {
+pub(crate) enum Instruction {
     /// The whole grid stops, so there is nobody to hand leaderships to.
     Stop,
     /// Where to write.

@@ -35,7 +35,7 @@ fn own_order(random: &mut Random, user: UserId) -> Command {
         minor: random.between(1, 500) as i64,
         currency: currency(),
     };
-    let order: domains::Order = match random.between(0, 9) {
+    let order: domains::Command = match random.between(0, 9) {
         0..=1 => TopUp {
             money,
             quote_id: None,
@@ -59,7 +59,7 @@ fn own_order(random: &mut Random, user: UserId) -> Command {
         user,
         is_manager: false,
     };
-    Command::Domain(Named(domains::Command { by, order }))
+    Command::Domain(Named(domains::Issued { by, command: order }))
 }
 
 /// Pays for a hold by the grid's own provider, looks after it, chooses other seats, or has it all given back.
@@ -108,8 +108,8 @@ fn order(
         user,
         is_manager: true,
     };
-    let order = domains::Order::Tickets(order);
-    Command::Domain(Named(domains::Command { by, order }))
+    let order = domains::Command::Tickets(order);
+    Command::Domain(Named(domains::Issued { by, command: order }))
 }
 
 /// Begins to pay; sometimes for what is held besides, also where a payment for one of them is open, and sometimes in part

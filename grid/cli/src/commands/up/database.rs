@@ -8,7 +8,7 @@ use tokio::sync::watch;
 
 use crate::context::Context;
 use crate::data_dir::GridFile;
-use crate::supervise::{DatabaseAddress, Order};
+use crate::supervise::{DatabaseAddress, Instruction};
 
 /// The pause before a database that could not be started is tried again, doubled up to the second.
 const DATABASE_RETRY_MIN: Duration = Duration::from_secs(1);
@@ -36,7 +36,7 @@ pub(super) struct DatabaseKeeper<'a> {
     /// Told where it stands.
     pub(super) state: watch::Sender<DatabaseState>,
     /// Told to every node.
-    pub(super) orders: watch::Sender<Option<Order>>,
+    pub(super) orders: watch::Sender<Option<Instruction>>,
     /// Where `grid.json` lies,
     pub(super) context: &'a Context,
     /// and what is in it.
@@ -97,7 +97,8 @@ impl DatabaseKeeper<'_> {
             single_connection: database.single_connection,
             is_private: !matches!(database.source, DatabaseSource::Given(_)),
         };
-        self.orders.send_replace(Some(Order::Database(address)));
+        self.orders
+            .send_replace(Some(Instruction::Database(address)));
         self.state.send_replace(DatabaseState::Running {
             url: database.url.clone(),
             source: match database.source {

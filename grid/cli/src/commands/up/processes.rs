@@ -14,7 +14,7 @@ use crate::context::Context;
 use crate::data_dir::GridFile;
 use crate::failure::Failure;
 use crate::keys::Keys as _;
-use crate::supervise::{Fellows, NodeProcess, NodeSpec, Order};
+use crate::supervise::{Fellows, Instruction, NodeProcess, NodeSpec};
 
 /// What the nodes are told of the admin token: the file that was named, or the data directory's; nothing
 /// where the environment, which they inherit, has the token itself.
@@ -51,7 +51,7 @@ pub(super) fn start_nodes(
     context: &Context,
     (args, sandbox): (&UpArgs, Option<&Sandbox>),
     (grid, whole, tls): (&GridFile, &GridFile, &[SocketAddr]),
-    orders: &watch::Receiver<Option<Order>>,
+    orders: &watch::Receiver<Option<Instruction>>,
 ) -> anyhow::Result<Vec<NodeProcess>> {
     let members = whole.nodes.iter();
     let members: Vec<String> = members
@@ -141,7 +141,7 @@ pub(super) fn start_gateways(
     context: &Context,
     (args, sandbox): (&UpArgs, Option<&Sandbox>),
     (grid, tls): (&GridFile, &[SocketAddr]),
-    orders: &watch::Receiver<Option<Order>>,
+    orders: &watch::Receiver<Option<Instruction>>,
 ) -> anyhow::Result<Vec<NodeProcess>> {
     let nodes = grid.nodes.iter();
     let nodes: Vec<String> = nodes
