@@ -101,7 +101,8 @@ pub(crate) struct FeedSource {
     pub(crate) pace: ReplayPace,
 }
 
-enum Place {
+/// Where a reader gets its changes from.
+enum Origin {
     Local {
         source: FeedSource,
         applied: watch::Receiver<u64>,
@@ -200,7 +201,7 @@ impl<S: Space> Feed<S> {
 
 /// Finds the changes of one partition, whatever its space.
 pub(crate) struct Reader {
-    place: Place,
+    origin: Origin,
     cursor: Cursor,
     /// The cursor is not known yet: the peer says it with the first slice.
     unplaced: bool,
@@ -214,7 +215,7 @@ impl Reader {
         let present = *applied.borrow();
         let cursor = from.unwrap_or(Cursor::after_entry(partition, present));
         Self {
-            place: Place::Local {
+            origin: Origin::Local {
                 source,
                 applied,
                 replaying: Replaying::No,
@@ -231,7 +232,7 @@ impl Reader {
         from: Option<Cursor>,
     ) -> Self {
         Self {
-            place: Place::Remote {
+            origin: Origin::Remote {
                 sender,
                 receiver,
                 owes: false,
@@ -244,7 +245,7 @@ impl Reader {
     /// A reader that finds no replica.
     pub(crate) fn nowhere(partition: PartitionId, from: Option<Cursor>) -> Self {
         Self {
-            place: Place::Nowhere,
+            origin: Origin::Nowhere,
             cursor: from.unwrap_or(Cursor::after_entry(partition, 0)),
             unplaced: from.is_none(),
         }
@@ -265,18 +266,18 @@ impl Reader {
     pub(crate) fn next(&mut self) -> BoxFuture<'_, Result<Slice, FeedError>> {
         let after = resume_after(self.cursor);
         Box::pin(async move {
-            match &mut self.place {
-                Place::Local {
+            match &mut self.origin {
+                Origin::Local {
                     source,
                     applied,
                     replaying,
                 } => next_local(source, applied, replaying, after).await,
-                Place::Remote {
+                Origin::Remote {
                     sender,
                     receiver,
                     owes,
                 } => next_remote(sender, receiver, owes).await,
-                Place::Nowhere => Err(FeedError::Stopped),
+                Origin::Nowhere => Err(FeedError::Stopped),
             }
         })
     }

@@ -199,7 +199,7 @@ fn whole([high, low]: [u64; 2]) -> IdempotencyKey {
 
 /// Where a record is, in eight bytes.
 #[derive(Clone, Copy, Debug)]
-struct Place {
+struct RecordRef {
     /// Half of the key's hash, so that a table grows without looking at records.
     hash: u32,
     /// The record's number, its low half: far fewer are kept at a time.
@@ -236,7 +236,7 @@ pub enum Seen<'a> {
 #[derive(Debug)]
 pub struct IdempotencyRecords {
     chunks: VecDeque<Arc<Chunk>>,
-    tables: Vec<HashTable<Place>>,
+    tables: Vec<HashTable<RecordRef>>,
     /// The number of the oldest record kept.
     first_number: u64,
     len: usize,
@@ -265,7 +265,7 @@ impl IdempotencyRecords {
     pub fn look_up(&self, key: IdempotencyKey, fingerprint: u64) -> Seen<'_> {
         let key = halves(key);
         let hash = hash_of(key);
-        let is_it = |place: &Place| {
+        let is_it = |place: &RecordRef| {
             let (chunk, place) = resolve(self.first_number, place.number);
             self.chunks[chunk].records[place].key == key
         };
@@ -311,7 +311,7 @@ impl IdempotencyRecords {
     fn enter(&mut self, key: [u64; 2]) {
         let hash = hash_of(key);
         let number = self.first_number.wrapping_add(self.len as u64) as u32;
-        let place = Place { hash, number };
+        let place = RecordRef { hash, number };
         self.tables[table_of(hash)].insert_unique(spread(hash), place, |place| spread(place.hash));
         self.len += 1;
     }

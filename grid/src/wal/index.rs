@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::places::{Place, Places};
+use super::locations::{Locations, RecordLocation};
 use super::{RecoveredGroup, WalEntry, WalError};
 
 /// Where to read from.
 #[derive(Debug)]
 pub(super) enum Source {
     Cached(Vec<WalEntry>),
-    OnDisk(Place),
+    OnDisk(RecordLocation),
     /// There is no such entry (yet).
     End,
     /// There should be, but no record of it is known.
@@ -19,7 +19,7 @@ pub(super) enum Source {
 #[derive(Debug, Default)]
 struct Group {
     /// Durable records in order of index. Between purge and truncation there are no gaps.
-    places: Places,
+    locations: Locations,
     /// The newest entries, contiguous, each with the number of the operation that appended it.
     cache: VecDeque<(u64, WalEntry)>,
     purged: Option<u64>,
@@ -49,17 +49,19 @@ fn cost(entry: &WalEntry) -> usize {
 
 impl Index {
     pub(super) fn new(
-        places: BTreeMap<u32, Places>,
+        locations: BTreeMap<u32, Locations>,
         recovered: &BTreeMap<u32, RecoveredGroup>,
         cache_bytes_max: usize,
     ) -> Self {
         let mut groups: BTreeMap<u32, Group> = BTreeMap::new();
-        for (group, places) in places {
-            let last = places.last().map(|place| place.end().saturating_sub(1));
+        for (group, locations) in locations {
+            let last = locations
+                .last()
+                .map(|location| location.end().saturating_sub(1));
             groups.insert(
                 group,
                 Group {
-                    places,
+                    locations,
                     last,
                     ..Group::default()
                 },
@@ -86,9 +88,9 @@ impl Index {
         let number = self.next_operation;
         self.next_operation += 1;
         let bytes: usize = entries.iter().map(cost).sum();
-        let place = self.groups.entry(group).or_default();
-        place.last = entries.last().map(|entry| entry.index).or(place.last);
-        place
+        let location = self.groups.entry(group).or_default();
+        location.last = entries.last().map(|entry| entry.index).or(location.last);
+        location
             .cache
             .extend(entries.into_iter().map(|entry| (number, entry)));
         self.appended.push_back((number, group, bytes));
@@ -108,7 +110,7 @@ impl Index {
         {
             group.cache.pop_back();
         }
-        group.places.truncate(end);
+        group.locations.truncate(end);
         if group.last.is_some_and(|present| present >= end) {
             group.last = last;
         }
@@ -127,7 +129,7 @@ impl Index {
         {
             group.cache.pop_front();
         }
-        group.places.purge_to(index);
+        group.locations.purge_to(index);
         if group.last <= group.purged {
             group.last = None;
         }
@@ -139,17 +141,17 @@ impl Index {
     }
 
     /// Notes where the writer has laid entries out. They are not durable yet.
-    pub(super) fn placed(&mut self, group: u32, place: Place) {
+    pub(super) fn placed(&mut self, group: u32, location: RecordLocation) {
         let group = self.groups.entry(group).or_default();
         // A truncation may still be waiting behind this record; the writer repeats it in order.
-        group.places.truncate(place.first_index);
-        group.places.push(place);
+        group.locations.truncate(location.first_index);
+        group.locations.push(location);
     }
 
     /// The writer's turn of a truncation: what it laid out before is cut off as well.
     pub(super) fn placed_truncation(&mut self, group: u32, end: u64) {
         if let Some(group) = self.groups.get_mut(&group) {
-            group.places.truncate(end);
+            group.locations.truncate(end);
         }
     }
 
@@ -205,11 +207,11 @@ impl Index {
             });
             return Ok(Source::Cached(run.cloned().collect()));
         }
-        let Some(place) = group.places.at(index) else {
+        let Some(location) = group.locations.at(index) else {
             return Ok(Source::End);
         };
-        Ok(if index < place.end() {
-            Source::OnDisk(place)
+        Ok(if index < location.end() {
+            Source::OnDisk(location)
         } else {
             Source::Lost
         })
@@ -220,7 +222,7 @@ impl Index {
     pub(super) fn bytes_after(&self, group: u32, index: u64) -> u64 {
         let group = self.groups.get(&group);
         group.map_or(0, |group| {
-            group.places.bytes_after(index, MEASURED_RECORDS_MAX)
+            group.locations.bytes_after(index, MEASURED_RECORDS_MAX)
         })
     }
 

@@ -29,9 +29,9 @@
 mod checkpoint;
 mod error;
 mod index;
+mod locations;
 mod manifest;
 mod pins;
-mod places;
 #[cfg(feature = "sim")]
 #[path = "read_ahead_inline.rs"]
 mod read_ahead;
@@ -78,8 +78,8 @@ pub(crate) use scrub::{ScrubTarget, SegmentCheck};
 
 use error::lost;
 use index::{Index, Source};
+use locations::RecordLocation;
 use pins::Pins;
-use places::Place;
 use record::Kind;
 use shared::{Operation, Shared};
 use worker::{Queue, Worker};
@@ -417,7 +417,7 @@ impl Wal {
                 Source::End => break,
                 Source::Cached(run) => run,
                 Source::Lost => return Err(lost(group, next)),
-                Source::OnDisk(place) => match self.read_place(&place, group, next) {
+                Source::OnDisk(location) => match self.read_record(&location, group, next) {
                     Ok(run) => run,
                     Err(error) => {
                         // A purge or truncation may have freed the segment meanwhile.
@@ -427,7 +427,7 @@ impl Wal {
                             .lock()
                             .look_up(group, next, range.end, 1)?;
                         match again {
-                            Source::OnDisk(same) if same == place => return Err(error),
+                            Source::OnDisk(same) if same == location => return Err(error),
                             _ => continue,
                         }
                     }
@@ -452,11 +452,16 @@ impl Wal {
         Ok(entries)
     }
 
-    fn read_place(&self, place: &Place, group: u32, index: u64) -> Result<Vec<WalEntry>, WalError> {
-        let segment = self.shared.segments.lock().get(&place.segment).cloned();
+    fn read_record(
+        &self,
+        location: &RecordLocation,
+        group: u32,
+        index: u64,
+    ) -> Result<Vec<WalEntry>, WalError> {
+        let segment = self.shared.segments.lock().get(&location.segment).cloned();
         segment
             .ok_or_else(|| lost(group, index))?
-            .read_entries(place)
+            .read_entries(location)
     }
 
     /// A group's last entry's index; `None` when it has no entries.

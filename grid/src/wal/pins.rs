@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use super::RecoveredGroup;
-use super::places::{Place, Places, Stretch};
+use super::locations::{Locations, RecordLocation, Stretch};
 
 /// Each group's live entries, by segment.
 #[derive(Debug, Default)]
@@ -17,12 +17,12 @@ pub(super) struct Pins {
 impl Pins {
     /// The pins of what recovery found.
     pub(super) fn of(
-        places: &BTreeMap<u32, Places>,
+        locations: &BTreeMap<u32, Locations>,
         recovered: &BTreeMap<u32, RecoveredGroup>,
     ) -> Self {
         let mut pins = Self::default();
-        for (group, places) in places {
-            pins.groups.insert(*group, places.stretches().collect());
+        for (group, locations) in locations {
+            pins.groups.insert(*group, locations.stretches().collect());
         }
         for (group, recovered) in recovered {
             if let Some((index, _)) = &recovered.purged {
@@ -33,15 +33,15 @@ impl Pins {
     }
 
     /// Notes a record of entries; it replaces what stood at its indexes and after.
-    pub(super) fn place(&mut self, group: u32, place: &Place) {
-        self.truncate(group, place.first_index);
+    pub(super) fn place(&mut self, group: u32, location: &RecordLocation) {
+        self.truncate(group, location.first_index);
         let pins = self.groups.entry(group).or_default();
         match pins.back_mut() {
-            Some(pin) if pin.segment == place.segment => pin.end = place.end(),
+            Some(pin) if pin.segment == location.segment => pin.end = location.end(),
             _ => pins.push_back(Stretch {
-                segment: place.segment,
-                first_index: place.first_index,
-                end: place.end(),
+                segment: location.segment,
+                first_index: location.first_index,
+                end: location.end(),
             }),
         }
     }

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::error::io_error;
+use super::locations::{Locations, RecordLocation};
 use super::manifest::Bounds;
-use super::places::{Place, Places};
 use super::read_ahead::ReadAhead;
 use super::record::{self, ALIGNMENT, Kind, Read};
 use super::scan::{Buffers, Found, Scanned};
@@ -29,7 +29,7 @@ pub(super) struct Tail {
 #[derive(Debug)]
 pub(super) struct Recovery {
     pub(super) groups: BTreeMap<u32, RecoveredGroup>,
-    pub(super) entries: BTreeMap<u32, Places>,
+    pub(super) entries: BTreeMap<u32, Locations>,
     pub(super) segments: BTreeMap<u64, Arc<Segment>>,
     pub(super) torn_tail: Option<TornTail>,
     pub(super) tail: Tail,
@@ -246,8 +246,8 @@ impl Recovery {
         let Some(oldest) = self.segments.values().next() else {
             return Ok(());
         };
-        for (group, places) in &self.entries {
-            let Some(first) = places.first() else {
+        for (group, locations) in &self.entries {
+            let Some(first) = locations.first() else {
                 continue;
             };
             let purged = self.groups.get(group).and_then(|held| held.purged.as_ref());
@@ -318,23 +318,23 @@ impl Recovery {
             Kind::Entries => {
                 let (first_index, count) = found.entries?;
                 // One look-up: a start goes through millions of these.
-                let places = self.entries.entry(found.group).or_default();
-                places.truncate(first_index);
-                if places.is_empty() {
+                let locations = self.entries.entry(found.group).or_default();
+                locations.truncate(first_index);
+                if locations.is_empty() {
                     self.groups.entry(found.group).or_default();
                 }
-                let before = places.last();
+                let before = locations.last();
                 if count == 0 || before.is_some_and(|before| before.end() != first_index) {
                     return None;
                 }
-                let place = Place {
+                let location = RecordLocation {
                     first_index,
                     segment,
                     offset: found.offset,
                     span: found.span,
                     count,
                 };
-                places.push(place);
+                locations.push(location);
             }
             Kind::Forget => {
                 match checkpoint::decode_remains(body)? {
@@ -353,8 +353,8 @@ impl Recovery {
     }
 
     fn truncate(&mut self, group: u32, end: u64) {
-        if let Some(places) = self.entries.get_mut(&group) {
-            places.truncate(end);
+        if let Some(locations) = self.entries.get_mut(&group) {
+            locations.truncate(end);
         }
     }
 
@@ -369,8 +369,8 @@ impl Recovery {
     }
 
     fn purge(&mut self, group: u32, index: u64) {
-        if let Some(places) = self.entries.get_mut(&group) {
-            places.purge_to(index);
+        if let Some(locations) = self.entries.get_mut(&group) {
+            locations.purge_to(index);
         }
     }
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::{Buf, BufMut, Bytes};
 
-use super::places::Place;
+use super::locations::RecordLocation;
 use super::record::{self, Read};
 use super::{WalEntry, WalError, WalOptions};
 use crate::platform::fs::{self, File, FileExt as _};
@@ -141,15 +141,18 @@ impl Segment {
     }
 
     /// Reads the entries of one record that still count.
-    pub(super) fn read_entries(&self, place: &Place) -> Result<Vec<WalEntry>, WalError> {
+    pub(super) fn read_entries(
+        &self,
+        location: &RecordLocation,
+    ) -> Result<Vec<WalEntry>, WalError> {
         let corrupt = |what: &str| WalError::Corrupt {
             file: self.path.clone(),
-            offset: u64::from(place.offset),
+            offset: u64::from(location.offset),
             what: what.to_owned(),
         };
-        let mut bytes = vec![0; place.span as usize];
+        let mut bytes = vec![0; location.span as usize];
         self.file
-            .read_exact_at(&mut bytes, u64::from(place.offset))
+            .read_exact_at(&mut bytes, u64::from(location.offset))
             .map_err(|source| WalError::Io {
                 what: format!("cannot read {}", self.path.display()),
                 source,
@@ -160,9 +163,9 @@ impl Segment {
         let body = Bytes::copy_from_slice(found.body);
         let mut entries =
             record::decode_entries(body).ok_or_else(|| corrupt("a record is malformed"))?;
-        entries.truncate(place.count as usize);
+        entries.truncate(location.count as usize);
         match entries.first() {
-            Some(first) if first.index == place.first_index => Ok(entries),
+            Some(first) if first.index == location.first_index => Ok(entries),
             _ => Err(corrupt("a record is not the one that was written there")),
         }
     }

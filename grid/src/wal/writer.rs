@@ -15,8 +15,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::locations::RecordLocation;
 use super::manifest::{Bounds, Manifest};
-use super::places::Place;
 use super::record::{self, Kind};
 use super::recovery::Tail;
 use super::segment::{HEADER_BYTES, Segment};
@@ -249,15 +249,15 @@ impl Writer {
                 if let Some((first_index, count)) = record::entries_range(&operation.body) {
                     let segment = self.active.header.segment;
                     let offset = (self.offset + self.batch.len() as u64) as u32;
-                    let place = Place {
+                    let location = RecordLocation {
                         first_index,
                         segment,
                         offset,
                         span: span as u32,
                         count,
                     };
-                    self.shared.index.lock().placed(group, place);
-                    self.shared.pins.lock().place(group, &place);
+                    self.shared.index.lock().placed(group, location);
+                    self.shared.pins.lock().place(group, &location);
                 }
             }
             Kind::TruncateAfter => {

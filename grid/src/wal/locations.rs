@@ -1,6 +1,6 @@
 //! Where one group's durable records are, in order of their indexes.
 //!
-//! A log may hold tens of millions of records, and a start learns the place of each. So little is kept of
+//! A log may hold tens of millions of records, and a start learns the location of each. So little is kept of
 //! one, and by segment: what has been learnt is never moved to make room for more.
 //!
 //! Invariants: records follow each other in index and in segment; no run is empty. Between a purge and a
@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 
 /// Where an entries record is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct RecordLocation {
     pub(super) first_index: u64,
     pub(super) segment: u64,
     pub(super) offset: u32,
@@ -19,7 +19,7 @@ pub(super) struct Place {
     pub(super) count: u32,
 }
 
-impl Place {
+impl RecordLocation {
     /// One past its last index that still counts.
     pub(super) fn end(&self) -> u64 {
         self.first_index + u64::from(self.count)
@@ -54,8 +54,8 @@ impl Run {
         self.first_index(record) + u64::from(record.count)
     }
 
-    fn place(&self, record: &Record) -> Place {
-        Place {
+    fn place(&self, record: &Record) -> RecordLocation {
+        RecordLocation {
             first_index: self.first_index(record),
             segment: self.segment,
             offset: record.offset,
@@ -64,11 +64,11 @@ impl Run {
         }
     }
 
-    fn first(&self) -> Option<Place> {
+    fn first(&self) -> Option<RecordLocation> {
         self.records.front().map(|record| self.place(record))
     }
 
-    fn last(&self) -> Option<Place> {
+    fn last(&self) -> Option<RecordLocation> {
         self.records.back().map(|record| self.place(record))
     }
 }
@@ -82,43 +82,43 @@ pub(super) struct Stretch {
     pub(super) end: u64,
 }
 
-/// The places of a group's records.
+/// The locations of a group's records.
 #[derive(Debug, Default)]
-pub(super) struct Places {
+pub(super) struct Locations {
     runs: VecDeque<Run>,
 }
 
-impl Places {
+impl Locations {
     pub(super) fn is_empty(&self) -> bool {
         self.runs.is_empty()
     }
 
-    pub(super) fn first(&self) -> Option<Place> {
+    pub(super) fn first(&self) -> Option<RecordLocation> {
         self.runs.front()?.first()
     }
 
-    pub(super) fn last(&self) -> Option<Place> {
+    pub(super) fn last(&self) -> Option<RecordLocation> {
         self.runs.back()?.last()
     }
 
     /// Adds a record behind the last.
-    pub(super) fn push(&mut self, place: Place) {
+    pub(super) fn push(&mut self, location: RecordLocation) {
         let after_base = |run: &Run| {
-            let after = place.first_index.checked_sub(run.base)?;
-            let is_here = run.segment == place.segment;
+            let after = location.first_index.checked_sub(run.base)?;
+            let is_here = run.segment == location.segment;
             u32::try_from(after).ok().filter(|_| is_here)
         };
         let record = |after_base| Record {
             after_base,
-            offset: place.offset,
-            span: place.span,
-            count: place.count,
+            offset: location.offset,
+            span: location.span,
+            count: location.count,
         };
         match self.runs.back_mut() {
             Some(run) if let Some(after) = after_base(run) => run.records.push_back(record(after)),
             _ => self.runs.push_back(Run {
-                segment: place.segment,
-                base: place.first_index,
+                segment: location.segment,
+                base: location.first_index,
                 records: VecDeque::from([record(0)]),
             }),
         }
@@ -154,7 +154,7 @@ impl Places {
     }
 
     /// The last record that begins at `index` or before.
-    pub(super) fn at(&self, index: u64) -> Option<Place> {
+    pub(super) fn at(&self, index: u64) -> Option<RecordLocation> {
         let begins_before = |run: &Run| run.first().is_some_and(|at| at.first_index <= index);
         let run = self.runs.partition_point(begins_before).checked_sub(1)?;
         let run = self.runs.get(run)?;
@@ -230,33 +230,36 @@ mod tests {
         prop::collection::vec(deed, 1..120)
     }
 
-    fn truncate(model: &mut Vec<Place>, end: u64) {
-        model.retain(|place| place.first_index < end);
+    fn truncate(model: &mut Vec<RecordLocation>, end: u64) {
+        model.retain(|location| location.first_index < end);
         if let Some(last) = model.last_mut() {
             last.count = last.count.min((end - last.first_index) as u32);
         }
     }
 
-    fn check(places: &Places, model: &[Place]) {
-        assert_eq!(places.is_empty(), model.is_empty());
-        assert_eq!(places.first(), model.first().copied());
-        assert_eq!(places.last(), model.last().copied());
-        let end = model.last().map_or(5, Place::end) + 2;
+    fn check(locations: &Locations, model: &[RecordLocation]) {
+        assert_eq!(locations.is_empty(), model.is_empty());
+        assert_eq!(locations.first(), model.first().copied());
+        assert_eq!(locations.last(), model.last().copied());
+        let end = model.last().map_or(5, RecordLocation::end) + 2;
         for index in 0..end {
-            let at = model.iter().rfind(|place| place.first_index <= index);
-            assert_eq!(places.at(index), at.copied(), "at {index}");
-            let after = model.iter().filter(|place| place.end() > index + 1);
-            let spans = after.map(|place| u64::from(place.span));
-            assert_eq!(places.bytes_after(index, usize::MAX), spans.sum::<u64>());
+            let at = model.iter().rfind(|location| location.first_index <= index);
+            assert_eq!(locations.at(index), at.copied(), "at {index}");
+            let after = model.iter().filter(|location| location.end() > index + 1);
+            let spans = after.map(|location| u64::from(location.span));
+            assert_eq!(locations.bytes_after(index, usize::MAX), spans.sum::<u64>());
         }
-        let held: Vec<Stretch> = places.stretches().collect();
+        let held: Vec<Stretch> = locations.stretches().collect();
         for stretch in &held {
             let mut within = model
                 .iter()
-                .filter(|place| place.segment == stretch.segment);
+                .filter(|location| location.segment == stretch.segment);
             let first = within.clone().next().expect("no run is empty");
             assert_eq!(first.first_index, stretch.first_index);
-            assert_eq!(within.next_back().map(Place::end), Some(stretch.end));
+            assert_eq!(
+                within.next_back().map(RecordLocation::end),
+                Some(stretch.end)
+            );
         }
         let segments = model.chunk_by(|one, two| one.segment == two.segment);
         assert_eq!(held.len(), segments.count());
@@ -265,45 +268,45 @@ mod tests {
     proptest! {
         #[test]
         fn they_are_what_a_plain_list_is(deeds in deeds()) {
-            let (mut places, mut model) = (Places::default(), Vec::<Place>::new());
+            let (mut locations, mut model) = (Locations::default(), Vec::<RecordLocation>::new());
             let (mut segment, mut offset, mut purged) = (1, 64_u32, 0);
             for deed in deeds {
-                let first = model.first().map_or(purged + 1, |place| place.first_index);
-                let end = model.last().map_or(purged + 1, Place::end);
+                let first = model.first().map_or(purged + 1, |location| location.first_index);
+                let end = model.last().map_or(purged + 1, RecordLocation::end);
                 let part = |of: u8| first + (end - first) * u64::from(of) / 256;
                 match deed {
                     Deed::NextSegment => (segment, offset) = (segment + 1, 64),
                     Deed::Append { count, back } => {
                         let first_index = end.saturating_sub(back).max(purged + 1);
                         let span = 16 * count;
-                        let place = Place { first_index, segment, offset, span, count };
+                        let location = RecordLocation { first_index, segment, offset, span, count };
                         offset += span;
-                        places.truncate(first_index);
+                        locations.truncate(first_index);
                         truncate(&mut model, first_index);
-                        places.push(place);
-                        model.push(place);
+                        locations.push(location);
+                        model.push(location);
                     }
                     Deed::Truncate(of) => {
                         let end = part(of).max(purged + 1);
-                        places.truncate(end);
+                        locations.truncate(end);
                         truncate(&mut model, end);
                     }
                     Deed::Purge(of) => {
                         purged = purged.max(part(of).saturating_sub(1));
-                        places.purge_to(purged);
-                        model.retain(|place| place.end() > purged + 1);
+                        locations.purge_to(purged);
+                        model.retain(|location| location.end() > purged + 1);
                     }
                 }
-                check(&places, &model);
+                check(&locations, &model);
             }
         }
     }
 
     #[test]
     fn what_is_not_measured_counts_as_much_as_what_is() {
-        let mut places = Places::default();
+        let mut locations = Locations::default();
         for first_index in 1..=10 {
-            places.push(Place {
+            locations.push(RecordLocation {
                 first_index,
                 segment: 1 + first_index / 4,
                 offset: 0,
@@ -311,8 +314,8 @@ mod tests {
                 count: 1,
             });
         }
-        assert_eq!(places.bytes_after(0, 5), 100);
-        assert_eq!(places.bytes_after(9, 5), 1_000);
-        assert_eq!(places.bytes_after(10, 5), 0);
+        assert_eq!(locations.bytes_after(0, 5), 100);
+        assert_eq!(locations.bytes_after(9, 5), 1_000);
+        assert_eq!(locations.bytes_after(10, 5), 0);
     }
 }
