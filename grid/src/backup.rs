@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 
 use crate::cluster::first_holders;
 use crate::identity::NodeDirectory;
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::fs::{self, File};
 use crate::raft::SnapshotPosition;
 use crate::snapshot::{self, Header};

@@ -13,7 +13,7 @@ use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 
 use crate::handover::LAG_ENTRIES_MAX;
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::status::{NodeStatus, ReplicaRole, ReplicaStatus};
 
 /// The least difference in leaderships between two nodes for one to move.

@@ -15,7 +15,7 @@ use crate::balance::{self, View};
 use crate::client::NodeClient;
 use crate::handover;
 use crate::members::Members;
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
 
 /// How often it looks.

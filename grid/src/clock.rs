@@ -40,7 +40,7 @@ use grid_core::Timestamp;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::{self, Uptime};
 use crate::status::ClockJump;
 
@@ -415,6 +415,18 @@ impl GridClock {
         if agreed.wait_for(Option::is_some).await.is_err() {
             // The sender is this very clock's.
             std::future::pending().await
+        }
+    }
+
+    /// Waits until the grid's time has come to a moment.
+    pub(crate) async fn reach(&self, at: Timestamp) {
+        loop {
+            self.known().await;
+            let left_ms = at.millis_since(self.now().unwrap_or_default());
+            if left_ms == 0 {
+                return;
+            }
+            tokio::time::sleep(Duration::from_millis(left_ms.min(1_000))).await;
         }
     }
 

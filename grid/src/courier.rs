@@ -321,7 +321,7 @@ impl Round {
         let clock = &self.client.members.opener.clock;
         let latest = self.receipts.values().map(|(_, at, _)| *at).max();
         if let Some(at) = latest {
-            reach(clock, at).await;
+            clock.reach(at).await;
         }
         for (receipt, _, tries) in self.receipts.values_mut() {
             let delivery = Delivery::Receipt(*receipt);
@@ -340,18 +340,6 @@ async fn until(wake: Option<Instant>) {
     }
 }
 
-/// Waits until the grid's time has come to a moment.
-pub(crate) async fn reach(clock: &GridClock, at: Timestamp) {
-    loop {
-        clock.known().await;
-        let left_ms = at.millis_since(clock.now().unwrap_or_default());
-        if left_ms == 0 {
-            return;
-        }
-        tokio::time::sleep(Duration::from_millis(left_ms.min(1_000))).await;
-    }
-}
-
 impl Member {
     /// Has a parcel applied here, if this replica leads, and says what has been taken.
     pub(crate) async fn take_parcel(
@@ -361,7 +349,7 @@ impl Member {
     ) -> Result<Told, ProposalError> {
         let from = parcel.from;
         let latest = parcel.letters.iter().map(|sent| sent.at).max();
-        reach(clock, latest.unwrap_or_default()).await;
+        clock.reach(latest.unwrap_or_default()).await;
         let (sender, receiver) = tokio::sync::oneshot::channel();
         self.submit_delivery(Delivery::Parcel(parcel), move |decided| {
             // Whoever brought it may have stopped waiting.

@@ -27,7 +27,7 @@ use crate::disk;
 use crate::fitness::{self, SlowJudge};
 use crate::handover;
 use crate::members::{Member, Members};
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::{self, fs, monotonic_now};
 use crate::status::{DiskTrouble, NodeStatus};
 use crate::wal::RoomLevel;

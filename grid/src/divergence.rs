@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
 use crate::members::{Member, Members};
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::{self, wall_now};
 use crate::service::{SERVICE_DIVERGED, SERVICE_HASHES};
 use crate::status::Divergence;

@@ -17,9 +17,9 @@ use std::time::{Duration, Instant};
 use grid_core::PartitionId;
 
 use crate::client::NodeClient;
-use crate::members::{Member, Members, remaining};
-use crate::node::NodeId;
-use crate::platform::{monotonic_now, whole_ms};
+use crate::members::{Member, Members};
+use crate::node_id::NodeId;
+use crate::platform::{monotonic_now, remaining, whole_ms};
 use crate::raft::GroupState;
 
 /// A follower that is at most this many entries behind is caught up: it has the rest in milliseconds.

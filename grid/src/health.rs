@@ -15,7 +15,7 @@ use std::fmt;
 use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::status::{DiskTrouble, NodeReport, NodeStatus, ReplicaRole, ReplicaStatus};
 
 /// A replica with more entries than this to catch up on is not in step.

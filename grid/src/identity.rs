@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::ClusterMap;
 use crate::error::StartError;
 use crate::files;
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::{fs, random};
 
 /// The layout of a node's directory.

@@ -39,9 +39,11 @@ mod gauges;
 mod handover;
 pub mod health;
 mod identity;
+mod leadership;
 mod members;
 mod moment;
 mod node;
+mod node_id;
 mod opening;
 mod operator;
 mod outlook;
@@ -67,26 +69,32 @@ mod wal;
 
 pub use admission::CommandClass;
 pub use client::{
-    Answered, CommandRequest, Executed, GridClient, Leadership, LogError, LoggedEntry, NodeClient,
-    OpenErrands, REQUEST_LOG, Read, Router, RoutingClient, SpaceClient,
+    Answered, CommandRequest, Executed, GridClient, LogError, LoggedEntry, NodeClient, OpenErrands,
+    Read, Router, RoutingClient, SpaceClient,
 };
 pub use cluster::{
-    ClusterMap, Deposit, GatewayEntry, GroupEntry, KeyId, KeyOrder, KeyVerdict, META, MemberAction,
-    MemberChange, MembershipStatus, Move, MovePlan, MoveReason, NodeEntry, NodeState, Refusal,
-    Revocation, Revocations,
+    ClusterMap, Deposit, GroupEntry, KeyId, KeyOrder, KeyVerdict, META, MemberAction, MemberChange,
+    MembershipStatus, Move, MovePlan, MoveReason, NodeEntry, NodeState, Refusal, Revocation,
+    Revocations,
 };
 pub use connect::{ConnectError, ConnectOptions, Connection, GridConnection};
 pub use error::{GridError, OperationError, StartError};
 pub use feed::{Feed, FeedError, FeedSlice, Reach};
 pub use handover::Handover;
-pub use node::{GridNode, NodeId, NodeOptions, RunningNode};
+pub use leadership::Leadership;
+pub use node::{GridNode, NodeOptions, RunningNode};
+pub use node_id::NodeId;
 pub use platform::align_timers;
 #[cfg(feature = "sim")]
 pub use platform::simulated as simulation;
 pub use rebuild::Rebuilt;
 pub use status::{
     BacklogState, BacklogStatus, ClockJump, DamagedFile, DiskTrouble, Divergence, FollowerStatus,
-    NodeReport, NodeStatus, PostStatus, ReplicaDigest, ReplicaRole, ReplicaStatus, ScrubStatus,
-    SnapshotStatus, StartStatus, WalStatus,
+    GatewayEntry, NodeReport, NodeStatus, PostStatus, ReplicaDigest, ReplicaRole, ReplicaStatus,
+    ScrubStatus, SnapshotStatus, StartStatus, WalStatus,
 };
 pub use transport::{certificate_names, gateway_certificate_name};
+
+/// The target of log lines about single requests, off by default: `RUST_LOG=info,request=debug`. A line
+/// names a command by its idempotency key.
+pub const REQUEST_LOG: &str = "request";

@@ -15,16 +15,16 @@ use tokio_util::sync::CancellationToken;
 
 use crate::admission::{Admission, CommandClass};
 use crate::backlog::{Backlog, Passage};
-use crate::client::Leadership;
 use crate::cluster::{Deposit, Disks, Leaving, META, NodeInfo, Reconciling};
 use crate::disk;
 use crate::feed::{FeedSource, Reader, ReplayPace, ReplaySlots};
 use crate::identity::NodeDirectory;
-use crate::node::NodeId;
+use crate::leadership::Leadership;
+use crate::node_id::NodeId;
 use crate::opening::Opener;
 use crate::outlook::Outlook;
-use crate::platform::{monotonic_now, wall_now, whole_ms};
-use crate::proposer::{Decision, Submission};
+use crate::platform::{monotonic_now, remaining, wall_now, whole_ms};
+use crate::proposer::{Decision, Submission, overloaded};
 use crate::raft::{Group, ProposalError, ReadRefusal};
 use crate::recency::Recency;
 use crate::replica::ReplicaState;
@@ -529,15 +529,4 @@ fn enqueue(
     if let Some((Submission::Command { decided, .. }, error)) = refused {
         decided(Err(error));
     }
-}
-
-/// The refusal of a command that may come again, counted by its reason.
-pub(crate) fn overloaded(reason: &'static str, retry_after_ms: u64) -> ProposalError {
-    metrics::counter!("grid_overloaded_total", "reason" => reason).increment(1);
-    ProposalError::Overloaded { retry_after_ms }
-}
-
-/// The time left until a deadline.
-pub(crate) fn remaining(deadline: Instant) -> Duration {
-    deadline.saturating_duration_since(monotonic_now())
 }

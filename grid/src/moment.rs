@@ -12,7 +12,6 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot};
 
 use crate::clock::GridClock;
-use crate::courier::reach;
 use crate::error::OperationError;
 use crate::members::Member;
 use crate::proposer::Submission;
@@ -68,7 +67,9 @@ pub(crate) async fn keep(
         let text = "the partition's log has passed that moment: choose a later one";
         return Err(OperationError::Failed(text.to_owned()));
     }
-    reach(clock, Timestamp::from_millis(at.as_millis() + 1)).await;
+    clock
+        .reach(Timestamp::from_millis(at.as_millis() + 1))
+        .await;
     // An idle partition has no entry of its own that passes it.
     let (sender, decided) = oneshot::channel();
     let nothing = Submission::Pumped {

@@ -33,6 +33,7 @@ use crate::feed::ReplaySlots;
 use crate::handover::{self, Handover};
 use crate::identity::{Claimed, NodeDirectory};
 use crate::members::Members;
+use crate::node_id::NodeId;
 use crate::opening::Opener;
 use crate::outlook::Outlook;
 use crate::platform;
@@ -49,9 +50,6 @@ use crate::wal::{Recovered, RoomLevel, Wal, WalError, WalOptions};
 
 /// A segment of the log is not made ready when it would leave less than this part of the reserve.
 const SEGMENT_RESERVE_DIVISOR: u64 = 4;
-
-/// A node's number, from 1.
-pub type NodeId = u64;
 
 /// What a node needs to start.
 #[derive(Debug)]
@@ -207,7 +205,8 @@ fn watch_over(
     tasks.spawn(cluster::gather(Arc::clone(members), stop.clone()));
     tasks.spawn(cluster::reconcile(Arc::clone(members), stop.clone()));
     tasks.spawn(cluster::leave(Arc::clone(members), stop.clone()));
-    tasks.spawn(clock::keep_mark(Arc::clone(members), stop.clone()));
+    let (clock, directory) = (&members.opener.clock, members.opener.directory.clone());
+    tasks.spawn(clock::keep_mark(Arc::clone(clock), directory, stop.clone()));
     tasks.spawn(divergence::run(Arc::clone(members), stop.clone()));
     tasks.spawn(succession::run(Arc::clone(members), stop.clone()));
     tasks.spawn(courier::run(Arc::clone(members), stop.clone()));

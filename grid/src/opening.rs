@@ -19,15 +19,15 @@ use tokio_util::task::TaskTracker;
 
 use crate::admission::{Admission, AdmissionLimits};
 use crate::backlog::Backlog;
-use crate::client::Leadership;
 use crate::clock::GridClock;
 use crate::cluster::{META, Vouchers};
 use crate::error::StartError;
 use crate::feed::ReplaySlots;
 use crate::files;
 use crate::identity::in_file;
+use crate::leadership::Leadership;
 use crate::members::Member;
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
 use crate::proposer::{Proposer, ProposerMetrics, Streams};
 use crate::raft::{Group, GroupOptions, LogId, LogStore};

@@ -10,10 +10,10 @@ use crate::client::NodeClient;
 use crate::error::{GridError, OperationError};
 use crate::gauges;
 use crate::health::{self, GridHealth};
-use crate::members::{Member, remaining};
+use crate::members::Member;
 use crate::moment;
-use crate::node::NodeId;
-use crate::platform::{self, monotonic_now, wall_now, whole_ms};
+use crate::node_id::NodeId;
+use crate::platform::{self, monotonic_now, remaining, wall_now, whole_ms};
 use crate::rebuild::{self, Rebuilt};
 use crate::service::{
     DigestReply, SERVICE_DIGEST, SERVICE_REBUILD, SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT,

@@ -15,9 +15,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
-use crate::client::Leadership;
 use crate::cluster::{ClusterMap, Gateways, META, Revocations};
-use crate::node::NodeId;
+use crate::leadership::Leadership;
+use crate::node_id::NodeId;
 use crate::smoothed_delay::SmoothedDelay;
 use crate::transport::{Lane, Transport, TransportError};
 

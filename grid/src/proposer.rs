@@ -24,10 +24,10 @@ use tokio_util::sync::CancellationToken;
 pub(crate) use gathering::Streams;
 use gathering::{ENTRIES_IN_FLIGHT_MAX, gather};
 
+use crate::REQUEST_LOG;
 use crate::admission::Admission;
-use crate::client::{Leadership, REQUEST_LOG};
 use crate::clock::GridClock;
-use crate::members::overloaded;
+use crate::leadership::Leadership;
 use crate::platform::{monotonic_now, random};
 use crate::raft::{Group, ProposalError};
 use crate::replica::ReplicaState;
@@ -203,6 +203,12 @@ impl Batch {
     fn is_empty(&self) -> bool {
         self.bodies.is_empty() && self.pumped_index.is_none() && self.deliveries.is_empty()
     }
+}
+
+/// The refusal of a command that may come again, counted by its reason.
+pub(crate) fn overloaded(reason: &'static str, retry_after_ms: u64) -> ProposalError {
+    metrics::counter!("grid_overloaded_total", "reason" => reason).increment(1);
+    ProposalError::Overloaded { retry_after_ms }
 }
 
 fn entropy() -> u128 {

@@ -26,7 +26,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::error::OperationError;
 use crate::members::{Member, Members};
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::{self, AsyncFile, monotonic_now};
 use crate::raft::SnapshotPosition;
 use crate::replay;

@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 use grid_core::codec;
 use parking_lot::Mutex;
 
-use crate::members::{Member, remaining};
-use crate::platform::monotonic_now;
+use crate::members::Member;
+use crate::platform::{monotonic_now, remaining};
 use crate::service::SERVICE_FRONTIER;
 use crate::transport::{Lane, Transport};
 

@@ -12,7 +12,7 @@ use grid_core::{
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::watch;
 
-use crate::client::REQUEST_LOG;
+use crate::REQUEST_LOG;
 use crate::moment::AwaitedMoment;
 use crate::platform::{FreedAside, monotonic_now};
 use crate::replay_cost::{ReplayCost, ReplayMark};

@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::cluster::META;
 use crate::members::{Member, Members};
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform;
 use crate::snapshot::Reach;
 use crate::wal::{RoomLevel, Wal};

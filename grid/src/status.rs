@@ -9,8 +9,7 @@ use std::fmt;
 use grid_core::{PartitionId, Post, StateHash, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::GatewayEntry;
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 
 /// What a replica is in its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -418,4 +417,15 @@ pub struct ReplicaDigest {
     pub running_hash: StateHash,
     /// The hash over the whole encoded state; costs a full encoding.
     pub digest: StateHash,
+}
+
+/// A gateway that is a process of its own.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct GatewayEntry {
+    /// Its number, another one each time that it starts.
+    pub id: u64,
+    /// Where clients reach it, as a URL.
+    pub url: String,
+    /// Its build.
+    pub version: String,
 }

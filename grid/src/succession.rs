@@ -23,9 +23,9 @@ use grid_core::PartitionId;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::client::Leadership;
+use crate::leadership::Leadership;
 use crate::members::{Member, Members};
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 
 /// Between two voters of a group that stand: longer than an election takes on a busy machine. Where the next one
 /// stands too soon they split the votes, and a whole election timeout is lost.

@@ -21,9 +21,11 @@ use grid_core::{PartitionId, SlotLayout};
 use tokio::sync::watch;
 
 use crate::error::GridError;
-use crate::members::{Member, Members, remaining};
-use crate::node::NodeId;
+use crate::leadership::Leadership;
+use crate::members::{Member, Members};
+use crate::node_id::NodeId;
 use crate::outlook::Outlook;
+use crate::platform::remaining;
 
 pub use commands::{CommandRequest, Executed};
 pub use letters::OpenErrands;
@@ -33,21 +35,6 @@ pub use reads::{Answered, LogError, LoggedEntry, Read};
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(3_000);
 /// The pause before trying again when nothing tells that the leader has changed.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
-
-/// The target of log lines about single requests, off by default: `RUST_LOG=info,request=debug`. A line
-/// names a command by its idempotency key.
-pub const REQUEST_LOG: &str = "request";
-
-/// Who leads a partition, as this node knows it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Leadership {
-    /// The leader, if one is known.
-    pub leader: Option<NodeId>,
-    /// The Raft term.
-    pub term: u64,
-    /// Whether it is this node.
-    pub is_local: bool,
-}
 
 /// A handle on the grid for whoever reaches its nodes, cheap to clone. It knows no space: commands, queries
 /// and changes go through a [`SpaceClient`].

@@ -13,9 +13,9 @@ use serde::de::DeserializeOwned;
 use super::{ATTEMPT_TIMEOUT, GridClient, NodeClient, Router, SpaceClient};
 use crate::error::GridError;
 use crate::feed::{Feed, Reach, Reader, ReplayPace};
-use crate::members::{Fresh, remaining};
-use crate::node::NodeId;
-use crate::platform::{self, whole_ms};
+use crate::members::Fresh;
+use crate::node_id::NodeId;
+use crate::platform::{self, remaining, whole_ms};
 use crate::service::{
     FeedHeader, Freshness, QueryReply, QueryRequest, SERVICE_FEED, SERVICE_QUERY, SERVICE_REPLAY,
 };

@@ -3,7 +3,7 @@
 //! With it stands how long the machine had run. So the next start knows how late it is without asking the
 //! clock, as long as the machine was not started anew meanwhile.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,9 +11,9 @@ use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
+use super::GridClock;
 use super::jump::Past;
 use crate::files;
-use crate::members::Members;
 use crate::platform::{self, Uptime};
 
 const FILE: &str = "clock.json";
@@ -94,12 +94,12 @@ impl Mark {
 }
 
 /// Notes the time now and then, once it is known, and when the node stops.
-pub(crate) async fn keep(members: Arc<Members>, stop: CancellationToken) {
+pub(crate) async fn keep(clock: Arc<GridClock>, directory: PathBuf, stop: CancellationToken) {
     loop {
         let is_last = stop.is_cancelled();
-        let mark = members.opener.clock.mark();
+        let mark = clock.mark();
         if let Some(mark) = mark {
-            let directory = members.directory.path().to_owned();
+            let directory = directory.clone();
             let written = platform::blocking(move || mark.write(&directory)).await;
             // As on a full disk. The next one makes up for it.
             if let Ok(Err(error)) = written {

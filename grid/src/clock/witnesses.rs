@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{AboutPeer, ClockJump, Reading};
 use crate::client::NodeClient;
-use crate::members::{Members, remaining};
-use crate::node::NodeId;
-use crate::platform::{self, monotonic_now};
+use crate::members::Members;
+use crate::node_id::NodeId;
+use crate::platform::{self, monotonic_now, remaining};
 use crate::service::reply_with;
 use crate::transport::Replier;
 

@@ -18,9 +18,9 @@ use super::reconciler::{conditions, disks};
 use super::space::{MapCommand, MapSpace, Refusal};
 use crate::client::NodeClient;
 use crate::error::GridError;
-use crate::members::{Member, Members, remaining};
-use crate::node::NodeId;
-use crate::platform::monotonic_now;
+use crate::members::{Member, Members};
+use crate::node_id::NodeId;
+use crate::platform::{monotonic_now, remaining};
 
 /// How long the meta leader may take for an order.
 const ORDER_WAIT: Duration = Duration::from_secs(5);

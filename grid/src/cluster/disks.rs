@@ -38,7 +38,7 @@ use super::news;
 use crate::error::StartError;
 use crate::files;
 use crate::members::Members;
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
 use crate::transport::TransportError;
 

@@ -24,7 +24,7 @@ use super::messages::{Introduced, Joined, SERVICE_INTRODUCE, SERVICE_JOIN};
 use super::plan;
 use super::space::Refusal;
 use crate::members::Members;
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::monotonic_now;
 use crate::transport::{RefusalReason, VisitError};
 

@@ -32,6 +32,7 @@ use super::{deposits, keys};
 use crate::members::Members;
 use crate::platform::{monotonic_now, wall_now};
 use crate::service::{SERVICE_EXECUTE, SERVICE_FEED, SERVICE_QUERY, SERVICE_REPLAY, reply_with};
+use crate::status::GatewayEntry;
 use crate::transport::Replier;
 
 /// Service, for gateways: here I am; what is new?
@@ -77,17 +78,6 @@ pub(crate) fn may_ask(service: u8) -> bool {
 /// Whether a gateway may open a stream to this service of a node.
 pub(crate) fn may_follow(service: u8) -> bool {
     matches!(service, SERVICE_FEED | SERVICE_REPLAY)
-}
-
-/// A gateway that is a process of its own.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct GatewayEntry {
-    /// Its number, another one each time that it starts.
-    pub id: u64,
-    /// Where clients reach it, as a URL.
-    pub url: String,
-    /// Its build.
-    pub version: String,
 }
 
 /// What a gateway says of itself and knows already.

@@ -20,7 +20,7 @@ use super::revocations;
 use super::space::MapSpace;
 use crate::error::StartError;
 use crate::members::{Member, Members};
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::monotonic_now;
 use crate::raft::Group;
 use crate::transport::{PeerSpec, PeerTable};

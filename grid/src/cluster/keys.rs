@@ -18,8 +18,8 @@ use super::meta::execute_meta;
 use super::space::{MapCommand, Refusal};
 use crate::client::Router;
 use crate::error::GridError;
-use crate::members::{Members, remaining};
-use crate::platform::{monotonic_now, whole_ms};
+use crate::members::Members;
+use crate::platform::{monotonic_now, remaining, whole_ms};
 
 /// Keys that are remembered. More are not.
 const KEYS_MAX: usize = 16;

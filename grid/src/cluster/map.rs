@@ -16,7 +16,7 @@ use grid_core::{PartitionId, SpaceKind};
 use serde::{Deserialize, Serialize};
 
 use crate::error::StartError;
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 
 /// The group that replicates the cluster map. It is placed and moved like any partition.
 pub const META: PartitionId = PartitionId(u32::MAX);

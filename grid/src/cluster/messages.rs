@@ -16,7 +16,7 @@ use super::revocations;
 use super::space::{MapCommand, Refusal};
 use super::step::GroupView;
 use crate::members::Members;
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::{monotonic_now, wall_now};
 use crate::raft::{MembershipChange, MembershipError};
 use crate::service::reply_with;

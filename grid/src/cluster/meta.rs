@@ -12,9 +12,9 @@ use super::messages::SERVICE_META;
 use super::space::{MapCommand, MapReply, Refusal};
 use crate::admission::CommandClass;
 use crate::error::GridError;
-use crate::members::{Members, remaining};
-use crate::node::NodeId;
-use crate::platform::{monotonic_now, whole_ms};
+use crate::members::Members;
+use crate::node_id::NodeId;
+use crate::platform::{monotonic_now, remaining, whole_ms};
 use crate::raft::ProposalError;
 use crate::transport::TransportError;
 

@@ -45,7 +45,6 @@ mod tests;
 
 pub use admin::{MemberAction, MemberChange, MembershipStatus, MovePlan};
 pub use deposits::Deposit;
-pub use gateways::GatewayEntry;
 pub use keys::{KeyId, KeyOrder, KeyVerdict};
 pub use map::{ClusterMap, GroupEntry, META, NodeEntry, NodeState};
 pub use plan::{Move, MoveReason};

@@ -18,7 +18,7 @@ use super::revocations;
 use super::space::MapCommand;
 use crate::clock::{self, Electorate, Entries, Moment};
 use crate::members::Members;
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
 use crate::transport::RefusalReason;
 

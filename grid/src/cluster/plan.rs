@@ -18,7 +18,7 @@ use grid_core::entry::RULES_FIRST;
 use serde::{Deserialize, Serialize};
 
 use super::map::{ClusterMap, GroupEntry, META, NodeEntry, NodeInfo};
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::status::DiskTrouble;
 
 /// The most moves that are planned ahead.

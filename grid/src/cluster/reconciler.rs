@@ -22,7 +22,7 @@ use super::plan::{Conditions, next_move};
 use super::space::MapCommand;
 use super::step::{GroupView, Step, next_step};
 use crate::members::Members;
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
 use crate::raft::{MembershipChange, MembershipError};
 use crate::service::SERVICE_STATUS;

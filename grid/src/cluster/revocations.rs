@@ -32,9 +32,9 @@ use super::meta::{execute_meta, meta_leader};
 use super::space::MapCommand;
 use crate::client::Router;
 use crate::error::GridError;
-use crate::members::{Members, remaining};
+use crate::members::Members;
 use crate::outlook::Outlook;
-use crate::platform::whole_ms;
+use crate::platform::{remaining, whole_ms};
 
 /// Records kept. Beyond it the oldest become part of the floor.
 pub(crate) const REVOCATIONS_MAX: usize = 65_536;

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::keys::{KeyId, KeyOrder, Keys};
 use super::map::{ClusterMap, NodeInfo, NodeState, name_of};
 use super::revocations::{REVOCATIONS_MAX_BEFORE, Revocation, Revocations};
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 
 /// The longest address or zone, in bytes.
 const TEXT_BYTES_MAX: usize = 255;

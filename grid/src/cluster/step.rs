@@ -14,7 +14,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 
 /// A learner this close to the leader's log, in entries, is made a voter: it catches up with the rest
 /// while it is one.

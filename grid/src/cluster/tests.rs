@@ -9,7 +9,7 @@ use super::admin::{MemberAction, prepare};
 use super::map::{ClusterMap, META, NodeInfo, NodeState};
 use super::plan::{Conditions, Move, MoveReason, found, next_move, plan};
 use super::space::{MapCommand, MapSpace, Refusal};
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::status::DiskTrouble;
 
 fn info(node: NodeId, zone: &str) -> NodeInfo {

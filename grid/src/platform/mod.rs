@@ -67,6 +67,11 @@ pub(crate) fn monotonic_now() -> Instant {
     tokio::time::Instant::now().into_std()
 }
 
+/// The time left until a deadline.
+pub(crate) fn remaining(deadline: Instant) -> Duration {
+    deadline.saturating_duration_since(monotonic_now())
+}
+
 /// A duration's whole milliseconds.
 pub(crate) fn whole_ms(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)

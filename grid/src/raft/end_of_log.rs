@@ -7,7 +7,7 @@ use openraft::raft::{VoteRequest, VoteResponse};
 
 use super::network::{RaftEnvelope, RaftRequest, SERVICE_RAFT};
 use super::types::{LeaderTerm, LogId, TypeConfig, Vote};
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::transport::{Lane, Transport};
 
 /// Asks `peer` for its last entry of a group; `None` when it has none, or does not say within `wait`.

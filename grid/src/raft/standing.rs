@@ -8,7 +8,7 @@ use openraft::metrics::RaftMetrics;
 
 use super::group::Group;
 use super::types::{LogId, TypeConfig};
-use crate::client::Leadership;
+use crate::leadership::Leadership;
 use crate::platform::{monotonic_now, whole_ms};
 use crate::status::{FollowerStatus, ReplicaRole};
 
