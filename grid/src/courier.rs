@@ -21,7 +21,6 @@ use grid_core::courier::letters::{
     Mark, PARCEL_BYTES_MAX, PARCEL_LETTERS_MAX, Parcel, Receipt, SentLetter,
 };
 use grid_core::{Delivery, PartitionId, SlotLayout, Timestamp};
-use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
 use crate::client::NodeClient;
@@ -29,6 +28,7 @@ use crate::clock::GridClock;
 use crate::members::{Member, Members};
 use crate::platform::{self, monotonic_now};
 use crate::raft::ProposalError;
+use crate::service::wire::Told;
 
 /// The pause before a parcel is brought again that did not arrive.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
@@ -38,19 +38,6 @@ const RECEIPTS_WAIT: Duration = Duration::from_millis(20);
 const RECEIPT_TRIES_MAX: u32 = 8;
 /// Letters that are read at a time.
 const READ_MAX: usize = 4_096;
-/// How long one attempt to bring a parcel may take.
-pub(crate) const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// What a partition says when it was brought a parcel.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Told {
-    /// Up to where it has taken letters of that sender.
-    pub(crate) mark: Mark,
-    /// How many answers it has sent back in all.
-    pub(crate) answers: u64,
-    /// The time of its newest entry.
-    pub(crate) at: Timestamp,
-}
 
 /// Works for all partitions until stopped.
 pub(crate) async fn run(members: Arc<Members>, stop: CancellationToken) {

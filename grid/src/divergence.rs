@@ -29,7 +29,7 @@ use tokio_util::sync::CancellationToken;
 use crate::members::{Member, Members};
 use crate::node_id::NodeId;
 use crate::platform::{self, wall_now};
-use crate::service::{SERVICE_DIVERGED, SERVICE_HASHES};
+use crate::service::wire::{SERVICE_DIVERGED, SERVICE_HASHES};
 use crate::status::Divergence;
 
 /// How often a leader compares.

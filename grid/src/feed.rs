@@ -23,7 +23,6 @@ use tokio::sync::watch;
 
 use crate::raft::Group;
 use crate::replica::{Recent, ReplicaState, resume_after};
-use crate::service::FeedMessage;
 use crate::snapshot::SnapshotStore;
 use crate::transport::{StreamReceiver, StreamSender};
 
@@ -80,7 +79,10 @@ impl From<Reach> for ReplayPace {
     }
 }
 
-/// The same for whoever does not know the space.
+/// One message of a feed stream.
+pub(crate) type FeedMessage<C> = Result<(Vec<ChangeBatch<C>>, u64), FeedError>;
+
+/// A [`FeedSlice`] for whoever does not know the space.
 pub(crate) enum Slice {
     /// Of this node's replica.
     Here {

@@ -28,7 +28,7 @@ use crate::proposer::{Decision, Submission, overloaded};
 use crate::raft::{Group, ProposalError, ReadRefusal};
 use crate::recency::Recency;
 use crate::replica::ReplicaState;
-use crate::service::{Freshness, QueryReply, Settled};
+use crate::service::wire::{Freshness, QueryReply, Settled};
 use crate::snapshot::SnapshotStore;
 use crate::status::{
     DiskTrouble, NodeStatus, PostStatus, ReplicaStatus, ScrubStatus, StartStatus, WalStatus,

@@ -15,7 +15,7 @@ use crate::moment;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, remaining, wall_now, whole_ms};
 use crate::rebuild::{self, Rebuilt};
-use crate::service::{
+use crate::service::wire::{
     DigestReply, SERVICE_DIGEST, SERVICE_REBUILD, SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT,
 };
 use crate::status::{NodeReport, NodeStatus, ReplicaDigest};

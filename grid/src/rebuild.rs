@@ -31,7 +31,7 @@ use crate::platform::{self, AsyncFile, monotonic_now};
 use crate::raft::SnapshotPosition;
 use crate::replay;
 use crate::retention;
-use crate::service::SERVICE_FETCH;
+use crate::service::wire::SERVICE_FETCH;
 use crate::snapshot::discard;
 use crate::transport::{Lane, StreamReceiver, StreamSender};
 

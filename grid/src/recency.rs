@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 
 use crate::members::Member;
 use crate::platform::{monotonic_now, remaining};
-use crate::service::SERVICE_FRONTIER;
+use crate::service::wire::SERVICE_FRONTIER;
 use crate::transport::{Lane, Transport};
 
 /// How long a replica may take to learn how far its group is, and to get there. Whoever reads asks another

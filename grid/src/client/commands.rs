@@ -15,7 +15,7 @@ use crate::error::GridError;
 use crate::node_id::NodeId;
 use crate::platform::{monotonic_now, remaining, whole_ms};
 use crate::proposer::Submission;
-use crate::service::{ExecuteReply, ExecuteRequest, SERVICE_EXECUTE, Settled};
+use crate::service::wire::{ExecuteReply, ExecuteRequest, SERVICE_EXECUTE, Settled};
 use crate::transport::TransportError;
 
 /// What a refused client is told to wait when the way to the leader's node is full.

@@ -9,9 +9,8 @@ use grid_core::{Delivery, PartitionId, codec};
 use tokio::sync::{oneshot, watch};
 
 use super::{NodeClient, Router};
-use crate::courier::{ATTEMPT_TIMEOUT, Told};
 use crate::error::GridError;
-use crate::service::{PostReply, SERVICE_POST};
+use crate::service::wire::{POST_TIMEOUT, PostReply, SERVICE_POST, Told};
 
 /// The errands of a partition that this node leads.
 #[derive(Clone, Debug)]
@@ -30,15 +29,12 @@ impl Router {
             let members = self.members.as_ref()?;
             let taking = members.get(to)?;
             let taking = taking.take_parcel(&members.opener.clock, parcel);
-            return tokio::time::timeout(ATTEMPT_TIMEOUT, taking)
-                .await
-                .ok()?
-                .ok();
+            return tokio::time::timeout(POST_TIMEOUT, taking).await.ok()?.ok();
         }
         let payload = codec::encode(&(to, parcel)).ok()?;
         let request = self
             .outlook
-            .request(leader, SERVICE_POST, payload, ATTEMPT_TIMEOUT);
+            .request(leader, SERVICE_POST, payload, POST_TIMEOUT);
         let Ok(reply) = request.await else {
             self.hint(to, None);
             return None;

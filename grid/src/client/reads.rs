@@ -16,7 +16,7 @@ use crate::feed::{Feed, Reach, Reader, ReplayPace};
 use crate::members::Fresh;
 use crate::node_id::NodeId;
 use crate::platform::{self, remaining, whole_ms};
-use crate::service::{
+use crate::service::wire::{
     FeedHeader, Freshness, QueryReply, QueryRequest, SERVICE_FEED, SERVICE_QUERY, SERVICE_REPLAY,
 };
 use crate::transport::Lane;

@@ -12,7 +12,7 @@ use crate::client::NodeClient;
 use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, remaining};
-use crate::service::reply_with;
+use crate::service::wire::reply_with;
 use crate::transport::Replier;
 
 /// Service: which machine the node runs on, and which time it goes by. Builds before that do not answer, nor to the

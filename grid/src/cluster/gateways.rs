@@ -31,7 +31,9 @@ use super::revocations::{self, Revocation, RevocationNews, tell};
 use super::{deposits, keys};
 use crate::members::Members;
 use crate::platform::{monotonic_now, wall_now};
-use crate::service::{SERVICE_EXECUTE, SERVICE_FEED, SERVICE_QUERY, SERVICE_REPLAY, reply_with};
+use crate::service::wire::{
+    SERVICE_EXECUTE, SERVICE_FEED, SERVICE_QUERY, SERVICE_REPLAY, reply_with,
+};
 use crate::status::GatewayEntry;
 use crate::transport::Replier;
 

@@ -19,7 +19,7 @@ use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::platform::{monotonic_now, wall_now};
 use crate::raft::{MembershipChange, MembershipError};
-use crate::service::reply_with;
+use crate::service::wire::reply_with;
 use crate::transport::Replier;
 
 /// Service, for guests: who are you, and do you know a grid?

@@ -25,7 +25,7 @@ use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
 use crate::raft::{MembershipChange, MembershipError};
-use crate::service::SERVICE_STATUS;
+use crate::service::wire::SERVICE_STATUS;
 use crate::status::{DiskTrouble, NodeStatus};
 use crate::transport::Lane;
 

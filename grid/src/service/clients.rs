@@ -1,0 +1,148 @@
+//! What a node's replicas do for the routing clients of other processes: commands, letters, queries, changes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use grid_core::courier::letters::Parcel;
+use grid_core::{Partition, PartitionId, codec};
+
+use super::wire::{
+    ExecuteReply, ExecuteRequest, FeedHeader, POST_TIMEOUT, PostReply, QueryReply, QueryRequest,
+    encode_answer, encode_decision, encode_slice, reply_encoded, reply_with,
+};
+use crate::feed::{ReplayPace, Slice};
+use crate::members::{Fresh, Members};
+use crate::platform;
+use crate::raft::ProposalError;
+use crate::transport::{Replier, StreamReceiver, StreamSender};
+
+/// Slices of a remote feed sent and not yet acknowledged.
+const FEED_SLICES_IN_FLIGHT_MAX: usize = 8;
+
+pub(super) fn execute(members: &Arc<Members>, payload: &Bytes, reply: Replier) {
+    let Ok(request) = codec::decode_borrowed::<ExecuteRequest<'_>>(payload) else {
+        return;
+    };
+    let Some(member) = members.get(request.partition) else {
+        return reply_with(reply, &ExecuteReply::UnknownPartition);
+    };
+    let body = payload.slice_ref(request.body);
+    let deadline = platform::monotonic_now() + Duration::from_millis(request.remaining_ms);
+    member.submit(
+        request.key,
+        request.fingerprint,
+        request.class,
+        body,
+        deadline,
+        move |decision| reply_encoded(reply, encode_decision(decision)),
+    );
+}
+
+/// Takes letters of another partition.
+pub(super) async fn bring(members: &Members, payload: &Bytes, reply: Replier) {
+    if let Ok((partition, parcel)) = codec::decode::<(PartitionId, Parcel)>(payload) {
+        reply_with(reply, &take_parcel(members, partition, parcel).await);
+    }
+}
+
+async fn take_parcel(members: &Members, partition: PartitionId, parcel: Parcel) -> PostReply {
+    let Some(member) = members.get(partition) else {
+        return PostReply::NotLeader(None);
+    };
+    let taking = member.take_parcel(&members.opener.clock, parcel);
+    match tokio::time::timeout(POST_TIMEOUT, taking).await {
+        Ok(Ok(told)) => PostReply::Told(told),
+        Ok(Err(ProposalError::NotLeader(leader))) => PostReply::NotLeader(leader),
+        Ok(Err(_)) | Err(_) => PostReply::NotNow,
+    }
+}
+
+pub(super) async fn query(members: &Arc<Members>, payload: &Bytes, reply: Replier) {
+    let Ok((request, query)) = codec::decode_prefix::<QueryRequest>(payload) else {
+        return;
+    };
+    let Some(member) = members.get(request.partition) else {
+        return reply_with(reply, &QueryReply::UnknownPartition);
+    };
+    let deadline = platform::monotonic_now() + Duration::from_millis(request.remaining_ms);
+    // What is no query of this build's gets no answer, which says so.
+    let Ok(query) = members.kind.decode_query(query) else {
+        return;
+    };
+    let ask = |state: &dyn Partition, before| state.answer(&*query, before);
+    match member.answer(ask, request.freshness, deadline).await {
+        Ok(Fresh {
+            answer,
+            index,
+            age_ms,
+        }) => {
+            let encoded = members.kind.encode_answer(&*answer);
+            let told = encoded.and_then(|answer| encode_answer(&answer, index, age_ms));
+            reply_encoded(reply, told);
+        }
+        Err(refused) => reply_with(reply, &refused),
+    }
+}
+
+pub(super) async fn feed(
+    members: Arc<Members>,
+    header: FeedHeader,
+    pace: ReplayPace,
+    (sender, mut receiver): (StreamSender, StreamReceiver),
+) {
+    let member = members.get(header.partition);
+    let Some(member) = member.filter(|member| member.is_serving()) else {
+        return;
+    };
+    let mut reader = member.feed(header.from, pace);
+    let mut in_flight = 0;
+    if header.from.is_none() {
+        let Ok(place) = encode_slice(&[], reader.cursor().index) else {
+            return;
+        };
+        if sender.send(place.into()).await.is_err() {
+            return;
+        }
+        in_flight += 1;
+    }
+    loop {
+        while in_flight >= FEED_SLICES_IN_FLIGHT_MAX {
+            match receiver.recv().await {
+                Some(Ok(_)) => in_flight -= 1,
+                _ => return,
+            }
+        }
+        let slice = {
+            let mut next = reader.next();
+            loop {
+                tokio::select! {
+                    biased;
+                    slice = &mut next => break slice,
+                    acknowledged = receiver.recv() => match acknowledged {
+                        Some(Ok(_)) => in_flight -= 1,
+                        _ => return,
+                    },
+                }
+            }
+        };
+        let ended = slice.is_err();
+        let message = match &slice {
+            Ok(Slice::Here {
+                batches,
+                upto_index,
+            }) => {
+                reader.passed(*upto_index);
+                encode_slice(batches, *upto_index)
+            }
+            // As it came.
+            Ok(Slice::There(message)) => Ok(message.to_vec()),
+            Err(error) => codec::encode(&Err::<(), _>(error)),
+        };
+        let Ok(message) = message else { return };
+        if sender.send(message.into()).await.is_err() || ended {
+            return;
+        }
+        in_flight += 1;
+    }
+}

@@ -1,0 +1,380 @@
+//! What nodes ask of each other beside consensus, as it is sent: the numbers of the services, and their words.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use grid_core::courier::letters::Mark;
+use grid_core::erased::{AnyValue, Batch};
+use grid_core::{
+    CodecError, Cursor, IdempotencyKey, Outcome, PartitionId, StateHash, Timestamp, codec,
+};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::admission::CommandClass;
+use crate::feed::FeedError;
+use crate::proposer::{Decision, Placed};
+use crate::raft::ProposalError;
+use crate::transport::Replier;
+
+/// Service: carry out a command.
+pub(crate) const SERVICE_EXECUTE: u8 = 10;
+/// Service: answer a query.
+pub(crate) const SERVICE_QUERY: u8 = 11;
+/// Service: a stream of changes.
+pub(crate) const SERVICE_FEED: u8 = 12;
+/// Service: the node's status.
+pub(crate) const SERVICE_STATUS: u8 = 13;
+/// Service: a replica's state digest.
+pub(crate) const SERVICE_DIGEST: u8 = 14;
+/// Service: how far a group is, asked of its leader.
+pub(crate) const SERVICE_FRONTIER: u8 = 15;
+
+/// Service: a stream of changes for one client that comes back; how far back it goes follows the header.
+pub(crate) const SERVICE_REPLAY: u8 = 18;
+
+/// Service: take letters of another partition.
+pub(crate) const SERVICE_POST: u8 = 19;
+
+/// Service: running hashes at given indexes.
+pub(crate) const SERVICE_HASHES: u8 = 40;
+/// Service: tells a replica that it differs from the others.
+pub(crate) const SERVICE_DIVERGED: u8 = 41;
+/// Service: rebuild a replica.
+pub(crate) const SERVICE_REBUILD: u8 = 42;
+/// Service: take a snapshot of a replica.
+pub(crate) const SERVICE_TAKE_SNAPSHOT: u8 = 43;
+/// Service: a stream with a snapshot of a replica.
+pub(crate) const SERVICE_FETCH: u8 = 44;
+
+/// A command on its way to the leader.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ExecuteRequest<'a> {
+    pub(crate) partition: PartitionId,
+    pub(crate) key: IdempotencyKey,
+    pub(crate) fingerprint: u64,
+    pub(crate) class: CommandClass,
+    pub(crate) remaining_ms: u64,
+    #[serde(with = "serde_bytes", borrow)]
+    pub(crate) body: &'a [u8],
+}
+
+/// What a node says to a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum ExecuteReply {
+    /// Its outcome and the index of its entry follow.
+    Decided,
+    NotLeader(Option<u64>),
+    Unknown,
+    Overloaded {
+        retry_after_ms: u64,
+    },
+    UnknownPartition,
+}
+
+impl From<ProposalError> for ExecuteReply {
+    fn from(error: ProposalError) -> Self {
+        match error {
+            ProposalError::NotLeader(leader) => Self::NotLeader(leader),
+            ProposalError::Unknown => Self::Unknown,
+            ProposalError::Overloaded { retry_after_ms } => Self::Overloaded { retry_after_ms },
+        }
+    }
+}
+
+/// A decided command, for whoever knows what its space replies.
+pub(crate) enum Settled {
+    /// Here: the `Outcome<S::Reply>`, and the index of its entry.
+    Here(AnyValue, u64),
+    /// On another node: the encoding of the two.
+    There(Bytes),
+}
+
+impl Settled {
+    /// Takes the outcome out of those of its entry.
+    pub(crate) fn here(placed: Placed<'_>) -> Self {
+        let Placed {
+            outcomes,
+            place,
+            index,
+        } = placed;
+        Self::Here(outcomes.take(place), index)
+    }
+
+    /// The outcome and the index of its entry; `None` where they are of another space, or of a newer build's.
+    pub(crate) fn read<R: DeserializeOwned + 'static>(self) -> Option<(Outcome<R>, u64)> {
+        match self {
+            Self::Here(outcome, index) => {
+                let outcome = outcome.downcast::<Outcome<R>>().ok()?;
+                Some((*outcome, index))
+            }
+            Self::There(bytes) => codec::decode(&bytes).ok(),
+        }
+    }
+}
+
+pub(super) fn encode_decision(decision: Decision<'_>) -> Result<Vec<u8>, CodecError> {
+    let placed = match decision {
+        Ok(placed) => placed,
+        Err(error) => return codec::encode(&ExecuteReply::from(error)),
+    };
+    let mut reply = codec::encode(&ExecuteReply::Decided)?;
+    placed.outcomes.encode(placed.place, &mut reply)?;
+    codec::encode_into(&placed.index, &mut reply)?;
+    Ok(reply)
+}
+
+/// How long one attempt to bring a parcel may take.
+pub(crate) const POST_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// What a partition says when it was brought a parcel.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Told {
+    /// Up to where it has taken letters of that sender.
+    pub(crate) mark: Mark,
+    /// How many answers it has sent back in all.
+    pub(crate) answers: u64,
+    /// The time of its newest entry.
+    pub(crate) at: Timestamp,
+}
+
+/// What a node says to letters for a partition.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum PostReply {
+    /// What that partition has taken.
+    Told(Told),
+    /// Perhaps this node leads it.
+    NotLeader(Option<u64>),
+    /// They are to be brought again.
+    NotNow,
+}
+
+/// How fresh an answer must be, on the wire.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(crate) enum Freshness {
+    Linearizable,
+    Stale,
+    AtLeast(u64),
+    StaleWithin { age_max_ms: u64 },
+}
+
+/// What a query is on its way to a replica with; the query follows.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct QueryRequest {
+    pub(crate) partition: PartitionId,
+    pub(crate) freshness: Freshness,
+    pub(crate) remaining_ms: u64,
+}
+
+/// What a node says to a query.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum QueryReply {
+    /// The answer and its log index follow.
+    Answer,
+    NotLeader(Option<u64>),
+    NotYet,
+    UnknownPartition,
+    /// To [`Freshness::StaleWithin`]: an answer, its log index, and in milliseconds how old it may be. It lacks
+    /// nothing acknowledged longer ago.
+    Stale,
+}
+
+/// The first words of a feed stream.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct FeedHeader {
+    pub(crate) partition: PartitionId,
+    /// `None` for from now on; the first slice, without changes, says where that is.
+    pub(crate) from: Option<Cursor>,
+}
+
+/// A digest on the wire.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct DigestReply {
+    pub(crate) applied_index: u64,
+    pub(crate) running_hash: StateHash,
+    pub(crate) digest: StateHash,
+}
+
+/// Answers with a value. One that cannot be encoded, a bug, is no answer, which the peer sees.
+pub(crate) fn reply_with<T: Serialize>(reply: Replier, value: &T) {
+    reply_encoded(reply, codec::encode(value));
+}
+
+pub(super) fn reply_encoded(reply: Replier, encoded: Result<Vec<u8>, CodecError>) {
+    match encoded {
+        Ok(bytes) => reply.send(bytes.into()),
+        Err(error) => tracing::error!(%error, "a reply could not be encoded"),
+    }
+}
+
+pub(super) fn encode_answer(
+    answer: &[u8],
+    index: u64,
+    age_ms: Option<u64>,
+) -> Result<Vec<u8>, CodecError> {
+    let kind = match age_ms {
+        None => QueryReply::Answer,
+        Some(_) => QueryReply::Stale,
+    };
+    let mut reply = codec::encode(&kind)?;
+    reply.extend_from_slice(answer);
+    codec::encode_into(&index, &mut reply)?;
+    if let Some(age_ms) = age_ms {
+        codec::encode_into(&age_ms, &mut reply)?;
+    }
+    Ok(reply)
+}
+
+/// The bytes of a [`FeedMessage`](crate::feed::FeedMessage) with changes.
+pub(super) fn encode_slice(
+    batches: &[Arc<dyn Batch>],
+    upto_index: u64,
+) -> Result<Vec<u8>, CodecError> {
+    let mut message = codec::encode(&Ok::<u64, FeedError>(batches.len() as u64))?;
+    for batch in batches {
+        batch.encode_into(&mut message)?;
+    }
+    codec::encode_into(&upto_index, &mut message)?;
+    Ok(message)
+}
+
+/// Works on a request in a task of its own. One that cannot be decoded is dropped, which the peer sees.
+pub(crate) fn spawn_decoded<T, Q: DeserializeOwned, F: Future<Output = ()> + Send + 'static>(
+    shared: &Arc<T>,
+    payload: &[u8],
+    work: impl FnOnce(Arc<T>, Q) -> F,
+) {
+    if let Ok(request) = codec::decode(payload) {
+        tokio::spawn(work(Arc::clone(shared), request));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use grid_core::ChangeBatch;
+
+    use super::*;
+    use crate::feed::FeedMessage;
+
+    /// What nodes of other builds read and write: the types whole, as the codec has them.
+    #[derive(Serialize)]
+    enum WholeExecuteReply {
+        Decided {
+            outcome: Outcome<String>,
+            index: u64,
+        },
+    }
+
+    #[derive(Serialize)]
+    struct WholeQueryRequest {
+        partition: PartitionId,
+        freshness: Freshness,
+        remaining_ms: u64,
+        query: Vec<String>,
+    }
+
+    #[derive(Serialize)]
+    enum WholeQueryReply {
+        Answer {
+            answer: Vec<String>,
+            index: u64,
+        },
+        #[expect(dead_code, reason = "holds its place")]
+        NotLeader(Option<u64>),
+        #[expect(dead_code, reason = "holds its place")]
+        NotYet,
+        #[expect(dead_code, reason = "holds its place")]
+        UnknownPartition,
+        Stale {
+            answer: Vec<String>,
+            index: u64,
+            age_ms: u64,
+        },
+    }
+
+    fn encode(value: &impl Serialize) -> Vec<u8> {
+        codec::encode(value).expect("plain")
+    }
+
+    #[test]
+    fn a_decided_command_is_told_as_the_codec_tells_the_whole() {
+        let outcome = Outcome::Reply {
+            reply: "seat 7".to_owned(),
+            replayed: true,
+        };
+        let mut outcomes = vec![Outcome::Malformed, outcome.clone()];
+        let placed = Placed {
+            outcomes: &mut outcomes,
+            place: 1,
+            index: 70_000,
+        };
+        let told = encode_decision(Ok(placed)).expect("plain");
+        let whole = WholeExecuteReply::Decided {
+            outcome: outcome.clone(),
+            index: 70_000,
+        };
+        assert_eq!(told, encode(&whole));
+        let (kind, rest) = codec::decode_prefix::<ExecuteReply>(&told).expect("its own words");
+        assert_eq!(kind, ExecuteReply::Decided);
+        let there = Settled::There(Bytes::copy_from_slice(rest));
+        assert_eq!(there.read(), Some((outcome.clone(), 70_000)));
+        let here = Settled::here(Placed {
+            outcomes: &mut outcomes,
+            place: 1,
+            index: 70_000,
+        });
+        assert_eq!(here.read(), Some((outcome, 70_000)));
+    }
+
+    #[test]
+    fn queries_and_answers_are_told_as_the_codec_tells_the_whole() {
+        let words = vec!["an".to_owned(), "answer".to_owned()];
+        let request = QueryRequest {
+            partition: PartitionId(3),
+            freshness: Freshness::AtLeast(9),
+            remaining_ms: 500,
+        };
+        let whole = WholeQueryRequest {
+            partition: PartitionId(3),
+            freshness: Freshness::AtLeast(9),
+            remaining_ms: 500,
+            query: words.clone(),
+        };
+        assert_eq!([encode(&request), encode(&words)].concat(), encode(&whole));
+        let whole = WholeQueryReply::Answer {
+            answer: words.clone(),
+            index: 300,
+        };
+        let told = encode_answer(&encode(&words), 300, None).expect("plain");
+        assert_eq!(told, encode(&whole));
+        let whole = WholeQueryReply::Stale {
+            answer: words.clone(),
+            index: 300,
+            age_ms: 4,
+        };
+        let told = encode_answer(&encode(&words), 300, Some(4)).expect("plain");
+        assert_eq!(told, encode(&whole));
+    }
+
+    #[test]
+    fn a_slice_of_the_feed_is_told_as_the_codec_tells_the_whole() {
+        let batch = |index, words: &[&str]| ChangeBatch {
+            index,
+            at: Timestamp::from_millis(index),
+            hash: StateHash([7; 32]),
+            changes: words.iter().map(|word| (*word).to_owned()).collect(),
+        };
+        let whole: FeedMessage<String> = Ok((vec![batch(5, &["a", "b"]), batch(400, &["c"])], 401));
+        let batches: [Arc<dyn Batch>; 2] = [
+            Arc::new(batch(5, &["a", "b"])),
+            Arc::new(batch(400, &["c"])),
+        ];
+        let told = encode_slice(&batches, 401).expect("plain");
+        assert_eq!(told, encode(&whole));
+        for error in [FeedError::CursorTooOld, FeedError::Stopped] {
+            let whole: FeedMessage<String> = Err(error.clone());
+            assert_eq!(encode(&Err::<(), _>(error)), encode(&whole));
+        }
+    }
+}
