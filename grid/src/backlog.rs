@@ -22,22 +22,18 @@
 //!
 //! What it deliberately does not do: look at the disk (see `disk_guard`), or let log go (see `retention`).
 
-use std::collections::BTreeMap;
+pub(crate) mod measuring;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use grid_core::PartitionId;
 use parking_lot::Mutex;
-use tokio_util::sync::CancellationToken;
 
 use crate::admission::CommandClass;
-use crate::members::Members;
 use crate::platform;
 use crate::status::{BacklogState, BacklogStatus};
 
-/// How often it is looked how much waits.
-const PERIOD: Duration = Duration::from_millis(500);
 /// Between the bounds, new work may use up the room that is left in about this time.
 const HORIZON_S: u64 = 600;
 /// The longest that a command is delayed; one that would have to wait longer is refused.
@@ -189,57 +185,6 @@ impl Backlog {
             drained_bytes_per_s: self.drained_per_s.load(Ordering::Relaxed),
             allowed_bytes_per_s: Some(allowed).filter(|allowed| *allowed != UNLIMITED),
             delayed: self.delayed.load(Ordering::Relaxed) as u64,
-        }
-    }
-}
-
-/// Measures until stopped. Not to be run where no pump reads the changes.
-pub(crate) async fn run(members: Arc<Members>, stop: CancellationToken) {
-    let mut pumped_before: BTreeMap<PartitionId, u64> = BTreeMap::new();
-    let mut looked_at = platform::monotonic_now();
-    let mut before = BacklogState::Open;
-    loop {
-        tokio::select! {
-            biased;
-            () = stop.cancelled() => return,
-            () = platform::pause(PERIOD) => {}
-        }
-        let now = platform::monotonic_now();
-        let elapsed = now.saturating_duration_since(looked_at);
-        looked_at = now;
-        let (mut bytes, mut drained, mut led, mut held) = (0, 0.0, 0, 0);
-        for (partition, member) in members.replicas() {
-            held += 1;
-            let (applied, pumped) = member
-                .replica
-                .read(|state| (state.applied_index(), state.pumped_index()));
-            let entries = applied.saturating_sub(pumped);
-            let waiting = match entries {
-                0 => 0,
-                _ => members.wal.bytes_after(partition.0, pumped),
-            };
-            bytes += waiting;
-            let moved = pumped_before
-                .insert(partition, pumped)
-                .map_or(0, |before| pumped.saturating_sub(before));
-            if member.leadership.borrow().is_local {
-                led += 1;
-                // What was drained is about as large as what follows it.
-                drained += moved as f64 * waiting as f64 / entries.max(1) as f64;
-            }
-        }
-        let drained_per_s = drained / elapsed.as_secs_f64().max(1e-3);
-        let backlog = &members.backlog;
-        backlog.measured(bytes, drained_per_s as u64, led, held);
-        let status = backlog.status();
-        if status.state != before {
-            tracing::warn!(
-                state = ?status.state,
-                bytes,
-                drained_bytes_per_s = status.drained_bytes_per_s,
-                "what waits for the database has passed a bound"
-            );
-            before = status.state;
         }
     }
 }

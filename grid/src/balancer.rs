@@ -77,7 +77,7 @@ pub(crate) async fn run(client: NodeClient, members: Arc<Members>, stop: Cancell
             rest = None;
             continue;
         }
-        if let Some(member) = members.get(step.partition)
+        if let Some(member) = members.held.get(step.partition)
             && member.leadership.borrow().is_local
             && handover::candidates(&members, &member).contains(&step.to)
         {

@@ -24,10 +24,9 @@ use grid_core::{Delivery, PartitionId, SlotLayout, Timestamp};
 use tokio_util::sync::CancellationToken;
 
 use crate::client::NodeClient;
-use crate::clock::GridClock;
-use crate::members::{Member, Members};
+use crate::member::Member;
+use crate::members::Members;
 use crate::platform::{self, monotonic_now};
-use crate::raft::ProposalError;
 use crate::service::wire::Told;
 
 /// The pause before a parcel is brought again that did not arrive.
@@ -59,7 +58,7 @@ async fn follow(client: NodeClient, partition: PartitionId) {
         .is_ok()
     {
         let term = leadership.borrow().term;
-        if let Some(member) = client.members.get(partition) {
+        if let Some(member) = client.members.held.get(partition) {
             let mut deposed = leadership.clone();
             let deposed = deposed.wait_for(|present| !present.is_local || present.term != term);
             let round = Box::pin(Round::new(client.clone(), member).run());
@@ -324,33 +323,6 @@ async fn until(wake: Option<Instant>) {
     match wake {
         Some(at) => tokio::time::sleep_until(at.into()).await,
         None => std::future::pending().await,
-    }
-}
-
-impl Member {
-    /// Has a parcel applied here, if this replica leads, and says what has been taken.
-    pub(crate) async fn take_parcel(
-        &self,
-        clock: &GridClock,
-        parcel: Parcel,
-    ) -> Result<Told, ProposalError> {
-        let from = parcel.from;
-        let latest = parcel.letters.iter().map(|sent| sent.at).max();
-        clock.reach(latest.unwrap_or_default()).await;
-        let (sender, receiver) = tokio::sync::oneshot::channel();
-        self.submit_delivery(Delivery::Parcel(parcel), move |decided| {
-            // Whoever brought it may have stopped waiting.
-            let _ = sender.send(decided);
-        })?;
-        receiver.await.map_err(|_| ProposalError::Unknown)??;
-        Ok(self.replica.read(|state| {
-            let taken = state.post().letters().taken(from);
-            Told {
-                mark: taken.mark,
-                answers: taken.answers,
-                at: state.clock(),
-            }
-        }))
     }
 }
 

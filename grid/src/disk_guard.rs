@@ -26,7 +26,8 @@ use crate::client::NodeClient;
 use crate::disk;
 use crate::fitness::{self, SlowJudge};
 use crate::handover;
-use crate::members::{Member, Members};
+use crate::member::Member;
+use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::platform::{self, fs, monotonic_now};
 use crate::status::{DiskTrouble, NodeStatus};
@@ -164,7 +165,7 @@ async fn ask(client: &NodeClient, own: NodeId) -> Vec<NodeStatus> {
 }
 
 fn leads_any(members: &Members) -> bool {
-    let held = members.all_held();
+    let held = members.held.all();
     held.iter()
         .any(|(_, held)| held.leadership.borrow().is_local)
 }
@@ -173,7 +174,7 @@ fn leads_any(members: &Members) -> bool {
 /// taken, to look at everything anew.
 async fn give_away(members: &Members, fit: &[NodeId]) {
     let mut leads = handover::leads(members);
-    for (_, member) in members.replicas() {
+    for (_, member) in members.held.replicas() {
         let Some(to) = receiver(members, &member, fit, &leads) else {
             continue;
         };
@@ -182,7 +183,7 @@ async fn give_away(members: &Members, fit: &[NodeId]) {
         }
         *leads.entry(to).or_insert(0) += 1;
     }
-    if let Some(meta) = members.meta()
+    if let Some(meta) = members.held.meta()
         && let Some(to) = receiver(members, &meta, fit, &leads)
     {
         give(members, &meta, to).await;

@@ -26,7 +26,8 @@ use grid_core::{PartitionId, StateHash, codec};
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
-use crate::members::{Member, Members};
+use crate::member::Member;
+use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::platform::{self, wall_now};
 use crate::service::wire::{SERVICE_DIVERGED, SERVICE_HASHES};
@@ -98,7 +99,7 @@ pub(crate) async fn run(members: Arc<Members>, stop: CancellationToken) {
             () = stop.cancelled() => return,
             () = platform::pause(PERIOD) => {}
         }
-        for (_, member) in members.replicas() {
+        for (_, member) in members.held.replicas() {
             if member.replica.has_diverged() {
                 // Handing over may have failed the last time.
                 member.group.step_aside().await;
@@ -129,7 +130,7 @@ fn indexes(member: &Member, before: &mut BTreeMap<PartitionId, u64>) -> Vec<u64>
 async fn compare(members: &Members, before: &mut BTreeMap<PartitionId, u64>) {
     let mut asked: BTreeMap<NodeId, HashesRequest> = BTreeMap::new();
     let mut found: BTreeMap<(PartitionId, u64), BTreeMap<NodeId, StateHash>> = BTreeMap::new();
-    for (partition, member) in members.replicas() {
+    for (partition, member) in members.held.replicas() {
         if !member.leadership.borrow().is_local || member.replica.has_diverged() {
             continue;
         }
@@ -186,7 +187,7 @@ async fn act(
     index: u64,
     hashes: &BTreeMap<NodeId, StateHash>,
 ) {
-    let Some(member) = members.get(partition) else {
+    let Some(member) = members.held.get(partition) else {
         return;
     };
     let (Some(own), Some(other)) = (
@@ -245,6 +246,7 @@ pub(crate) fn answer(members: &Members, request: &HashesRequest) -> HashesReply 
         .take(PARTITIONS_MAX as usize)
         .map(|(partition, indexes)| {
             let member = members
+                .held
                 .get(*partition)
                 .filter(|member| !member.replica.has_diverged());
             indexes

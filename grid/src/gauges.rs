@@ -16,7 +16,7 @@ pub(crate) fn publish(members: &Members) {
     for replica in &status.replicas {
         publish_replica(replica);
     }
-    for (partition, member) in members.replicas() {
+    for (partition, member) in members.held.replicas() {
         gauge!("grid_proposal_queue_bytes", "partition" => partition.to_string())
             .set(member.admission.waiting_bytes() as f64);
     }

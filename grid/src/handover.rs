@@ -17,7 +17,8 @@ use std::time::{Duration, Instant};
 use grid_core::PartitionId;
 
 use crate::client::NodeClient;
-use crate::members::{Member, Members};
+use crate::member::Member;
+use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::platform::{monotonic_now, remaining, whole_ms};
 use crate::raft::GroupState;
@@ -93,7 +94,7 @@ pub(crate) async fn hand_to(member: &Member, own: NodeId, to: NodeId) -> bool {
 /// Gives everything away, see [`crate::GridNode::hand_over`].
 pub(crate) async fn drain(client: &NodeClient, members: &Members, deadline: Instant) -> Handover {
     members.draining.store(true, Ordering::SeqCst);
-    for (_, held) in members.all_held() {
+    for (_, held) in members.held.all() {
         held.group.leave_elections();
     }
     let mut result = Handover::default();
@@ -123,7 +124,7 @@ pub(crate) async fn drain(client: &NodeClient, members: &Members, deadline: Inst
         }
     }
     // Last, so that whatever moves meanwhile moves under one hand. Clients do not wait for it.
-    if let Some(meta) = members.meta()
+    if let Some(meta) = members.held.meta()
         && let Some(to) = choose(client, members, &meta, &mut looks_left).await
     {
         hand_to(&meta, members.node, to).await;
@@ -132,7 +133,7 @@ pub(crate) async fn drain(client: &NodeClient, members: &Members, deadline: Inst
 }
 
 fn led_here(members: &Members) -> Vec<(PartitionId, Arc<Member>)> {
-    let replicas = members.replicas().into_iter();
+    let replicas = members.held.replicas().into_iter();
     replicas
         .filter(|(_, member)| member.leadership.borrow().is_local)
         .collect()
@@ -180,7 +181,7 @@ async fn choose(
 /// How many groups each node leads, as far as this node's replicas know.
 pub(crate) fn leads(members: &Members) -> BTreeMap<NodeId, u32> {
     let mut leads = BTreeMap::new();
-    for (_, member) in members.replicas() {
+    for (_, member) in members.held.replicas() {
         if let Some(leader) = member.leadership.borrow().leader {
             *leads.entry(leader).or_insert(0) += 1;
         }

@@ -5,19 +5,11 @@
 //! sent and not taken still waits. Backups are made of such states.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use grid_core::{Entry, Timestamp};
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot};
 
-use crate::clock::GridClock;
-use crate::error::OperationError;
-use crate::members::Member;
-use crate::proposer::Submission;
-
-/// How long the log of a partition may take to pass a moment that has come, and the snapshots of a node to be written.
-const KEPT_WAIT: Duration = Duration::from_secs(3_600);
 /// Such snapshots are written one at a time; the others wait, and cost what changes meanwhile.
 pub(crate) static WRITING: Semaphore = Semaphore::const_new(1);
 
@@ -31,7 +23,7 @@ pub(crate) struct AwaitedMoment {
 
 impl AwaitedMoment {
     /// The index of the last entry up to a moment, once its state is kept.
-    fn expect(&self, at: Timestamp) -> oneshot::Receiver<u64> {
+    pub(crate) fn expect(&self, at: Timestamp) -> oneshot::Receiver<u64> {
         let (kept, receiver) = oneshot::channel();
         *self.awaited.lock() = Some((at, kept));
         self.is_awaited.store(true, Ordering::Relaxed);
@@ -48,46 +40,6 @@ impl AwaitedMoment {
         self.is_awaited.store(false, Ordering::Relaxed);
         Some(kept)
     }
-}
-
-/// Keeps a snapshot of a moment that has yet to come, on the partition's leader, and returns its index.
-///
-/// # Errors
-/// See [`OperationError`].
-pub(crate) async fn keep(
-    member: &Member,
-    clock: &GridClock,
-    at: Timestamp,
-) -> Result<u64, OperationError> {
-    if member.replica.has_diverged() {
-        return Err(OperationError::Diverged);
-    }
-    let kept = member.replica.awaited_moment().expect(at);
-    if member.replica.read(|state| state.clock()) > at {
-        let text = "the partition's log has passed that moment: choose a later one";
-        return Err(OperationError::Failed(text.to_owned()));
-    }
-    clock
-        .reach(Timestamp::from_millis(at.as_millis() + 1))
-        .await;
-    // An idle partition has no entry of its own that passes it.
-    let (sender, decided) = oneshot::channel();
-    let nothing = Submission::Pumped {
-        index: 0,
-        decided: Box::new(move |decided| {
-            // Who waited may have gone.
-            let _ = sender.send(decided);
-        }),
-    };
-    let submitted = member.submissions.try_send(nothing);
-    submitted.map_err(|_| OperationError::Busy)?;
-    match decided.await {
-        Ok(Ok(())) => {}
-        Ok(Err(_)) | Err(_) => return Err(OperationError::NoLeader),
-    }
-    let kept = tokio::time::timeout(KEPT_WAIT, kept).await;
-    kept.map_err(|_| OperationError::TimedOut)?
-        .map_err(|_| OperationError::Failed("the snapshot could not be written".to_owned()))
 }
 
 #[cfg(test)]

@@ -217,7 +217,8 @@ fn watch_over(
         keep_behind_bytes: settings.log_keep_bytes,
     };
     if keep_for_pump {
-        tasks.spawn(backlog::run(Arc::clone(members), stop.clone()));
+        let (backlog, held) = (Arc::clone(&members.backlog), Arc::clone(&members.held));
+        tasks.spawn(backlog::measuring::run(backlog, held, stop.clone()));
     }
     tasks.spawn(retention::run(Arc::clone(members), policy, stop.clone()));
     tasks.spawn(stop_with_log(Arc::clone(members), stop.clone()));
@@ -438,8 +439,7 @@ impl RunningNode {
             kind,
             outlook: Arc::new(Outlook::new(node, options.grid_id, layout, transport)),
             started,
-            replicas: RwLock::default(),
-            meta: RwLock::default(),
+            held: Arc::default(),
             info,
             disks: Disks::open(directory.path().join("disks")),
             forgone_records: directory.forgone_records()?,
@@ -522,10 +522,10 @@ impl RunningNode {
     #[boxed]
     pub(crate) async fn shutdown(self) {
         self.stop.cancel();
-        let replicas = self.members.replicas();
+        let replicas = self.members.held.replicas();
         let stopping = replicas.iter().map(|(_, member)| member.group.shutdown());
         futures_util::future::join_all(stopping).await;
-        if let Some(meta) = self.members.meta() {
+        if let Some(meta) = self.members.held.meta() {
             meta.group.shutdown().await;
         }
         self.members.transport.shutdown().await;

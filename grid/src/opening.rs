@@ -26,7 +26,7 @@ use crate::feed::ReplaySlots;
 use crate::files;
 use crate::identity::in_file;
 use crate::leadership::Leadership;
-use crate::members::Member;
+use crate::member::Member;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
 use crate::proposer::{Proposer, ProposerMetrics, Streams};
@@ -193,7 +193,9 @@ impl Opener {
             stop.clone(),
         );
         tracing::debug!(%partition, "a replica has started");
+        let transport = self.transport.clone();
         Ok(Member {
+            recency: Recency::new(group.clone(), replica.clone(), watched.clone(), transport),
             group,
             replica,
             snapshots,
@@ -204,7 +206,6 @@ impl Opener {
             replays: self.replays.clone(),
             wal: Arc::clone(&self.wal),
             serving,
-            recency: Recency::new(self.transport.clone()),
             queries: metrics::counter!("grid_queries_total"),
             stop,
         })

@@ -5,15 +5,17 @@ use std::time::{Duration, Instant};
 use async_recursion::async_recursion as boxed;
 use grid_core::{PartitionId, Timestamp, codec};
 use serde::de::DeserializeOwned;
+use tokio::sync::oneshot;
 
 use crate::client::NodeClient;
+use crate::clock::GridClock;
 use crate::error::{GridError, OperationError};
 use crate::gauges;
 use crate::health::{self, GridHealth};
-use crate::members::Member;
-use crate::moment;
+use crate::member::Member;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, remaining, wall_now, whole_ms};
+use crate::proposer::Submission;
 use crate::rebuild::{self, Rebuilt};
 use crate::service::wire::{
     DigestReply, SERVICE_DIGEST, SERVICE_REBUILD, SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT,
@@ -22,6 +24,8 @@ use crate::status::{NodeReport, NodeStatus, ReplicaDigest};
 
 /// How long a node may take to say how it is. One that takes longer is not well.
 const STATUS_WAIT: Duration = Duration::from_millis(2_000);
+/// How long the log of a partition may take to pass a moment that has come, and the snapshots of a node to be written.
+const KEPT_WAIT: Duration = Duration::from_secs(3_600);
 
 impl NodeClient {
     /// This node's state.
@@ -43,7 +47,7 @@ impl NodeClient {
     /// The index of the last entry that this node's replica of a partition has applied.
     #[must_use]
     pub fn applied_index(&self, partition: PartitionId) -> Option<u64> {
-        let member = self.members.get(partition)?;
+        let member = self.members.held.get(partition)?;
         Some(member.replica.read(|state| state.applied_index()))
     }
 
@@ -51,7 +55,7 @@ impl NodeClient {
     /// knows.
     #[must_use]
     pub fn pumped_index(&self, partition: PartitionId) -> Option<u64> {
-        let member = self.members.get(partition)?;
+        let member = self.members.held.get(partition)?;
         Some(member.replica.read(|state| state.pumped_index()))
     }
 
@@ -117,7 +121,7 @@ impl NodeClient {
         let holders = self.members.holders(partition);
         let asking = holders.into_iter().map(|node_id| async move {
             let reply = if node_id == self.members.node {
-                match self.members.get(partition) {
+                match self.members.held.get(partition) {
                     Some(member) => digest_of(&member).await,
                     None => None,
                 }
@@ -183,7 +187,7 @@ impl NodeClient {
                 .order(node, SERVICE_TAKE_SNAPSHOT, partition, deadline)
                 .await;
         }
-        let member = self.members.get(partition);
+        let member = self.members.held.get(partition);
         rebuild::take_snapshot(&*member.ok_or(OperationError::NotHeld)?).await
     }
 
@@ -191,7 +195,7 @@ impl NodeClient {
     /// once a newer one is there, so open it at once.
     #[must_use]
     pub fn newest_snapshot(&self, partition: PartitionId) -> Option<(u64, std::path::PathBuf)> {
-        let member = self.members.get(partition)?;
+        let member = self.members.held.get(partition)?;
         if member.replica.has_diverged() {
             return None;
         }
@@ -210,8 +214,12 @@ impl NodeClient {
         partition: PartitionId,
         at: Timestamp,
     ) -> Result<(u64, std::path::PathBuf), OperationError> {
-        let member = self.members.get(partition).ok_or(OperationError::NotHeld)?;
-        let index = moment::keep(&member, &self.members.opener.clock, at).await?;
+        let member = self
+            .members
+            .held
+            .get(partition)
+            .ok_or(OperationError::NotHeld)?;
+        let index = keep_moment(&member, &self.members.opener.clock, at).await?;
         let kept = member.snapshots.oldest_from(index);
         let kept = kept.filter(|(position, _)| position.index() == index);
         let (_, file) = kept.ok_or_else(|| {
@@ -266,4 +274,44 @@ pub(crate) async fn digest_of(member: &Member) -> Option<DigestReply> {
 fn ahead_ms(there_ms: u64, here_ms: u64) -> i64 {
     let difference = i128::from(there_ms) - i128::from(here_ms);
     i64::try_from(difference).unwrap_or(if difference < 0 { i64::MIN } else { i64::MAX })
+}
+
+/// Keeps a snapshot of a moment that has yet to come, on the partition's leader, and returns its index.
+///
+/// # Errors
+/// See [`OperationError`].
+async fn keep_moment(
+    member: &Member,
+    clock: &GridClock,
+    at: Timestamp,
+) -> Result<u64, OperationError> {
+    if member.replica.has_diverged() {
+        return Err(OperationError::Diverged);
+    }
+    let kept = member.replica.awaited_moment().expect(at);
+    if member.replica.read(|state| state.clock()) > at {
+        let text = "the partition's log has passed that moment: choose a later one";
+        return Err(OperationError::Failed(text.to_owned()));
+    }
+    clock
+        .reach(Timestamp::from_millis(at.as_millis() + 1))
+        .await;
+    // An idle partition has no entry of its own that passes it.
+    let (sender, decided) = oneshot::channel();
+    let nothing = Submission::Pumped {
+        index: 0,
+        decided: Box::new(move |decided| {
+            // Who waited may have gone.
+            let _ = sender.send(decided);
+        }),
+    };
+    let submitted = member.submissions.try_send(nothing);
+    submitted.map_err(|_| OperationError::Busy)?;
+    match decided.await {
+        Ok(Ok(())) => {}
+        Ok(Err(_)) | Err(_) => return Err(OperationError::NoLeader),
+    }
+    let kept = tokio::time::timeout(KEPT_WAIT, kept).await;
+    kept.map_err(|_| OperationError::TimedOut)?
+        .map_err(|_| OperationError::Failed("the snapshot could not be written".to_owned()))
 }

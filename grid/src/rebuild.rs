@@ -25,7 +25,8 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::error::OperationError;
-use crate::members::{Member, Members};
+use crate::member::Member;
+use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::platform::{self, AsyncFile, monotonic_now};
 use crate::raft::SnapshotPosition;
@@ -88,7 +89,7 @@ pub(crate) async fn rebuild(
     members: &Members,
     partition: PartitionId,
 ) -> Result<Rebuilt, OperationError> {
-    let member = members.get(partition).ok_or(OperationError::NotHeld)?;
+    let member = members.held.get(partition).ok_or(OperationError::NotHeld)?;
     let _only = members
         .rebuilding
         .try_acquire()

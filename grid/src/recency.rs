@@ -7,13 +7,17 @@
 //!
 //! Time is the monotonic clock's of the replica's own node; no clocks are compared.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use grid_core::codec;
 use parking_lot::Mutex;
+use tokio::sync::watch;
 
-use crate::members::Member;
+use crate::leadership::Leadership;
 use crate::platform::{monotonic_now, remaining};
+use crate::raft::Group;
+use crate::replica::ReplicaState;
 use crate::service::wire::SERVICE_FRONTIER;
 use crate::transport::{Lane, Transport};
 
@@ -23,6 +27,9 @@ const CATCH_UP_WAIT: Duration = Duration::from_millis(500);
 
 /// What a replica knows of its own age.
 pub(crate) struct Recency {
+    group: Group,
+    replica: Arc<ReplicaState>,
+    leadership: watch::Receiver<Leadership>,
     transport: Transport,
     /// Everything acknowledged before is in its state.
     complete_at: Mutex<Option<Instant>>,
@@ -32,8 +39,16 @@ pub(crate) struct Recency {
 
 impl Recency {
     /// Of a replica that knows nothing of its age yet.
-    pub(crate) fn new(transport: Transport) -> Self {
+    pub(crate) fn new(
+        group: Group,
+        replica: Arc<ReplicaState>,
+        leadership: watch::Receiver<Leadership>,
+        transport: Transport,
+    ) -> Self {
         Self {
+            group,
+            replica,
+            leadership,
             transport,
             complete_at: Mutex::default(),
             last_asked: tokio::sync::Mutex::default(),
@@ -50,27 +65,25 @@ impl Recency {
         let complete_at = (*self.complete_at.lock())?;
         Some(came.saturating_duration_since(complete_at))
     }
-}
 
-impl Member {
     /// How old this replica's state is at most; `None` where that may be more than `age_max`.
     pub(crate) async fn age_within(&self, age_max: Duration) -> Option<Duration> {
         let came = monotonic_now();
         if self.group.holds_lease() {
-            self.recency.note(came);
+            self.note(came);
             return Some(Duration::ZERO);
         }
-        let fitting = || self.recency.age(came).filter(|age| *age <= age_max);
+        let fitting = || self.age(came).filter(|age| *age <= age_max);
         if let Some(age) = fitting() {
             return Some(age);
         }
-        let mut last_asked = self.recency.last_asked.lock().await;
+        let mut last_asked = self.last_asked.lock().await;
         // What another reader has asked since, and what came of it, is as good as an own question.
         if last_asked.is_none_or(|asked| asked < came) {
             let asked = monotonic_now();
             *last_asked = Some(asked);
             if self.catch_up(asked + CATCH_UP_WAIT).await.is_some() {
-                self.recency.note(asked);
+                self.note(asked);
             }
         }
         fitting()
@@ -86,8 +99,7 @@ impl Member {
             }
             let question = codec::encode(&self.replica.partition()).ok()?;
             let wait = remaining(deadline);
-            let transport = &self.recency.transport;
-            let asking = transport.request(
+            let asking = self.transport.request(
                 leadership.leader?,
                 Lane::Control,
                 SERVICE_FRONTIER,

@@ -19,7 +19,8 @@ use grid_core::Timestamp;
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::META;
-use crate::members::{Member, Members};
+use crate::member::Member;
+use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::platform;
 use crate::snapshot::Reach;
@@ -114,7 +115,7 @@ pub(crate) async fn run(members: Arc<Members>, policy: RetentionPolicy, stop: Ca
         if is_short_of_room || members.wal.stats().segments >= SEGMENTS_BEFORE_UNPINNING {
             unpin.extend(members.wal.pinned_by().map(|(_, group)| group));
         }
-        for (partition, member) in members.replicas() {
+        for (partition, member) in members.held.replicas() {
             if stop.is_cancelled() {
                 return;
             }
@@ -123,7 +124,7 @@ pub(crate) async fn run(members: Arc<Members>, policy: RetentionPolicy, stop: Ca
             reconcile(&member, policy, turn, (unpin, &mut sealed)).await;
         }
         bound_replay(&members, policy.replay_bytes_max, &stop).await;
-        if let Some(meta) = members.meta() {
+        if let Some(meta) = members.held.meta() {
             // No pump reads the cluster map.
             let policy = RetentionPolicy {
                 keep_for_pump: false,
@@ -144,7 +145,7 @@ async fn bound_replay(members: &Members, bytes_max: u64, stop: &CancellationToke
     while !stop.is_cancelled() {
         let mut all_bytes = 0;
         let mut largest: Option<(u64, Arc<Member>)> = None;
-        for (_, member) in members.replicas() {
+        for (_, member) in members.held.replicas() {
             let bytes = member.replica.replay_cost().bytes();
             all_bytes += bytes;
             let is_larger = largest.as_ref().is_none_or(|(most, _)| bytes > *most);

@@ -21,7 +21,8 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
-use crate::members::{Member, Members};
+use crate::member::Member;
+use crate::members::Members;
 use crate::platform::{self, wall_now};
 use crate::retention;
 use crate::snapshot::SnapshotCheck;
@@ -71,10 +72,10 @@ impl Scrubber {
             self.check_segment(target).await;
             self.settle();
         }
-        for (_, member) in self.members.replicas() {
+        for (_, member) in self.members.held.replicas() {
             self.check_snapshots(&member).await;
         }
-        if let Some(meta) = self.members.meta() {
+        if let Some(meta) = self.members.held.meta() {
             self.check_snapshots(&meta).await;
         }
         let mut status = self.members.scrub.lock();
@@ -209,10 +210,10 @@ impl Scrubber {
             .iter()
             .map(|target| target.path().display().to_string())
             .collect();
-        for (_, member) in self.members.replicas() {
+        for (_, member) in self.members.held.replicas() {
             needed.extend(member.snapshots.missed());
         }
-        if let Some(meta) = self.members.meta() {
+        if let Some(meta) = self.members.held.meta() {
             needed.extend(meta.snapshots.missed());
         }
         needed

@@ -66,7 +66,7 @@ impl Handler for Services {
                 if request.offers_lead() && members.draining.load(Ordering::SeqCst) {
                     return;
                 }
-                if let Some(member) = members.held(PartitionId(group)) {
+                if let Some(member) = members.held.group(PartitionId(group)) {
                     let group = member.group.clone();
                     tokio::spawn(async move { group.serve(request, reply).await });
                 }
@@ -76,8 +76,8 @@ impl Handler for Services {
                 tokio::spawn(async move { query(&members, &payload, reply).await });
             }
             SERVICE_FRONTIER => spawn_decoded(members, &payload, async |members, partition| {
-                if let Some(member) = members.get(partition) {
-                    reply_with(reply, &member.frontier().await);
+                if let Some(member) = members.held.get(partition) {
+                    reply_with(reply, &member.recency.frontier().await);
                 }
             }),
             SERVICE_STATUS => match serde_json::to_vec(&members.status()) {
@@ -91,7 +91,7 @@ impl Handler for Services {
             }
             SERVICE_DIVERGED => {
                 spawn_decoded(members, &payload, async |members, order: DivergedOrder| {
-                    if let Some(member) = members.get(order.partition) {
+                    if let Some(member) = members.held.get(order.partition) {
                         divergence::obey(&member, order).await;
                     }
                     reply_with(reply, &());
@@ -102,7 +102,7 @@ impl Handler for Services {
             }),
             SERVICE_TAKE_SNAPSHOT => {
                 spawn_decoded(members, &payload, async |members, partition| {
-                    let taken = match members.get(partition) {
+                    let taken = match members.held.get(partition) {
                         Some(member) => rebuild::take_snapshot(&member).await,
                         None => Err(OperationError::NotHeld),
                     };
@@ -110,7 +110,7 @@ impl Handler for Services {
                 })
             }
             SERVICE_DIGEST => spawn_decoded(members, &payload, async |members, partition| {
-                if let Some(member) = members.get(partition)
+                if let Some(member) = members.held.get(partition)
                     && let Some(digest) = operator::digest_of(&member).await
                 {
                     reply_with(reply, &digest);
@@ -155,7 +155,7 @@ impl Handler for Services {
                 let Ok(group) = codec::decode::<u32>(&header) else {
                     return;
                 };
-                if let Some(member) = members.held(PartitionId(group)) {
+                if let Some(member) = members.held.group(PartitionId(group)) {
                     let group = member.group.clone();
                     tokio::spawn(async move { group.serve_appends(sender, receiver).await });
                 }
@@ -164,7 +164,7 @@ impl Handler for Services {
                 let Ok(header) = codec::decode::<SnapshotHeader>(&header) else {
                     return;
                 };
-                if let Some(member) = members.held(PartitionId(header.group)) {
+                if let Some(member) = members.held.group(PartitionId(header.group)) {
                     let group = member.group.clone();
                     tokio::spawn(
                         async move { group.serve_snapshot(header, sender, receiver).await },
@@ -173,7 +173,7 @@ impl Handler for Services {
             }
             SERVICE_FETCH => {
                 spawn_decoded(members, &header, async |members, request: FetchRequest| {
-                    if let Some(member) = members.get(request.partition) {
+                    if let Some(member) = members.held.get(request.partition) {
                         rebuild::serve_fetch(&member, request, sender, receiver).await;
                     }
                 })

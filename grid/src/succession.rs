@@ -24,7 +24,8 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::leadership::Leadership;
-use crate::members::{Member, Members};
+use crate::member::Member;
+use crate::members::Members;
 use crate::node_id::NodeId;
 
 /// Between two voters of a group that stand: longer than an election takes on a busy machine. Where the next one
@@ -79,7 +80,7 @@ async fn succeed(members: &Members) {
 /// does not matter: a process that was killed may have been started anew, and leads nothing.
 async fn stand_in_turns(members: &Members, mut lost: BTreeMap<PartitionId, Loss>) {
     let still = |partition: PartitionId, loss: Loss| {
-        let held = members.held(partition)?;
+        let held = members.held.group(partition)?;
         loss.still(&held.leadership.borrow())
     };
     for _ in 0..TURNS_MAX {
@@ -121,7 +122,7 @@ fn orphans(members: &Members, due: Instant) -> BTreeMap<PartitionId, Loss> {
     if members.draining.load(Ordering::SeqCst) {
         return BTreeMap::new();
     }
-    let held = members.all_held().into_iter();
+    let held = members.held.all().into_iter();
     held.filter_map(|(partition, held)| Some((partition, loss(members, partition, &held, due)?)))
         .collect()
 }
@@ -163,7 +164,7 @@ fn order(
 
 async fn stand(members: &Members, partition: PartitionId) {
     tracing::debug!(%partition, "the leader is out of reach; this replica would lead");
-    if let Some(held) = members.held(partition) {
+    if let Some(held) = members.held.group(partition) {
         held.group.stand_if_wanted().await;
     }
 }

@@ -213,7 +213,7 @@ impl NodeClient {
             return;
         }
         for (partition, index) in written {
-            if let Some(member) = self.members.get(*partition) {
+            if let Some(member) = self.members.held.get(*partition) {
                 let (index, ended) = (*index, member.stop.clone());
                 opener.tasks.spawn(async move {
                     ended
@@ -238,6 +238,7 @@ impl NodeClient {
     ) -> Result<(), GridError> {
         let member = self
             .members
+            .held
             .get(partition)
             .ok_or(GridError::UnknownPartition)?;
         let (sender, receiver) = oneshot::channel();

@@ -27,7 +27,7 @@ impl Router {
         let leader = self.leader(to).ok()??;
         if leader == self.outlook.node {
             let members = self.members.as_ref()?;
-            let taking = members.get(to)?;
+            let taking = members.held.get(to)?;
             let taking = taking.take_parcel(&members.opener.clock, parcel);
             return tokio::time::timeout(POST_TIMEOUT, taking).await.ok()?.ok();
         }
@@ -54,7 +54,7 @@ impl NodeClient {
     /// The errands after a number that wait in a partition, if this node leads it.
     #[must_use]
     pub fn errands_after(&self, partition: PartitionId, number: u64) -> Option<OpenErrands> {
-        let member = self.members.get(partition)?;
+        let member = self.members.held.get(partition)?;
         if !member.leadership.borrow().is_local {
             return None;
         }
@@ -70,7 +70,7 @@ impl NodeClient {
     /// An errand that waits and was not given up, if this node leads its partition.
     #[must_use]
     pub fn errand(&self, partition: PartitionId, number: u64) -> Option<Arc<Errand>> {
-        let member = self.members.get(partition)?;
+        let member = self.members.held.get(partition)?;
         let leads = member.leadership.borrow().is_local;
         let errand = member
             .replica
@@ -81,7 +81,7 @@ impl NodeClient {
     /// Partitions that have taken other letters than one sent that this node leads. Nothing is sent there any more.
     #[must_use]
     pub fn disagreeing(&self, partition: PartitionId) -> Vec<PartitionId> {
-        let member = self.members.get(partition);
+        let member = self.members.held.get(partition);
         let Some(member) = member.filter(|member| member.leadership.borrow().is_local) else {
             return Vec::new();
         };
@@ -94,7 +94,7 @@ impl NodeClient {
     /// How many errands a partition has opened, as that grows; `None` without a replica here.
     #[must_use]
     pub fn errands_opened(&self, partition: PartitionId) -> Option<watch::Receiver<u64>> {
-        Some(self.members.get(partition)?.replica.errands())
+        Some(self.members.held.get(partition)?.replica.errands())
     }
 
     /// Tells a partition that this node leads what became of an errand, or is to become of it.
@@ -133,7 +133,7 @@ impl NodeClient {
         delivery: Delivery,
         deadline: Instant,
     ) -> Result<(), GridError> {
-        let member = self.members.get(partition);
+        let member = self.members.held.get(partition);
         let member = member.ok_or(GridError::UnknownPartition)?;
         let (sender, receiver) = oneshot::channel();
         let submitted = member.submit_delivery(delivery, move |decided| {

@@ -22,7 +22,8 @@ use tokio::sync::watch;
 
 use crate::error::GridError;
 use crate::leadership::Leadership;
-use crate::members::{Member, Members};
+use crate::member::Member;
+use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::outlook::Outlook;
 use crate::platform::remaining;
@@ -152,7 +153,7 @@ impl NodeClient {
 
     /// The partitions that have a replica on this node, at this moment.
     pub fn local_partitions(&self) -> impl Iterator<Item = PartitionId> + use<> {
-        let replicas = self.members.replicas();
+        let replicas = self.members.held.replicas();
         replicas.into_iter().map(|(partition, _)| partition)
     }
 
@@ -160,7 +161,7 @@ impl NodeClient {
     /// this node does not lead it or nobody writes. Background work steps back by it.
     #[must_use]
     pub fn commit_delay(&self, partition: PartitionId) -> Duration {
-        let member = self.members.get(partition);
+        let member = self.members.held.get(partition);
         member.map_or(Duration::ZERO, |member| {
             member.replica.commit_delay().present()
         })
@@ -241,7 +242,7 @@ impl Router {
     pub fn is_ready_for(&self, partition: PartitionId) -> bool {
         let leads = self.outlook.leader(partition).is_some();
         match &self.members {
-            Some(members) => leads || members.get(partition).is_none(),
+            Some(members) => leads || members.held.get(partition).is_none(),
             None => self
                 .nearest(partition, &[])
                 .is_ok_and(|node| node.is_some()),
@@ -255,7 +256,7 @@ impl Router {
 
     /// This process' replica of a partition.
     fn replica(&self, partition: PartitionId) -> Option<Arc<Member>> {
-        self.members.as_ref()?.get(partition)
+        self.members.as_ref()?.held.get(partition)
     }
 
     pub(crate) fn known(&self, partition: PartitionId) -> Result<(), GridError> {
@@ -271,7 +272,7 @@ impl Router {
         self.known(partition)?;
         let leader = self.outlook.leader(partition);
         let members = self.members.as_ref();
-        if leader.is_some() || members.is_some_and(|members| members.is_serving(partition)) {
+        if leader.is_some() || members.is_some_and(|members| members.held.is_serving(partition)) {
             return Ok(leader);
         }
         Ok(self.first_reachable(&self.outlook.holders(partition)))

@@ -18,7 +18,8 @@ use super::reconciler::{conditions, disks};
 use super::space::{MapCommand, MapSpace, Refusal};
 use crate::client::NodeClient;
 use crate::error::GridError;
-use crate::members::{Member, Members};
+use crate::member::Member;
+use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::platform::{monotonic_now, remaining};
 
@@ -218,7 +219,7 @@ async fn prepare_connected(
 
 /// Answers on the meta leader.
 pub(super) async fn administer(members: &Arc<Members>, request: AdminRequest) -> AdminReply {
-    let Some(meta) = members.meta() else {
+    let Some(meta) = members.held.meta() else {
         return AdminReply::NotLeader(members.leader(META));
     };
     if meta.group.await_linearizable().await.is_err() {

@@ -19,7 +19,8 @@ use super::news::ask;
 use super::revocations;
 use super::space::MapSpace;
 use crate::error::StartError;
-use crate::members::{Member, Members};
+use crate::member::Member;
+use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::platform::monotonic_now;
 use crate::raft::Group;
@@ -179,7 +180,7 @@ async fn open_missing(members: &Arc<Members>, map: &ClusterMap) -> Result<bool, 
     let mut are_open = true;
     let mut missing = Vec::new();
     for (&partition, group) in &map.groups {
-        if !map.is_holder(partition, node, incarnation) || members.is_open(partition) {
+        if !map.is_holder(partition, node, incarnation) || members.held.group(partition).is_some() {
             continue;
         }
         let Some(leadership) = members.leaderships.get(&partition).cloned() else {
@@ -197,7 +198,7 @@ async fn open_missing(members: &Arc<Members>, map: &ClusterMap) -> Result<bool, 
                 .opener
                 .open(MapSpace::kind(), partition, leadership, is_first);
             let meta = Arc::new(opening.await?);
-            *members.meta.write() = Some(Arc::clone(&meta));
+            members.held.set(META, Some(Arc::clone(&meta)));
             follow_meta(members, Arc::clone(&meta));
             if let Some(voters) = founders(node, group) {
                 begin(members, &meta.group, voters);
@@ -223,10 +224,7 @@ async fn open_missing(members: &Arc<Members>, map: &ClusterMap) -> Result<bool, 
     let mut opening = stream::iter(opening).buffered(OPENINGS_MAX);
     while let Some(opened) = opening.next().await {
         let (partition, member) = opened?;
-        members
-            .replicas
-            .write()
-            .insert(partition, Arc::clone(&member));
+        members.held.set(partition, Some(Arc::clone(&member)));
         if let Some(voters) = map
             .groups
             .get(&partition)
@@ -236,10 +234,8 @@ async fn open_missing(members: &Arc<Members>, map: &ClusterMap) -> Result<bool, 
         }
         // Whoever drains the node has left the elections of all that it held then. It says so before it
         // looks what there is, and this looks after there is one more: one of the two sees the other.
-        if members.draining.load(Ordering::SeqCst)
-            && let Some(held) = members.held(partition)
-        {
-            held.group.leave_elections();
+        if members.draining.load(Ordering::SeqCst) {
+            member.group.leave_elections();
         }
     }
     Ok(are_open)
@@ -326,17 +322,11 @@ pub(super) fn present(meta: &Member) -> Option<ClusterMap> {
 async fn close_surplus(members: &Arc<Members>, map: &ClusterMap) {
     let (node, incarnation) = (members.node, members.info.incarnation);
     let is_held = |partition: PartitionId| map.is_holder(partition, node, incarnation);
-    for (partition, member) in members.replicas() {
+    for (partition, member) in members.held.all() {
         if !is_held(partition) {
-            members.replicas.write().remove(&partition);
+            members.held.set(partition, None);
             report(partition, members.opener.close(partition, &member).await);
         }
-    }
-    if let Some(meta) = members.meta()
-        && !is_held(META)
-    {
-        *members.meta.write() = None;
-        report(META, members.opener.close(META, &meta).await);
     }
     for partition in members.opener.unopened() {
         if !is_held(partition) {

@@ -194,7 +194,7 @@ pub(super) fn news(members: &Members, epoch: u64) -> News {
     let newer = members.present_map().filter(|map| map.epoch > epoch);
     let led = members.leaderships.iter().filter_map(|(group, known)| {
         let known = *known.borrow();
-        let leader = known.leader.filter(|_| members.is_serving(*group))?;
+        let leader = known.leader.filter(|_| members.held.is_serving(*group))?;
         Some((*group, leader, known.term))
     });
     News {
@@ -208,7 +208,7 @@ pub(super) fn news(members: &Members, epoch: u64) -> News {
 /// Looks at, or changes, the membership of a group that this node leads.
 pub(super) async fn group_here(members: &Members, request: GroupRequest) -> GroupReply {
     let GroupRequest { group, change } = request;
-    let member = members.held(group);
+    let member = members.held.group(group);
     let member = member.ok_or(MembershipError::NotLeader(None))?;
     match change {
         None => member.group.view().await.map(Some),

@@ -38,7 +38,7 @@ pub(super) async fn execute_here(
     command: &MapCommand,
     deadline: Instant,
 ) -> MetaReply {
-    let Some(meta) = members.meta() else {
+    let Some(meta) = members.held.meta() else {
         return MetaReply::NotLeader(members.leader(META));
     };
     if let MapCommand::Join(info) = command

@@ -128,7 +128,7 @@ fn look_at_clocks(members: &Members) {
 
 /// What this node's replicas know of the time.
 fn time_of_log(members: &Members) -> Entries {
-    let held = members.all_held();
+    let held = members.held.all();
     let times = held.iter().map(|(_, member)| {
         let read = |state: &dyn Partition| (state.clock(), state.next_deadline());
         member.replica.read(read)

@@ -122,7 +122,7 @@ fn push(members: &Arc<Members>, pushed: &mut u64) {
 
 /// Does the next thing. Returns whether there may be more at once.
 async fn turn(members: &Arc<Members>) -> bool {
-    let Some(meta) = members.meta() else {
+    let Some(meta) = members.held.meta() else {
         return false;
     };
     if !meta.leadership.borrow().is_local || meta.group.await_linearizable().await.is_err() {

@@ -205,7 +205,7 @@ pub(super) fn publish(members: &Members, present: &Revocations) {
 
 /// Asks the meta leader for what is new, where this node has no replica of its own.
 pub(super) async fn ask_leader(members: &Members, turn: usize) {
-    if members.is_serving(META) {
+    if members.held.is_serving(META) {
         return;
     }
     let Some(node) = meta_leader(members, turn).filter(|node| *node != members.node) else {

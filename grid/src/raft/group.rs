@@ -38,24 +38,13 @@ pub(crate) struct GroupOptions<'a> {
 }
 
 /// A running group; clones are handles on the same one.
+#[derive(Clone)]
 pub(crate) struct Group {
     pub(super) raft: Raft<TypeConfig, StateMachine>,
     pub(super) lease: Arc<Lease>,
     pub(super) snapshots: SnapshotStore,
     pub(super) log: LogStore,
     snapshots_ended: watch::Receiver<u64>,
-}
-
-impl Clone for Group {
-    fn clone(&self) -> Self {
-        Self {
-            raft: self.raft.clone(),
-            lease: Arc::clone(&self.lease),
-            snapshots: self.snapshots.clone(),
-            log: self.log.clone(),
-            snapshots_ended: self.snapshots_ended.clone(),
-        }
-    }
 }
 
 fn configuration(cluster: &ClusterSettings) -> Config {

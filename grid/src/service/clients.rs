@@ -12,7 +12,8 @@ use super::wire::{
     encode_answer, encode_decision, encode_slice, reply_encoded, reply_with,
 };
 use crate::feed::{ReplayPace, Slice};
-use crate::members::{Fresh, Members};
+use crate::member::Fresh;
+use crate::members::Members;
 use crate::platform;
 use crate::raft::ProposalError;
 use crate::transport::{Replier, StreamReceiver, StreamSender};
@@ -24,7 +25,7 @@ pub(super) fn execute(members: &Arc<Members>, payload: &Bytes, reply: Replier) {
     let Ok(request) = codec::decode_borrowed::<ExecuteRequest<'_>>(payload) else {
         return;
     };
-    let Some(member) = members.get(request.partition) else {
+    let Some(member) = members.held.get(request.partition) else {
         return reply_with(reply, &ExecuteReply::UnknownPartition);
     };
     let body = payload.slice_ref(request.body);
@@ -47,7 +48,7 @@ pub(super) async fn bring(members: &Members, payload: &Bytes, reply: Replier) {
 }
 
 async fn take_parcel(members: &Members, partition: PartitionId, parcel: Parcel) -> PostReply {
-    let Some(member) = members.get(partition) else {
+    let Some(member) = members.held.get(partition) else {
         return PostReply::NotLeader(None);
     };
     let taking = member.take_parcel(&members.opener.clock, parcel);
@@ -62,7 +63,7 @@ pub(super) async fn query(members: &Arc<Members>, payload: &Bytes, reply: Replie
     let Ok((request, query)) = codec::decode_prefix::<QueryRequest>(payload) else {
         return;
     };
-    let Some(member) = members.get(request.partition) else {
+    let Some(member) = members.held.get(request.partition) else {
         return reply_with(reply, &QueryReply::UnknownPartition);
     };
     let deadline = platform::monotonic_now() + Duration::from_millis(request.remaining_ms);
@@ -91,7 +92,7 @@ pub(super) async fn feed(
     pace: ReplayPace,
     (sender, mut receiver): (StreamSender, StreamReceiver),
 ) {
-    let member = members.get(header.partition);
+    let member = members.held.get(header.partition);
     let Some(member) = member.filter(|member| member.is_serving()) else {
         return;
     };
