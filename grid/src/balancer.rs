@@ -5,7 +5,6 @@
 //! when it is its own; so two nodes rarely move something at once, and when they do, the next plan is
 //! made from what came of it.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -26,17 +25,14 @@ const REST_MIN: Duration = Duration::from_secs(8);
 const ASK_WAIT: Duration = Duration::from_millis(1_000);
 
 /// Works until stopped.
-pub(crate) async fn run(client: NodeClient, members: Arc<Members>, stop: CancellationToken) {
+pub(crate) async fn run(client: NodeClient, stop: CancellationToken) {
+    let members = &*client.members;
     let mut rest: Option<(Vec<NodeId>, Instant)> = None;
-    loop {
-        tokio::select! {
-            () = stop.cancelled() => return,
-            () = platform::pause(PERIOD) => {}
-        }
+    while platform::goes_on_after(PERIOD, &stop).await {
         if members.draining.load(Ordering::SeqCst) {
             return;
         }
-        if !leads_much(&members) {
+        if !leads_much(members) {
             rest = None;
             continue;
         }
@@ -60,7 +56,7 @@ pub(crate) async fn run(client: NodeClient, members: Arc<Members>, stop: Cancell
             _ => monotonic_now(),
         };
         rest = Some((present, since));
-        if monotonic_now().saturating_duration_since(since) < REST_MIN {
+        if platform::since(since) < REST_MIN {
             continue;
         }
         let Some(step) = balance::plan(&view).first().copied() else {
@@ -79,7 +75,7 @@ pub(crate) async fn run(client: NodeClient, members: Arc<Members>, stop: Cancell
         }
         if let Some(member) = members.held.get(step.partition)
             && member.leadership.borrow().is_local
-            && handover::candidates(&members, &member).contains(&step.to)
+            && handover::candidates(members, &member).contains(&step.to)
         {
             // A failed one is followed by an election, after which everything is looked at anew.
             if !handover::hand_to(&member, members.node, step.to).await {

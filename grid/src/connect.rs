@@ -30,7 +30,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::client::{Router, RoutingClient, SpaceClient};
 use crate::cluster::{Briefing, ClusterMap, Report, SERVICE_REPORT, peer_specs};
-use crate::error::StartError;
+use crate::error::{StartError, await_reason};
 use crate::outlook::Outlook;
 use crate::platform::{self, monotonic_now, random};
 use crate::transport::{
@@ -222,12 +222,7 @@ impl Connection {
     /// Waits until the connection is of no use any more; returns why.
     #[boxed]
     pub async fn failed(&self) -> String {
-        let mut failure = self.failure.clone();
-        let reason = failure.wait_for(Option::is_some).await;
-        match reason.ok().and_then(|reason| reason.clone()) {
-            Some(reason) => reason,
-            None => std::future::pending().await,
-        }
+        await_reason(self.failure.clone()).await
     }
 
     #[boxed]
@@ -406,7 +401,7 @@ impl Keeper {
         for briefing in answers.into_iter().flatten() {
             self.take(briefing);
         }
-        if monotonic_now().saturating_duration_since(self.reached) > LOST_AFTER {
+        if platform::since(self.reached) > LOST_AFTER {
             if let Some(why) = self.is_of_another_grid() {
                 return Some(why);
             }

@@ -25,7 +25,6 @@ use tokio_util::sync::CancellationToken;
 
 use crate::client::NodeClient;
 use crate::member::Member;
-use crate::members::Members;
 use crate::platform::{self, monotonic_now};
 use crate::service::wire::Told;
 
@@ -39,9 +38,8 @@ const RECEIPT_TRIES_MAX: u32 = 8;
 const READ_MAX: usize = 4_096;
 
 /// Works for all partitions until stopped.
-pub(crate) async fn run(members: Arc<Members>, stop: CancellationToken) {
-    let client = NodeClient::new(Arc::clone(&members));
-    let partitions = members.layout.iter();
+pub(crate) async fn run(client: NodeClient, stop: CancellationToken) {
+    let partitions = client.layout().iter();
     let all = partitions.map(|partition| follow(client.clone(), partition));
     stop.run_until_cancelled(futures_util::future::join_all(all))
         .await;
@@ -311,7 +309,7 @@ impl Round {
         }
         for (receipt, _, tries) in self.receipts.values_mut() {
             let delivery = Delivery::Receipt(*receipt);
-            if self.member.submit_delivery(delivery, |_| ()).is_err() {
+            if self.member.submit_delivery(delivery).is_err() {
                 return;
             }
             *tries += 1;

@@ -16,14 +16,12 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
 use crate::client::NodeClient;
-use crate::disk;
 use crate::fitness::{self, SlowJudge};
 use crate::handover;
 use crate::member::Member;
@@ -53,7 +51,7 @@ pub(crate) struct GuardPolicy {
 
 /// Looks at the room and tells the log.
 pub(crate) fn look_at_room(members: &Members, before: RoomLevel, reserve: u64) -> RoomLevel {
-    let room = disk::room(members.directory.path());
+    let room = fs::room(members.directory.path());
     let level = fitness::room_level(before, room, reserve);
     if level != before {
         let free_bytes = room.map_or(0, |room| room.free_bytes);
@@ -75,7 +73,7 @@ fn probe(directory: &Path) -> Option<u64> {
     file.write_all(&[1; PROBE_BYTES]).ok()?;
     let started = monotonic_now();
     file.sync_data().ok()?;
-    let took = monotonic_now().saturating_duration_since(started);
+    let took = platform::since(started);
     // It is made anew each time.
     let _ = fs::remove_file(&path);
     u64::try_from(took.as_micros()).ok()
@@ -84,21 +82,16 @@ fn probe(directory: &Path) -> Option<u64> {
 /// Works until stopped.
 pub(crate) async fn run(
     client: NodeClient,
-    members: Arc<Members>,
     policy: GuardPolicy,
     mut level: RoomLevel,
     stop: CancellationToken,
 ) {
+    let members = &*client.members;
     let mut short_looks = 0;
     let mut judge = SlowJudge::new(policy.slow_sync_ms);
-    loop {
-        tokio::select! {
-            biased;
-            () = stop.cancelled() => return,
-            () = platform::pause(PERIOD) => {}
-        }
-        level = look_at_room(&members, level, policy.reserve_bytes);
-        let (own_us, others) = look_at_syncs(&client, &members, &mut judge).await;
+    while platform::goes_on_after(PERIOD, &stop).await {
+        level = look_at_room(members, level, policy.reserve_bytes);
+        let (own_us, others) = look_at_syncs(&client, &mut judge).await;
         // A segment that is being made is no trouble, one that cannot be made is.
         let is_short = members.wal.room() > RoomLevel::Plenty;
         short_looks = if is_short { short_looks + 1 } else { 0 };
@@ -116,28 +109,28 @@ pub(crate) async fn run(
             );
         }
         let Some(trouble) = trouble else { continue };
-        if members.draining.load(Ordering::SeqCst) || !leads_any(&members) {
+        if members.draining.load(Ordering::SeqCst) || !leads_any(members) {
             continue;
         }
         let others = match others {
             Some(others) => others,
-            None => ask(&client, members.node).await,
+            None => ask(&client).await,
         };
         let fit: Vec<NodeId> = others
             .iter()
             .filter(|other| fitness::is_better(other, trouble, own_us.unwrap_or(0)))
             .map(|other| other.node_id)
             .collect();
-        give_away(&members, &fit).await;
+        give_away(members, &fit).await;
     }
 }
 
 /// Judges the syncs; asks the other nodes only where that matters.
 async fn look_at_syncs(
     client: &NodeClient,
-    members: &Members,
     judge: &mut SlowJudge,
 ) -> (Option<u64>, Option<Vec<NodeStatus>>) {
+    let members = &client.members;
     let mut own_us = members.wal.stats().usual_sync_us;
     if judge.is_slow() && own_us.is_none() {
         let directory = members.directory.path().to_owned();
@@ -150,7 +143,7 @@ async fn look_at_syncs(
         judge.look(own_us, false);
         return (own_us, None);
     }
-    let others = ask(client, members.node).await;
+    let others = ask(client).await;
     judge.look(
         own_us,
         fitness::any_much_faster(&others, own_us.unwrap_or(0)),
@@ -158,7 +151,8 @@ async fn look_at_syncs(
     (own_us, Some(others))
 }
 
-async fn ask(client: &NodeClient, own: NodeId) -> Vec<NodeStatus> {
+async fn ask(client: &NodeClient) -> Vec<NodeStatus> {
+    let own = client.node_id();
     let answers = client.cluster_status(monotonic_now() + ASK_WAIT).await;
     let others = answers.into_iter().filter(|report| report.node_id != own);
     others.filter_map(|report| report.status).collect()

@@ -94,11 +94,7 @@ fn judge(hashes: &BTreeMap<NodeId, StateHash>) -> Verdict {
 /// Works until stopped.
 pub(crate) async fn run(members: Arc<Members>, stop: CancellationToken) {
     let mut before: BTreeMap<PartitionId, u64> = BTreeMap::new();
-    loop {
-        tokio::select! {
-            () = stop.cancelled() => return,
-            () = platform::pause(PERIOD) => {}
-        }
+    while platform::goes_on_after(PERIOD, &stop).await {
         for (_, member) in members.held.replicas() {
             if member.replica.has_diverged() {
                 // Handing over may have failed the last time.

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
 
 /// Why a command or a query has no answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -178,4 +179,13 @@ pub enum StartError {
     /// The options contradict each other.
     #[error("{0}")]
     Options(String),
+}
+
+/// Waits until somebody says why a process cannot go on; for ever where nobody is left to.
+pub(crate) async fn await_reason(mut failure: watch::Receiver<Option<String>>) -> String {
+    let reason = failure.wait_for(Option::is_some).await;
+    match reason.ok().and_then(|reason| reason.clone()) {
+        Some(reason) => reason,
+        None => std::future::pending().await,
+    }
 }

@@ -8,7 +8,7 @@
 //! The comparison keeps a grid whose nodes share one slow disk from passing leaderships around, and two
 //! nodes from passing one to and fro: neither can be that much slower than the other.
 
-use crate::disk::DiskRoom;
+use crate::platform::DiskRoom;
 use crate::status::{DiskTrouble, NodeStatus};
 use crate::wal::RoomLevel;
 

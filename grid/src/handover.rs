@@ -16,11 +16,10 @@ use std::time::{Duration, Instant};
 
 use grid_core::PartitionId;
 
-use crate::client::NodeClient;
 use crate::member::Member;
 use crate::members::Members;
 use crate::node_id::NodeId;
-use crate::platform::{monotonic_now, remaining, whole_ms};
+use crate::platform::{self, monotonic_now, remaining, whole_ms};
 use crate::raft::GroupState;
 
 /// A follower that is at most this many entries behind is caught up: it has the rest in milliseconds.
@@ -81,7 +80,7 @@ pub(crate) async fn hand_to(member: &Member, own: NodeId, to: NodeId) -> bool {
         tokio::time::timeout(HANDOVER_WAIT, elsewhere).await,
         Ok(Ok(_))
     );
-    let took_ms = whole_ms(monotonic_now().saturating_duration_since(started));
+    let took_ms = whole_ms(platform::since(started));
     if is_led {
         metrics::counter!("grid_leaderships_handed_over_total").increment(1);
         tracing::info!(%partition, to, took_ms, "a leadership was handed over");
@@ -92,7 +91,7 @@ pub(crate) async fn hand_to(member: &Member, own: NodeId, to: NodeId) -> bool {
 }
 
 /// Gives everything away, see [`crate::GridNode::hand_over`].
-pub(crate) async fn drain(client: &NodeClient, members: &Members, deadline: Instant) -> Handover {
+pub(crate) async fn drain(members: &Members, deadline: Instant) -> Handover {
     members.draining.store(true, Ordering::SeqCst);
     for (_, held) in members.held.all() {
         held.group.leave_elections();
@@ -109,7 +108,7 @@ pub(crate) async fn drain(client: &NodeClient, members: &Members, deadline: Inst
         let Some((partition, member)) = next.filter(|_| !remaining(deadline).is_zero()) else {
             break;
         };
-        match choose(client, members, &member, &mut looks_left).await {
+        match choose(members, &member, &mut looks_left).await {
             Some(to) => {
                 if hand_to(&member, members.node, to).await {
                     result.handed_over += 1;
@@ -125,7 +124,7 @@ pub(crate) async fn drain(client: &NodeClient, members: &Members, deadline: Inst
     }
     // Last, so that whatever moves meanwhile moves under one hand. Clients do not wait for it.
     if let Some(meta) = members.held.meta()
-        && let Some(to) = choose(client, members, &meta, &mut looks_left).await
+        && let Some(to) = choose(members, &meta, &mut looks_left).await
     {
         hand_to(&meta, members.node, to).await;
     }
@@ -141,12 +140,7 @@ fn led_here(members: &Members) -> Vec<(PartitionId, Arc<Member>)> {
 
 /// The candidate that leads least and is not about to stop itself; one whose disk is in trouble only if
 /// there is no other.
-async fn choose(
-    client: &NodeClient,
-    members: &Members,
-    member: &Member,
-    looks_left: &mut u32,
-) -> Option<NodeId> {
+async fn choose(members: &Members, member: &Member, looks_left: &mut u32) -> Option<NodeId> {
     loop {
         if !member.leadership.borrow().is_local {
             return None;
@@ -157,7 +151,7 @@ async fn choose(
         let is_anyone_here = !choice.is_empty();
         let mut next_best = None;
         for node in choice {
-            let status = client.node_status(node, monotonic_now() + ASK_WAIT).await;
+            let status = members.status_of(node, ASK_WAIT).await;
             match status.filter(|status| !status.draining) {
                 Some(status) if status.wal.trouble.is_none() => return Some(node),
                 Some(_) => next_best = next_best.or(Some(node)),

@@ -28,7 +28,6 @@ mod clock;
 mod cluster;
 mod connect;
 mod courier;
-mod disk;
 mod disk_guard;
 mod divergence;
 mod error;

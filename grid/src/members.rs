@@ -12,13 +12,12 @@ use tokio::sync::mpsc;
 
 use crate::backlog::Backlog;
 use crate::cluster::{Deposit, Disks, Leaving, NodeInfo, Reconciling};
-use crate::disk;
 use crate::held::Held;
 use crate::identity::NodeDirectory;
 use crate::node_id::NodeId;
 use crate::opening::Opener;
 use crate::outlook::Outlook;
-use crate::platform::{monotonic_now, wall_now, whole_ms};
+use crate::platform::{self, fs, wall_now, whole_ms};
 use crate::status::{DiskTrouble, NodeStatus, ScrubStatus, StartStatus, WalStatus};
 use crate::wal::Wal;
 
@@ -99,14 +98,14 @@ impl Members {
     /// What this node says of itself.
     pub(crate) fn status(&self) -> NodeStatus {
         let wal = self.wal.stats();
-        let room = disk::room(self.directory.path());
+        let room = fs::room(self.directory.path());
         NodeStatus {
             node_id: self.node,
             grid_id: format!("{:032x}", self.grid_id),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             rules_known: self.kind.rules(),
             rules_followed: self.opener.rules.load(Ordering::Relaxed),
-            uptime_ms: whole_ms(monotonic_now().saturating_duration_since(self.started)),
+            uptime_ms: whole_ms(platform::since(self.started)),
             draining: self.draining.load(Ordering::SeqCst),
             start: Some(*self.start.lock()),
             wal: WalStatus {

@@ -28,7 +28,7 @@ use crate::cluster::{self, ClusterMap, Disks, Founding, NodeInfo, Reconciling, V
 use crate::courier;
 use crate::disk_guard::{self, GuardPolicy};
 use crate::divergence;
-use crate::error::StartError;
+use crate::error::{StartError, await_reason};
 use crate::feed::ReplaySlots;
 use crate::handover::{self, Handover};
 use crate::identity::{Claimed, NodeDirectory};
@@ -127,7 +127,6 @@ impl<S: Space> GridNode<S> {
 /// A running node, whatever its space.
 pub struct RunningNode {
     members: Arc<Members>,
-    failure: watch::Receiver<Option<String>>,
     tasks: TaskTracker,
     stop: CancellationToken,
 }
@@ -189,7 +188,7 @@ async fn open_log(
 }
 
 fn elapsed_ms(began: Instant) -> u64 {
-    platform::whole_ms(platform::monotonic_now().saturating_duration_since(began))
+    platform::whole_ms(platform::since(began))
 }
 
 /// Starts what a node does beside serving its groups: membership, succession, retention, its disk.
@@ -200,6 +199,7 @@ fn watch_over(
     level: RoomLevel,
 ) {
     let Opener { tasks, stop, .. } = &members.opener;
+    let client = || NodeClient::new(Arc::clone(members));
     tasks.spawn(cluster::keep(Arc::clone(members), stop.clone()));
     tasks.spawn(cluster::vouch(Arc::clone(members), stop.clone()));
     tasks.spawn(cluster::gather(Arc::clone(members), stop.clone()));
@@ -209,7 +209,7 @@ fn watch_over(
     tasks.spawn(clock::keep_mark(Arc::clone(clock), directory, stop.clone()));
     tasks.spawn(divergence::run(Arc::clone(members), stop.clone()));
     tasks.spawn(succession::run(Arc::clone(members), stop.clone()));
-    tasks.spawn(courier::run(Arc::clone(members), stop.clone()));
+    tasks.spawn(courier::run(client(), stop.clone()));
     let policy = RetentionPolicy {
         snapshot_every_entries: settings.snapshot_every_entries,
         replay_bytes_max: settings.replay_bytes_max,
@@ -226,24 +226,14 @@ fn watch_over(
         reserve_bytes: settings.disk_reserve_bytes,
         slow_sync_ms: settings.slow_sync_ms,
     };
-    tasks.spawn(disk_guard::run(
-        NodeClient::new(Arc::clone(members)),
-        Arc::clone(members),
-        guard,
-        level,
-        stop.clone(),
-    ));
+    tasks.spawn(disk_guard::run(client(), guard, level, stop.clone()));
     let scrub = ScrubPolicy {
         bytes_per_s: settings.scrub_bytes_per_s,
         interval: Duration::from_secs(settings.scrub_interval_s),
     };
     tasks.spawn(scrubber::run(Arc::clone(members), scrub, stop.clone()));
     if settings.balance_leaders {
-        tasks.spawn(balancer::run(
-            NodeClient::new(Arc::clone(members)),
-            Arc::clone(members),
-            stop.clone(),
-        ));
+        tasks.spawn(balancer::run(client(), stop.clone()));
     }
 }
 
@@ -360,7 +350,6 @@ impl RunningNode {
         }
         watch_over(&members, &options.settings, options.keep_for_pump, level);
         Ok(Self {
-            failure: members.opener.failure.subscribe(),
             members,
             tasks,
             stop,
@@ -474,12 +463,7 @@ impl RunningNode {
     /// let it in or has removed it. Returns why.
     #[boxed]
     pub async fn failed(&self) -> String {
-        let mut failure = self.failure.clone();
-        let reason = failure.wait_for(Option::is_some).await;
-        match reason.ok().and_then(|reason| reason.clone()) {
-            Some(reason) => reason,
-            None => std::future::pending().await,
-        }
+        await_reason(self.members.opener.failure.subscribe()).await
     }
 
     /// Whether the grid has removed this node: then starting it again is of no use.
@@ -510,12 +494,7 @@ impl RunningNode {
     /// deadline. The node serves on as a follower until it is stopped.
     #[boxed]
     pub async fn hand_over(&self, deadline: Instant) -> Handover {
-        handover::drain(
-            &NodeClient::new(Arc::clone(&self.members)),
-            &self.members,
-            deadline,
-        )
-        .await
+        handover::drain(&self.members, deadline).await
     }
 
     /// See [`GridNode::shutdown`].

@@ -234,7 +234,7 @@ impl Opener {
                 match (present.leader, leaderless_since) {
                     (None, None) => leaderless_since = Some(monotonic_now()),
                     (Some(_), Some(since)) => {
-                        let took = monotonic_now().saturating_duration_since(since);
+                        let took = platform::since(since);
                         leaderless_seconds.record(took.as_secs_f64());
                         leaderless_since = None;
                     }

@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use async_recursion::async_recursion as boxed;
 use grid_core::{PartitionId, Timestamp, codec};
 use serde::de::DeserializeOwned;
-use tokio::sync::oneshot;
 
 use crate::client::NodeClient;
 use crate::clock::GridClock;
@@ -15,11 +14,8 @@ use crate::health::{self, GridHealth};
 use crate::member::Member;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, remaining, wall_now, whole_ms};
-use crate::proposer::Submission;
 use crate::rebuild::{self, Rebuilt};
-use crate::service::wire::{
-    DigestReply, SERVICE_DIGEST, SERVICE_REBUILD, SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT,
-};
+use crate::service::wire::{DigestReply, SERVICE_DIGEST, SERVICE_REBUILD, SERVICE_TAKE_SNAPSHOT};
 use crate::status::{NodeReport, NodeStatus, ReplicaDigest};
 
 /// How long a node may take to say how it is. One that takes longer is not well.
@@ -47,7 +43,7 @@ impl NodeClient {
     /// The index of the last entry that this node's replica of a partition has applied.
     #[must_use]
     pub fn applied_index(&self, partition: PartitionId) -> Option<u64> {
-        let member = self.members.held.get(partition)?;
+        let member = self.replica(partition)?;
         Some(member.replica.read(|state| state.applied_index()))
     }
 
@@ -55,7 +51,7 @@ impl NodeClient {
     /// knows.
     #[must_use]
     pub fn pumped_index(&self, partition: PartitionId) -> Option<u64> {
-        let member = self.members.held.get(partition)?;
+        let member = self.replica(partition)?;
         Some(member.replica.read(|state| state.pumped_index()))
     }
 
@@ -68,13 +64,6 @@ impl NodeClient {
     /// Sets this node's gauges to what they are now; to be called before the metrics are read.
     pub fn publish_gauges(&self) {
         gauges::publish(&self.members);
-    }
-
-    /// One node's state; `None` if it does not answer before the deadline.
-    pub(crate) async fn node_status(&self, node: NodeId, deadline: Instant) -> Option<NodeStatus> {
-        let wait = remaining(deadline);
-        let reply = self.members.request(node, SERVICE_STATUS, Vec::new(), wait);
-        serde_json::from_slice(&reply.await.ok()?).ok()
     }
 
     /// Every node's state, asked at once; a node has two seconds, or until the deadline.
@@ -91,8 +80,8 @@ impl NodeClient {
                 };
             }
             let (asked_at, started) = (wall_now().as_millis(), monotonic_now());
-            let status = self.node_status(node_id, started + wait).await;
-            let round_trip = whole_ms(monotonic_now().saturating_duration_since(started));
+            let status = self.members.status_of(node_id, wait).await;
+            let round_trip = whole_ms(platform::since(started));
             let here_ms = asked_at.saturating_add(round_trip / 2);
             NodeReport {
                 node_id,
@@ -121,7 +110,7 @@ impl NodeClient {
         let holders = self.members.holders(partition);
         let asking = holders.into_iter().map(|node_id| async move {
             let reply = if node_id == self.members.node {
-                match self.members.held.get(partition) {
+                match self.replica(partition) {
                     Some(member) => digest_of(&member).await,
                     None => None,
                 }
@@ -187,7 +176,7 @@ impl NodeClient {
                 .order(node, SERVICE_TAKE_SNAPSHOT, partition, deadline)
                 .await;
         }
-        let member = self.members.held.get(partition);
+        let member = self.replica(partition);
         rebuild::take_snapshot(&*member.ok_or(OperationError::NotHeld)?).await
     }
 
@@ -195,7 +184,7 @@ impl NodeClient {
     /// once a newer one is there, so open it at once.
     #[must_use]
     pub fn newest_snapshot(&self, partition: PartitionId) -> Option<(u64, std::path::PathBuf)> {
-        let member = self.members.held.get(partition)?;
+        let member = self.replica(partition)?;
         if member.replica.has_diverged() {
             return None;
         }
@@ -214,11 +203,7 @@ impl NodeClient {
         partition: PartitionId,
         at: Timestamp,
     ) -> Result<(u64, std::path::PathBuf), OperationError> {
-        let member = self
-            .members
-            .held
-            .get(partition)
-            .ok_or(OperationError::NotHeld)?;
+        let member = self.replica(partition).ok_or(OperationError::NotHeld)?;
         let index = keep_moment(&member, &self.members.opener.clock, at).await?;
         let kept = member.snapshots.oldest_from(index);
         let kept = kept.filter(|(position, _)| position.index() == index);
@@ -297,16 +282,7 @@ async fn keep_moment(
         .reach(Timestamp::from_millis(at.as_millis() + 1))
         .await;
     // An idle partition has no entry of its own that passes it.
-    let (sender, decided) = oneshot::channel();
-    let nothing = Submission::Pumped {
-        index: 0,
-        decided: Box::new(move |decided| {
-            // Who waited may have gone.
-            let _ = sender.send(decided);
-        }),
-    };
-    let submitted = member.submissions.try_send(nothing);
-    submitted.map_err(|_| OperationError::Busy)?;
+    let decided = member.submit_pumped(0).ok_or(OperationError::Busy)?;
     match decided.await {
         Ok(Ok(())) => {}
         Ok(Err(_)) | Err(_) => return Err(OperationError::NoLeader),

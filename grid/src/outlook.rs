@@ -18,7 +18,9 @@ use tokio::sync::watch;
 use crate::cluster::{ClusterMap, Gateways, META, Revocations};
 use crate::leadership::Leadership;
 use crate::node_id::NodeId;
+use crate::service::wire::SERVICE_STATUS;
 use crate::smoothed_delay::SmoothedDelay;
+use crate::status::NodeStatus;
 use crate::transport::{Lane, Transport, TransportError};
 
 /// See the module.
@@ -141,7 +143,13 @@ impl Outlook {
             .await
     }
 
-    /// The same in the codec's terms; `None` when the node does not answer in time, or not in them.
+    /// One node's state; `None` if it does not answer in time.
+    pub(crate) async fn status_of(&self, node: NodeId, wait: Duration) -> Option<NodeStatus> {
+        let reply = self.request(node, SERVICE_STATUS, Vec::new(), wait);
+        serde_json::from_slice(&reply.await.ok()?).ok()
+    }
+
+    /// Asks in the codec's terms; `None` when the node does not answer in time, or not in them.
     pub(crate) async fn ask<A: DeserializeOwned>(
         &self,
         peer: NodeId,

@@ -28,7 +28,7 @@ use crate::REQUEST_LOG;
 use crate::admission::Admission;
 use crate::clock::GridClock;
 use crate::leadership::Leadership;
-use crate::platform::{monotonic_now, random};
+use crate::platform::{self, monotonic_now, random};
 use crate::raft::{Group, ProposalError};
 use crate::replica::ReplicaState;
 
@@ -357,7 +357,7 @@ impl Proposer {
         let ended = move |result: Result<(u64, Option<Box<dyn Outcomes>>), _>| {
             drop(permit);
             drop(in_flight);
-            let took = monotonic_now().saturating_duration_since(present);
+            let took = platform::since(present);
             if result.is_ok() {
                 commit_seconds.record(took.as_secs_f64());
             }
@@ -476,7 +476,7 @@ async fn until_due(
     if let Some((last, at)) = ticked
         && last == due
     {
-        wait = wait.max(TICK_RETRY.saturating_sub(monotonic_now().saturating_duration_since(at)));
+        wait = wait.max(TICK_RETRY.saturating_sub(platform::since(at)));
     }
     tokio::time::sleep(wait).await;
 }

@@ -143,7 +143,7 @@ pub(crate) async fn rebuild(
     });
     let index = swapped.await.map_err(failed)??;
     member.group.set_may_lead(true);
-    let took = monotonic_now().saturating_duration_since(started);
+    let took = platform::since(started);
     metrics::histogram!("grid_rebuild_seconds").record(took.as_secs_f64());
     tracing::info!(%partition, from, snapshot_index, index, "a replica was rebuilt");
     Ok(Rebuilt {

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 
 use crate::REQUEST_LOG;
 use crate::moment::AwaitedMoment;
-use crate::platform::{FreedAside, monotonic_now};
+use crate::platform::{self, FreedAside, monotonic_now};
 use crate::replay_cost::{ReplayCost, ReplayMark};
 use crate::smoothed_delay::SmoothedDelay;
 use crate::status::Divergence;
@@ -146,7 +146,7 @@ impl ReplicaState {
             (applied, Due::of(&***state))
         };
         self.replay_cost.applied(bytes.len());
-        let took = monotonic_now().saturating_duration_since(started);
+        let took = platform::since(started);
         self.apply_seconds.record(took.as_secs_f64());
         if tracing::enabled!(target: REQUEST_LOG, tracing::Level::DEBUG) {
             self.log_commands(index, bytes);

@@ -104,12 +104,7 @@ impl Sealed {
 /// Works until stopped.
 pub(crate) async fn run(members: Arc<Members>, policy: RetentionPolicy, stop: CancellationToken) {
     let mut sealed = Sealed::default();
-    loop {
-        tokio::select! {
-            biased;
-            () = stop.cancelled() => return,
-            () = platform::pause(PERIOD) => {}
-        }
+    while platform::goes_on_after(PERIOD, &stop).await {
         let mut unpin = members.wal.must_unpin();
         let is_short_of_room = members.wal.room() > RoomLevel::Plenty;
         if is_short_of_room || members.wal.stats().segments >= SEGMENTS_BEFORE_UNPINNING {
@@ -237,7 +232,7 @@ pub(crate) async fn take(member: &Member, newest: u64) -> bool {
     let waiting = tokio::time::timeout(SNAPSHOT_WAIT, taken);
     match member.stop.run_until_cancelled(waiting).await {
         Some(Ok(is_taken)) => {
-            let took = platform::monotonic_now().saturating_duration_since(started);
+            let took = platform::since(started);
             if is_taken {
                 metrics::histogram!("grid_snapshot_seconds").record(took.as_secs_f64());
             }

@@ -72,11 +72,8 @@ impl Scrubber {
             self.check_segment(target).await;
             self.settle();
         }
-        for (_, member) in self.members.held.replicas() {
+        for (_, member) in self.members.held.all() {
             self.check_snapshots(&member).await;
-        }
-        if let Some(meta) = self.members.held.meta() {
-            self.check_snapshots(&meta).await;
         }
         let mut status = self.members.scrub.lock();
         status.passes += 1;
@@ -210,11 +207,8 @@ impl Scrubber {
             .iter()
             .map(|target| target.path().display().to_string())
             .collect();
-        for (_, member) in self.members.held.replicas() {
+        for (_, member) in self.members.held.all() {
             needed.extend(member.snapshots.missed());
-        }
-        if let Some(meta) = self.members.held.meta() {
-            needed.extend(meta.snapshots.missed());
         }
         needed
     }

@@ -5,7 +5,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use crate::platform::{monotonic_now, whole_ms};
+use crate::platform::{self, monotonic_now, whole_ms};
 
 /// A new entry of a partition counts for one part in this many...
 const ENTRY_MEMORY: u64 = 8;
@@ -43,7 +43,7 @@ impl SmoothedDelay {
     }
 
     fn now_ms(&self) -> u64 {
-        whole_ms(monotonic_now().saturating_duration_since(self.origin))
+        whole_ms(platform::since(self.origin))
     }
 
     /// Notes what one took.

@@ -17,7 +17,6 @@ use grid_core::erased::View;
 use grid_core::{Partition, PartitionId, SpaceKind};
 use parking_lot::Mutex;
 
-use crate::disk;
 use crate::files;
 use crate::platform::fs::{self, File};
 use crate::raft::SnapshotPosition;
@@ -228,7 +227,7 @@ impl SnapshotStore {
     /// # Errors
     /// [`io::ErrorKind::StorageFull`].
     pub(crate) fn check_room(&self, bytes: u64) -> io::Result<()> {
-        match disk::room(&self.inner.directory) {
+        match fs::room(&self.inner.directory) {
             Some(room) if room.free_bytes < bytes => Err(io::ErrorKind::StorageFull.into()),
             _ => Ok(()),
         }

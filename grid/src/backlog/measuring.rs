@@ -20,12 +20,7 @@ pub(crate) async fn run(backlog: Arc<Backlog>, held: Arc<Held>, stop: Cancellati
     let mut pumped_before: BTreeMap<PartitionId, u64> = BTreeMap::new();
     let mut looked_at = platform::monotonic_now();
     let mut before = BacklogState::Open;
-    loop {
-        tokio::select! {
-            biased;
-            () = stop.cancelled() => return,
-            () = platform::pause(PERIOD) => {}
-        }
+    while platform::goes_on_after(PERIOD, &stop).await {
         let now = platform::monotonic_now();
         let elapsed = now.saturating_duration_since(looked_at);
         looked_at = now;

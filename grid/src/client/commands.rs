@@ -7,14 +7,13 @@ use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use grid_config::WalSync;
 use grid_core::{Cursor, IdempotencyKey, Outcome, PartitionId, Space, codec};
-use tokio::sync::oneshot;
 
+use super::logged;
 use super::{ATTEMPT_TIMEOUT, NodeClient, Router, SpaceClient};
 use crate::admission::CommandClass;
 use crate::error::GridError;
 use crate::node_id::NodeId;
-use crate::platform::{monotonic_now, remaining, whole_ms};
-use crate::proposer::Submission;
+use crate::platform::{self, monotonic_now, remaining, whole_ms};
 use crate::service::wire::{ExecuteReply, ExecuteRequest, SERVICE_EXECUTE, Settled};
 use crate::transport::TransportError;
 
@@ -125,7 +124,7 @@ impl Router {
             };
             match attempt {
                 Attempt::Done(settled) => {
-                    let took = monotonic_now().saturating_duration_since(asked);
+                    let took = platform::since(asked);
                     self.outlook.command_delay.note(took);
                     return Ok(settled);
                 }
@@ -213,7 +212,7 @@ impl NodeClient {
             return;
         }
         for (partition, index) in written {
-            if let Some(member) = self.members.held.get(*partition) {
+            if let Some(member) = self.replica(*partition) {
                 let (index, ended) = (*index, member.stop.clone());
                 opener.tasks.spawn(async move {
                     ended
@@ -236,27 +235,11 @@ impl NodeClient {
         index: u64,
         deadline: Instant,
     ) -> Result<(), GridError> {
-        let member = self
-            .members
-            .held
-            .get(partition)
-            .ok_or(GridError::UnknownPartition)?;
-        let (sender, receiver) = oneshot::channel();
-        let decided = Box::new(move |result| {
-            // The pump may have stopped; the checkpoint stands.
-            let _ = sender.send(result);
-        });
-        let submitted = member
-            .submissions
-            .try_send(Submission::Pumped { index, decided });
-        submitted.map_err(|_| GridError::Overloaded {
+        let member = self.replica(partition).ok_or(GridError::UnknownPartition)?;
+        let awaited = member.submit_pumped(index).ok_or(GridError::Overloaded {
             retry_after_ms: CHECKPOINT_RETRY_AFTER_MS,
         })?;
-        match tokio::time::timeout_at(deadline.into(), receiver).await {
-            Ok(Ok(Ok(()))) => Ok(()),
-            Ok(Ok(Err(_))) => Err(GridError::Unavailable),
-            Ok(Err(_)) | Err(_) => Err(GridError::OutcomeUnknown),
-        }
+        logged(awaited, deadline).await
     }
 }
 

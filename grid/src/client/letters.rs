@@ -6,8 +6,9 @@ use std::time::Instant;
 use grid_core::courier::errands::{Errand, ErrandNews};
 use grid_core::courier::letters::Parcel;
 use grid_core::{Delivery, PartitionId, codec};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 
+use super::logged;
 use super::{NodeClient, Router};
 use crate::error::GridError;
 use crate::service::wire::{POST_TIMEOUT, PostReply, SERVICE_POST, Told};
@@ -54,7 +55,7 @@ impl NodeClient {
     /// The errands after a number that wait in a partition, if this node leads it.
     #[must_use]
     pub fn errands_after(&self, partition: PartitionId, number: u64) -> Option<OpenErrands> {
-        let member = self.members.held.get(partition)?;
+        let member = self.replica(partition)?;
         if !member.leadership.borrow().is_local {
             return None;
         }
@@ -70,7 +71,7 @@ impl NodeClient {
     /// An errand that waits and was not given up, if this node leads its partition.
     #[must_use]
     pub fn errand(&self, partition: PartitionId, number: u64) -> Option<Arc<Errand>> {
-        let member = self.members.held.get(partition)?;
+        let member = self.replica(partition)?;
         let leads = member.leadership.borrow().is_local;
         let errand = member
             .replica
@@ -81,7 +82,7 @@ impl NodeClient {
     /// Partitions that have taken other letters than one sent that this node leads. Nothing is sent there any more.
     #[must_use]
     pub fn disagreeing(&self, partition: PartitionId) -> Vec<PartitionId> {
-        let member = self.members.held.get(partition);
+        let member = self.replica(partition);
         let Some(member) = member.filter(|member| member.leadership.borrow().is_local) else {
             return Vec::new();
         };
@@ -94,7 +95,7 @@ impl NodeClient {
     /// How many errands a partition has opened, as that grows; `None` without a replica here.
     #[must_use]
     pub fn errands_opened(&self, partition: PartitionId) -> Option<watch::Receiver<u64>> {
-        Some(self.members.held.get(partition)?.replica.errands())
+        Some(self.replica(partition)?.replica.errands())
     }
 
     /// Tells a partition that this node leads what became of an errand, or is to become of it.
@@ -133,18 +134,9 @@ impl NodeClient {
         delivery: Delivery,
         deadline: Instant,
     ) -> Result<(), GridError> {
-        let member = self.members.held.get(partition);
+        let member = self.replica(partition);
         let member = member.ok_or(GridError::UnknownPartition)?;
-        let (sender, receiver) = oneshot::channel();
-        let submitted = member.submit_delivery(delivery, move |decided| {
-            // The caller may have stopped waiting.
-            let _ = sender.send(decided);
-        });
-        submitted.map_err(|_| GridError::Unavailable)?;
-        match tokio::time::timeout_at(deadline.into(), receiver).await {
-            Ok(Ok(Ok(()))) => Ok(()),
-            Ok(Ok(Err(_))) => Err(GridError::Unavailable),
-            Ok(Err(_)) | Err(_) => Err(GridError::OutcomeUnknown),
-        }
+        let submitted = member.submit_delivery(delivery);
+        logged(submitted.map_err(|_| GridError::Unavailable)?, deadline).await
     }
 }

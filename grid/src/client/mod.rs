@@ -22,7 +22,7 @@ use tokio::sync::watch;
 
 use crate::error::GridError;
 use crate::leadership::Leadership;
-use crate::member::Member;
+use crate::member::{Awaited, Member};
 use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::outlook::Outlook;
@@ -161,7 +161,7 @@ impl NodeClient {
     /// this node does not lead it or nobody writes. Background work steps back by it.
     #[must_use]
     pub fn commit_delay(&self, partition: PartitionId) -> Duration {
-        let member = self.members.held.get(partition);
+        let member = self.replica(partition);
         member.map_or(Duration::ZERO, |member| {
             member.replica.commit_delay().present()
         })
@@ -255,7 +255,7 @@ impl Router {
     }
 
     /// This process' replica of a partition.
-    fn replica(&self, partition: PartitionId) -> Option<Arc<Member>> {
+    pub(crate) fn replica(&self, partition: PartitionId) -> Option<Arc<Member>> {
         self.members.as_ref()?.held.get(partition)
     }
 
@@ -324,5 +324,13 @@ impl Router {
         } else {
             tokio::time::sleep(pause).await;
         }
+    }
+}
+
+/// Waits until something without an outcome stands in the log.
+async fn logged(awaited: Awaited, deadline: Instant) -> Result<(), GridError> {
+    match tokio::time::timeout_at(deadline.into(), awaited).await {
+        Ok(Ok(noted)) => noted.map_err(|_| GridError::Unavailable),
+        Ok(Err(_)) | Err(_) => Err(GridError::OutcomeUnknown),
     }
 }

@@ -317,7 +317,7 @@ impl<S: Space> GridClient<S> {
     /// Looks at the state of a partition that this node leads; `None` where it does not. `look` holds up the entries
     /// that come meanwhile, and must be quick.
     pub fn look_at_led<T>(&self, partition: PartitionId, look: impl FnOnce(&S) -> T) -> Option<T> {
-        let member = self.members.held.get(partition)?;
+        let member = self.replica(partition)?;
         let is_led = member.leadership.borrow().is_local;
         is_led
             .then(|| member.replica.read_as(|state| look(state.space())))
@@ -331,7 +331,7 @@ impl<S: Space> GridClient<S> {
         partition: PartitionId,
         look: impl FnOnce(&grid_core::PartitionState<S>) -> T,
     ) -> Option<T> {
-        self.members.held.get(partition)?.replica.read_as(look)
+        self.replica(partition)?.replica.read_as(look)
     }
 }
 
@@ -350,7 +350,7 @@ impl NodeClient {
         last: u64,
         bytes_max: usize,
     ) -> Result<Vec<LoggedEntry>, LogError> {
-        let member = self.members.held.get(partition).ok_or(LogError::NotHeld)?;
+        let member = self.replica(partition).ok_or(LogError::NotHeld)?;
         let reading = platform::blocking(move || member.group.read_log(first, last, bytes_max));
         let read = reading
             .await
@@ -366,6 +366,6 @@ impl NodeClient {
     /// entry, and of some older ones.
     #[must_use]
     pub fn state_hash_at(&self, partition: PartitionId, index: u64) -> Option<StateHash> {
-        self.members.held.get(partition)?.replica.hash_at(index)
+        self.replica(partition)?.replica.hash_at(index)
     }
 }

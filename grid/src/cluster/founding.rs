@@ -25,7 +25,7 @@ use super::plan;
 use super::space::Refusal;
 use crate::members::Members;
 use crate::node_id::NodeId;
-use crate::platform::monotonic_now;
+use crate::platform::{self, monotonic_now};
 use crate::transport::{RefusalReason, VisitError};
 
 /// The pause between two rounds of questions.
@@ -193,7 +193,7 @@ async fn join(members: &Arc<Members>, address: &str, started: Instant) -> Round 
             Round::Again
         }
         Some(Joined::Refused(Refusal::InUse { .. } | Refusal::NotFounded))
-            if monotonic_now().saturating_duration_since(started) < IN_USE_WAIT =>
+            if platform::since(started) < IN_USE_WAIT =>
         {
             Round::Again
         }

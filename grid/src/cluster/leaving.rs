@@ -26,21 +26,12 @@ const ASK_WAIT: Duration = Duration::from_millis(3_000);
 const ASK_PAUSE: Duration = Duration::from_millis(200);
 
 /// How far this node is with it.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Leaving {
     /// The grid has emptied the node and wants it gone.
     wanted: watch::Sender<bool>,
     /// Whether somebody serves clients here and has not let them go.
     has_clients: watch::Sender<bool>,
-}
-
-impl Default for Leaving {
-    fn default() -> Self {
-        Self {
-            wanted: watch::Sender::new(false),
-            has_clients: watch::Sender::new(false),
-        }
-    }
 }
 
 impl Leaving {

@@ -45,10 +45,8 @@ pub(crate) async fn gather(members: Arc<Members>, stop: CancellationToken) {
         let is_clockless = clock.now().is_none() && clock.jump().is_none();
         let is_urgent = leaderless || is_clockless;
         let period = if is_urgent { URGENT_PERIOD } else { PERIOD };
-        tokio::select! {
-            biased;
-            () = stop.cancelled() => return,
-            () = platform::pause(period) => {}
+        if !platform::goes_on_after(period, &stop).await {
+            return;
         }
         let work = async {
             notice_removal(&members);
@@ -75,11 +73,7 @@ fn notice_removal(members: &Members) {
 }
 
 async fn ask_one(members: &Members, turn: usize) {
-    let peers: Vec<NodeId> = members
-        .nodes()
-        .into_iter()
-        .filter(|node| *node != members.node && members.transport.is_reachable(*node))
-        .collect();
+    let peers = members.reachable();
     let Some(peer) = peers.get(turn % peers.len().max(1)) else {
         return;
     };

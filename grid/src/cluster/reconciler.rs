@@ -25,7 +25,6 @@ use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
 use crate::raft::{MembershipChange, MembershipError};
-use crate::service::wire::SERVICE_STATUS;
 use crate::status::{DiskTrouble, NodeStatus};
 use crate::transport::Lane;
 
@@ -62,9 +61,8 @@ pub(crate) struct Reconciling {
 impl Reconciling {
     /// How long the present move has taken; nothing where none is, or another node sees to it.
     pub(crate) fn moving_for(&self) -> Duration {
-        self.moving.map_or(Duration::ZERO, |(_, since)| {
-            monotonic_now().saturating_duration_since(since)
-        })
+        self.moving
+            .map_or(Duration::ZERO, |(_, since)| platform::since(since))
     }
 
     fn note_moving(&mut self, moving: Option<PartitionId>) {
@@ -189,11 +187,7 @@ pub(super) async fn disks(members: &Members, map: &ClusterMap) -> BTreeMap<NodeI
         if node == members.node {
             return Some((node, trouble_of(&members.status())?));
         }
-        let payload = Vec::new();
-        let reply = members
-            .request(node, SERVICE_STATUS, payload, DISK_WAIT)
-            .await;
-        let status = serde_json::from_slice(&reply.ok()?).ok()?;
+        let status = members.status_of(node, DISK_WAIT).await?;
         Some((node, trouble_of(&status)?))
     });
     let told = futures_util::future::join_all(asked).await;
@@ -327,7 +321,7 @@ fn give_up(
             now
         }
     };
-    if monotonic_now().saturating_duration_since(since) < TARGET_PATIENCE {
+    if platform::since(since) < TARGET_PATIENCE {
         return None;
     }
     reconciling.silent = None;

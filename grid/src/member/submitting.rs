@@ -13,7 +13,7 @@ use crate::admission::{Admission, CommandClass};
 use crate::backlog::Passage;
 use crate::clock::GridClock;
 use crate::platform::monotonic_now;
-use crate::proposer::{Decision, Submission, overloaded};
+use crate::proposer::{Decision, Noted, Submission, overloaded};
 use crate::raft::ProposalError;
 use crate::service::wire::{Settled, Told};
 
@@ -21,6 +21,9 @@ use crate::service::wire::{Settled, Told};
 const OVERLOAD_RETRY_AFTER_MS: u64 = 100;
 /// And when the log has no room for long.
 const FULL_DISK_RETRY_AFTER_MS: u64 = 2_000;
+
+/// Says whether something without an outcome has come into the log, unless the group stops.
+pub(crate) type Awaited = oneshot::Receiver<Result<(), ProposalError>>;
 
 impl Member {
     /// Puts a command in the proposer's queue. `decided` is called once, at once where the command is not
@@ -74,27 +77,32 @@ impl Member {
         Ok(())
     }
 
+    /// Puts the pump's checkpoint into the proposer's queue; `None` where that is full.
+    pub(crate) fn submit_pumped(&self, index: u64) -> Option<Awaited> {
+        let (decided, awaited) = awaited();
+        let submission = Submission::Pumped { index, decided };
+        self.submissions.try_send(submission).ok().map(|()| awaited)
+    }
+
     /// Puts what the courier brings into the proposer's queue, if this replica leads.
     ///
     /// # Errors
-    /// It was not taken; `decided` is not called then.
-    pub(crate) fn submit_delivery(
-        &self,
-        delivery: Delivery,
-        decided: impl FnOnce(Result<(), ProposalError>) + Send + 'static,
-    ) -> Result<(), ProposalError> {
+    /// It was not taken.
+    pub(crate) fn submit_delivery(&self, delivery: Delivery) -> Result<Awaited, ProposalError> {
         self.may_propose()?;
         let bytes = match &delivery {
             Delivery::Parcel(parcel) => parcel.bytes(),
             Delivery::Receipt(_) | Delivery::Errand(_) | Delivery::Settle { .. } => 0,
         };
+        let (decided, awaited) = awaited();
         let submission = Submission::Delivery {
             delivery,
             bytes,
-            decided: Box::new(decided),
+            decided,
         };
         let submitted = self.submissions.try_send(submission);
-        submitted.map_err(|_| overloaded("queue", OVERLOAD_RETRY_AFTER_MS))
+        submitted.map_err(|_| overloaded("queue", OVERLOAD_RETRY_AFTER_MS))?;
+        Ok(awaited)
     }
 
     /// Whether a command may go to the queue here, and after which delay.
@@ -142,12 +150,8 @@ impl Member {
         let from = parcel.from;
         let latest = parcel.letters.iter().map(|sent| sent.at).max();
         clock.reach(latest.unwrap_or_default()).await;
-        let (sender, receiver) = oneshot::channel();
-        self.submit_delivery(Delivery::Parcel(parcel), move |decided| {
-            // Whoever brought it may have stopped waiting.
-            let _ = sender.send(decided);
-        })?;
-        receiver.await.map_err(|_| ProposalError::Unknown)??;
+        let awaited = self.submit_delivery(Delivery::Parcel(parcel))?;
+        awaited.await.map_err(|_| ProposalError::Unknown)??;
         Ok(self.replica.read(|state| {
             let taken = state.post().letters().taken(from);
             Told {
@@ -157,6 +161,12 @@ impl Member {
             }
         }))
     }
+}
+
+fn awaited() -> (Noted, Awaited) {
+    let (sender, awaited) = oneshot::channel();
+    // Who waited may have gone; what is in the log stands.
+    (Box::new(|noted| _ = sender.send(noted)), awaited)
 }
 
 /// Queues a command where there is room for it, and refuses it otherwise.

@@ -19,7 +19,7 @@ pub(crate) mod fs {
 
     use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 
-    use crate::disk::DiskRoom;
+    use crate::platform::DiskRoom;
 
     /// Lets what memory holds of a file go, as far as it is on the disk, so that the disk is read. Where
     /// the system does not, memory is read as ever.
@@ -120,5 +120,19 @@ pub(crate) fn uptime() -> Uptime {
     Uptime {
         boot,
         ms: super::whole_ms(since),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::fs;
+
+    #[test]
+    fn a_disk_has_room_and_a_missing_path_has_none() {
+        let found = fs::room(Path::new("/")).expect("the root");
+        assert!(found.free_bytes <= found.total_bytes && found.total_bytes > 0);
+        assert_eq!(fs::room(Path::new("/nowhere/at/all")), None);
     }
 }

@@ -23,16 +23,18 @@ mod runtime;
 pub mod simulated;
 
 #[cfg(not(feature = "sim"))]
-use background::free;
-#[cfg(not(feature = "sim"))]
 pub(crate) use background::{in_background, rest};
 pub(crate) use freed::FreedAside;
 #[cfg(not(feature = "sim"))]
-pub(crate) use machine::{AsyncFile, Runtime, blocking, fs, net, random};
+pub(crate) use machine::{AsyncFile, Runtime, blocking, fs, net, random, uptime};
 #[cfg(feature = "sim")]
-use simulated::free;
+pub(crate) use simulated::{
+    AsyncFile, Runtime, blocking, fs, in_background, net, random, rest, uptime,
+};
 #[cfg(feature = "sim")]
-pub(crate) use simulated::{AsyncFile, Runtime, blocking, fs, in_background, net, random, rest};
+use simulated::{free, wall_clock_ms};
+#[cfg(not(feature = "sim"))]
+use {background::free, machine::wall_clock_ms};
 
 #[cfg(not(feature = "sim"))]
 pub use runtime::align_timers;
@@ -49,22 +51,28 @@ pub(crate) async fn pause(about: Duration) {
     tokio::time::sleep(about).await;
 }
 
-#[cfg(not(feature = "sim"))]
-pub(crate) use machine::uptime;
-#[cfg(not(feature = "sim"))]
-use machine::wall_clock_ms;
-#[cfg(feature = "sim")]
-pub(crate) use simulated::uptime;
-#[cfg(feature = "sim")]
-use simulated::wall_clock_ms;
-
 use std::time::{Duration, Instant};
 
 use grid_core::Timestamp;
+use tokio_util::sync::CancellationToken;
 
 /// The monotonic clock: the system's, or the paused one of a test or simulation.
 pub(crate) fn monotonic_now() -> Instant {
     tokio::time::Instant::now().into_std()
+}
+
+/// The time that has passed, by that clock.
+pub(crate) fn since(then: Instant) -> Duration {
+    monotonic_now().saturating_duration_since(then)
+}
+
+/// Pauses between two turns of a task. Returns whether it is to go on.
+pub(crate) async fn goes_on_after(period: Duration, stop: &CancellationToken) -> bool {
+    tokio::select! {
+        biased;
+        () = stop.cancelled() => false,
+        () = pause(period) => true,
+    }
 }
 
 /// The time left until a deadline.
@@ -90,4 +98,13 @@ pub(crate) struct Uptime {
 /// The time of day, which may jump.
 pub(crate) fn wall_now() -> Timestamp {
     Timestamp::from_millis(wall_clock_ms())
+}
+
+/// A file system's room.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct DiskRoom {
+    /// For unprivileged users.
+    pub(crate) free_bytes: u64,
+    /// In all.
+    pub(crate) total_bytes: u64,
 }

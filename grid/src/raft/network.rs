@@ -38,7 +38,7 @@ use tokio_util::sync::CancellationToken;
 use super::acknowledgements::Acknowledgements;
 use super::types::{AppendResult, SnapshotMeta, TypeConfig, Vote};
 use crate::cluster::Vouchers;
-use crate::platform::{AsyncFile, monotonic_now};
+use crate::platform::{self, AsyncFile, monotonic_now};
 use crate::snapshot::SnapshotFile;
 use crate::transport::{Lane, StreamReceiver, Transport, TransportError};
 
@@ -291,7 +291,7 @@ impl AppendReplies {
                     self.window.add_permits(1);
                     let result: Result<AppendResult, _> = codec::decode(&bytes).map_err(|_| None);
                     if let Some((term, sent)) = answered {
-                        let took = monotonic_now().saturating_duration_since(sent);
+                        let took = platform::since(sent);
                         self.seconds.record(took.as_secs_f64());
                         if let Ok(Ok(_)) = result {
                             self.acknowledged.note(self.target, term, sent);
@@ -431,7 +431,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             sent = self.send_snapshot(vote, snapshot.meta, &snapshot.snapshot) => sent,
         };
         if sent.is_ok() {
-            let took = monotonic_now().saturating_duration_since(began);
+            let took = platform::since(began);
             metrics::histogram!("grid_snapshot_transfer_seconds").record(took.as_secs_f64());
         }
         sent

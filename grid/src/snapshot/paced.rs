@@ -86,7 +86,7 @@ impl Write for Pieces {
             self.unsynced = 0;
         }
         if self.piece >= PIECE_BYTES {
-            let took = monotonic_now().saturating_duration_since(self.began);
+            let took = platform::since(self.began);
             platform::rest((took * PAUSE_FACTOR).min(PAUSE_MAX));
             self.piece = 0;
             self.began = monotonic_now();

@@ -4,7 +4,6 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::disk;
 use crate::platform::fs::{self, File};
 
 const SPARE_EXTENSION: &str = "spare";
@@ -69,7 +68,7 @@ pub(super) fn no_room() -> io::Error {
 
 /// Refuses to begin what the disk has no room for, where it can be told before.
 pub(super) fn check_room(directory: &Path, bytes: u64) -> io::Result<()> {
-    match disk::room(directory) {
+    match fs::room(directory) {
         Some(room) if room.free_bytes < bytes => Err(no_room()),
         _ => Ok(()),
     }

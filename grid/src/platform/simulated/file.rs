@@ -256,7 +256,7 @@ pub(crate) mod fs {
 
     pub(crate) use super::File;
     use super::world;
-    use crate::disk::DiskRoom;
+    use crate::platform::DiskRoom;
 
     /// A simulated disk that is not full has no end.
     const DISK_BYTES: u64 = 1 << 40;
