@@ -8,10 +8,9 @@ use std::time::Instant;
 
 use grid_core::{PartitionId, SpaceKind};
 use parking_lot::{Mutex, RwLock};
-use tokio::sync::mpsc;
 
 use crate::backlog::Backlog;
-use crate::cluster::{Deposit, Disks, Leaving, NodeInfo, Reconciling};
+use crate::cluster::{Deposits, Disks, Leaving, NodeInfo, Reconciling};
 use crate::held::Held;
 use crate::identity::NodeDirectory;
 use crate::node_id::NodeId;
@@ -49,7 +48,7 @@ pub(crate) struct Members {
     pub(crate) rebuilding: tokio::sync::Semaphore,
     pub(crate) attached: RwLock<BTreeMap<&'static str, Attachment>>,
     /// Whoever keeps what gateways hand in.
-    pub(crate) deposits: RwLock<Option<mpsc::Sender<Deposit>>>,
+    pub(crate) deposits: Deposits,
     /// Set when the node gives its leaderships away and takes no more.
     pub(crate) draining: AtomicBool,
     /// Why the disk is not fit to lead, if so.

@@ -442,7 +442,7 @@ impl RunningNode {
             backlog,
             rebuilding: Semaphore::new(1),
             attached: RwLock::default(),
-            deposits: RwLock::default(),
+            deposits: Default::default(),
             leaving: cluster::Leaving::default(),
             draining: AtomicBool::new(false),
             disk_trouble: Mutex::default(),

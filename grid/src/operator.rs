@@ -5,9 +5,11 @@ use std::time::{Duration, Instant};
 use async_recursion::async_recursion as boxed;
 use grid_core::{PartitionId, Timestamp, codec};
 use serde::de::DeserializeOwned;
+use tokio::sync::mpsc;
 
 use crate::client::NodeClient;
 use crate::clock::GridClock;
+use crate::cluster::Deposit;
 use crate::error::{GridError, OperationError};
 use crate::gauges;
 use crate::health::{self, GridHealth};
@@ -38,6 +40,12 @@ impl NodeClient {
         say: impl Fn() -> serde_json::Value + Send + Sync + 'static,
     ) {
         self.members.attached.write().insert(name, Box::new(say));
+    }
+
+    /// What gateways deposit with this node from now on; whoever took that before gets no more.
+    #[must_use]
+    pub fn deposits(&self) -> mpsc::Receiver<Deposit> {
+        self.members.deposits.take_over()
     }
 
     /// The index of the last entry that this node's replica of a partition has applied.

@@ -15,7 +15,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
-use crate::cluster::{ClusterMap, Gateways, META, Revocations};
+use crate::cluster::{ClusterMap, Gateways, META, RevocationNews, Revocations};
 use crate::leadership::Leadership;
 use crate::node_id::NodeId;
 use crate::service::wire::SERVICE_STATUS;
@@ -125,6 +125,12 @@ impl Outlook {
             }
             is_news
         });
+    }
+
+    /// Takes up what this node's own replica, or another node, says.
+    pub(crate) fn learn_revocations(&self, news: RevocationNews) {
+        self.revocations
+            .send_if_modified(|known| Arc::make_mut(known).learn(news));
     }
 
     /// Asks a node something, for at most `wait`.

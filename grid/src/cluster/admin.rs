@@ -1,6 +1,5 @@
 //! What operators ask and order: answered by the meta leader, which alone knows what is under way.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -9,12 +8,11 @@ use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use super::keeper;
 use super::map::{ClusterMap, META};
 use super::messages::SERVICE_ADMIN;
-use super::meta::{execute_meta, meta_leader};
+use super::meta::{execute_meta, meta_leader, present};
 use super::plan::{Conditions, Move, plan};
-use super::reconciler::{conditions, disks};
+use super::reconciler::{conditions, disks, down};
 use super::space::{MapCommand, MapSpace, Refusal};
 use crate::client::NodeClient;
 use crate::error::GridError;
@@ -203,7 +201,7 @@ async fn prepare_connected(
 ) -> Option<(u64, Result<(MapCommand, Vec<Move>), Refusal>)> {
     let until = monotonic_now() + CONNECT_WAIT;
     loop {
-        let map = keeper::present(meta)?;
+        let map = present(meta)?;
         let conditions = Conditions {
             down: down(members, &map),
             disks: disks(members, &map).await,
@@ -226,7 +224,7 @@ pub(super) async fn administer(members: &Arc<Members>, request: AdminRequest) ->
         let leader = members.leader(META).filter(|node| *node != members.node);
         return AdminReply::NotLeader(leader);
     }
-    let Some(map) = keeper::present(&meta) else {
+    let Some(map) = present(&meta) else {
         return AdminReply::NotLeader(None);
     };
     match request {
@@ -266,14 +264,6 @@ pub(super) async fn administer(members: &Arc<Members>, request: AdminRequest) ->
             }
         }
     }
-}
-
-/// The members that this node cannot reach.
-pub(super) fn down(members: &Members, map: &ClusterMap) -> BTreeSet<NodeId> {
-    map.members()
-        .map(|(node, _)| node)
-        .filter(|node| *node != members.node && !members.transport.is_reachable(*node))
-        .collect()
 }
 
 impl NodeClient {

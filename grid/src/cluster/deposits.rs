@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   gateway ─ deposit ─► one node after the other, until one keeps it
-//!                          └─► a queue ─► whoever took [`NodeClient::deposits`] ─ Deposit::kept ─► gateway
+//!                          └─► a queue ─► whoever took `NodeClient::deposits` ─ Deposit::kept ─► gateway
 //! ```
 //!
 //! Invariants: a gateway hears that something is kept from whoever keeps it, and from nobody else; at most
@@ -10,16 +10,10 @@
 //!
 //! What it deliberately does not do: look at what they say, or remember them. Whoever is refused comes again.
 
-use std::sync::Arc;
-use std::time::Duration;
-
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use parking_lot::RwLock;
 use tokio::sync::mpsc;
 
-use super::gateways::SERVICE_DEPOSIT;
-use crate::client::{NodeClient, Router};
-use crate::members::Members;
 use crate::transport::Replier;
 
 /// Deposits that wait at a node.
@@ -44,45 +38,28 @@ impl Deposit {
     }
 }
 
-/// Queues a deposit for whoever takes them here.
-pub(super) fn take_up(members: &Arc<Members>, gateway: u64, payload: &Bytes, reply: Replier) {
-    if payload.len() > DEPOSIT_BYTES_MAX {
-        return;
-    }
-    let deposit = Deposit {
-        gateway,
-        payload: payload.clone(),
-        reply,
-    };
-    if let Some(taker) = &*members.deposits.read() {
-        // Where there is no room, the drop says so.
-        let _ = taker.try_send(deposit);
-    }
-}
+/// The way to whoever keeps deposits at a node.
+#[derive(Default)]
+pub(crate) struct Deposits(RwLock<Option<mpsc::Sender<Deposit>>>);
 
-impl NodeClient {
-    /// What gateways deposit with this node from now on; whoever took that before gets no more.
-    #[must_use]
-    pub fn deposits(&self) -> mpsc::Receiver<Deposit> {
-        let (taker, deposits) = mpsc::channel(DEPOSITS_MAX);
-        *self.members.deposits.write() = Some(taker);
-        deposits
-    }
-}
-
-impl Router {
-    /// Asks the nodes one after the other, each for at most `wait`, to keep something of at most 64 KiB.
-    /// Returns whether one does; if not, one may do so still, so it must bear being kept twice.
-    #[boxed]
-    pub async fn deposit(&self, payload: &[u8], wait: Duration) -> bool {
-        for node in self.outlook.reachable() {
-            let asked = self
-                .outlook
-                .request(node, SERVICE_DEPOSIT, payload.to_vec(), wait);
-            if asked.await.is_ok() {
-                return true;
-            }
+impl Deposits {
+    /// Queues a deposit for whoever takes them here.
+    pub(super) fn take_up(&self, gateway: u64, payload: &Bytes, reply: Replier) {
+        if payload.len() <= DEPOSIT_BYTES_MAX
+            && let Some(taker) = &*self.0.read()
+        {
+            // Where there is no room, the drop says so.
+            let _ = taker.try_send(Deposit {
+                gateway,
+                payload: payload.clone(),
+                reply,
+            });
         }
-        false
+    }
+
+    pub(crate) fn take_over(&self) -> mpsc::Receiver<Deposit> {
+        let (taker, deposits) = mpsc::channel(DEPOSITS_MAX);
+        *self.0.write() = Some(taker);
+        deposits
     }
 }

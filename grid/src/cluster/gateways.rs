@@ -17,25 +17,16 @@
 //! look at what the commands and queries say.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bytes::Bytes;
-use grid_core::codec;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use super::messages::{News, news};
-use super::meta::execute_meta;
-use super::revocations::{self, Revocation, RevocationNews, tell};
-use super::{deposits, keys};
-use crate::members::Members;
-use crate::platform::{monotonic_now, wall_now};
-use crate::service::wire::{
-    SERVICE_EXECUTE, SERVICE_FEED, SERVICE_QUERY, SERVICE_REPLAY, reply_with,
-};
+use super::messages::News;
+use super::revocations::{Revocation, RevocationNews};
+use crate::platform::monotonic_now;
+use crate::service::wire::{SERVICE_EXECUTE, SERVICE_FEED, SERVICE_QUERY, SERVICE_REPLAY};
 use crate::status::GatewayEntry;
-use crate::transport::Replier;
 
 /// Service, for gateways: here I am; what is new?
 pub(crate) const SERVICE_REPORT: u8 = 50;
@@ -53,8 +44,6 @@ const PRESENCE: Duration = Duration::from_millis(5_000);
 const GATEWAYS_MAX: usize = 256;
 /// The longest address of a gateway, in bytes; a longer one is not noted.
 const URL_BYTES_MAX: usize = 256;
-/// How long a gateway's order may take, whatever it says itself.
-const REVOKE_WAIT_MAX: Duration = Duration::from_millis(10_000);
 
 /// Whether a request of this service belongs here.
 pub(crate) fn is_of_gateways(service: u8) -> bool {
@@ -146,70 +135,6 @@ impl Gateways {
 
 fn is_present(at: Instant, now: Instant) -> bool {
     now.saturating_duration_since(at) < PRESENCE
-}
-
-/// Serves what only gateways ask.
-pub(crate) fn serve_gateway(
-    members: &Arc<Members>,
-    from: u64,
-    service: u8,
-    payload: &Bytes,
-    reply: Replier,
-) {
-    match service {
-        SERVICE_REPORT => {
-            let Ok(report) = codec::decode::<Report>(payload) else {
-                return;
-            };
-            reply_with(reply, &brief(members, from, report));
-        }
-        SERVICE_REVOKE => {
-            let Ok(request) = codec::decode::<RevokeRequest>(payload) else {
-                return;
-            };
-            let members = Arc::clone(members);
-            tokio::spawn(async move {
-                let wait = Duration::from_millis(request.remaining_ms).min(REVOKE_WAIT_MAX);
-                // By this node's clock: a wrong one would let go of what is still to be refused.
-                let now_s = wall_now().as_millis() / 1_000;
-                let command = revocations::command(&members, request.order, now_s);
-                let decided = execute_meta(&members, &command, monotonic_now() + wait).await;
-                // Anything else gets no answer, and is asked again.
-                if let Ok(Ok(_)) = decided {
-                    reply_with(reply, &());
-                }
-            });
-        }
-        SERVICE_DEPOSIT => deposits::take_up(members, from, payload, reply),
-        SERVICE_KEY => {
-            let Ok(request) = codec::decode(payload) else {
-                return;
-            };
-            let members = Arc::clone(members);
-            tokio::spawn(async move {
-                // Without a verdict it is asked again.
-                if let Some(verdict) = keys::answer(&members, request).await {
-                    reply_with(reply, &verdict);
-                }
-            });
-        }
-        _ => {}
-    }
-}
-
-fn brief(members: &Members, from: u64, report: Report) -> Briefing {
-    let entry = GatewayEntry {
-        id: from,
-        url: report.url,
-        version: report.version,
-    };
-    members.gateways.note(entry, monotonic_now());
-    Briefing {
-        grid_id: members.grid_id,
-        news: news(members, report.epoch),
-        revocations: tell(members, report.revocations),
-        gateways: members.gateways.present(),
-    }
 }
 
 #[cfg(test)]

@@ -14,9 +14,9 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::map::{ClusterMap, GroupEntry, META, NodeState};
+use super::meta::present;
 use super::newcomer;
 use super::news::ask;
-use super::revocations;
 use super::space::MapSpace;
 use crate::error::StartError;
 use crate::member::Member;
@@ -290,7 +290,7 @@ async fn has_adopted(members: &Members, nodes: &BTreeSet<NodeId>) -> bool {
     true
 }
 
-/// Publishes the map as this node's replica of it changes.
+/// Publishes the map, and what is revoked, as this node's replica of them changes.
 fn follow_meta(members: &Arc<Members>, meta: Arc<Member>) {
     let followed = Arc::clone(members);
     let stop = meta.stop.clone();
@@ -302,7 +302,11 @@ fn follow_meta(members: &Arc<Members>, meta: Arc<Member>) {
                     followed.learn_map(map);
                 }
                 meta.replica.read_as(|state: &PartitionState<MapSpace>| {
-                    revocations::publish(&followed, state.space().revocations());
+                    let present = state.space().revocations();
+                    let known = followed.revocations.borrow().serial();
+                    if present.serial() > known {
+                        followed.learn_revocations(present.since(known));
+                    }
                 });
                 if applied.changed().await.is_err() {
                     return;
@@ -311,12 +315,6 @@ fn follow_meta(members: &Arc<Members>, meta: Arc<Member>) {
         };
         let _: Option<()> = stop.run_until_cancelled(following).await;
     });
-}
-
-/// The map as a replica of it has it; `None` before the grid is founded.
-pub(super) fn present(meta: &Member) -> Option<ClusterMap> {
-    let read = |state: &PartitionState<MapSpace>| state.space().map().cloned();
-    meta.replica.read_as(read).flatten()
 }
 
 async fn close_surplus(members: &Arc<Members>, map: &ClusterMap) {

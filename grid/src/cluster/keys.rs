@@ -6,28 +6,15 @@
 //! What it deliberately does not do: know what a key is for, or keep it.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
 
-use async_recursion::async_recursion as boxed;
 use serde::{Deserialize, Serialize};
 
-use super::gateways::SERVICE_KEY;
-use super::meta::execute_meta;
-use super::space::{MapCommand, Refusal};
-use crate::client::Router;
-use crate::error::GridError;
-use crate::members::Members;
-use crate::platform::{monotonic_now, remaining, whole_ms};
+use super::space::Refusal;
 
 /// Keys that are remembered. More are not.
 const KEYS_MAX: usize = 16;
 /// The longest name of one, in bytes.
 const NAME_BYTES_MAX: usize = 32;
-/// How long one node may take to answer a gateway, and the pause before the next is asked.
-const ASK_WAIT: Duration = Duration::from_millis(3_000);
-const ASK_PAUSE: Duration = Duration::from_millis(50);
 
 /// A key's id: the beginning of a hash that only it has.
 pub type KeyId = [u8; 16];
@@ -90,81 +77,11 @@ pub(super) struct KeyRequest {
     pub(super) remaining_ms: u64,
 }
 
-/// Has the map's leader say it.
-///
-/// # Errors
-/// [`GridError::Unavailable`], [`GridError::OutcomeUnknown`].
-pub(super) async fn judge(
-    members: &Arc<Members>,
-    (name, id, order): (&str, KeyId, KeyOrder),
-    deadline: Instant,
-) -> Result<KeyVerdict, GridError> {
-    // Older builds hold replicas of the map, and could not read the command.
-    if members.opener.rules.load(Ordering::Relaxed) < members.kind.rules() {
-        return Ok(KeyVerdict::Unknown);
-    }
-    let command = MapCommand::NoteKey {
-        name: name.to_owned(),
-        id,
-        order,
-    };
-    Ok(match execute_meta(members, &command, deadline).await? {
-        Ok(_) => KeyVerdict::Known,
-        Err(Refusal::OtherKey { .. }) => KeyVerdict::Other,
-        Err(_) => KeyVerdict::Unknown,
-    })
-}
-
-impl Router {
-    /// Asks whether a key is the one that the grid goes by. Gateways can only compare.
-    ///
-    /// # Errors
-    /// [`GridError::Unavailable`] and [`GridError::OutcomeUnknown`]; the question bears repeating.
-    #[boxed]
-    pub async fn judge_key(
-        &self,
-        name: &str,
-        id: KeyId,
-        order: KeyOrder,
-        deadline: Instant,
-    ) -> Result<KeyVerdict, GridError> {
-        if let Some(members) = self.node() {
-            return judge(members, (name, id, order), deadline).await;
-        }
-        let mut attempt = 0;
-        while !remaining(deadline).is_zero() {
-            let nodes = self.outlook.reachable();
-            if let Some(node) = nodes.get(attempt % nodes.len().max(1)) {
-                let wait = remaining(deadline).min(ASK_WAIT);
-                let request = KeyRequest {
-                    name: name.to_owned(),
-                    id,
-                    remaining_ms: whole_ms(wait),
-                };
-                let asked = self.outlook.ask(*node, SERVICE_KEY, &request, wait);
-                if let Some(verdict) = asked.await {
-                    return Ok(verdict);
-                }
-            }
-            attempt += 1;
-            tokio::time::sleep(ASK_PAUSE.min(remaining(deadline))).await;
-        }
-        Err(GridError::Unavailable)
-    }
-}
-
-/// Answers a gateway; `None` where there is no majority just now.
-pub(super) async fn answer(members: &Arc<Members>, request: KeyRequest) -> Option<KeyVerdict> {
-    let wait = Duration::from_millis(request.remaining_ms).min(ASK_WAIT);
-    let asked = (request.name.as_str(), request.id, KeyOrder::Compare);
-    judge(members, asked, monotonic_now() + wait).await.ok()
-}
-
 #[cfg(test)]
 mod tests {
     use grid_core::{Space, SpaceView};
 
-    use super::super::space::MapSpace;
+    use super::super::space::{MapCommand, MapSpace};
     use super::*;
 
     #[test]

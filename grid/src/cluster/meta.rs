@@ -4,14 +4,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use grid_core::{IdempotencyKey, Outcome, codec};
+use grid_core::{IdempotencyKey, Outcome, PartitionState, codec};
 use serde::{Deserialize, Serialize};
 
-use super::map::META;
+use super::map::{ClusterMap, META};
 use super::messages::SERVICE_META;
-use super::space::{MapCommand, MapReply, Refusal};
+use super::space::{MapCommand, MapReply, MapSpace, Refusal};
 use crate::admission::CommandClass;
 use crate::error::GridError;
+use crate::member::Member;
 use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::platform::{monotonic_now, remaining, whole_ms};
@@ -125,4 +126,10 @@ pub(super) fn meta_leader(members: &Members, attempt: usize) -> Option<NodeId> {
         .filter(|node| *node != members.node && members.transport.is_reachable(*node))
         .collect();
     holders.get(attempt % holders.len().max(1)).copied()
+}
+
+/// The map as a replica of it has it; `None` before the grid is founded.
+pub(super) fn present(meta: &Member) -> Option<ClusterMap> {
+    let read = |state: &PartitionState<MapSpace>| state.space().map().cloned();
+    meta.replica.read_as(read).flatten()
 }

@@ -6,20 +6,20 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use grid_core::Partition;
 use tokio_util::sync::CancellationToken;
 
-use super::map::{GroupEntry, META};
-use super::messages::{News, SERVICE_NEWS};
-use super::meta::execute_meta;
-use super::revocations;
+use super::map::{ClusterMap, GroupEntry, META};
+use super::messages::{News, SERVICE_NEWS, SERVICE_REVOCATIONS};
+use super::meta::{execute_meta, meta_leader};
 use super::space::MapCommand;
 use crate::clock::{self, Electorate, Entries, Moment};
 use crate::members::Members;
 use crate::node_id::NodeId;
-use crate::platform::{self, monotonic_now};
+use crate::platform::{self, monotonic_now, wall_now};
 use crate::transport::RefusalReason;
 
 /// How often one peer is asked.
@@ -51,7 +51,7 @@ pub(crate) async fn gather(members: Arc<Members>, stop: CancellationToken) {
         let work = async {
             notice_removal(&members);
             ask_one(&members, turn).await;
-            revocations::ask_leader(&members, turn).await;
+            ask_for_revocations(&members, turn).await;
             look_at_clocks(&members);
             announce(&members).await;
         };
@@ -156,5 +156,36 @@ async fn announce(members: &Arc<Members>) {
             tracing::error!(%refusal, "the grid does not take this node's addresses")
         }
         Err(error) => tracing::debug!(%error, "the grid could not be told this node's addresses"),
+    }
+}
+
+/// What this node has that is new to somebody with the map of an epoch.
+pub(super) fn news(members: &Members, epoch: u64) -> News {
+    let newer = members.present_map().filter(|map| map.epoch > epoch);
+    let led = members.leaderships.iter().filter_map(|(group, known)| {
+        let known = *known.borrow();
+        let leader = known.leader.filter(|_| members.held.is_serving(*group))?;
+        Some((*group, leader, known.term))
+    });
+    News {
+        map: newer.map(|map| ClusterMap::clone(&map)),
+        adopted_epoch: members.adopted_epoch.load(Ordering::Relaxed),
+        clock: wall_now(),
+        leaders: led.collect(),
+    }
+}
+
+/// Asks the meta leader for what is revoked, where this node has no replica of its own.
+async fn ask_for_revocations(members: &Members, turn: usize) {
+    if members.held.is_serving(META) {
+        return;
+    }
+    let Some(node) = meta_leader(members, turn).filter(|node| *node != members.node) else {
+        return;
+    };
+    let known = members.revocations.borrow().serial();
+    let asked = members.ask(node, SERVICE_REVOCATIONS, &known, ANSWER_WAIT);
+    if let Some(news) = asked.await {
+        members.learn_revocations(news);
     }
 }

@@ -13,11 +13,9 @@ use std::time::{Duration, Instant};
 use grid_core::{PartitionId, codec};
 use tokio_util::sync::CancellationToken;
 
-use super::admin::down;
-use super::keeper;
 use super::map::{ClusterMap, GroupEntry, META, name_of};
-use super::messages::{GroupReply, GroupRequest, SERVICE_GROUP, SERVICE_MAP, group_here};
-use super::meta::execute_meta;
+use super::messages::{GroupReply, GroupRequest, SERVICE_GROUP, SERVICE_MAP};
+use super::meta::{execute_meta, present};
 use super::plan::{Conditions, next_move};
 use super::space::MapCommand;
 use super::step::{GroupView, Step, next_step};
@@ -128,7 +126,7 @@ async fn turn(members: &Arc<Members>) -> bool {
         members.reconciling.lock().note_moving(None);
         return false;
     }
-    let Some(map) = keeper::present(&meta) else {
+    let Some(map) = present(&meta) else {
         // The first leader of a new grid writes down what the founder has told.
         let Some(founded) = members.present_map() else {
             return false;
@@ -389,4 +387,23 @@ pub(super) async fn ask_leader(
         }
     }
     Err(last)
+}
+
+/// Looks at, or changes, the membership of a group that this node leads.
+pub(super) async fn group_here(members: &Members, request: GroupRequest) -> GroupReply {
+    let GroupRequest { group, change } = request;
+    let member = members.held.group(group);
+    let member = member.ok_or(MembershipError::NotLeader(None))?;
+    match change {
+        None => member.group.view().await.map(Some),
+        Some(change) => member.group.change_membership(change).await.map(|()| None),
+    }
+}
+
+/// The members that this node cannot reach.
+pub(super) fn down(members: &Members, map: &ClusterMap) -> BTreeSet<NodeId> {
+    map.members()
+        .map(|(node, _)| node)
+        .filter(|node| *node != members.node && !members.transport.is_reachable(*node))
+        .collect()
 }

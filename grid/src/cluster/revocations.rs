@@ -17,37 +17,15 @@
 //! What it deliberately does not do: know what a credential is, or look at a clock.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
 
-use async_recursion::async_recursion as boxed;
 use serde::{Deserialize, Serialize};
-use tokio::sync::watch;
-
-use super::gateways::{RevokeRequest, SERVICE_REVOKE};
-use super::map::META;
-use super::messages::SERVICE_REVOCATIONS;
-use super::meta::{execute_meta, meta_leader};
-use super::space::MapCommand;
-use crate::client::Router;
-use crate::error::GridError;
-use crate::members::Members;
-use crate::outlook::Outlook;
-use crate::platform::{remaining, whole_ms};
 
 /// Records kept. Beyond it the oldest become part of the floor.
 pub(crate) const REVOCATIONS_MAX: usize = 65_536;
-/// The same by builds that do not know [`MapCommand::RevokeAmong`].
+/// The same by builds that do not know [`RevokeAmong`](super::space::MapCommand::RevokeAmong).
 pub(super) const REVOCATIONS_MAX_BEFORE: usize = 16_384;
 /// Records told to another node at a time, about half a megabyte.
 const NEWS_RECORDS_MAX: usize = 16_384;
-/// How long a node may take to tell them.
-const NEWS_WAIT: Duration = Duration::from_millis(1_000);
-
-/// How long one node may take to have an order carried out, and the pause before the next is asked.
-const THROUGH_WAIT: Duration = Duration::from_millis(3_000);
-const THROUGH_PAUSE: Duration = Duration::from_millis(50);
 
 /// One order: the subject's credentials issued before `not_before_s` are refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -121,7 +99,7 @@ impl Revocations {
         self.insert(order, serial, records_max);
     }
 
-    fn insert(&mut self, order: Revocation, serial: u64, records_max: usize) {
+    pub(super) fn insert(&mut self, order: Revocation, serial: u64, records_max: usize) {
         let record = self.records.entry(order.subject).or_insert(Record {
             not_before_s: 0,
             forget_at_s: 0,
@@ -175,7 +153,7 @@ impl Revocations {
     }
 
     /// Takes up what another node told; whether that changed anything.
-    fn learn(&mut self, news: RevocationNews) -> bool {
+    pub(crate) fn learn(&mut self, news: RevocationNews) -> bool {
         let is_news = news.serial > self.serial || news.floor_s > self.floor_s;
         let serial = self.serial.max(news.serial);
         self.serial = serial;
@@ -187,124 +165,9 @@ impl Revocations {
     }
 }
 
-impl Outlook {
-    /// Takes up what this node's own replica, or another node, says.
-    pub(crate) fn learn_revocations(&self, news: RevocationNews) {
-        self.revocations
-            .send_if_modified(|known| Arc::make_mut(known).learn(news));
-    }
-}
-
-/// Publishes what this node's replica of the meta group has, where that is news here.
-pub(super) fn publish(members: &Members, present: &Revocations) {
-    let known = members.revocations.borrow().serial;
-    if present.serial > known {
-        members.learn_revocations(present.since(known));
-    }
-}
-
-/// Asks the meta leader for what is new, where this node has no replica of its own.
-pub(super) async fn ask_leader(members: &Members, turn: usize) {
-    if members.held.is_serving(META) {
-        return;
-    }
-    let Some(node) = meta_leader(members, turn).filter(|node| *node != members.node) else {
-        return;
-    };
-    let known = members.revocations.borrow().serial;
-    let asked = members.ask(node, SERVICE_REVOCATIONS, &known, NEWS_WAIT);
-    if let Some(news) = asked.await {
-        members.learn_revocations(news);
-    }
-}
-
-/// An order as all holders of the map understand it: they are of this build or a newer one once the grid follows its
-/// rules.
-pub(super) fn command(members: &Members, order: Revocation, now_s: u64) -> MapCommand {
-    let followed = members.opener.rules.load(Ordering::Relaxed);
-    match followed >= members.kind.rules() {
-        true => MapCommand::RevokeAmong {
-            order,
-            now_s,
-            records_max: REVOCATIONS_MAX as u32,
-        },
-        false => MapCommand::Revoke { order, now_s },
-    }
-}
-
-/// What this node can tell of the list.
-pub(super) fn tell(members: &Members, serial: u64) -> RevocationNews {
-    members.revocations.borrow().since(serial)
-}
-
-impl Router {
-    /// What is refused, as this node knows it and as that changes. A node with a replica of the cluster
-    /// map knows a revocation when it is applied, another within about a second.
-    #[must_use]
-    pub fn revocations(&self) -> watch::Receiver<Arc<Revocations>> {
-        self.outlook.revocations.subscribe()
-    }
-
-    /// Has the whole grid refuse what an order names; it returns when a majority of the map's holders has
-    /// it on disk. This node knows it by then. `now_s` lets old records go.
-    ///
-    /// # Errors
-    /// [`GridError::Unavailable`] and [`GridError::OutcomeUnknown`]; the order bears repeating.
-    #[boxed]
-    pub async fn revoke(
-        &self,
-        order: Revocation,
-        now_s: u64,
-        deadline: Instant,
-    ) -> Result<(), GridError> {
-        match self.node() {
-            Some(members) => {
-                let command = command(members, order, now_s);
-                let decided = execute_meta(members, &command, deadline).await?;
-                // No revocation is refused.
-                decided.map_err(|_| GridError::Unavailable)?;
-            }
-            None => revoke_through(&self.outlook, order, deadline).await?,
-        }
-        self.outlook.revocations.send_modify(|known| {
-            let serial = known.serial;
-            Arc::make_mut(known).insert(order, serial, REVOCATIONS_MAX);
-        });
-        Ok(())
-    }
-}
-
-/// Has a node do it, each in turn until one has.
-async fn revoke_through(
-    outlook: &Outlook,
-    order: Revocation,
-    deadline: Instant,
-) -> Result<(), GridError> {
-    let mut attempt = 0;
-    loop {
-        let nodes = outlook.reachable();
-        if let Some(node) = nodes.get(attempt % nodes.len().max(1)) {
-            let wait = remaining(deadline).min(THROUGH_WAIT);
-            let request = RevokeRequest {
-                order,
-                remaining_ms: whole_ms(wait),
-            };
-            let asked = outlook.ask::<()>(*node, SERVICE_REVOKE, &request, wait);
-            if asked.await.is_some() {
-                return Ok(());
-            }
-        }
-        if remaining(deadline).is_zero() {
-            return Err(GridError::OutcomeUnknown);
-        }
-        attempt += 1;
-        tokio::time::sleep(THROUGH_PAUSE.min(remaining(deadline))).await;
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use super::super::space::MapSpace;
+    use super::super::space::{MapCommand, MapSpace};
     use super::*;
 
     fn order(subject: u128, not_before_s: u64) -> Revocation {

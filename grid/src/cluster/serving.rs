@@ -1,0 +1,164 @@
+//! Answers what members, guests and gateways ask about the grid itself.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use grid_core::codec;
+
+use super::admin::administer;
+use super::disks::DiskReport;
+use super::gateways::{
+    Briefing, Report, RevokeRequest, SERVICE_DEPOSIT, SERVICE_KEY, SERVICE_REPORT, SERVICE_REVOKE,
+};
+use super::map::{ClusterMap, NodeInfo};
+use super::messages::{
+    Introduced, Joined, SERVICE_ADMIN, SERVICE_DISK, SERVICE_GROUP, SERVICE_INTRODUCE,
+    SERVICE_JOIN, SERVICE_MAP, SERVICE_META, SERVICE_NEWS, SERVICE_REVOCATIONS,
+};
+use super::meta::{execute_here, execute_meta};
+use super::news::news;
+use super::orders;
+use super::reconciler::group_here;
+use super::space::MapCommand;
+use crate::members::Members;
+use crate::platform::{monotonic_now, wall_now};
+use crate::service::wire::{reply_with, spawn_decoded};
+use crate::status::GatewayEntry;
+use crate::transport::Replier;
+
+/// How long a node that is let in may take to be.
+const JOIN_WAIT: Duration = Duration::from_secs(5);
+/// How long a gateway's order may take, whatever it says itself.
+const REVOKE_WAIT_MAX: Duration = Duration::from_millis(10_000);
+
+/// Serves a member's request.
+pub(crate) fn serve(members: &Arc<Members>, service: u8, payload: &Bytes, reply: Replier) {
+    match service {
+        SERVICE_INTRODUCE | SERVICE_JOIN => serve_visit(members, service, payload, reply),
+        SERVICE_NEWS => {
+            if let Ok(epoch) = codec::decode::<u64>(payload) {
+                reply_with(reply, &news(members, epoch));
+            }
+        }
+        SERVICE_MAP => {
+            if let Ok(map) = codec::decode::<ClusterMap>(payload) {
+                members.learn_map(map);
+                reply.send(Bytes::new());
+            }
+        }
+        SERVICE_META => spawn_decoded(members, payload, |members, (command, remaining_ms)| {
+            let deadline = monotonic_now() + Duration::from_millis(remaining_ms);
+            async move { reply_with(reply, &execute_here(&members, &command, deadline).await) }
+        }),
+        SERVICE_GROUP => spawn_decoded(members, payload, async |members, request| {
+            reply_with(reply, &group_here(&members, request).await);
+        }),
+        SERVICE_ADMIN => spawn_decoded(members, payload, async |members, request| {
+            reply_with(reply, &administer(&members, request).await);
+        }),
+        SERVICE_REVOCATIONS => {
+            if let Ok(serial) = codec::decode::<u64>(payload) {
+                reply_with(reply, &members.revocations.borrow().since(serial));
+            }
+        }
+        SERVICE_DISK => {
+            if let Ok(report) = codec::decode::<DiskReport>(payload) {
+                reply_with(reply, &members.disks.hear(&report));
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Serves a guest's request.
+pub(crate) fn serve_visit(members: &Arc<Members>, service: u8, payload: &Bytes, reply: Replier) {
+    match service {
+        SERVICE_INTRODUCE => {
+            let introduced = match members.present_map() {
+                Some(map) => Introduced::Founded(ClusterMap::clone(&map)),
+                None => Introduced::Blank(members.info.clone()),
+            };
+            reply_with(reply, &introduced);
+        }
+        SERVICE_JOIN => spawn_decoded(members, payload, async |members, info| {
+            reply_with(reply, &join(&members, info).await);
+        }),
+        _ => tracing::warn!(service, "a guest asked for what guests do not get"),
+    }
+}
+
+async fn join(members: &Arc<Members>, info: NodeInfo) -> Joined {
+    let deadline = monotonic_now() + JOIN_WAIT;
+    let node = info.node;
+    let Ok(decided) = execute_meta(members, &MapCommand::Join(info), deadline).await else {
+        return Joined::NotNow;
+    };
+    let epoch = match decided {
+        Ok(epoch) => epoch,
+        Err(refusal) => return Joined::Refused(refusal),
+    };
+    tracing::info!(node, epoch, "a node has asked to join");
+    let mut map = members.map.subscribe();
+    let known = map.wait_for(|map| map.as_ref().is_some_and(|map| map.epoch >= epoch));
+    match tokio::time::timeout_at(deadline.into(), known).await {
+        Ok(Ok(map)) => match &*map {
+            Some(map) => Joined::Noted(ClusterMap::clone(map)),
+            None => Joined::NotNow,
+        },
+        _ => Joined::NotNow,
+    }
+}
+
+/// Serves what only gateways ask.
+pub(crate) fn serve_gateway(
+    members: &Arc<Members>,
+    from: u64,
+    service: u8,
+    payload: &Bytes,
+    reply: Replier,
+) {
+    match service {
+        SERVICE_REPORT => {
+            if let Ok(report) = codec::decode(payload) {
+                reply_with(reply, &brief(members, from, report));
+            }
+        }
+        SERVICE_REVOKE => {
+            spawn_decoded(members, payload, async |members, request: RevokeRequest| {
+                let wait = Duration::from_millis(request.remaining_ms).min(REVOKE_WAIT_MAX);
+                // By this node's clock: a wrong one would let go of what is still to be refused.
+                let now_s = wall_now().as_millis() / 1_000;
+                let command = orders::revocation(&members, request.order, now_s);
+                let decided = execute_meta(&members, &command, monotonic_now() + wait).await;
+                // Anything else gets no answer, and is asked again.
+                if let Ok(Ok(_)) = decided {
+                    reply_with(reply, &());
+                }
+            })
+        }
+        SERVICE_DEPOSIT => members.deposits.take_up(from, payload, reply),
+        SERVICE_KEY => spawn_decoded(members, payload, async |members, request| {
+            // Without a verdict it is asked again.
+            if let Some(verdict) = orders::answer_key(&members, request).await {
+                reply_with(reply, &verdict);
+            }
+        }),
+        _ => {}
+    }
+}
+
+fn brief(members: &Members, from: u64, report: Report) -> Briefing {
+    let entry = GatewayEntry {
+        id: from,
+        url: report.url,
+        version: report.version,
+    };
+    members.gateways.note(entry, monotonic_now());
+    Briefing {
+        grid_id: members.grid_id,
+        news: news(members, report.epoch),
+        revocations: members.revocations.borrow().since(report.revocations),
+        gateways: members.gateways.present(),
+    }
+}
