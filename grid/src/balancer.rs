@@ -5,7 +5,6 @@
 //! when it is its own; so two nodes rarely move something at once, and when they do, the next plan is
 //! made from what came of it.
 
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
@@ -29,7 +28,7 @@ pub(crate) async fn run(client: NodeClient, stop: CancellationToken) {
     let members = &*client.members;
     let mut rest: Option<(Vec<NodeId>, Instant)> = None;
     while platform::goes_on_after(PERIOD, &stop).await {
-        if members.draining.load(Ordering::SeqCst) {
+        if members.standing.is_draining() {
             return;
         }
         if !leads_much(members) {

@@ -16,7 +16,6 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
@@ -29,6 +28,7 @@ use crate::members::Members;
 use crate::node_id::NodeId;
 use crate::platform::{self, fs, monotonic_now};
 use crate::status::{DiskTrouble, NodeStatus};
+use crate::storage::Storage;
 use crate::wal::RoomLevel;
 
 /// How often it looks.
@@ -40,18 +40,9 @@ const SHORT_LOOKS_MAX: u32 = 3;
 /// What is written to see how long a sync takes.
 const PROBE_BYTES: usize = 4_096;
 
-/// The bounds it goes by.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct GuardPolicy {
-    /// With less free, room is low.
-    pub(crate) reserve_bytes: u64,
-    /// Slower syncs are suspicious; 0 for none.
-    pub(crate) slow_sync_ms: u64,
-}
-
 /// Looks at the room and tells the log.
-pub(crate) fn look_at_room(members: &Members, before: RoomLevel, reserve: u64) -> RoomLevel {
-    let room = fs::room(members.directory.path());
+pub(crate) fn look_at_room(storage: &Storage, before: RoomLevel, reserve: u64) -> RoomLevel {
+    let room = fs::room(storage.directory.path());
     let level = fitness::room_level(before, room, reserve);
     if level != before {
         let free_bytes = room.map_or(0, |room| room.free_bytes);
@@ -62,7 +53,7 @@ pub(crate) fn look_at_room(members: &Members, before: RoomLevel, reserve: u64) -
             "the room on the disk has changed"
         );
     }
-    members.wal.set_disk_room(level);
+    storage.wal.set_disk_room(level);
     level
 }
 
@@ -80,27 +71,23 @@ fn probe(directory: &Path) -> Option<u64> {
 }
 
 /// Works until stopped.
-pub(crate) async fn run(
-    client: NodeClient,
-    policy: GuardPolicy,
-    mut level: RoomLevel,
-    stop: CancellationToken,
-) {
+pub(crate) async fn run(client: NodeClient, mut level: RoomLevel, stop: CancellationToken) {
     let members = &*client.members;
+    let settings = &members.opener.settings;
     let mut short_looks = 0;
-    let mut judge = SlowJudge::new(policy.slow_sync_ms);
+    let mut judge = SlowJudge::new(settings.slow_sync_ms);
     while platform::goes_on_after(PERIOD, &stop).await {
-        level = look_at_room(members, level, policy.reserve_bytes);
+        level = look_at_room(&members.storage, level, settings.disk_reserve_bytes);
         let (own_us, others) = look_at_syncs(&client, &mut judge).await;
         // A segment that is being made is no trouble, one that cannot be made is.
-        let is_short = members.wal.room() > RoomLevel::Plenty;
+        let is_short = members.storage.wal.room() > RoomLevel::Plenty;
         short_looks = if is_short { short_looks + 1 } else { 0 };
         let trouble = if level > RoomLevel::Plenty || short_looks > SHORT_LOOKS_MAX {
             Some(DiskTrouble::Full)
         } else {
             judge.is_slow().then_some(DiskTrouble::Slow)
         };
-        let before = std::mem::replace(&mut *members.disk_trouble.lock(), trouble);
+        let before = std::mem::replace(&mut *members.storage.trouble.lock(), trouble);
         if before != trouble {
             tracing::warn!(
                 ?trouble,
@@ -109,7 +96,7 @@ pub(crate) async fn run(
             );
         }
         let Some(trouble) = trouble else { continue };
-        if members.draining.load(Ordering::SeqCst) || !leads_any(members) {
+        if members.standing.is_draining() || !leads_any(members) {
             continue;
         }
         let others = match others {
@@ -131,9 +118,9 @@ async fn look_at_syncs(
     judge: &mut SlowJudge,
 ) -> (Option<u64>, Option<Vec<NodeStatus>>) {
     let members = &client.members;
-    let mut own_us = members.wal.stats().usual_sync_us;
+    let mut own_us = members.storage.wal.stats().usual_sync_us;
     if judge.is_slow() && own_us.is_none() {
-        let directory = members.directory.path().to_owned();
+        let directory = members.storage.directory.path().to_owned();
         own_us = platform::blocking(move || probe(&directory))
             .await
             .ok()

@@ -23,7 +23,7 @@ pub(crate) fn publish(members: &Members) {
     if let Some(map) = members.present_map() {
         gauge!("grid_cluster_map_epoch").set(map.epoch as f64);
     }
-    let moving_for = members.reconciling.lock().moving_for();
+    let moving_for = members.standing.reconciling.lock().moving_for();
     gauge!("grid_moving_seconds").set(moving_for.as_secs_f64());
 }
 

@@ -11,7 +11,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use grid_core::PartitionId;
@@ -92,7 +91,7 @@ pub(crate) async fn hand_to(member: &Member, own: NodeId, to: NodeId) -> bool {
 
 /// Gives everything away, see [`crate::GridNode::hand_over`].
 pub(crate) async fn drain(members: &Members, deadline: Instant) -> Handover {
-    members.draining.store(true, Ordering::SeqCst);
+    members.standing.begin_draining();
     for (_, held) in members.held.all() {
         held.group.leave_elections();
     }

@@ -16,6 +16,8 @@ use crate::member::Member;
 pub(crate) struct Held {
     partitions: RwLock<BTreeMap<PartitionId, Arc<Member>>>,
     meta: RwLock<Option<Arc<Member>>>,
+    /// One replica at a time is rebuilt.
+    pub(crate) rebuilding: tokio::sync::Mutex<()>,
 }
 
 impl Held {

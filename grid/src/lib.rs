@@ -63,6 +63,7 @@ mod service;
 mod smoothed_delay;
 mod snapshot;
 mod status;
+mod storage;
 mod succession;
 mod trail;
 mod transport;

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use grid_config::{ClusterSettings, NodeSettings};
-use grid_core::entry::ENTRY_DELIVERIES_MAX;
+use grid_core::entry::{ENTRY_DELIVERIES_MAX, RULES_FIRST};
 use grid_core::{PartitionId, SpaceKind};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
@@ -18,8 +18,8 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::admission::{Admission, AdmissionLimits};
-use crate::backlog::Backlog;
-use crate::clock::GridClock;
+use crate::backlog::{Backlog, BacklogBounds};
+use crate::clock::{GridClock, Mark};
 use crate::cluster::{META, Vouchers};
 use crate::error::StartError;
 use crate::feed::ReplaySlots;
@@ -28,6 +28,7 @@ use crate::identity::in_file;
 use crate::leadership::Leadership;
 use crate::member::Member;
 use crate::node_id::NodeId;
+use crate::outlook::Outlook;
 use crate::platform::{self, monotonic_now};
 use crate::proposer::{Proposer, ProposerMetrics, Streams};
 use crate::raft::{Group, GroupOptions, LogId, LogStore};
@@ -41,7 +42,6 @@ use crate::wal::{Recovered, Wal};
 pub(crate) struct Opener {
     pub(crate) node: NodeId,
     pub(crate) grid_id: u128,
-    pub(crate) directory: PathBuf,
     pub(crate) cluster: ClusterSettings,
     pub(crate) settings: NodeSettings,
     pub(crate) wal: Arc<Wal>,
@@ -63,13 +63,47 @@ pub(crate) struct Opener {
 }
 
 impl Opener {
+    /// With nothing open yet; `is_new` says that the disk was empty.
+    pub(crate) fn new(
+        outlook: &Outlook,
+        cluster: ClusterSettings,
+        settings: NodeSettings,
+        (wal, recovered): (Wal, Recovered),
+        is_new: bool,
+    ) -> Self {
+        let gap_max = Duration::from_secs(settings.clock_gap_max_s);
+        let clock = GridClock::new(monotonic_now(), Mark::read(&settings.data_dir), gap_max);
+        Self {
+            node: outlook.node,
+            grid_id: outlook.grid_id,
+            wal: Arc::new(wal),
+            backlog: Arc::new(Backlog::new(BacklogBounds {
+                soft_bytes: settings.pump_backlog_soft_bytes,
+                max_bytes: settings.pump_backlog_max_bytes,
+            })),
+            cluster,
+            settings,
+            clock: Arc::new(clock),
+            streams: Arc::default(),
+            rules: Arc::new(AtomicU16::new(RULES_FIRST)),
+            recovered: Mutex::new(recovered),
+            transport: outlook.transport.clone(),
+            vouchers: Arc::new(Vouchers::new(is_new)),
+            replays: ReplaySlots::new(),
+            tasks: TaskTracker::new(),
+            stop: CancellationToken::new(),
+            failure: watch::Sender::new(None),
+            replayed_entries: AtomicU64::new(0),
+        }
+    }
+
     fn snapshots(&self, partition: PartitionId) -> PathBuf {
         let name = if partition == META {
             "meta".to_owned()
         } else {
             format!("p{partition}")
         };
-        self.directory.join("snapshots").join(name)
+        self.settings.data_dir.join("snapshots").join(name)
     }
 
     /// The groups that the log knows and that are not open.

@@ -90,10 +90,8 @@ pub(crate) async fn rebuild(
     partition: PartitionId,
 ) -> Result<Rebuilt, OperationError> {
     let member = members.held.get(partition).ok_or(OperationError::NotHeld)?;
-    let _only = members
-        .rebuilding
-        .try_acquire()
-        .map_err(|_| OperationError::Busy)?;
+    let turn = members.held.rebuilding.try_lock();
+    let _only = turn.map_err(|_| OperationError::Busy)?;
     let leader = member.leadership.borrow().leader;
     let from = match leader {
         Some(node) if node == members.node => return Err(OperationError::Leads),

@@ -103,12 +103,12 @@ impl Sealed {
 
 /// Works until stopped.
 pub(crate) async fn run(members: Arc<Members>, policy: RetentionPolicy, stop: CancellationToken) {
-    let mut sealed = Sealed::default();
+    let (wal, mut sealed) = (&members.storage.wal, Sealed::default());
     while platform::goes_on_after(PERIOD, &stop).await {
-        let mut unpin = members.wal.must_unpin();
-        let is_short_of_room = members.wal.room() > RoomLevel::Plenty;
-        if is_short_of_room || members.wal.stats().segments >= SEGMENTS_BEFORE_UNPINNING {
-            unpin.extend(members.wal.pinned_by().map(|(_, group)| group));
+        let mut unpin = wal.must_unpin();
+        let is_short_of_room = wal.room() > RoomLevel::Plenty;
+        if is_short_of_room || wal.stats().segments >= SEGMENTS_BEFORE_UNPINNING {
+            unpin.extend(wal.pinned_by().map(|(_, group)| group));
         }
         for (partition, member) in members.held.replicas() {
             if stop.is_cancelled() {
@@ -130,7 +130,7 @@ pub(crate) async fn run(members: Arc<Members>, policy: RetentionPolicy, stop: Ca
             reconcile(&meta, policy, turn, (unpin, &mut sealed)).await;
         }
         let old_ms = platform::wall_now().as_millis().saturating_sub(AGE_MS_MAX);
-        members.wal.forget_freed(Timestamp::from_millis(old_ms));
+        wal.forget_freed(Timestamp::from_millis(old_ms));
     }
 }
 

@@ -21,12 +21,13 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
+use crate::held::Held;
 use crate::member::Member;
-use crate::members::Members;
 use crate::platform::{self, wall_now};
 use crate::retention;
 use crate::snapshot::SnapshotCheck;
 use crate::status::DamagedFile;
+use crate::storage::Storage;
 use crate::wal::{ScrubTarget, SegmentCheck};
 
 /// The first pass begins so long after the node's start.
@@ -46,11 +47,20 @@ pub(crate) struct ScrubPolicy {
 }
 
 /// Works until stopped.
-pub(crate) async fn run(members: Arc<Members>, policy: ScrubPolicy, stop: CancellationToken) {
+pub(crate) async fn run(
+    storage: Arc<Storage>,
+    held: Arc<Held>,
+    policy: ScrubPolicy,
+    stop: CancellationToken,
+) {
     if policy.bytes_per_s == 0 {
         return;
     }
-    let scrubber = Scrubber { members, policy };
+    let scrubber = Scrubber {
+        storage,
+        held,
+        policy,
+    };
     let working = async {
         tokio::time::sleep(FIRST_PAUSE).await;
         loop {
@@ -62,20 +72,21 @@ pub(crate) async fn run(members: Arc<Members>, policy: ScrubPolicy, stop: Cancel
 }
 
 struct Scrubber {
-    members: Arc<Members>,
+    storage: Arc<Storage>,
+    held: Arc<Held>,
     policy: ScrubPolicy,
 }
 
 impl Scrubber {
     async fn pass(&self) {
-        for target in self.members.wal.scrub_targets() {
+        for target in self.storage.wal.scrub_targets() {
             self.check_segment(target).await;
             self.settle();
         }
-        for (_, member) in self.members.held.all() {
+        for (_, member) in self.held.all() {
             self.check_snapshots(&member).await;
         }
-        let mut status = self.members.scrub.lock();
+        let mut status = self.storage.scrub.lock();
         status.passes += 1;
         status.last_pass_at_ms = Some(wall_now().as_millis());
     }
@@ -93,7 +104,7 @@ impl Scrubber {
 
     /// Counts what was read and waits as long as it may take.
     async fn pace(&self, bytes: u64) {
-        self.members.scrub.lock().checked_bytes += bytes;
+        self.storage.scrub.lock().checked_bytes += bytes;
         let share = bytes as f64 / self.policy.bytes_per_s as f64;
         tokio::time::sleep(Duration::from_secs_f64(share)).await;
     }
@@ -103,8 +114,8 @@ impl Scrubber {
         let result = self.read_segment(target).await;
         // A segment that was freed meanwhile is zeroed, renamed or removed.
         let Err(what) = result else { return };
-        if self.members.wal.has_segment(number) {
-            self.members.wal.condemn(number);
+        if self.storage.wal.has_segment(number) {
+            self.storage.wal.condemn(number);
             self.note(&path.display().to_string(), &what, "log");
         }
     }
@@ -165,7 +176,7 @@ impl Scrubber {
     }
 
     fn note(&self, file: &str, what: &str, kind: &'static str) {
-        let mut status = self.members.scrub.lock();
+        let mut status = self.storage.scrub.lock();
         let is_known = |found: &DamagedFile| found.file == file && found.repaired_at_ms.is_none();
         if status.damaged.iter().any(is_known) {
             return;
@@ -187,7 +198,7 @@ impl Scrubber {
     /// Closes the findings whose files are needed no more.
     fn settle(&self) {
         let needed = self.needed_files();
-        let mut status = self.members.scrub.lock();
+        let mut status = self.storage.scrub.lock();
         let open = status
             .damaged
             .iter_mut()
@@ -201,13 +212,13 @@ impl Scrubber {
     /// Files of the log; and those of snapshots that are gone with nothing in their place.
     fn needed_files(&self) -> Vec<String> {
         let mut needed: Vec<String> = self
-            .members
+            .storage
             .wal
             .scrub_targets()
             .iter()
             .map(|target| target.path().display().to_string())
             .collect();
-        for (_, member) in self.members.held.all() {
+        for (_, member) in self.held.all() {
             needed.extend(member.snapshots.missed());
         }
         needed

@@ -3,7 +3,6 @@
 mod clients;
 pub(crate) mod wire;
 
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
@@ -63,7 +62,7 @@ impl Handler for Services {
                     return;
                 }
                 // Whoever offers a lead to a node that is about to stop keeps it, or asks another.
-                if request.offers_lead() && members.draining.load(Ordering::SeqCst) {
+                if request.offers_lead() && members.standing.is_draining() {
                     return;
                 }
                 if let Some(member) = members.held.group(PartitionId(group)) {

@@ -16,7 +16,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use grid_core::PartitionId;
@@ -119,7 +118,7 @@ impl Loss {
 
 /// The groups whose leader cannot be reached.
 fn orphans(members: &Members, due: Instant) -> BTreeMap<PartitionId, Loss> {
-    if members.draining.load(Ordering::SeqCst) {
+    if members.standing.is_draining() {
         return BTreeMap::new();
     }
     let held = members.held.all().into_iter();

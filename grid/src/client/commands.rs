@@ -208,7 +208,7 @@ impl NodeClient {
         let opener = &self.members.opener;
         // A log that is not synced may lose its end in a power cut, which was accepted when that was chosen.
         let is_synced = opener.cluster.wal_sync == WalSync::Always;
-        if self.members.forgone_records > 0 || !is_synced {
+        if self.members.storage.forgone_records > 0 || !is_synced {
             return;
         }
         for (partition, index) in written {

@@ -233,7 +233,7 @@ pub(super) async fn administer(members: &Arc<Members>, request: AdminRequest) ->
             AdminReply::Status(Box::new(MembershipStatus {
                 moves: plan(&map, &conditions),
                 moving: map.moving().map(|(partition, _)| partition),
-                activity: members.reconciling.lock().activity.clone(),
+                activity: members.standing.reconciling.lock().activity.clone(),
                 down: conditions.down.into_iter().collect(),
                 map,
             }))

@@ -166,7 +166,7 @@ impl Founding {
         }
         let map = plan::found(blank, self.partitions, self.replicas);
         // On disk before anybody hears of it: a founder that forgets would found another grid.
-        if let Err(error) = members.directory.store_map(&map) {
+        if let Err(error) = members.storage.directory.store_map(&map) {
             return Round::Hopeless(format!("it cannot keep the cluster map: {error}"));
         }
         tracing::info!(nodes = self.first.len(), "the grid is founded");

@@ -43,7 +43,7 @@ const ROOM_RETRY: Duration = Duration::from_secs(1);
 /// Follows the map until stopped.
 pub(crate) async fn keep(members: Arc<Members>, stop: CancellationToken) {
     let mut maps = members.map.subscribe();
-    let mut epoch = members.adopted_epoch.load(Ordering::Relaxed);
+    let mut epoch = members.standing.adopted_epoch.load(Ordering::Relaxed);
     loop {
         let next = stop.run_until_cancelled(next_map(&mut maps, epoch)).await;
         let Some(Some(present)) = next else { return };
@@ -99,7 +99,7 @@ pub(crate) async fn adopt(
     // While an upgrade is not ended, gateways of the older build may still come.
     let is_upgraded = map.rules >= members.kind.rules();
     members.transport.demand_gateway_secret(is_upgraded);
-    let peers = peer_specs(map, node, &members.given_addresses);
+    let peers = peer_specs(map, node, &members.standing.given_addresses);
     members.transport.set_peers(peers);
     if !map.admits(node, incarnation) {
         let Some(entry) = map.nodes.get(&node) else {
@@ -115,10 +115,13 @@ pub(crate) async fn adopt(
     let are_open = open_missing(members, map).await?;
     close_surplus(members, map).await;
     if map.is_leaving(node) {
-        members.leaving.want();
+        members.standing.leaving.want();
     }
     if are_open {
-        members.adopted_epoch.store(map.epoch, Ordering::Relaxed);
+        members
+            .standing
+            .adopted_epoch
+            .store(map.epoch, Ordering::Relaxed);
     }
     Ok(are_open)
 }
@@ -126,7 +129,7 @@ pub(crate) async fn adopt(
 /// Keeps the map on disk; waits for room where there is none, since that may come.
 async fn store(members: &Members, map: &Arc<ClusterMap>) -> std::io::Result<()> {
     loop {
-        let (directory, stored) = (members.directory.clone(), Arc::clone(map));
+        let (directory, stored) = (members.storage.directory.clone(), Arc::clone(map));
         let storing = crate::platform::blocking(move || directory.store_map(&stored)).await;
         match storing.map_err(std::io::Error::other)? {
             Err(error)
@@ -234,7 +237,7 @@ async fn open_missing(members: &Arc<Members>, map: &ClusterMap) -> Result<bool, 
         }
         // Whoever drains the node has left the elections of all that it held then. It says so before it
         // looks what there is, and this looks after there is one more: one of the two sees the other.
-        if members.draining.load(Ordering::SeqCst) {
+        if members.standing.is_draining() {
             member.group.leave_elections();
         }
     }
@@ -277,7 +280,7 @@ fn begin(members: &Arc<Members>, group: &Group, voters: BTreeSet<NodeId>) {
 async fn has_adopted(members: &Members, nodes: &BTreeSet<NodeId>) -> bool {
     for node in nodes {
         let adopted = if *node == members.node {
-            members.adopted_epoch.load(Ordering::Relaxed)
+            members.standing.adopted_epoch.load(Ordering::Relaxed)
         } else {
             ask(members, *node)
                 .await

@@ -12,7 +12,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::meta::execute_meta;
@@ -25,44 +24,11 @@ const ASK_WAIT: Duration = Duration::from_millis(3_000);
 /// and the pause before the next.
 const ASK_PAUSE: Duration = Duration::from_millis(200);
 
-/// How far this node is with it.
-#[derive(Debug, Default)]
-pub(crate) struct Leaving {
-    /// The grid has emptied the node and wants it gone.
-    wanted: watch::Sender<bool>,
-    /// Whether somebody serves clients here and has not let them go.
-    has_clients: watch::Sender<bool>,
-}
-
-impl Leaving {
-    pub(super) fn want(&self) {
-        self.wanted
-            .send_if_modified(|wanted| !std::mem::replace(wanted, true));
-    }
-
-    /// Waits until the grid wants the node gone.
-    pub(crate) async fn wanted(&self) {
-        let mut wanted = self.wanted.subscribe();
-        // It ends with the node only.
-        let _ = wanted.wait_for(|wanted| *wanted).await;
-    }
-
-    /// Says whether clients are served here.
-    pub(crate) fn set_clients(&self, has_clients: bool) {
-        self.has_clients.send_replace(has_clients);
-    }
-
-    async fn clients_gone(&self) {
-        let mut has_clients = self.has_clients.subscribe();
-        let _ = has_clients.wait_for(|has_clients| !has_clients).await;
-    }
-}
-
 /// Asks for the node's removal when all is as it should be. Works until stopped.
 pub(crate) async fn leave(members: Arc<Members>, stop: CancellationToken) {
     let leaving = async {
-        members.leaving.wanted().await;
-        members.leaving.clients_gone().await;
+        members.standing.leaving.wanted().await;
+        members.standing.leaving.clients_gone().await;
         loop {
             let map = members.present_map();
             if map.is_some_and(|map| map.is_leaving(members.node)) {

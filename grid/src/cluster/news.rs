@@ -169,7 +169,7 @@ pub(super) fn news(members: &Members, epoch: u64) -> News {
     });
     News {
         map: newer.map(|map| ClusterMap::clone(&map)),
-        adopted_epoch: members.adopted_epoch.load(Ordering::Relaxed),
+        adopted_epoch: members.standing.adopted_epoch.load(Ordering::Relaxed),
         clock: wall_now(),
         leaders: led.collect(),
     }

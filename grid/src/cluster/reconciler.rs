@@ -4,11 +4,11 @@
 //! remembers nothing that matters: when the meta leader changes, the next one's first turn goes on.
 //!
 //! A target that stops answering before it has a vote is given up after a while, and another is chosen;
-//! whatever else stands still is waited for, and [`Reconciling::activity`] says what.
+//! whatever else stands still is waited for, and [`Reconciling`](super::standing::Reconciling) says what.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use grid_core::{PartitionId, codec};
 use tokio_util::sync::CancellationToken;
@@ -42,33 +42,6 @@ const DISK_WAIT: Duration = Duration::from_millis(500);
 const LEAVING_PATIENCE: Duration = Duration::from_secs(15);
 /// How long a peer may take to acknowledge a map.
 const PUSH_WAIT: Duration = Duration::from_millis(1_000);
-
-/// What it is doing, for whoever asks.
-#[derive(Debug, Default)]
-pub(crate) struct Reconciling {
-    /// In words.
-    pub(crate) activity: Option<String>,
-    /// The group that is being moved, and since when this node has known.
-    moving: Option<(PartitionId, Instant)>,
-    /// The target that does not answer, and since when.
-    silent: Option<(NodeId, Instant)>,
-    /// The empty node that is to be removed, and since when it is known to be empty.
-    leaving: Option<(NodeId, Instant)>,
-}
-
-impl Reconciling {
-    /// How long the present move has taken; nothing where none is, or another node sees to it.
-    pub(crate) fn moving_for(&self) -> Duration {
-        self.moving
-            .map_or(Duration::ZERO, |(_, since)| platform::since(since))
-    }
-
-    fn note_moving(&mut self, moving: Option<PartitionId>) {
-        if self.moving.map(|(group, _)| group) != moving {
-            self.moving = moving.map(|group| (group, monotonic_now()));
-        }
-    }
-}
 
 /// Works whenever this node leads the meta group, until stopped.
 pub(crate) async fn reconcile(members: Arc<Members>, stop: CancellationToken) {
@@ -123,7 +96,7 @@ async fn turn(members: &Arc<Members>) -> bool {
     };
     if !meta.leadership.borrow().is_local || meta.group.await_linearizable().await.is_err() {
         note(members, None);
-        members.reconciling.lock().note_moving(None);
+        members.standing.reconciling.lock().note_moving(None);
         return false;
     }
     let Some(map) = present(&meta) else {
@@ -136,7 +109,7 @@ async fn turn(members: &Arc<Members>) -> bool {
     };
     let moving = map.moving();
     let group = moving.map(|(partition, _)| partition);
-    members.reconciling.lock().note_moving(group);
+    members.standing.reconciling.lock().note_moving(group);
     if let Some((partition, group)) = moving {
         let down = down(members, &map);
         return move_on(members, &map, partition, group, &down).await;
@@ -207,12 +180,12 @@ fn housekeeping(members: &Members, map: &ClusterMap) -> Option<MapCommand> {
     }
     let leaving = map.members().find(|(node, _)| map.is_leaving(*node));
     let Some((node, _)) = leaving else {
-        members.reconciling.lock().leaving = None;
+        members.standing.reconciling.lock().leaving = None;
         return None;
     };
     let present = monotonic_now();
     let since = {
-        let known = &mut members.reconciling.lock().leaving;
+        let known = &mut members.standing.reconciling.lock().leaving;
         let since = known.filter(|(known, _)| *known == node);
         known.insert(since.unwrap_or((node, present))).1
     };
@@ -235,7 +208,7 @@ async fn command_now(members: &Arc<Members>, command: &MapCommand) -> bool {
 }
 
 fn note(members: &Members, activity: Option<String>) {
-    let mut reconciling = members.reconciling.lock();
+    let mut reconciling = members.standing.reconciling.lock();
     if reconciling.activity != activity {
         if let Some(activity) = &activity {
             tracing::debug!(activity, "moving replicas");
@@ -299,7 +272,7 @@ fn give_up(
     step: &Step,
     down: &BTreeSet<NodeId>,
 ) -> Option<MapCommand> {
-    let mut reconciling = members.reconciling.lock();
+    let mut reconciling = members.standing.reconciling.lock();
     let target = match step {
         Step::AddLearner(node) | Step::CatchUp { node, .. }
             if down.contains(node) && !view.voters.contains(node) =>

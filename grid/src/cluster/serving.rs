@@ -64,7 +64,7 @@ pub(crate) fn serve(members: &Arc<Members>, service: u8, payload: &Bytes, reply:
         }
         SERVICE_DISK => {
             if let Ok(report) = codec::decode::<DiskReport>(payload) {
-                reply_with(reply, &members.disks.hear(&report));
+                reply_with(reply, &members.standing.disks.hear(&report));
             }
         }
         _ => {}

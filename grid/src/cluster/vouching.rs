@@ -48,13 +48,13 @@ enum Word {
 fn report(members: &Members) -> DiskReport {
     // A log that is not synced may lose its end in a power cut, which was accepted when that was chosen.
     let is_synced = members.opener.cluster.wal_sync == WalSync::Always;
-    let synced = members.wal.synced_records();
+    let synced = members.storage.wal.synced_records();
     DiskReport {
         node: members.node,
         extent: Extent {
             incarnation: members.info.incarnation,
             records: if is_synced {
-                synced.max(members.forgone_records)
+                synced.max(members.storage.forgone_records)
             } else {
                 0
             },
@@ -101,8 +101,8 @@ async fn tell(members: &Members, peers: &[NodeId]) -> Result<Vec<NodeId>, StartE
                 return Err(StartError::OlderDisk {
                     node: members.node,
                     known,
-                    found: members.wal.synced_records(),
-                    forgo: members.directory.forgone_path(),
+                    found: members.storage.wal.synced_records(),
+                    forgo: members.storage.directory.forgone_path(),
                 });
             }
             Some(word) => word,
@@ -126,7 +126,7 @@ fn silent(members: &Members) -> Vec<NodeId> {
 /// # Errors
 /// [`StartError::OlderDisk`].
 pub(crate) async fn check(members: &Members, map: &ClusterMap) -> Result<(), StartError> {
-    let peers = peer_specs(map, members.node, &members.given_addresses);
+    let peers = peer_specs(map, members.node, &members.standing.given_addresses);
     members.transport.set_peers(peers);
     let deadline = tokio::time::Instant::now() + START_WAIT;
     loop {
@@ -143,7 +143,7 @@ pub(crate) async fn check(members: &Members, map: &ClusterMap) -> Result<(), Sta
 /// Tells the others again and again, and keeps what they tell, until stopped.
 pub(crate) async fn vouch(members: Arc<Members>, stop: CancellationToken) {
     let mut earlier: BTreeMap<NodeId, Instant> = BTreeMap::new();
-    let mut stored = (members.disks.known.lock().clone(), monotonic_now());
+    let mut stored = (members.standing.disks.known.lock().clone(), monotonic_now());
     let mut told = None;
     loop {
         let now = monotonic_now();
@@ -165,9 +165,9 @@ pub(crate) async fn vouch(members: Arc<Members>, stop: CancellationToken) {
             }
         }
         if now.saturating_duration_since(stored.1) >= STORE_PERIOD {
-            let known = members.disks.known.lock().clone();
+            let known = members.standing.disks.known.lock().clone();
             if known != stored.0 {
-                members.disks.store().await;
+                members.standing.disks.store().await;
             }
             stored = (known, now);
         }
@@ -177,5 +177,5 @@ pub(crate) async fn vouch(members: Arc<Members>, stop: CancellationToken) {
             break;
         }
     }
-    members.disks.store().await;
+    members.standing.disks.store().await;
 }

@@ -1,0 +1,69 @@
+//! What a node does beside serving its groups: membership, succession, retention, its disk.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio_util::sync::CancellationToken;
+
+use crate::backlog;
+use crate::balancer;
+use crate::client::NodeClient;
+use crate::clock;
+use crate::cluster;
+use crate::courier;
+use crate::disk_guard;
+use crate::divergence;
+use crate::members::Members;
+use crate::retention::{self, RetentionPolicy};
+use crate::scrubber::{self, ScrubPolicy};
+use crate::succession;
+use crate::wal::RoomLevel;
+
+/// Starts all of it, to work until the node stops.
+pub(super) fn begin(members: &Arc<Members>, keep_for_pump: bool, level: RoomLevel) {
+    let opener = &members.opener;
+    let (tasks, stop, settings) = (&opener.tasks, &opener.stop, &opener.settings);
+    let client = || NodeClient::new(Arc::clone(members));
+    let held = || Arc::clone(&members.held);
+    tasks.spawn(cluster::keep(Arc::clone(members), stop.clone()));
+    tasks.spawn(cluster::vouch(Arc::clone(members), stop.clone()));
+    tasks.spawn(cluster::gather(Arc::clone(members), stop.clone()));
+    tasks.spawn(cluster::reconcile(Arc::clone(members), stop.clone()));
+    tasks.spawn(cluster::leave(Arc::clone(members), stop.clone()));
+    let (clock, directory) = (Arc::clone(&opener.clock), settings.data_dir.clone());
+    tasks.spawn(clock::keep_mark(clock, directory, stop.clone()));
+    tasks.spawn(divergence::run(Arc::clone(members), stop.clone()));
+    tasks.spawn(succession::run(Arc::clone(members), stop.clone()));
+    tasks.spawn(courier::run(client(), stop.clone()));
+    let policy = RetentionPolicy {
+        snapshot_every_entries: settings.snapshot_every_entries,
+        replay_bytes_max: settings.replay_bytes_max,
+        keep_for_pump,
+        keep_behind_bytes: settings.log_keep_bytes,
+    };
+    if keep_for_pump {
+        let backlog = Arc::clone(&opener.backlog);
+        tasks.spawn(backlog::measuring::run(backlog, held(), stop.clone()));
+    }
+    tasks.spawn(retention::run(Arc::clone(members), policy, stop.clone()));
+    tasks.spawn(stop_with_log(Arc::clone(members), stop.clone()));
+    tasks.spawn(disk_guard::run(client(), level, stop.clone()));
+    let scrub = ScrubPolicy {
+        bytes_per_s: settings.scrub_bytes_per_s,
+        interval: Duration::from_secs(settings.scrub_interval_s),
+    };
+    let storage = Arc::clone(&members.storage);
+    tasks.spawn(scrubber::run(storage, held(), scrub, stop.clone()));
+    if settings.balance_leaders {
+        tasks.spawn(balancer::run(client(), stop.clone()));
+    }
+}
+
+/// Ends the node when its log fails: what the disk did not take must not be taken for stored.
+async fn stop_with_log(members: Arc<Members>, stop: CancellationToken) {
+    let mut failure = members.storage.wal.failure();
+    let failed = stop.run_until_cancelled(failure.wait_for(Option::is_some));
+    if let Some(Ok(text)) = failed.await {
+        members.opener.failure.send_replace(text.clone());
+    }
+}

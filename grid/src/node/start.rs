@@ -1,0 +1,126 @@
+//! How a node comes up: identity ─► log ─► transport ─► the last map's replicas ─► founding, or joining, where there
+//! is no map ─► what works from then on.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use async_recursion::async_recursion as boxed;
+use grid_core::SpaceKind;
+use parking_lot::{Mutex, RwLock};
+
+use super::duties;
+use super::options::NodeOptions;
+use crate::cluster::{self, ClusterMap, Deposits, Founding, Standing};
+use crate::disk_guard;
+use crate::error::StartError;
+use crate::identity::NodeDirectory;
+use crate::members::Members;
+use crate::opening::Opener;
+use crate::outlook::Outlook;
+use crate::platform::{monotonic_now, since, whole_ms};
+use crate::service::Services;
+use crate::status::StartStatus;
+use crate::storage::Storage;
+use crate::transport::{Handler, Role, Transport, TransportOptions};
+use crate::wal::RoomLevel;
+
+/// See [`GridNode::start`](super::GridNode::start).
+#[boxed]
+pub(super) async fn start(
+    kind: &'static dyn SpaceKind,
+    options: NodeOptions,
+) -> Result<Arc<Members>, StartError> {
+    let (node, grid_id, layout) = (options.node_id, options.grid_id, options.check()?);
+    let directory = NodeDirectory::new(options.settings.data_dir.clone());
+    let claimed = directory.claim(grid_id, node, options.cluster.partitions)?;
+    if let Some(map) = &claimed.map {
+        if map.has_removed(node, claimed.incarnation) {
+            return Err(StartError::Removed { node });
+        }
+        map.check_build(kind)?;
+    }
+    let info = options.introduce(kind, claimed.incarnation)?;
+    let security = options.secure()?;
+    let began = monotonic_now();
+    let (wal, recovered) = options.open_log(claimed.has_manifest).await?;
+    if !claimed.has_manifest
+        && let Err(error) = directory.note_manifest()
+    {
+        // As on a full disk. The next start tries again.
+        tracing::warn!(%error, "the loss of the log's manifest would not be noticed");
+    }
+    let log_ms = whole_ms(since(began));
+
+    let services = Arc::new(Services::default());
+    let transport = Transport::start(TransportOptions {
+        node_id: node,
+        incarnation: claimed.incarnation,
+        grid_id,
+        fingerprint: options.cluster.fingerprint(),
+        peers: options.first_peers(claimed.map.is_some()),
+        listener: Some(options.listener),
+        role: Role::Member,
+        security,
+        handler: Arc::clone(&services) as Arc<dyn Handler>,
+    })
+    .map_err(|source| StartError::Io {
+        what: "cannot listen".to_owned(),
+        source,
+    })?;
+    let outlook = Arc::new(Outlook::new(node, grid_id, layout, transport));
+    let (cluster, settings, log) = (&options.cluster, options.settings, (wal, recovered));
+    let opener = Opener::new(&outlook, cluster.clone(), settings, log, claimed.is_new);
+    let members = Arc::new(Members {
+        kind,
+        info,
+        outlook,
+        held: Arc::default(),
+        standing: Standing::new(directory.path(), options.members.clone()),
+        storage: Arc::new(Storage::new(directory, Arc::clone(&opener.wal))?),
+        opener,
+        deposits: Deposits::default(),
+        attached: RwLock::default(),
+        started: monotonic_now(),
+        start: Mutex::default(),
+    });
+    let Opener { tasks, stop, .. } = &members.opener;
+    let reserve_bytes = members.opener.settings.disk_reserve_bytes;
+    // Before the first command is taken.
+    let level = disk_guard::look_at_room(&members.storage, RoomLevel::Plenty, reserve_bytes);
+    services.open(Arc::clone(&members));
+
+    let founding = Founding {
+        first: options.members,
+        seeds: options.seeds,
+        partitions: cluster.partitions,
+        replicas: cluster.replicas,
+    };
+    match claimed.map.or_else(|| founding.alone(&members.info)) {
+        Some(map) => open_replicas(&members, map, log_ms).await?,
+        None => drop(tasks.spawn(founding.run(Arc::clone(&members), stop.clone()))),
+    }
+    duties::begin(&members, options.keep_for_pump, level);
+    Ok(members)
+}
+
+/// Opens what a map has here, unless the others know of a newer disk.
+async fn open_replicas(
+    members: &Arc<Members>,
+    map: ClusterMap,
+    log_ms: u64,
+) -> Result<(), StartError> {
+    members.learn_map(map.clone());
+    if let Err(error) = cluster::check_disk(members, &map).await {
+        members.transport.shutdown().await;
+        members.storage.wal.close();
+        return Err(error);
+    }
+    let began = monotonic_now();
+    cluster::adopt(members, &Arc::new(map)).await?;
+    *members.start.lock() = StartStatus {
+        log_ms,
+        replicas_ms: whole_ms(since(began)),
+        replayed_entries: members.opener.replayed_entries.load(Ordering::Relaxed),
+    };
+    Ok(())
+}
