@@ -116,13 +116,7 @@ impl Handler for Services {
                 }
             }),
             service if clock::is_of_clock(service) => clock::serve(members, service, reply),
-            service if cluster::is_of_cluster(service) => {
-                cluster::serve(members, service, &payload, reply);
-            }
-            service if cluster::is_of_gateways(service) => {
-                cluster::serve_gateway(members, from, service, &payload, reply);
-            }
-            _ => tracing::warn!(service, "a peer asked for an unknown service"),
+            _ => cluster::serve(members, from, service, &payload, reply),
         }
     }
 

@@ -45,14 +45,6 @@ const GATEWAYS_MAX: usize = 256;
 /// The longest address of a gateway, in bytes; a longer one is not noted.
 const URL_BYTES_MAX: usize = 256;
 
-/// Whether a request of this service belongs here.
-pub(crate) fn is_of_gateways(service: u8) -> bool {
-    matches!(
-        service,
-        SERVICE_REPORT | SERVICE_REVOKE | SERVICE_DEPOSIT | SERVICE_KEY
-    )
-}
-
 /// Whether a gateway may ask this of a node.
 pub(crate) fn may_ask(service: u8) -> bool {
     matches!(

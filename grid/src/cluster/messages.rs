@@ -28,11 +28,6 @@ pub(super) const SERVICE_REVOCATIONS: u8 = 27;
 /// Service: how far the sender's disk has come. Builds before that do not answer.
 pub(super) const SERVICE_DISK: u8 = 28;
 
-/// Whether a request of this service belongs here.
-pub(crate) fn is_of_cluster(service: u8) -> bool {
-    (SERVICE_INTRODUCE..=SERVICE_DISK).contains(&service)
-}
-
 /// A node's answer to a guest.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Introduced {

@@ -58,20 +58,17 @@ pub use space::Refusal;
 pub(crate) use deposits::Deposits;
 pub(crate) use disks::Vouchers;
 pub(crate) use founding::Founding;
-pub(crate) use gateways::{
-    Briefing, Gateways, Report, SERVICE_REPORT, is_of_gateways, may_ask, may_follow,
-};
+pub(crate) use gateways::{Briefing, Gateways, Report, SERVICE_REPORT, may_ask, may_follow};
 pub(crate) use keeper::{adopt, keep, peer_specs};
 pub(crate) use leaving::leave;
 pub(crate) use map::NodeInfo;
-pub(crate) use messages::is_of_cluster;
 pub(crate) use news::gather;
 pub(crate) use plan::first_holders;
 #[cfg(test)]
 pub(crate) use plan::found;
 pub(crate) use reconciler::reconcile;
 pub(crate) use revocations::RevocationNews;
-pub(crate) use serving::{serve, serve_gateway, serve_visit};
+pub(crate) use serving::{serve, serve_visit};
 #[cfg(test)]
 pub(crate) use space::MapSpace;
 pub(crate) use standing::Standing;

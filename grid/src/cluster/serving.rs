@@ -32,8 +32,14 @@ const JOIN_WAIT: Duration = Duration::from_secs(5);
 /// How long a gateway's order may take, whatever it says itself.
 const REVOKE_WAIT_MAX: Duration = Duration::from_millis(10_000);
 
-/// Serves a member's request.
-pub(crate) fn serve(members: &Arc<Members>, service: u8, payload: &Bytes, reply: Replier) {
+/// Serves a member's request, or one of those that [`may_ask`](super::may_ask) lets gateways make.
+pub(crate) fn serve(
+    members: &Arc<Members>,
+    from: u64,
+    service: u8,
+    payload: &Bytes,
+    reply: Replier,
+) {
     match service {
         SERVICE_INTRODUCE | SERVICE_JOIN => serve_visit(members, service, payload, reply),
         SERVICE_NEWS => {
@@ -67,7 +73,32 @@ pub(crate) fn serve(members: &Arc<Members>, service: u8, payload: &Bytes, reply:
                 reply_with(reply, &members.standing.disks.hear(&report));
             }
         }
-        _ => {}
+        SERVICE_REPORT => {
+            if let Ok(report) = codec::decode(payload) {
+                reply_with(reply, &brief(members, from, report));
+            }
+        }
+        SERVICE_REVOKE => {
+            spawn_decoded(members, payload, async |members, request: RevokeRequest| {
+                let wait = Duration::from_millis(request.remaining_ms).min(REVOKE_WAIT_MAX);
+                // By this node's clock: a wrong one would let go of what is still to be refused.
+                let now_s = wall_now().as_millis() / 1_000;
+                let command = orders::revocation(&members, request.order, now_s);
+                let decided = execute_meta(&members, &command, monotonic_now() + wait).await;
+                // Anything else gets no answer, and is asked again.
+                if let Ok(Ok(_)) = decided {
+                    reply_with(reply, &());
+                }
+            })
+        }
+        SERVICE_DEPOSIT => members.deposits.take_up(from, payload, reply),
+        SERVICE_KEY => spawn_decoded(members, payload, async |members, request| {
+            // Without a verdict it is asked again.
+            if let Some(verdict) = orders::answer_key(&members, request).await {
+                reply_with(reply, &verdict);
+            }
+        }),
+        _ => tracing::warn!(service, "a peer asked for an unknown service"),
     }
 }
 
@@ -107,44 +138,6 @@ async fn join(members: &Arc<Members>, info: NodeInfo) -> Joined {
             None => Joined::NotNow,
         },
         _ => Joined::NotNow,
-    }
-}
-
-/// Serves what only gateways ask.
-pub(crate) fn serve_gateway(
-    members: &Arc<Members>,
-    from: u64,
-    service: u8,
-    payload: &Bytes,
-    reply: Replier,
-) {
-    match service {
-        SERVICE_REPORT => {
-            if let Ok(report) = codec::decode(payload) {
-                reply_with(reply, &brief(members, from, report));
-            }
-        }
-        SERVICE_REVOKE => {
-            spawn_decoded(members, payload, async |members, request: RevokeRequest| {
-                let wait = Duration::from_millis(request.remaining_ms).min(REVOKE_WAIT_MAX);
-                // By this node's clock: a wrong one would let go of what is still to be refused.
-                let now_s = wall_now().as_millis() / 1_000;
-                let command = orders::revocation(&members, request.order, now_s);
-                let decided = execute_meta(&members, &command, monotonic_now() + wait).await;
-                // Anything else gets no answer, and is asked again.
-                if let Ok(Ok(_)) = decided {
-                    reply_with(reply, &());
-                }
-            })
-        }
-        SERVICE_DEPOSIT => members.deposits.take_up(from, payload, reply),
-        SERVICE_KEY => spawn_decoded(members, payload, async |members, request| {
-            // Without a verdict it is asked again.
-            if let Some(verdict) = orders::answer_key(&members, request).await {
-                reply_with(reply, &verdict);
-            }
-        }),
-        _ => {}
     }
 }
 
