@@ -151,7 +151,8 @@ impl Disks {
     }
 }
 
-#[cfg(all(test, not(feature = "sim")))]
+#[cfg(not(feature = "sim"))]
+#[cfg(test)]
 mod tests {
     use super::*;
 

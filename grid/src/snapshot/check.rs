@@ -74,7 +74,8 @@ impl SnapshotCheck {
     }
 }
 
-#[cfg(all(test, not(feature = "sim")))]
+#[cfg(not(feature = "sim"))]
+#[cfg(test)]
 mod tests {
     use std::io;
 
