@@ -37,47 +37,32 @@ const SETTLE_PERIOD: Duration = Duration::from_secs(1);
 /// Findings that are kept for the status.
 const FINDINGS_MAX: usize = 16;
 
-/// How it works.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct ScrubPolicy {
+/// What it reads, and how fast.
+pub(crate) struct Scrubber {
+    pub(crate) storage: Arc<Storage>,
+    pub(crate) held: Arc<Held>,
     /// How fast files are read; 0 for not at all.
     pub(crate) bytes_per_s: u64,
     /// The pause between two passes.
     pub(crate) interval: Duration,
 }
 
-/// Works until stopped.
-pub(crate) async fn run(
-    storage: Arc<Storage>,
-    held: Arc<Held>,
-    policy: ScrubPolicy,
-    stop: CancellationToken,
-) {
-    if policy.bytes_per_s == 0 {
-        return;
-    }
-    let scrubber = Scrubber {
-        storage,
-        held,
-        policy,
-    };
-    let working = async {
-        tokio::time::sleep(FIRST_PAUSE).await;
-        loop {
-            scrubber.pass().await;
-            scrubber.rest().await;
-        }
-    };
-    let _: Option<()> = stop.run_until_cancelled(working).await;
-}
-
-struct Scrubber {
-    storage: Arc<Storage>,
-    held: Arc<Held>,
-    policy: ScrubPolicy,
-}
-
 impl Scrubber {
+    /// Works until stopped.
+    pub(crate) async fn run(self, stop: CancellationToken) {
+        if self.bytes_per_s == 0 {
+            return;
+        }
+        let working = async {
+            tokio::time::sleep(FIRST_PAUSE).await;
+            loop {
+                self.pass().await;
+                self.rest().await;
+            }
+        };
+        let _: Option<()> = stop.run_until_cancelled(working).await;
+    }
+
     async fn pass(&self) {
         for target in self.storage.wal.scrub_targets() {
             self.check_segment(target).await;
@@ -93,7 +78,7 @@ impl Scrubber {
 
     /// Waits for the next pass.
     async fn rest(&self) {
-        let mut left = self.policy.interval;
+        let mut left = self.interval;
         while !left.is_zero() {
             let nap = left.min(SETTLE_PERIOD);
             platform::pause(nap).await;
@@ -105,7 +90,7 @@ impl Scrubber {
     /// Counts what was read and waits as long as it may take.
     async fn pace(&self, bytes: u64) {
         self.storage.scrub.lock().checked_bytes += bytes;
-        let share = bytes as f64 / self.policy.bytes_per_s as f64;
+        let share = bytes as f64 / self.bytes_per_s as f64;
         tokio::time::sleep(Duration::from_secs_f64(share)).await;
     }
 

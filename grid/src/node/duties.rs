@@ -15,7 +15,7 @@ use crate::disk_guard;
 use crate::divergence;
 use crate::members::Members;
 use crate::retention::{self, RetentionPolicy};
-use crate::scrubber::{self, ScrubPolicy};
+use crate::scrubber::Scrubber;
 use crate::succession;
 use crate::wal::RoomLevel;
 
@@ -48,12 +48,13 @@ pub(super) fn begin(members: &Arc<Members>, keep_for_pump: bool, level: RoomLeve
     tasks.spawn(retention::run(Arc::clone(members), policy, stop.clone()));
     tasks.spawn(stop_with_log(Arc::clone(members), stop.clone()));
     tasks.spawn(disk_guard::run(client(), level, stop.clone()));
-    let scrub = ScrubPolicy {
+    let scrubber = Scrubber {
+        storage: Arc::clone(&members.storage),
+        held: held(),
         bytes_per_s: settings.scrub_bytes_per_s,
         interval: Duration::from_secs(settings.scrub_interval_s),
     };
-    let storage = Arc::clone(&members.storage);
-    tasks.spawn(scrubber::run(storage, held(), scrub, stop.clone()));
+    tasks.spawn(scrubber.run(stop.clone()));
     if settings.balance_leaders {
         tasks.spawn(balancer::run(client(), stop.clone()));
     }
