@@ -2,6 +2,9 @@
 //!
 //! At a start it brings itself up to the committed position before openraft begins: openraft would do
 //! it too, but on a thread that serves other groups, and one group after another.
+//!
+//! What cannot be is an error here, which ends the group and with it the node: an entry out of order (the partition
+//! sees that) or of an earlier term, a snapshot that leads back or does not stand where it says.
 
 use std::io;
 use std::path::PathBuf;
@@ -87,7 +90,13 @@ impl StateMachine {
     }
 
     fn apply_entry(&mut self, entry: Entry) -> io::Result<ApplyReply> {
-        let index = entry.log_id.index;
+        let LogId { leader_id, index } = entry.log_id;
+        if let Some(last) = self.last_applied.filter(|last| leader_id < last.leader_id) {
+            let (term, before) = (*leader_id, *last.leader_id);
+            return Err(self.stop(format!(
+                "entry {index} of term {term} follows term {before}"
+            )));
+        }
         let reply = match entry.payload {
             EntryPayload::Normal(bytes) => {
                 if let Some(kept) = self.replica.awaited_moment().passed_by(&bytes.0) {
@@ -193,8 +202,16 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     ) -> Result<(), io::Error> {
         let snapshots = self.snapshots.clone();
         let position = SnapshotPosition(meta.clone());
+        let index = position.index();
+        if let Some(last) = self.last_applied.filter(|last| index < last.index) {
+            let applied = last.index;
+            return Err(self.stop(format!(
+                "a snapshot at entry {index} came after entry {applied}"
+            )));
+        }
         let (state, position) = platform::blocking(move || {
             let (state, _) = snapshots.read(&snapshot)?;
+            check_position(&position, state.applied_index())?;
             snapshots.adopt(&snapshot, &position)?;
             Ok::<(Box<dyn Partition>, SnapshotPosition), io::Error>((state, position))
         })
@@ -220,6 +237,16 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 }
 
+/// Before a snapshot is kept: it takes the place of older ones and of the log, and every start would fail on it.
+fn check_position(position: &SnapshotPosition, applied: u64) -> io::Result<()> {
+    let index = position.index();
+    if index == applied {
+        return Ok(());
+    }
+    let seen = format!("a snapshot at entry {index} holds the state after entry {applied}");
+    Err(io::Error::other(seen))
+}
+
 /// Writes one view to a file, on a thread that gives way to all others.
 pub(crate) struct Builder {
     view: Option<(Box<dyn View>, ReplayMark)>,
@@ -238,6 +265,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
             .take()
             .ok_or_else(|| io::Error::other("a builder builds once"))?;
         let position = SnapshotPosition(self.meta.clone());
+        check_position(&position, view.applied_index())?;
         let snapshots = self.snapshots.clone();
         let written = platform::in_background(move || snapshots.write(&*view, &position)).await;
         self.ended.send_modify(|ended| *ended += 1);
@@ -274,5 +302,81 @@ impl Builder {
                 },
             },
         }
+    }
+}
+
+#[cfg(not(feature = "sim"))]
+#[cfg(test)]
+mod tests {
+    use grid_core::Space;
+
+    use super::*;
+    use crate::cluster::{META, MapSpace};
+
+    fn blank(term: u64, index: u64) -> Entry {
+        Entry {
+            log_id: LogId {
+                leader_id: LeaderTerm::new(term),
+                index,
+            },
+            payload: EntryPayload::Blank,
+        }
+    }
+
+    /// One that has applied entries of term 2 up to an index.
+    fn machine_at(last: u64) -> (StateMachine, tempfile::TempDir) {
+        let (kind, directory) = (MapSpace::kind(), tempfile::tempdir().unwrap());
+        let snapshots = SnapshotStore::open(directory.path().to_owned(), 7, META, kind).unwrap();
+        let replica = Arc::new(ReplicaState::new(kind.begin(META), 1 << 10));
+        let mut machine = StateMachine::new(replica, snapshots, None);
+        for index in 0..=last {
+            machine.apply_entry(blank(2, index)).unwrap();
+        }
+        (machine, directory)
+    }
+
+    #[test]
+    fn an_entry_after_a_gap_or_of_an_earlier_term_stops_the_replica() {
+        for (entry, seen) in [
+            (blank(2, 5), "entry 5 does not follow entry 3"),
+            (blank(1, 4), "entry 4 of term 1 follows term 2"),
+        ] {
+            let (mut machine, _directory) = machine_at(3);
+            assert!(machine.apply_entry(entry).is_err());
+            assert_eq!(machine.replica.fault().as_deref(), Some(seen));
+        }
+    }
+
+    #[tokio::test]
+    async fn a_snapshot_is_installed_only_ahead_and_where_it_says() {
+        let (sender, _directory) = machine_at(5);
+        let sent = sender.builder().build_snapshot().await.unwrap();
+        let mut elsewhere = sent.meta.clone();
+        elsewhere.last_log_id = Some(blank(2, 9).log_id);
+        for (applied, meta, seen) in [
+            (6, &sent.meta, "a snapshot at entry 5 came after entry 6"),
+            (
+                3,
+                &elsewhere,
+                "a snapshot at entry 9 holds the state after entry 5",
+            ),
+        ] {
+            let (mut machine, _directory) = machine_at(applied);
+            let installed = machine.install_snapshot(meta, sent.snapshot.clone()).await;
+            assert_eq!(installed.unwrap_err().to_string(), seen);
+            assert_eq!(machine.snapshots.newest_index(), None);
+        }
+        let (mut machine, _directory) = machine_at(3);
+        let installing = machine.install_snapshot(&sent.meta, sent.snapshot);
+        installing.await.unwrap();
+        machine.apply_entry(blank(3, 6)).unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_state_is_not_written_under_another_position() {
+        let (machine, _directory) = machine_at(3);
+        machine.replica.apply_blank(4).unwrap();
+        assert!(machine.builder().build_snapshot().await.is_err());
+        assert_eq!(machine.snapshots.newest_index(), None);
     }
 }
