@@ -241,10 +241,8 @@ pub(crate) fn answer(members: &Members, request: &HashesRequest) -> HashesReply 
         .iter()
         .take(PARTITIONS_MAX as usize)
         .map(|(partition, indexes)| {
-            let member = members
-                .held
-                .get(*partition)
-                .filter(|member| !member.replica.has_diverged());
+            let member = members.held.get(*partition);
+            let member = member.filter(|member| !member.replica.has_diverged());
             indexes
                 .iter()
                 .take(INDEXES_MAX)

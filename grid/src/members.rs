@@ -70,6 +70,7 @@ impl Members {
 
     /// What this node says of itself.
     pub(crate) fn status(&self) -> NodeStatus {
+        let replicas = self.held.replicas();
         NodeStatus {
             node_id: self.node,
             grid_id: format!("{:032x}", self.grid_id),
@@ -91,12 +92,7 @@ impl Members {
                 .iter()
                 .map(|(name, say)| ((*name).to_owned(), say()))
                 .collect(),
-            replicas: self
-                .held
-                .replicas()
-                .iter()
-                .map(|(_, member)| member.status())
-                .collect(),
+            replicas: replicas.iter().map(|(_, held)| held.status()).collect(),
             unreachable: self.transport.unreachable(),
             encrypted: self.transport.is_encrypted(),
             refused_connections: self.transport.refused_counts(),

@@ -307,7 +307,7 @@ impl ReplicaState {
             return;
         }
         let (index, hash) = self.read(|state| (state.applied_index(), state.hash()));
-        crate::platform::simulated::observe(self.partition, index, hash, entry);
+        platform::simulated::observe(self.partition, index, hash, entry);
     }
 
     fn publish(&self, index: u64, due: Due) {

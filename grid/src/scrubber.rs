@@ -196,13 +196,9 @@ impl Scrubber {
 
     /// Files of the log; and those of snapshots that are gone with nothing in their place.
     fn needed_files(&self) -> Vec<String> {
-        let mut needed: Vec<String> = self
-            .storage
-            .wal
-            .scrub_targets()
-            .iter()
-            .map(|target| target.path().display().to_string())
-            .collect();
+        let segments = self.storage.wal.scrub_targets().into_iter();
+        let paths = segments.map(|target| target.path().display().to_string());
+        let mut needed: Vec<String> = paths.collect();
         for (_, member) in self.held.all() {
             needed.extend(member.snapshots.missed());
         }

@@ -118,10 +118,8 @@ pub(crate) async fn adopt(
         members.standing.leaving.want();
     }
     if are_open {
-        members
-            .standing
-            .adopted_epoch
-            .store(map.epoch, Ordering::Relaxed);
+        let adopted = &members.standing.adopted_epoch;
+        adopted.store(map.epoch, Ordering::Relaxed);
     }
     Ok(are_open)
 }

@@ -65,7 +65,8 @@ pub(crate) fn serve(
         }),
         SERVICE_REVOCATIONS => {
             if let Ok(serial) = codec::decode::<u64>(payload) {
-                reply_with(reply, &members.revocations.borrow().since(serial));
+                let news = members.revocations.borrow().since(serial);
+                reply_with(reply, &news);
             }
         }
         SERVICE_DISK => {
@@ -148,10 +149,11 @@ fn brief(members: &Members, from: u64, report: Report) -> Briefing {
         version: report.version,
     };
     members.gateways.note(entry, monotonic_now());
+    let revocations = members.revocations.borrow().since(report.revocations);
     Briefing {
         grid_id: members.grid_id,
         news: news(members, report.epoch),
-        revocations: members.revocations.borrow().since(report.revocations),
+        revocations,
         gateways: members.gateways.present(),
     }
 }
