@@ -89,7 +89,7 @@ pub(crate) async fn hand_to(member: &Member, own: NodeId, to: NodeId) -> bool {
     is_led
 }
 
-/// Gives everything away, see [`crate::GridNode::hand_over`].
+/// Gives everything away, see [`crate::RunningNode::hand_over`].
 pub(crate) async fn drain(members: &Members, deadline: Instant) -> Handover {
     members.standing.begin_draining();
     for (_, held) in members.held.all() {
