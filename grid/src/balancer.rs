@@ -5,8 +5,6 @@
 //! when it is its own; so two nodes rarely move something at once, and when they do, the next plan is
 //! made from what came of it.
 
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
@@ -15,7 +13,7 @@ use crate::balance::{self, View};
 use crate::client::NodeClient;
 use crate::handover;
 use crate::members::Members;
-use crate::node::NodeId;
+use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
 
 /// How often it looks.
@@ -26,17 +24,14 @@ const REST_MIN: Duration = Duration::from_secs(8);
 const ASK_WAIT: Duration = Duration::from_millis(1_000);
 
 /// Works until stopped.
-pub(crate) async fn run(client: NodeClient, members: Arc<Members>, stop: CancellationToken) {
+pub(crate) async fn run(client: NodeClient, stop: CancellationToken) {
+    let members = &*client.members;
     let mut rest: Option<(Vec<NodeId>, Instant)> = None;
-    loop {
-        tokio::select! {
-            () = stop.cancelled() => return,
-            () = platform::pause(PERIOD) => {}
-        }
-        if members.draining.load(Ordering::SeqCst) {
+    while platform::goes_on_after(PERIOD, &stop).await {
+        if members.standing.is_draining() {
             return;
         }
-        if !leads_much(&members) {
+        if !leads_much(members) {
             rest = None;
             continue;
         }
@@ -60,7 +55,7 @@ pub(crate) async fn run(client: NodeClient, members: Arc<Members>, stop: Cancell
             _ => monotonic_now(),
         };
         rest = Some((present, since));
-        if monotonic_now().saturating_duration_since(since) < REST_MIN {
+        if platform::since(since) < REST_MIN {
             continue;
         }
         let Some(step) = balance::plan(&view).first().copied() else {
@@ -77,9 +72,9 @@ pub(crate) async fn run(client: NodeClient, members: Arc<Members>, stop: Cancell
             rest = None;
             continue;
         }
-        if let Some(member) = members.get(step.partition)
+        if let Some(member) = members.held.get(step.partition)
             && member.leadership.borrow().is_local
-            && handover::candidates(&members, &member).contains(&step.to)
+            && handover::candidates(members, &member).contains(&step.to)
         {
             // A failed one is followed by an election, after which everything is looked at anew.
             if !handover::hand_to(&member, members.node, step.to).await {

@@ -9,7 +9,7 @@
 //! What is lost on the way is brought again; the state alone says what has arrived.
 //!
 //! What it deliberately does not do: look into letters, or decide anything. Errands are carried out elsewhere (see
-//! [`NodeClient::errands`](crate::NodeClient::errands)).
+//! [`NodeClient::errands_after`](crate::NodeClient::errands_after)).
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -21,14 +21,12 @@ use grid_core::courier::letters::{
     Mark, PARCEL_BYTES_MAX, PARCEL_LETTERS_MAX, Parcel, Receipt, SentLetter,
 };
 use grid_core::{Delivery, PartitionId, SlotLayout, Timestamp};
-use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
 use crate::client::NodeClient;
-use crate::clock::GridClock;
-use crate::members::{Member, Members};
+use crate::member::Member;
 use crate::platform::{self, monotonic_now};
-use crate::raft::ProposalError;
+use crate::service::wire::Told;
 
 /// The pause before a parcel is brought again that did not arrive.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
@@ -38,24 +36,10 @@ const RECEIPTS_WAIT: Duration = Duration::from_millis(20);
 const RECEIPT_TRIES_MAX: u32 = 8;
 /// Letters that are read at a time.
 const READ_MAX: usize = 4_096;
-/// How long one attempt to bring a parcel may take.
-pub(crate) const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// What a partition says when it was brought a parcel.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Told {
-    /// Up to where it has taken letters of that sender.
-    pub(crate) mark: Mark,
-    /// How many answers it has sent back in all.
-    pub(crate) answers: u64,
-    /// The time of its newest entry.
-    pub(crate) at: Timestamp,
-}
 
 /// Works for all partitions until stopped.
-pub(crate) async fn run(members: Arc<Members>, stop: CancellationToken) {
-    let client = NodeClient::new(Arc::clone(&members));
-    let partitions = members.layout.iter();
+pub(crate) async fn run(client: NodeClient, stop: CancellationToken) {
+    let partitions = client.layout().iter();
     let all = partitions.map(|partition| follow(client.clone(), partition));
     stop.run_until_cancelled(futures_util::future::join_all(all))
         .await;
@@ -72,7 +56,7 @@ async fn follow(client: NodeClient, partition: PartitionId) {
         .is_ok()
     {
         let term = leadership.borrow().term;
-        if let Some(member) = client.members.get(partition) {
+        if let Some(member) = client.members.held.get(partition) {
             let mut deposed = leadership.clone();
             let deposed = deposed.wait_for(|present| !present.is_local || present.term != term);
             let round = Box::pin(Round::new(client.clone(), member).run());
@@ -321,11 +305,11 @@ impl Round {
         let clock = &self.client.members.opener.clock;
         let latest = self.receipts.values().map(|(_, at, _)| *at).max();
         if let Some(at) = latest {
-            reach(clock, at).await;
+            clock.reach(at).await;
         }
         for (receipt, _, tries) in self.receipts.values_mut() {
             let delivery = Delivery::Receipt(*receipt);
-            if self.member.submit_delivery(delivery, |_| ()).is_err() {
+            if self.member.submit_delivery(delivery).is_err() {
                 return;
             }
             *tries += 1;
@@ -337,45 +321,6 @@ async fn until(wake: Option<Instant>) {
     match wake {
         Some(at) => tokio::time::sleep_until(at.into()).await,
         None => std::future::pending().await,
-    }
-}
-
-/// Waits until the grid's time has come to a moment.
-pub(crate) async fn reach(clock: &GridClock, at: Timestamp) {
-    loop {
-        clock.known().await;
-        let left_ms = at.millis_since(clock.now().unwrap_or_default());
-        if left_ms == 0 {
-            return;
-        }
-        tokio::time::sleep(Duration::from_millis(left_ms.min(1_000))).await;
-    }
-}
-
-impl Member {
-    /// Has a parcel applied here, if this replica leads, and says what has been taken.
-    pub(crate) async fn take_parcel(
-        &self,
-        clock: &GridClock,
-        parcel: Parcel,
-    ) -> Result<Told, ProposalError> {
-        let from = parcel.from;
-        let latest = parcel.letters.iter().map(|sent| sent.at).max();
-        reach(clock, latest.unwrap_or_default()).await;
-        let (sender, receiver) = tokio::sync::oneshot::channel();
-        self.submit_delivery(Delivery::Parcel(parcel), move |decided| {
-            // Whoever brought it may have stopped waiting.
-            let _ = sender.send(decided);
-        })?;
-        receiver.await.map_err(|_| ProposalError::Unknown)??;
-        Ok(self.replica.read(|state| {
-            let taken = state.post().letters().taken(from);
-            Told {
-                mark: taken.mark,
-                answers: taken.answers,
-                at: state.clock(),
-            }
-        }))
     }
 }
 

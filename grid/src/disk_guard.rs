@@ -16,20 +16,19 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
 use crate::client::NodeClient;
-use crate::disk;
 use crate::fitness::{self, SlowJudge};
 use crate::handover;
-use crate::members::{Member, Members};
-use crate::node::NodeId;
+use crate::member::Member;
+use crate::members::Members;
+use crate::node_id::NodeId;
 use crate::platform::{self, fs, monotonic_now};
 use crate::status::{DiskTrouble, NodeStatus};
+use crate::storage::Storage;
 use crate::wal::RoomLevel;
 
 /// How often it looks.
@@ -41,18 +40,9 @@ const SHORT_LOOKS_MAX: u32 = 3;
 /// What is written to see how long a sync takes.
 const PROBE_BYTES: usize = 4_096;
 
-/// The bounds it goes by.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct GuardPolicy {
-    /// With less free, room is low.
-    pub(crate) reserve_bytes: u64,
-    /// Slower syncs are suspicious; 0 for none.
-    pub(crate) slow_sync_ms: u64,
-}
-
 /// Looks at the room and tells the log.
-pub(crate) fn look_at_room(members: &Members, before: RoomLevel, reserve: u64) -> RoomLevel {
-    let room = disk::room(members.directory.path());
+pub(crate) fn look_at_room(storage: &Storage, before: RoomLevel, reserve: u64) -> RoomLevel {
+    let room = fs::room(storage.directory.path());
     let level = fitness::room_level(before, room, reserve);
     if level != before {
         let free_bytes = room.map_or(0, |room| room.free_bytes);
@@ -63,7 +53,7 @@ pub(crate) fn look_at_room(members: &Members, before: RoomLevel, reserve: u64) -
             "the room on the disk has changed"
         );
     }
-    members.wal.set_disk_room(level);
+    storage.wal.set_disk_room(level);
     level
 }
 
@@ -74,39 +64,30 @@ fn probe(directory: &Path) -> Option<u64> {
     file.write_all(&[1; PROBE_BYTES]).ok()?;
     let started = monotonic_now();
     file.sync_data().ok()?;
-    let took = monotonic_now().saturating_duration_since(started);
+    let took = platform::since(started);
     // It is made anew each time.
     let _ = fs::remove_file(&path);
     u64::try_from(took.as_micros()).ok()
 }
 
 /// Works until stopped.
-pub(crate) async fn run(
-    client: NodeClient,
-    members: Arc<Members>,
-    policy: GuardPolicy,
-    mut level: RoomLevel,
-    stop: CancellationToken,
-) {
+pub(crate) async fn run(client: NodeClient, mut level: RoomLevel, stop: CancellationToken) {
+    let members = &*client.members;
+    let settings = &members.opener.settings;
     let mut short_looks = 0;
-    let mut judge = SlowJudge::new(policy.slow_sync_ms);
-    loop {
-        tokio::select! {
-            biased;
-            () = stop.cancelled() => return,
-            () = platform::pause(PERIOD) => {}
-        }
-        level = look_at_room(&members, level, policy.reserve_bytes);
-        let (own_us, others) = look_at_syncs(&client, &members, &mut judge).await;
+    let mut judge = SlowJudge::new(settings.slow_sync_ms);
+    while platform::goes_on_after(PERIOD, &stop).await {
+        level = look_at_room(&members.storage, level, settings.disk_reserve_bytes);
+        let (own_us, others) = look_at_syncs(&client, &mut judge).await;
         // A segment that is being made is no trouble, one that cannot be made is.
-        let is_short = members.wal.room() > RoomLevel::Plenty;
+        let is_short = members.storage.wal.room() > RoomLevel::Plenty;
         short_looks = if is_short { short_looks + 1 } else { 0 };
         let trouble = if level > RoomLevel::Plenty || short_looks > SHORT_LOOKS_MAX {
             Some(DiskTrouble::Full)
         } else {
             judge.is_slow().then_some(DiskTrouble::Slow)
         };
-        let before = std::mem::replace(&mut *members.disk_trouble.lock(), trouble);
+        let before = std::mem::replace(&mut *members.storage.trouble.lock(), trouble);
         if before != trouble {
             tracing::warn!(
                 ?trouble,
@@ -115,31 +96,31 @@ pub(crate) async fn run(
             );
         }
         let Some(trouble) = trouble else { continue };
-        if members.draining.load(Ordering::SeqCst) || !leads_any(&members) {
+        if members.standing.is_draining() || !leads_any(members) {
             continue;
         }
         let others = match others {
             Some(others) => others,
-            None => ask(&client, members.node).await,
+            None => ask(&client).await,
         };
         let fit: Vec<NodeId> = others
             .iter()
             .filter(|other| fitness::is_better(other, trouble, own_us.unwrap_or(0)))
             .map(|other| other.node_id)
             .collect();
-        give_away(&members, &fit).await;
+        give_away(members, &fit).await;
     }
 }
 
 /// Judges the syncs; asks the other nodes only where that matters.
 async fn look_at_syncs(
     client: &NodeClient,
-    members: &Members,
     judge: &mut SlowJudge,
 ) -> (Option<u64>, Option<Vec<NodeStatus>>) {
-    let mut own_us = members.wal.stats().usual_sync_us;
+    let members = &client.members;
+    let mut own_us = members.storage.wal.stats().usual_sync_us;
     if judge.is_slow() && own_us.is_none() {
-        let directory = members.directory.path().to_owned();
+        let directory = members.storage.directory.path().to_owned();
         own_us = platform::blocking(move || probe(&directory))
             .await
             .ok()
@@ -149,7 +130,7 @@ async fn look_at_syncs(
         judge.look(own_us, false);
         return (own_us, None);
     }
-    let others = ask(client, members.node).await;
+    let others = ask(client).await;
     judge.look(
         own_us,
         fitness::any_much_faster(&others, own_us.unwrap_or(0)),
@@ -157,14 +138,15 @@ async fn look_at_syncs(
     (own_us, Some(others))
 }
 
-async fn ask(client: &NodeClient, own: NodeId) -> Vec<NodeStatus> {
+async fn ask(client: &NodeClient) -> Vec<NodeStatus> {
+    let own = client.node_id();
     let answers = client.cluster_status(monotonic_now() + ASK_WAIT).await;
     let others = answers.into_iter().filter(|report| report.node_id != own);
     others.filter_map(|report| report.status).collect()
 }
 
 fn leads_any(members: &Members) -> bool {
-    let held = members.all_held();
+    let held = members.held.all();
     held.iter()
         .any(|(_, held)| held.leadership.borrow().is_local)
 }
@@ -173,7 +155,7 @@ fn leads_any(members: &Members) -> bool {
 /// taken, to look at everything anew.
 async fn give_away(members: &Members, fit: &[NodeId]) {
     let mut leads = handover::leads(members);
-    for (_, member) in members.replicas() {
+    for (_, member) in members.held.replicas() {
         let Some(to) = receiver(members, &member, fit, &leads) else {
             continue;
         };
@@ -182,7 +164,7 @@ async fn give_away(members: &Members, fit: &[NodeId]) {
         }
         *leads.entry(to).or_insert(0) += 1;
     }
-    if let Some(meta) = members.meta()
+    if let Some(meta) = members.held.meta()
         && let Some(to) = receiver(members, &meta, fit, &leads)
     {
         give(members, &meta, to).await;

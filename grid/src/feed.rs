@@ -23,7 +23,6 @@ use tokio::sync::watch;
 
 use crate::raft::Group;
 use crate::replica::{Recent, ReplicaState, resume_after};
-use crate::service::FeedMessage;
 use crate::snapshot::SnapshotStore;
 use crate::transport::{StreamReceiver, StreamSender};
 
@@ -80,7 +79,10 @@ impl From<Reach> for ReplayPace {
     }
 }
 
-/// The same for whoever does not know the space.
+/// One message of a feed stream.
+pub(crate) type FeedMessage<C> = Result<(Vec<ChangeBatch<C>>, u64), FeedError>;
+
+/// A [`FeedSlice`] for whoever does not know the space.
 pub(crate) enum Slice {
     /// Of this node's replica.
     Here {
@@ -101,7 +103,8 @@ pub(crate) struct FeedSource {
     pub(crate) pace: ReplayPace,
 }
 
-enum Place {
+/// Where a reader gets its changes from.
+enum Origin {
     Local {
         source: FeedSource,
         applied: watch::Receiver<u64>,
@@ -200,7 +203,7 @@ impl<S: Space> Feed<S> {
 
 /// Finds the changes of one partition, whatever its space.
 pub(crate) struct Reader {
-    place: Place,
+    origin: Origin,
     cursor: Cursor,
     /// The cursor is not known yet: the peer says it with the first slice.
     unplaced: bool,
@@ -214,7 +217,7 @@ impl Reader {
         let present = *applied.borrow();
         let cursor = from.unwrap_or(Cursor::after_entry(partition, present));
         Self {
-            place: Place::Local {
+            origin: Origin::Local {
                 source,
                 applied,
                 replaying: Replaying::No,
@@ -231,7 +234,7 @@ impl Reader {
         from: Option<Cursor>,
     ) -> Self {
         Self {
-            place: Place::Remote {
+            origin: Origin::Remote {
                 sender,
                 receiver,
                 owes: false,
@@ -244,7 +247,7 @@ impl Reader {
     /// A reader that finds no replica.
     pub(crate) fn nowhere(partition: PartitionId, from: Option<Cursor>) -> Self {
         Self {
-            place: Place::Nowhere,
+            origin: Origin::Nowhere,
             cursor: from.unwrap_or(Cursor::after_entry(partition, 0)),
             unplaced: from.is_none(),
         }
@@ -265,18 +268,18 @@ impl Reader {
     pub(crate) fn next(&mut self) -> BoxFuture<'_, Result<Slice, FeedError>> {
         let after = resume_after(self.cursor);
         Box::pin(async move {
-            match &mut self.place {
-                Place::Local {
+            match &mut self.origin {
+                Origin::Local {
                     source,
                     applied,
                     replaying,
                 } => next_local(source, applied, replaying, after).await,
-                Place::Remote {
+                Origin::Remote {
                     sender,
                     receiver,
                     owes,
                 } => next_remote(sender, receiver, owes).await,
-                Place::Nowhere => Err(FeedError::Stopped),
+                Origin::Nowhere => Err(FeedError::Stopped),
             }
         })
     }

@@ -16,14 +16,14 @@ pub(crate) fn publish(members: &Members) {
     for replica in &status.replicas {
         publish_replica(replica);
     }
-    for (partition, member) in members.replicas() {
+    for (partition, member) in members.held.replicas() {
         gauge!("grid_proposal_queue_bytes", "partition" => partition.to_string())
             .set(member.admission.waiting_bytes() as f64);
     }
     if let Some(map) = members.present_map() {
         gauge!("grid_cluster_map_epoch").set(map.epoch as f64);
     }
-    let moving_for = members.reconciling.lock().moving_for();
+    let moving_for = members.standing.reconciling.lock().moving_for();
     gauge!("grid_moving_seconds").set(moving_for.as_secs_f64());
 }
 

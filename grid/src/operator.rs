@@ -5,23 +5,25 @@ use std::time::{Duration, Instant};
 use async_recursion::async_recursion as boxed;
 use grid_core::{PartitionId, Timestamp, codec};
 use serde::de::DeserializeOwned;
+use tokio::sync::mpsc;
 
 use crate::client::NodeClient;
+use crate::clock::GridClock;
+use crate::cluster::Deposit;
 use crate::error::{GridError, OperationError};
 use crate::gauges;
 use crate::health::{self, GridHealth};
-use crate::members::{Member, remaining};
-use crate::moment;
-use crate::node::NodeId;
-use crate::platform::{self, monotonic_now, wall_now, whole_ms};
+use crate::member::Member;
+use crate::node_id::NodeId;
+use crate::platform::{self, monotonic_now, remaining, wall_now, whole_ms};
 use crate::rebuild::{self, Rebuilt};
-use crate::service::{
-    DigestReply, SERVICE_DIGEST, SERVICE_REBUILD, SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT,
-};
+use crate::service::wire::{DigestReply, SERVICE_DIGEST, SERVICE_REBUILD, SERVICE_TAKE_SNAPSHOT};
 use crate::status::{NodeReport, NodeStatus, ReplicaDigest};
 
 /// How long a node may take to say how it is. One that takes longer is not well.
 const STATUS_WAIT: Duration = Duration::from_millis(2_000);
+/// How long the log of a partition may take to pass a moment that has come, and the snapshots of a node to be written.
+const KEPT_WAIT: Duration = Duration::from_secs(3_600);
 
 impl NodeClient {
     /// This node's state.
@@ -40,10 +42,16 @@ impl NodeClient {
         self.members.attached.write().insert(name, Box::new(say));
     }
 
+    /// What gateways deposit with this node from now on; whoever took that before gets no more.
+    #[must_use]
+    pub fn deposits(&self) -> mpsc::Receiver<Deposit> {
+        self.members.deposits.take_over()
+    }
+
     /// The index of the last entry that this node's replica of a partition has applied.
     #[must_use]
     pub fn applied_index(&self, partition: PartitionId) -> Option<u64> {
-        let member = self.members.get(partition)?;
+        let member = self.replica(partition)?;
         Some(member.replica.read(|state| state.applied_index()))
     }
 
@@ -51,26 +59,19 @@ impl NodeClient {
     /// knows.
     #[must_use]
     pub fn pumped_index(&self, partition: PartitionId) -> Option<u64> {
-        let member = self.members.get(partition)?;
+        let member = self.replica(partition)?;
         Some(member.replica.read(|state| state.pumped_index()))
     }
 
     /// About how many bytes this node's log of a partition holds after an index.
     #[must_use]
     pub fn log_bytes_after(&self, partition: PartitionId, index: u64) -> u64 {
-        self.members.wal.bytes_after(partition.0, index)
+        self.members.storage.wal.bytes_after(partition.0, index)
     }
 
     /// Sets this node's gauges to what they are now; to be called before the metrics are read.
     pub fn publish_gauges(&self) {
         gauges::publish(&self.members);
-    }
-
-    /// One node's state; `None` if it does not answer before the deadline.
-    pub(crate) async fn node_status(&self, node: NodeId, deadline: Instant) -> Option<NodeStatus> {
-        let wait = remaining(deadline);
-        let reply = self.members.request(node, SERVICE_STATUS, Vec::new(), wait);
-        serde_json::from_slice(&reply.await.ok()?).ok()
     }
 
     /// Every node's state, asked at once; a node has two seconds, or until the deadline.
@@ -87,8 +88,8 @@ impl NodeClient {
                 };
             }
             let (asked_at, started) = (wall_now().as_millis(), monotonic_now());
-            let status = self.node_status(node_id, started + wait).await;
-            let round_trip = whole_ms(monotonic_now().saturating_duration_since(started));
+            let status = self.members.status_of(node_id, wait).await;
+            let round_trip = whole_ms(platform::since(started));
             let here_ms = asked_at.saturating_add(round_trip / 2);
             NodeReport {
                 node_id,
@@ -117,7 +118,7 @@ impl NodeClient {
         let holders = self.members.holders(partition);
         let asking = holders.into_iter().map(|node_id| async move {
             let reply = if node_id == self.members.node {
-                match self.members.get(partition) {
+                match self.replica(partition) {
                     Some(member) => digest_of(&member).await,
                     None => None,
                 }
@@ -183,7 +184,7 @@ impl NodeClient {
                 .order(node, SERVICE_TAKE_SNAPSHOT, partition, deadline)
                 .await;
         }
-        let member = self.members.get(partition);
+        let member = self.replica(partition);
         rebuild::take_snapshot(&*member.ok_or(OperationError::NotHeld)?).await
     }
 
@@ -191,7 +192,7 @@ impl NodeClient {
     /// once a newer one is there, so open it at once.
     #[must_use]
     pub fn newest_snapshot(&self, partition: PartitionId) -> Option<(u64, std::path::PathBuf)> {
-        let member = self.members.get(partition)?;
+        let member = self.replica(partition)?;
         if member.replica.has_diverged() {
             return None;
         }
@@ -210,8 +211,8 @@ impl NodeClient {
         partition: PartitionId,
         at: Timestamp,
     ) -> Result<(u64, std::path::PathBuf), OperationError> {
-        let member = self.members.get(partition).ok_or(OperationError::NotHeld)?;
-        let index = moment::keep(&member, &self.members.opener.clock, at).await?;
+        let member = self.replica(partition).ok_or(OperationError::NotHeld)?;
+        let index = keep_moment(&member, &self.members.opener.clock, at).await?;
         let kept = member.snapshots.oldest_from(index);
         let kept = kept.filter(|(position, _)| position.index() == index);
         let (_, file) = kept.ok_or_else(|| {
@@ -266,4 +267,35 @@ pub(crate) async fn digest_of(member: &Member) -> Option<DigestReply> {
 fn ahead_ms(there_ms: u64, here_ms: u64) -> i64 {
     let difference = i128::from(there_ms) - i128::from(here_ms);
     i64::try_from(difference).unwrap_or(if difference < 0 { i64::MIN } else { i64::MAX })
+}
+
+/// Keeps a snapshot of a moment that has yet to come, on the partition's leader, and returns its index.
+///
+/// # Errors
+/// See [`OperationError`].
+async fn keep_moment(
+    member: &Member,
+    clock: &GridClock,
+    at: Timestamp,
+) -> Result<u64, OperationError> {
+    if member.replica.has_diverged() {
+        return Err(OperationError::Diverged);
+    }
+    let kept = member.replica.awaited_moment().expect(at);
+    if member.replica.read(|state| state.clock()) > at {
+        let text = "the partition's log has passed that moment: choose a later one";
+        return Err(OperationError::Failed(text.to_owned()));
+    }
+    clock
+        .reach(Timestamp::from_millis(at.as_millis() + 1))
+        .await;
+    // An idle partition has no entry of its own that passes it.
+    let decided = member.submit_pumped(0).ok_or(OperationError::Busy)?;
+    match decided.await {
+        Ok(Ok(())) => {}
+        Ok(Err(_)) | Err(_) => return Err(OperationError::NoLeader),
+    }
+    let kept = tokio::time::timeout(KEPT_WAIT, kept).await;
+    kept.map_err(|_| OperationError::TimedOut)?
+        .map_err(|_| OperationError::Failed("the snapshot could not be written".to_owned()))
 }

@@ -15,10 +15,12 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
-use crate::client::Leadership;
-use crate::cluster::{ClusterMap, Gateways, META, Revocations};
-use crate::node::NodeId;
+use crate::cluster::{ClusterMap, Gateways, META, RevocationNews, Revocations};
+use crate::leadership::Leadership;
+use crate::node_id::NodeId;
+use crate::service::wire::SERVICE_STATUS;
 use crate::smoothed_delay::SmoothedDelay;
+use crate::status::NodeStatus;
 use crate::transport::{Lane, Transport, TransportError};
 
 /// See the module.
@@ -125,6 +127,12 @@ impl Outlook {
         });
     }
 
+    /// Takes up what this node's own replica, or another node, says.
+    pub(crate) fn learn_revocations(&self, news: RevocationNews) {
+        self.revocations
+            .send_if_modified(|known| Arc::make_mut(known).learn(news));
+    }
+
     /// Asks a node something, for at most `wait`.
     ///
     /// # Errors
@@ -141,7 +149,13 @@ impl Outlook {
             .await
     }
 
-    /// The same in the codec's terms; `None` when the node does not answer in time, or not in them.
+    /// One node's state; `None` if it does not answer in time.
+    pub(crate) async fn status_of(&self, node: NodeId, wait: Duration) -> Option<NodeStatus> {
+        let reply = self.request(node, SERVICE_STATUS, Vec::new(), wait);
+        serde_json::from_slice(&reply.await.ok()?).ok()
+    }
+
+    /// Asks in the codec's terms; `None` when the node does not answer in time, or not in them.
     pub(crate) async fn ask<A: DeserializeOwned>(
         &self,
         peer: NodeId,

@@ -24,11 +24,11 @@ use tokio_util::sync::CancellationToken;
 pub(crate) use gathering::Streams;
 use gathering::{ENTRIES_IN_FLIGHT_MAX, gather};
 
+use crate::REQUEST_LOG;
 use crate::admission::Admission;
-use crate::client::{Leadership, REQUEST_LOG};
 use crate::clock::GridClock;
-use crate::members::overloaded;
-use crate::platform::{monotonic_now, random};
+use crate::leadership::Leadership;
+use crate::platform::{self, monotonic_now, random};
 use crate::raft::{Group, ProposalError};
 use crate::replica::ReplicaState;
 
@@ -205,6 +205,12 @@ impl Batch {
     }
 }
 
+/// The refusal of a command that may come again, counted by its reason.
+pub(crate) fn overloaded(reason: &'static str, retry_after_ms: u64) -> ProposalError {
+    metrics::counter!("grid_overloaded_total", "reason" => reason).increment(1);
+    ProposalError::Overloaded { retry_after_ms }
+}
+
 fn entropy() -> u128 {
     let mut bytes = [0; 16];
     // Without the system's randomness ids would repeat; an entry's time and index still tell them
@@ -351,7 +357,7 @@ impl Proposer {
         let ended = move |result: Result<(u64, Option<Box<dyn Outcomes>>), _>| {
             drop(permit);
             drop(in_flight);
-            let took = monotonic_now().saturating_duration_since(present);
+            let took = platform::since(present);
             if result.is_ok() {
                 commit_seconds.record(took.as_secs_f64());
             }
@@ -470,7 +476,7 @@ async fn until_due(
     if let Some((last, at)) = ticked
         && last == due
     {
-        wait = wait.max(TICK_RETRY.saturating_sub(monotonic_now().saturating_duration_since(at)));
+        wait = wait.max(TICK_RETRY.saturating_sub(platform::since(at)));
     }
     tokio::time::sleep(wait).await;
 }

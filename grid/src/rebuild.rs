@@ -25,13 +25,14 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::error::OperationError;
-use crate::members::{Member, Members};
-use crate::node::NodeId;
+use crate::member::Member;
+use crate::members::Members;
+use crate::node_id::NodeId;
 use crate::platform::{self, AsyncFile, monotonic_now};
 use crate::raft::SnapshotPosition;
 use crate::replay;
 use crate::retention;
-use crate::service::SERVICE_FETCH;
+use crate::service::wire::SERVICE_FETCH;
 use crate::snapshot::discard;
 use crate::transport::{Lane, StreamReceiver, StreamSender};
 
@@ -88,11 +89,9 @@ pub(crate) async fn rebuild(
     members: &Members,
     partition: PartitionId,
 ) -> Result<Rebuilt, OperationError> {
-    let member = members.get(partition).ok_or(OperationError::NotHeld)?;
-    let _only = members
-        .rebuilding
-        .try_acquire()
-        .map_err(|_| OperationError::Busy)?;
+    let member = members.held.get(partition).ok_or(OperationError::NotHeld)?;
+    let turn = members.held.rebuilding.try_lock();
+    let _only = turn.map_err(|_| OperationError::Busy)?;
     let leader = member.leadership.borrow().leader;
     let from = match leader {
         Some(node) if node == members.node => return Err(OperationError::Leads),
@@ -142,7 +141,7 @@ pub(crate) async fn rebuild(
     });
     let index = swapped.await.map_err(failed)??;
     member.group.set_may_lead(true);
-    let took = monotonic_now().saturating_duration_since(started);
+    let took = platform::since(started);
     metrics::histogram!("grid_rebuild_seconds").record(took.as_secs_f64());
     tracing::info!(%partition, from, snapshot_index, index, "a replica was rebuilt");
     Ok(Rebuilt {

@@ -19,8 +19,9 @@ use grid_core::Timestamp;
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::META;
-use crate::members::{Member, Members};
-use crate::node::NodeId;
+use crate::member::Member;
+use crate::members::Members;
+use crate::node_id::NodeId;
 use crate::platform;
 use crate::snapshot::Reach;
 use crate::wal::{RoomLevel, Wal};
@@ -102,19 +103,14 @@ impl Sealed {
 
 /// Works until stopped.
 pub(crate) async fn run(members: Arc<Members>, policy: RetentionPolicy, stop: CancellationToken) {
-    let mut sealed = Sealed::default();
-    loop {
-        tokio::select! {
-            biased;
-            () = stop.cancelled() => return,
-            () = platform::pause(PERIOD) => {}
+    let (wal, mut sealed) = (&members.storage.wal, Sealed::default());
+    while platform::goes_on_after(PERIOD, &stop).await {
+        let mut unpin = wal.must_unpin();
+        let is_short_of_room = wal.room() > RoomLevel::Plenty;
+        if is_short_of_room || wal.stats().segments >= SEGMENTS_BEFORE_UNPINNING {
+            unpin.extend(wal.pinned_by().map(|(_, group)| group));
         }
-        let mut unpin = members.wal.must_unpin();
-        let is_short_of_room = members.wal.room() > RoomLevel::Plenty;
-        if is_short_of_room || members.wal.stats().segments >= SEGMENTS_BEFORE_UNPINNING {
-            unpin.extend(members.wal.pinned_by().map(|(_, group)| group));
-        }
-        for (partition, member) in members.replicas() {
+        for (partition, member) in members.held.replicas() {
             if stop.is_cancelled() {
                 return;
             }
@@ -123,7 +119,7 @@ pub(crate) async fn run(members: Arc<Members>, policy: RetentionPolicy, stop: Ca
             reconcile(&member, policy, turn, (unpin, &mut sealed)).await;
         }
         bound_replay(&members, policy.replay_bytes_max, &stop).await;
-        if let Some(meta) = members.meta() {
+        if let Some(meta) = members.held.meta() {
             // No pump reads the cluster map.
             let policy = RetentionPolicy {
                 keep_for_pump: false,
@@ -134,7 +130,7 @@ pub(crate) async fn run(members: Arc<Members>, policy: RetentionPolicy, stop: Ca
             reconcile(&meta, policy, turn, (unpin, &mut sealed)).await;
         }
         let old_ms = platform::wall_now().as_millis().saturating_sub(AGE_MS_MAX);
-        members.wal.forget_freed(Timestamp::from_millis(old_ms));
+        wal.forget_freed(Timestamp::from_millis(old_ms));
     }
 }
 
@@ -144,7 +140,7 @@ async fn bound_replay(members: &Members, bytes_max: u64, stop: &CancellationToke
     while !stop.is_cancelled() {
         let mut all_bytes = 0;
         let mut largest: Option<(u64, Arc<Member>)> = None;
-        for (_, member) in members.replicas() {
+        for (_, member) in members.held.replicas() {
             let bytes = member.replica.replay_cost().bytes();
             all_bytes += bytes;
             let is_larger = largest.as_ref().is_none_or(|(most, _)| bytes > *most);
@@ -236,7 +232,7 @@ pub(crate) async fn take(member: &Member, newest: u64) -> bool {
     let waiting = tokio::time::timeout(SNAPSHOT_WAIT, taken);
     match member.stop.run_until_cancelled(waiting).await {
         Some(Ok(is_taken)) => {
-            let took = platform::monotonic_now().saturating_duration_since(started);
+            let took = platform::since(started);
             if is_taken {
                 metrics::histogram!("grid_snapshot_seconds").record(took.as_secs_f64());
             }

@@ -21,11 +21,13 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
-use crate::members::{Member, Members};
+use crate::held::Held;
+use crate::member::Member;
 use crate::platform::{self, wall_now};
 use crate::retention;
 use crate::snapshot::SnapshotCheck;
 use crate::status::DamagedFile;
+use crate::storage::Storage;
 use crate::wal::{ScrubTarget, SegmentCheck};
 
 /// The first pass begins so long after the node's start.
@@ -35,56 +37,48 @@ const SETTLE_PERIOD: Duration = Duration::from_secs(1);
 /// Findings that are kept for the status.
 const FINDINGS_MAX: usize = 16;
 
-/// How it works.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct ScrubPolicy {
+/// What it reads, and how fast.
+pub(crate) struct Scrubber {
+    pub(crate) storage: Arc<Storage>,
+    pub(crate) held: Arc<Held>,
     /// How fast files are read; 0 for not at all.
     pub(crate) bytes_per_s: u64,
     /// The pause between two passes.
     pub(crate) interval: Duration,
 }
 
-/// Works until stopped.
-pub(crate) async fn run(members: Arc<Members>, policy: ScrubPolicy, stop: CancellationToken) {
-    if policy.bytes_per_s == 0 {
-        return;
-    }
-    let scrubber = Scrubber { members, policy };
-    let working = async {
-        tokio::time::sleep(FIRST_PAUSE).await;
-        loop {
-            scrubber.pass().await;
-            scrubber.rest().await;
-        }
-    };
-    let _: Option<()> = stop.run_until_cancelled(working).await;
-}
-
-struct Scrubber {
-    members: Arc<Members>,
-    policy: ScrubPolicy,
-}
-
 impl Scrubber {
+    /// Works until stopped.
+    pub(crate) async fn run(self, stop: CancellationToken) {
+        if self.bytes_per_s == 0 {
+            return;
+        }
+        let working = async {
+            tokio::time::sleep(FIRST_PAUSE).await;
+            loop {
+                self.pass().await;
+                self.rest().await;
+            }
+        };
+        let _: Option<()> = stop.run_until_cancelled(working).await;
+    }
+
     async fn pass(&self) {
-        for target in self.members.wal.scrub_targets() {
+        for target in self.storage.wal.scrub_targets() {
             self.check_segment(target).await;
             self.settle();
         }
-        for (_, member) in self.members.replicas() {
+        for (_, member) in self.held.all() {
             self.check_snapshots(&member).await;
         }
-        if let Some(meta) = self.members.meta() {
-            self.check_snapshots(&meta).await;
-        }
-        let mut status = self.members.scrub.lock();
+        let mut status = self.storage.scrub.lock();
         status.passes += 1;
         status.last_pass_at_ms = Some(wall_now().as_millis());
     }
 
     /// Waits for the next pass.
     async fn rest(&self) {
-        let mut left = self.policy.interval;
+        let mut left = self.interval;
         while !left.is_zero() {
             let nap = left.min(SETTLE_PERIOD);
             platform::pause(nap).await;
@@ -95,8 +89,8 @@ impl Scrubber {
 
     /// Counts what was read and waits as long as it may take.
     async fn pace(&self, bytes: u64) {
-        self.members.scrub.lock().checked_bytes += bytes;
-        let share = bytes as f64 / self.policy.bytes_per_s as f64;
+        self.storage.scrub.lock().checked_bytes += bytes;
+        let share = bytes as f64 / self.bytes_per_s as f64;
         tokio::time::sleep(Duration::from_secs_f64(share)).await;
     }
 
@@ -105,8 +99,8 @@ impl Scrubber {
         let result = self.read_segment(target).await;
         // A segment that was freed meanwhile is zeroed, renamed or removed.
         let Err(what) = result else { return };
-        if self.members.wal.has_segment(number) {
-            self.members.wal.condemn(number);
+        if self.storage.wal.has_segment(number) {
+            self.storage.wal.condemn(number);
             self.note(&path.display().to_string(), &what, "log");
         }
     }
@@ -167,7 +161,7 @@ impl Scrubber {
     }
 
     fn note(&self, file: &str, what: &str, kind: &'static str) {
-        let mut status = self.members.scrub.lock();
+        let mut status = self.storage.scrub.lock();
         let is_known = |found: &DamagedFile| found.file == file && found.repaired_at_ms.is_none();
         if status.damaged.iter().any(is_known) {
             return;
@@ -189,7 +183,7 @@ impl Scrubber {
     /// Closes the findings whose files are needed no more.
     fn settle(&self) {
         let needed = self.needed_files();
-        let mut status = self.members.scrub.lock();
+        let mut status = self.storage.scrub.lock();
         let open = status
             .damaged
             .iter_mut()
@@ -202,18 +196,11 @@ impl Scrubber {
 
     /// Files of the log; and those of snapshots that are gone with nothing in their place.
     fn needed_files(&self) -> Vec<String> {
-        let mut needed: Vec<String> = self
-            .members
-            .wal
-            .scrub_targets()
-            .iter()
-            .map(|target| target.path().display().to_string())
-            .collect();
-        for (_, member) in self.members.replicas() {
+        let segments = self.storage.wal.scrub_targets().into_iter();
+        let paths = segments.map(|target| target.path().display().to_string());
+        let mut needed: Vec<String> = paths.collect();
+        for (_, member) in self.held.all() {
             needed.extend(member.snapshots.missed());
-        }
-        if let Some(meta) = self.members.meta() {
-            needed.extend(meta.snapshots.missed());
         }
         needed
     }

@@ -21,9 +21,12 @@ use grid_core::{PartitionId, SlotLayout};
 use tokio::sync::watch;
 
 use crate::error::GridError;
-use crate::members::{Member, Members, remaining};
-use crate::node::NodeId;
+use crate::leadership::Leadership;
+use crate::member::{Awaited, Member};
+use crate::members::Members;
+use crate::node_id::NodeId;
 use crate::outlook::Outlook;
+use crate::platform::remaining;
 
 pub use commands::{CommandRequest, Executed};
 pub use letters::OpenErrands;
@@ -33,21 +36,6 @@ pub use reads::{Answered, LogError, LoggedEntry, Read};
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(3_000);
 /// The pause before trying again when nothing tells that the leader has changed.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
-
-/// The target of log lines about single requests, off by default: `RUST_LOG=info,request=debug`. A line
-/// names a command by its idempotency key.
-pub const REQUEST_LOG: &str = "request";
-
-/// Who leads a partition, as this node knows it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Leadership {
-    /// The leader, if one is known.
-    pub leader: Option<NodeId>,
-    /// The Raft term.
-    pub term: u64,
-    /// Whether it is this node.
-    pub is_local: bool,
-}
 
 /// A handle on the grid for whoever reaches its nodes, cheap to clone. It knows no space: commands, queries
 /// and changes go through a [`SpaceClient`].
@@ -165,7 +153,7 @@ impl NodeClient {
 
     /// The partitions that have a replica on this node, at this moment.
     pub fn local_partitions(&self) -> impl Iterator<Item = PartitionId> + use<> {
-        let replicas = self.members.replicas();
+        let replicas = self.members.held.replicas();
         replicas.into_iter().map(|(partition, _)| partition)
     }
 
@@ -173,7 +161,7 @@ impl NodeClient {
     /// this node does not lead it or nobody writes. Background work steps back by it.
     #[must_use]
     pub fn commit_delay(&self, partition: PartitionId) -> Duration {
-        let member = self.members.get(partition);
+        let member = self.replica(partition);
         member.map_or(Duration::ZERO, |member| {
             member.replica.commit_delay().present()
         })
@@ -254,7 +242,7 @@ impl Router {
     pub fn is_ready_for(&self, partition: PartitionId) -> bool {
         let leads = self.outlook.leader(partition).is_some();
         match &self.members {
-            Some(members) => leads || members.get(partition).is_none(),
+            Some(members) => leads || members.held.get(partition).is_none(),
             None => self
                 .nearest(partition, &[])
                 .is_ok_and(|node| node.is_some()),
@@ -267,8 +255,8 @@ impl Router {
     }
 
     /// This process' replica of a partition.
-    fn replica(&self, partition: PartitionId) -> Option<Arc<Member>> {
-        self.members.as_ref()?.get(partition)
+    pub(crate) fn replica(&self, partition: PartitionId) -> Option<Arc<Member>> {
+        self.members.as_ref()?.held.get(partition)
     }
 
     pub(crate) fn known(&self, partition: PartitionId) -> Result<(), GridError> {
@@ -284,7 +272,7 @@ impl Router {
         self.known(partition)?;
         let leader = self.outlook.leader(partition);
         let members = self.members.as_ref();
-        if leader.is_some() || members.is_some_and(|members| members.is_serving(partition)) {
+        if leader.is_some() || members.is_some_and(|members| members.held.is_serving(partition)) {
             return Ok(leader);
         }
         Ok(self.first_reachable(&self.outlook.holders(partition)))
@@ -336,5 +324,13 @@ impl Router {
         } else {
             tokio::time::sleep(pause).await;
         }
+    }
+}
+
+/// Waits until something without an outcome stands in the log.
+async fn logged(awaited: Awaited, deadline: Instant) -> Result<(), GridError> {
+    match tokio::time::timeout_at(deadline.into(), awaited).await {
+        Ok(Ok(noted)) => noted.map_err(|_| GridError::Unavailable),
+        Ok(Err(_)) | Err(_) => Err(GridError::OutcomeUnknown),
     }
 }

@@ -1,6 +1,5 @@
 //! What operators ask and order: answered by the meta leader, which alone knows what is under way.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -9,18 +8,18 @@ use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use super::keeper;
 use super::map::{ClusterMap, META};
 use super::messages::SERVICE_ADMIN;
-use super::meta::{execute_meta, meta_leader};
+use super::meta::{execute_meta, meta_leader, present};
 use super::plan::{Conditions, Move, plan};
-use super::reconciler::{conditions, disks};
+use super::reconciler::{conditions, disks, down};
 use super::space::{MapCommand, MapSpace, Refusal};
 use crate::client::NodeClient;
 use crate::error::GridError;
-use crate::members::{Member, Members, remaining};
-use crate::node::NodeId;
-use crate::platform::monotonic_now;
+use crate::member::Member;
+use crate::members::Members;
+use crate::node_id::NodeId;
+use crate::platform::{monotonic_now, remaining};
 
 /// How long the meta leader may take for an order.
 const ORDER_WAIT: Duration = Duration::from_secs(5);
@@ -202,7 +201,7 @@ async fn prepare_connected(
 ) -> Option<(u64, Result<(MapCommand, Vec<Move>), Refusal>)> {
     let until = monotonic_now() + CONNECT_WAIT;
     loop {
-        let map = keeper::present(meta)?;
+        let map = present(meta)?;
         let conditions = Conditions {
             down: down(members, &map),
             disks: disks(members, &map).await,
@@ -218,14 +217,14 @@ async fn prepare_connected(
 
 /// Answers on the meta leader.
 pub(super) async fn administer(members: &Arc<Members>, request: AdminRequest) -> AdminReply {
-    let Some(meta) = members.meta() else {
+    let Some(meta) = members.held.meta() else {
         return AdminReply::NotLeader(members.leader(META));
     };
     if meta.group.await_linearizable().await.is_err() {
         let leader = members.leader(META).filter(|node| *node != members.node);
         return AdminReply::NotLeader(leader);
     }
-    let Some(map) = keeper::present(&meta) else {
+    let Some(map) = present(&meta) else {
         return AdminReply::NotLeader(None);
     };
     match request {
@@ -234,7 +233,7 @@ pub(super) async fn administer(members: &Arc<Members>, request: AdminRequest) ->
             AdminReply::Status(Box::new(MembershipStatus {
                 moves: plan(&map, &conditions),
                 moving: map.moving().map(|(partition, _)| partition),
-                activity: members.reconciling.lock().activity.clone(),
+                activity: members.standing.reconciling.lock().activity.clone(),
                 down: conditions.down.into_iter().collect(),
                 map,
             }))
@@ -265,14 +264,6 @@ pub(super) async fn administer(members: &Arc<Members>, request: AdminRequest) ->
             }
         }
     }
-}
-
-/// The members that this node cannot reach.
-pub(super) fn down(members: &Members, map: &ClusterMap) -> BTreeSet<NodeId> {
-    map.members()
-        .map(|(node, _)| node)
-        .filter(|node| *node != members.node && !members.transport.is_reachable(*node))
-        .collect()
 }
 
 impl NodeClient {

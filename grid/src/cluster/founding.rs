@@ -24,8 +24,8 @@ use super::messages::{Introduced, Joined, SERVICE_INTRODUCE, SERVICE_JOIN};
 use super::plan;
 use super::space::Refusal;
 use crate::members::Members;
-use crate::node::NodeId;
-use crate::platform::monotonic_now;
+use crate::node_id::NodeId;
+use crate::platform::{self, monotonic_now};
 use crate::transport::{RefusalReason, VisitError};
 
 /// The pause between two rounds of questions.
@@ -166,7 +166,7 @@ impl Founding {
         }
         let map = plan::found(blank, self.partitions, self.replicas);
         // On disk before anybody hears of it: a founder that forgets would found another grid.
-        if let Err(error) = members.directory.store_map(&map) {
+        if let Err(error) = members.storage.directory.store_map(&map) {
             return Round::Hopeless(format!("it cannot keep the cluster map: {error}"));
         }
         tracing::info!(nodes = self.first.len(), "the grid is founded");
@@ -193,7 +193,7 @@ async fn join(members: &Arc<Members>, address: &str, started: Instant) -> Round 
             Round::Again
         }
         Some(Joined::Refused(Refusal::InUse { .. } | Refusal::NotFounded))
-            if monotonic_now().saturating_duration_since(started) < IN_USE_WAIT =>
+            if platform::since(started) < IN_USE_WAIT =>
         {
             Round::Again
         }

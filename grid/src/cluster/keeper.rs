@@ -14,13 +14,14 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::map::{ClusterMap, GroupEntry, META, NodeState};
+use super::meta::present;
 use super::newcomer;
 use super::news::ask;
-use super::revocations;
 use super::space::MapSpace;
 use crate::error::StartError;
-use crate::members::{Member, Members};
-use crate::node::NodeId;
+use crate::member::Member;
+use crate::members::Members;
+use crate::node_id::NodeId;
 use crate::platform::monotonic_now;
 use crate::raft::Group;
 use crate::transport::{PeerSpec, PeerTable};
@@ -42,7 +43,7 @@ const ROOM_RETRY: Duration = Duration::from_secs(1);
 /// Follows the map until stopped.
 pub(crate) async fn keep(members: Arc<Members>, stop: CancellationToken) {
     let mut maps = members.map.subscribe();
-    let mut epoch = members.adopted_epoch.load(Ordering::Relaxed);
+    let mut epoch = members.standing.adopted_epoch.load(Ordering::Relaxed);
     loop {
         let next = stop.run_until_cancelled(next_map(&mut maps, epoch)).await;
         let Some(Some(present)) = next else { return };
@@ -98,7 +99,7 @@ pub(crate) async fn adopt(
     // While an upgrade is not ended, gateways of the older build may still come.
     let is_upgraded = map.rules >= members.kind.rules();
     members.transport.demand_gateway_secret(is_upgraded);
-    let peers = peer_specs(map, node, &members.given_addresses);
+    let peers = peer_specs(map, node, &members.standing.given_addresses);
     members.transport.set_peers(peers);
     if !map.admits(node, incarnation) {
         let Some(entry) = map.nodes.get(&node) else {
@@ -114,10 +115,11 @@ pub(crate) async fn adopt(
     let are_open = open_missing(members, map).await?;
     close_surplus(members, map).await;
     if map.is_leaving(node) {
-        members.leaving.want();
+        members.standing.leaving.want();
     }
     if are_open {
-        members.adopted_epoch.store(map.epoch, Ordering::Relaxed);
+        let adopted = &members.standing.adopted_epoch;
+        adopted.store(map.epoch, Ordering::Relaxed);
     }
     Ok(are_open)
 }
@@ -125,7 +127,7 @@ pub(crate) async fn adopt(
 /// Keeps the map on disk; waits for room where there is none, since that may come.
 async fn store(members: &Members, map: &Arc<ClusterMap>) -> std::io::Result<()> {
     loop {
-        let (directory, stored) = (members.directory.clone(), Arc::clone(map));
+        let (directory, stored) = (members.storage.directory.clone(), Arc::clone(map));
         let storing = crate::platform::blocking(move || directory.store_map(&stored)).await;
         match storing.map_err(std::io::Error::other)? {
             Err(error)
@@ -179,7 +181,7 @@ async fn open_missing(members: &Arc<Members>, map: &ClusterMap) -> Result<bool, 
     let mut are_open = true;
     let mut missing = Vec::new();
     for (&partition, group) in &map.groups {
-        if !map.is_holder(partition, node, incarnation) || members.is_open(partition) {
+        if !map.is_holder(partition, node, incarnation) || members.held.group(partition).is_some() {
             continue;
         }
         let Some(leadership) = members.leaderships.get(&partition).cloned() else {
@@ -197,7 +199,7 @@ async fn open_missing(members: &Arc<Members>, map: &ClusterMap) -> Result<bool, 
                 .opener
                 .open(MapSpace::kind(), partition, leadership, is_first);
             let meta = Arc::new(opening.await?);
-            *members.meta.write() = Some(Arc::clone(&meta));
+            members.held.set(META, Some(Arc::clone(&meta)));
             follow_meta(members, Arc::clone(&meta));
             if let Some(voters) = founders(node, group) {
                 begin(members, &meta.group, voters);
@@ -223,10 +225,7 @@ async fn open_missing(members: &Arc<Members>, map: &ClusterMap) -> Result<bool, 
     let mut opening = stream::iter(opening).buffered(OPENINGS_MAX);
     while let Some(opened) = opening.next().await {
         let (partition, member) = opened?;
-        members
-            .replicas
-            .write()
-            .insert(partition, Arc::clone(&member));
+        members.held.set(partition, Some(Arc::clone(&member)));
         if let Some(voters) = map
             .groups
             .get(&partition)
@@ -236,10 +235,8 @@ async fn open_missing(members: &Arc<Members>, map: &ClusterMap) -> Result<bool, 
         }
         // Whoever drains the node has left the elections of all that it held then. It says so before it
         // looks what there is, and this looks after there is one more: one of the two sees the other.
-        if members.draining.load(Ordering::SeqCst)
-            && let Some(held) = members.held(partition)
-        {
-            held.group.leave_elections();
+        if members.standing.is_draining() {
+            member.group.leave_elections();
         }
     }
     Ok(are_open)
@@ -281,7 +278,7 @@ fn begin(members: &Arc<Members>, group: &Group, voters: BTreeSet<NodeId>) {
 async fn has_adopted(members: &Members, nodes: &BTreeSet<NodeId>) -> bool {
     for node in nodes {
         let adopted = if *node == members.node {
-            members.adopted_epoch.load(Ordering::Relaxed)
+            members.standing.adopted_epoch.load(Ordering::Relaxed)
         } else {
             ask(members, *node)
                 .await
@@ -294,7 +291,7 @@ async fn has_adopted(members: &Members, nodes: &BTreeSet<NodeId>) -> bool {
     true
 }
 
-/// Publishes the map as this node's replica of it changes.
+/// Publishes the map, and what is revoked, as this node's replica of them changes.
 fn follow_meta(members: &Arc<Members>, meta: Arc<Member>) {
     let followed = Arc::clone(members);
     let stop = meta.stop.clone();
@@ -306,7 +303,11 @@ fn follow_meta(members: &Arc<Members>, meta: Arc<Member>) {
                     followed.learn_map(map);
                 }
                 meta.replica.read_as(|state: &PartitionState<MapSpace>| {
-                    revocations::publish(&followed, state.space().revocations());
+                    let present = state.space().revocations();
+                    let known = followed.revocations.borrow().serial();
+                    if present.serial() > known {
+                        followed.learn_revocations(present.since(known));
+                    }
                 });
                 if applied.changed().await.is_err() {
                     return;
@@ -317,26 +318,14 @@ fn follow_meta(members: &Arc<Members>, meta: Arc<Member>) {
     });
 }
 
-/// The map as a replica of it has it; `None` before the grid is founded.
-pub(super) fn present(meta: &Member) -> Option<ClusterMap> {
-    let read = |state: &PartitionState<MapSpace>| state.space().map().cloned();
-    meta.replica.read_as(read).flatten()
-}
-
 async fn close_surplus(members: &Arc<Members>, map: &ClusterMap) {
     let (node, incarnation) = (members.node, members.info.incarnation);
     let is_held = |partition: PartitionId| map.is_holder(partition, node, incarnation);
-    for (partition, member) in members.replicas() {
+    for (partition, member) in members.held.all() {
         if !is_held(partition) {
-            members.replicas.write().remove(&partition);
+            members.held.set(partition, None);
             report(partition, members.opener.close(partition, &member).await);
         }
-    }
-    if let Some(meta) = members.meta()
-        && !is_held(META)
-    {
-        *members.meta.write() = None;
-        report(META, members.opener.close(META, &meta).await);
     }
     for partition in members.opener.unopened() {
         if !is_held(partition) {
