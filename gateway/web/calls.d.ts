@@ -21,15 +21,33 @@ export type Admission = {
   /** When. */
   at: string;
   /** Who let them in. */
-  by?: string | null;
+  by?: string;
   /** Where. */
-  door?: string | null;
+  door?: string;
   /** To which seat. */
   seat: string;
   /** By which ticket. */
   ticket_id: string;
   /** Whether that was taken back. */
   undone?: boolean;
+};
+
+/** Money in a request: the currency may be left out where the auction or event fixes it. */
+export type Amount = string | number | {
+  amount: string | number;
+  currency?: string;
+};
+
+/** Asks for auctions, by id. */
+export type AskAuctions = {
+  /** `next` of the page before. */
+  after?: string | null;
+  category?: string | null;
+  /** Entries of a page: 100 unless it says so, 1,000 at most. */
+  limit?: number | null;
+  /** Part of a title. */
+  q?: string | null;
+  status?: AuctionStatus | null;
 };
 
 /** Asks a desk what there is to do, and who is there to do it. */
@@ -40,6 +58,16 @@ export type AskDesk = {
   mine_after?: number | null;
   /** Of those that wait only the ones after this number. */
   waiting_after?: number | null;
+};
+
+/** Asks for events, by id. */
+export type AskEvents = {
+  /** `next` of the page before. */
+  after?: string | null;
+  /** Entries of a page: 100 unless it says so, 1,000 at most. */
+  limit?: number | null;
+  /** Part of a name. */
+  q?: string | null;
 };
 
 /** Asks how a desk did in the last 14 days. */
@@ -116,6 +144,51 @@ export type Assign = {
   to?: string | null;
 };
 
+/** An auction. `reserve_price` is there for its host only. */
+export type Auction = {
+  auction_id: string;
+  bids: number;
+  category: string;
+  currency: string;
+  current_price: Money | null;
+  details?: Details;
+  end_time: Time;
+  estimate?: Estimate;
+  extensions: number;
+  host_id: string;
+  increments: Array<Increment>;
+  item_id: string;
+  /** An alias. */
+  leader: string | null;
+  minimum_next: Money;
+  outcome: Outcome | null;
+  /** For its host, who may not bid. */
+  own?: true;
+  /** Null where there is no reserve. */
+  reserve_met: boolean | null;
+  reserve_price?: Money;
+  soft_close: SoftClose | null;
+  start_time: Time;
+  starting_price: Money;
+  status: AuctionStatus;
+  title: string;
+  withdrawal: "forbidden" | "while_open";
+};
+
+/** How an auction stands after its host or a manager has done something to it. */
+export type AuctionChanged = {
+  /** Of one that has ended. */
+  outcome?: Outcome;
+  status: "open" | "ended" | "cancelled";
+};
+
+export type AuctionCreated = {
+  auction_id: string;
+  item_id: string;
+};
+
+export type AuctionStatus = "scheduled" | "open" | "ended" | "cancelled";
+
 /** What a wallet holds. */
 export type Balance = {
   /** What can be spent. */
@@ -132,6 +205,26 @@ export type BePresent = {
   for_s?: number | null;
   /** Under which name one answers, of at most 60 bytes. Clients read it; an empty one takes it away. */
   name?: string | null;
+};
+
+/** A bid of the public history. */
+export type Bid = {
+  amount: Money;
+  at: Time;
+  bid_id: string;
+  number: number;
+  own?: true;
+  /** An alias. */
+  user_id: string;
+  withdrawn: boolean;
+};
+
+export type BidPlaced = {
+  amount: Money;
+  bid_id: string;
+  end_time: Time;
+  minimum_next: Money;
+  rank: number;
 };
 
 /** Cancels an event. Everybody who has paid gets their money back. */
@@ -155,7 +248,7 @@ export type Cancelled = {
   /** Since when that is known. */
   at: string;
   /** Why. */
-  reason?: string | null;
+  reason?: string;
 };
 
 /** Something that was said in a request. */
@@ -163,11 +256,11 @@ export type ChatMessage = {
   /** When. */
   at: string;
   /** By whom, for those who answer; nobody where the desk itself notes something. */
-  by?: string | null;
+  by?: string;
   /** By which side. */
   from: ChatSide;
   /** Under which name they answer, if it is the desk's. */
-  name?: string | null;
+  name?: string;
   /** Which one it is for whoever reads it, from 1. */
   number: number;
   /** Plain text, with line breaks. */
@@ -203,6 +296,13 @@ export type ConfirmMail = {
   code: string;
 };
 
+/** A payment for a hold. */
+export type Confirmation = {
+  payment_reference: string;
+  /** For cashiers: sold instead where the hold has run out. */
+  seats?: Array<string> | null;
+};
+
 /** A yes or a no, and since when. */
 export type Consent = {
   /** Since when. */
@@ -220,11 +320,11 @@ export type DayFigures = {
   /** How many came. */
   filed: number;
   /** Until they were answered first. */
-  first_answer_s?: Times | null;
+  first_answer_s?: Times;
   /** When it began. Each has 24 hours. */
   from: string;
   /** Until they were solved. */
-  solution_s?: Times | null;
+  solution_s?: Times;
   /** How many of them are solved. */
   solved: number;
 };
@@ -242,7 +342,7 @@ export type DeskNow = {
   /** One's own requests, the oldest first. */
   mine: Array<RequestLine>;
   /** `mine_after` for more of them, unless these were all. */
-  mine_next?: number | null;
+  mine_next?: number;
   /** How it works. */
   settings: DeskSettings;
   /** Everybody who answers there. */
@@ -252,7 +352,7 @@ export type DeskNow = {
   /** How many of them there are. */
   waiting_count: number;
   /** `waiting_after` for more of them, unless these were all. */
-  waiting_next?: number | null;
+  waiting_next?: number;
 };
 
 /** The systems that a desk tells of its requests. */
@@ -264,13 +364,13 @@ export type DeskReceivers = {
 /** A request as those who answer it know it. */
 export type DeskRequest = {
   /** What about. */
-  about?: About | null;
+  about?: About;
   /** When it was answered first. */
-  answered_at?: string | null;
+  answered_at?: string;
   /** Since when. */
-  assigned_at?: string | null;
+  assigned_at?: string;
   /** Who has it. Where they are away, it goes to whoever comes first. */
-  assigned_to?: string | null;
+  assigned_to?: string;
   /** Who asks. */
   client: string;
   /** At which desk. */
@@ -288,7 +388,7 @@ export type DeskRequest = {
   /** The request. */
   request_id: string;
   /** When it was solved, if it is. */
-  solved_at?: string | null;
+  solved_at?: string;
   /** How it stands. */
   status: RequestStatus;
   /** How long all of them are together, in bytes. */
@@ -296,11 +396,11 @@ export type DeskRequest = {
   /** Messages of its client that the desk has not read. */
   unread: number;
   /** Since when its client waits for an answer, if they do. */
-  waits_since?: string | null;
+  waits_since?: string;
   /** How much it counts in the load of whoever has it. */
   weight: number;
   /** Why it was them. */
-  why?: Why | null;
+  why?: Why;
 };
 
 /** What somebody of the desk may do. "agent": Answers requests. "lead": Also gives them to others, and says how the desk works. */
@@ -325,7 +425,7 @@ export type DeskSettings = {
   /** For so many hours a client can open a solved request again by writing. */
   close_after_hours: number;
   /** What people call it. */
-  name?: string | null;
+  name?: string;
   /** Everybody who answers there. */
   staff: Array<Staff>;
   /** How much requests count in the load of whoever has them, by what they are about. */
@@ -336,6 +436,12 @@ export type DeskSettings = {
 export type DeskSignals = {
   /** One a system. */
   receivers: Array<ReceiverNow>;
+};
+
+/** What else bidders are told of a lot. No rule of the auction looks at it. */
+export type Details = {
+  /** How its buyer gets it, such as where it can be picked up and what shipping costs; at most 1,000 bytes. */
+  delivery?: string | null;
 };
 
 /** A payment that the buyer's bank wants back. */
@@ -352,6 +458,10 @@ export type Dispute = {
 
 /** How far such a matter is. "open": The bank has not decided. "won": The house keeps the money. "lost": The bank has taken it. */
 export type DisputeState = "open" | "won" | "lost";
+
+/** A positive reply that has nothing to say. */
+export type Empty = {
+};
 
 /** Ends a payment into one's own wallet that nobody is going to make. */
 export type EndPayment = {
@@ -370,9 +480,42 @@ export type Entry = {
   /** See [`Posted`]. */
   movement_id: string;
   /** What the sender wrote. */
-  note?: string | null;
+  note?: string;
   /** Who is at the other end. */
-  with?: string | null;
+  with?: string;
+};
+
+/** What a lot is expected to bring. */
+export type Estimate = {
+  high: Money;
+  low: Money;
+};
+
+/** An event. */
+export type Event = {
+  artist: string;
+  /** Whether it does not take place. */
+  cancelled?: boolean;
+  currency: string;
+  event_id: string;
+  hold_seconds: number;
+  host_id: string;
+  max_seats_per_buyer: number;
+  name: string;
+  on_sale_at: Time;
+  seats: number;
+  sections: Array<Section>;
+  starts_at: Time;
+  /** By which clocks its times are told: the hall's, else the house's. */
+  time_zone?: string;
+  venue: string;
+  /** Whether seats are held with a waiting room's pass only; lists do not say it. */
+  waiting_room?: boolean;
+};
+
+export type EventCreated = {
+  event_id: string;
+  seats: number;
 };
 
 /** An event that was moved. */
@@ -390,7 +533,7 @@ export type EventOrders = {
   /** How many people were let in. */
   let_in: number;
   /** `before` for more of them, unless these were all. */
-  next?: number | null;
+  next?: number;
   /** The newest first. */
   orders: Array<Order>;
   /** How many orders there are in all. */
@@ -415,6 +558,12 @@ export type FileRequest = {
   text: string;
 };
 
+/** How many, of a list that has no further pages. */
+export type FirstOnes = {
+  /** Entries of a page: 100 unless it says so, 1,000 at most. */
+  limit?: number | null;
+};
+
 /** The request at a desk that something is for. */
 export type ForRequest = {
   /** Which desk. */
@@ -436,7 +585,7 @@ export type GiveBack = {
   /** The order that they are of: what was the hold. */
   order_id: string;
   /** Which of its tickets; all of them unless it says so. */
-  tickets?: Array<unknown> | null;
+  tickets?: Array<string> | null;
   /** Whether the money goes into the buyer's wallet, and not to where it was paid from. */
   to_wallet?: boolean;
 };
@@ -452,9 +601,38 @@ export type GiveConsent = {
 /** What came of giving tickets back. */
 export type GivenBack = {
   /** What the buyer gets back; none where a shop has the money. */
-  money?: Money | null;
+  money?: Money;
   /** The seats that are free again. */
   seats: Array<string>;
+};
+
+export type Hold = {
+  expires_at: Time;
+  hold_id: string;
+  seats: Array<string>;
+  total: Money;
+};
+
+/** A step of an increment table. */
+export type Increment = {
+  from: Money;
+  increment: Money;
+};
+
+/** An item. */
+export type Item = {
+  /** Its unfinished auction. */
+  auction_id: string | null;
+  category: string;
+  description: string;
+  images: Array<string>;
+  item_id: string;
+  name: string;
+  owner_id: string;
+};
+
+export type ItemCreated = {
+  item_id: string;
 };
 
 /** Gives seats of a hold back, and keeps the others. A payment that was open for it is closed. */
@@ -486,9 +664,9 @@ export type LetIn = {
 /** What the identity provider says of a person. */
 export type LoginSays = {
   /** Their mail address. */
-  mail?: string | null;
+  mail?: string;
   /** What they are called. */
-  name?: string | null;
+  name?: string;
 };
 
 /** Has the payment provider asked at once how an order stands, such as when its buyer comes back from paying. */
@@ -541,6 +719,99 @@ export type Moved = {
 /** Why money moved. "sent": To somebody else. "received": From somebody else. "returned": It could not be received, and came back. "topped_up": Paid in. "withdrawal_held": Set aside to be paid out. "withdrawn": Paid out. "withdrawal_returned": It could not be paid out. "exchanged": For another currency. "tickets_held": Set aside for tickets. "tickets_released": Not needed for the tickets. "tickets_bought": For tickets. "tickets_refunded": For tickets that were given back, or an event that was cancelled. */
 export type Movement = "sent" | "received" | "returned" | "topped_up" | "withdrawal_held" | "withdrawn" | "withdrawal_returned" | "exchanged" | "tickets_held" | "tickets_released" | "tickets_bought" | "tickets_refunded";
 
+/** An auction, of either `item` or `item_id`. */
+export type NewAuction = {
+  category?: string;
+  currency: string;
+  details?: Details | null;
+  end_time: string;
+  /** What a lot is expected to bring. */
+  estimate?: {
+  high: Amount;
+  low: Amount;
+} | null;
+  increment?: Amount | null;
+  increments?: Array<{
+  from: Amount;
+  increment: Amount;
+}> | null;
+  item?: NewItem | null;
+  item_id?: string | null;
+  reserve_price?: Amount | null;
+  /** The extension rule. */
+  soft_close?: {
+  extend_s: number;
+  max_extensions?: number | null;
+  window_s: number;
+} | null;
+  start_time: string;
+  starting_price: Amount;
+  title?: string | null;
+  /** The withdrawal rule. */
+  withdrawal?: "forbidden" | "while_open";
+};
+
+/** A bid. */
+export type NewBid = {
+  amount: Amount;
+  /** As in an amount that is an object: it must be the auction's. */
+  currency?: string | null;
+};
+
+/** An event. */
+export type NewEvent = {
+  artist?: string;
+  currency: string;
+  hold_seconds?: number | null;
+  max_seats_per_buyer: number;
+  name: string;
+  on_sale_at: string;
+  sections: Array<{
+  name: string;
+  price: Amount;
+  rows: Array<{
+  name: string;
+  /** A row's seats: how many, or their labels. */
+  seats: number | Array<string>;
+}>;
+}>;
+  starts_at: string;
+  /** The hall's, such as `America/New_York`. Left out it is found by the city that `venue` ends with, else it is the house's. */
+  time_zone?: string | null;
+  venue?: string;
+};
+
+/** Either `seats` by their labels, at most 100, or a `quantity` of the best available, in one `section` or anywhere. */
+export type NewHold = {
+  best_available?: boolean | null;
+  /** Of the event's waiting room, if it has one. */
+  pass?: string | null;
+  quantity?: number | null;
+  seats?: Array<string> | null;
+  section?: string | null;
+};
+
+/** An item, by itself or with a new auction. */
+export type NewItem = {
+  category?: string;
+  description?: string;
+  images?: Array<string>;
+  name: string;
+};
+
+/** A waiting room. */
+export type NewWaitingRoom = {
+  /** Of a secret that the host keeps, in hexadecimal digits. */
+  commitment?: string | null;
+  entries_max?: number | null;
+  opens_at?: string | null;
+  oversubscription_percent?: number | null;
+  pass_seconds?: number | null;
+  rate_per_minute: number;
+};
+
+export type NotSoldReason = "no_bids" | "reserve_not_met" | "passed";
+
 /** Seats that somebody pays for, or has paid for. */
 export type Order = {
   /** Who pays. */
@@ -550,21 +821,21 @@ export type Order = {
   /** Which event. */
   event_id: string;
   /** So much of it the buyer's wallet pays. */
-  from_wallet?: Money | null;
+  from_wallet?: Money;
   /** What was the hold. The payment provider knows the payment by it too. */
   order_id: string;
   /** When it was begun. */
   ordered_at: string;
   /** Until when, while they can. */
-  pay_until?: string | null;
+  pay_until?: string;
   /** What the payment provider calls the payment. */
-  payment_reference?: string | null;
+  payment_reference?: string;
   /** Whether the law wants a second receipt when the event takes place. */
   receipt_due?: boolean;
   /** Money that goes back, or went. */
   refunds?: Array<Refund>;
   /** The order that has these seats now, since the buyer chose others with them before they paid. */
-  replaced_by?: string | null;
+  replaced_by?: string;
   /** What is bought. */
   seats: Array<string>;
   /** How far it is. */
@@ -574,7 +845,7 @@ export type Order = {
   /** What it costs in all. */
   total: Money;
   /** Where the buyer pays, while they can. */
-  url?: string | null;
+  url?: string;
 };
 
 /** An order has gone on. */
@@ -586,15 +857,29 @@ export type OrderChanged = {
 /** A ticket of an order. */
 export type OrderTicket = {
   /** When somebody came in with it. */
-  let_in?: string | null;
+  let_in?: string;
   /** Who has it, if not the buyer. */
-  passed_to?: PassedTo | null;
+  passed_to?: PassedTo;
   /** What it cost. */
   price: Money;
   /** Its seat. */
   seat: string;
   /** The ticket. */
   ticket_id: string;
+};
+
+/** How an auction ended. */
+export type Outcome = {
+  amount: Money;
+  bid_id: string;
+  own?: true;
+  sold: true;
+  /** An alias. */
+  winner: string;
+} | {
+  own?: true;
+  reason: NotSoldReason;
+  sold: false;
 };
 
 /** Everything that a person is told of, as it stands. */
@@ -611,6 +896,27 @@ export type Own = {
   wallets: Array<WalletView>;
 };
 
+/** A bidder's own bid. */
+export type OwnBid = {
+  amount: Money;
+  at: Time;
+  auction_id: string;
+  bid_id: string;
+  leads: boolean;
+  number: number;
+  status: AuctionStatus;
+  withdrawn: boolean;
+};
+
+/** A buyer's open hold. */
+export type OwnHold = {
+  event_id: string;
+  expires_at: Time;
+  hold_id: string;
+  seats: Array<string>;
+  total: Money;
+};
+
 /** What a person has ordered. */
 export type OwnOrders = {
   /** The newest first. */
@@ -620,7 +926,7 @@ export type OwnOrders = {
 /** A request as its client knows it. */
 export type OwnRequest = {
   /** What about. */
-  about?: About | null;
+  about?: About;
   /** At which desk. */
   desk_id: string;
   /** When it was filed. */
@@ -651,6 +957,25 @@ export type OwnRequestChanged = {
 export type OwnRequestList = {
   /** The newest first. */
   requests: Array<OwnRequest>;
+};
+
+/** A buyer's ticket. */
+export type OwnTicket = {
+  /** Signed; verifies offline with `/v1/ticket-key`. */
+  code: string;
+  event_id: string;
+  payment_reference: string;
+  price: Money;
+  seat: string;
+  ticket_id: string;
+};
+
+/** Which page. */
+export type Paging = {
+  /** `next` of the page before. */
+  after?: string | null;
+  /** Entries of a page: 100 unless it says so, 1,000 at most. */
+  limit?: number | null;
 };
 
 /** Gives a ticket to somebody else. The old one is good no more. */
@@ -686,7 +1011,7 @@ export type PassedTo = {
 /** A payment into or out of a wallet. */
 export type Payment = {
   /** Why nobody is sent there any more. It does not count among the payments that one may have open. */
-  detail?: PaymentDetail | null;
+  detail?: PaymentDetail;
   /** How much. */
   money: Money;
   /** By which the payment provider knows it too. */
@@ -694,7 +1019,7 @@ export type Payment = {
   /** How far it is. */
   stage: PaymentStage;
   /** Where the person pays, once that is known. */
-  url?: string | null;
+  url?: string;
 };
 
 /** A payment went on or ended. */
@@ -716,19 +1041,19 @@ export type Person = {
   /** What they have said yes or no to. */
   consents?: Array<Consent>;
   /** What mails are written in. */
-  language?: string | null;
+  language?: string;
   /** What their login says, for those who have not said it here. The gateway knows it. */
-  login?: LoginSays | null;
+  login?: LoginSays;
   /** Where mails go. */
-  mail?: string | null;
+  mail?: string;
   /** Whether the mail server says that there is no such address: nothing is sent there until it is typed again. */
   mail_unknown?: boolean;
   /** What they want no mails about. */
   muted?: Array<Subject>;
   /** As it stands on tickets. */
-  name?: string | null;
+  name?: string;
   /** A new address whose code was not typed yet. */
-  new_mail?: string | null;
+  new_mail?: string;
 };
 
 /** What came of it. */
@@ -752,21 +1077,21 @@ export type Posted = {
   /** The same at both ends, and for both currencies of an exchange. */
   movement_id: string;
   /** What the sender wrote. */
-  note?: string | null;
+  note?: string;
   /** What it was exchanged by. */
-  rate?: Rate | null;
+  rate?: Rate;
   /** ... to that one. */
   to: Account;
   /** Whose wallet it is. */
   user: string;
   /** Who is at the other end. */
-  with?: string | null;
+  with?: string;
 };
 
 /** Until when somebody is present. */
 export type Presence = {
   /** None for whoever has gone. */
-  until?: string | null;
+  until?: string;
 };
 
 /** Somebody has come to a desk, or gone. */
@@ -778,6 +1103,32 @@ export type PresenceChanged = {
   /** Who. */
   user: string;
 };
+
+/** An early entry of the published list. */
+export type QueueEntry = {
+  number: number;
+  pseudonym: string;
+  rank?: number;
+};
+
+/** A person's place in a room; with a pass while they are admitted. */
+export type QueuePlace = {
+  ahead?: number;
+  estimate_s?: number;
+  event_id: string;
+  expires_at?: Time;
+  /** In the order of joining, from 0; what the published list is sorted by. */
+  number: number;
+  pass?: string;
+  position?: number;
+  /** The person's name in the published list. */
+  pseudonym: string;
+  /** The order of admission, from 0. */
+  rank?: number;
+  state: QueueState;
+};
+
+export type QueueState = "gathering" | "sealed" | "waiting" | "paused" | "sold_out" | "admitted" | "bought" | "expired" | "left" | "given_back";
 
 /** Asks what one gets for money of another currency. */
 export type Quote = {
@@ -823,6 +1174,12 @@ export type Rates = {
   set_at: string;
 };
 
+/** The rates have changed. */
+export type RatesSet = {
+  /** To these. */
+  rates: Rates;
+};
+
 /** Another system that is told when requests are solved, closed, cancelled or opened again. */
 export type Receiver = {
   /** What people call it. */
@@ -836,7 +1193,7 @@ export type ReceiverNow = {
   /** What people call it. */
   name: string;
   /** `before` for more of them, unless these were all. */
-  next?: number | null;
+  next?: number;
   /** By which it is known. */
   receiver: string;
   /** The newest first. */
@@ -848,17 +1205,17 @@ export type ReceiverNow = {
 /** Money that goes back. */
 export type Refund = {
   /** What else is known of it. */
-  detail?: RefundDetail | null;
+  detail?: RefundDetail;
   /** How much. */
   money: Money;
   /** What the payment provider calls the payment, where that is not the order's. */
-  payment_reference?: string | null;
+  payment_reference?: string;
   /** What the payment provider calls the refund, where it was not ordered here. */
-  provider_reference?: string | null;
+  provider_reference?: string;
   /** By which the payment provider knows a repetition. */
   refund_id: string;
   /** The request at a desk that it is for. */
-  request?: ForRequest | null;
+  request?: ForRequest;
   /** The seats that it is for; none where the payment came too late. */
   seats?: Array<string>;
   /** Since when. */
@@ -881,13 +1238,17 @@ export type RefundRequest = {
   /** For which request. */
   request_id: string;
   /** Which tickets; all of the order, unless it says so. */
-  tickets?: Array<unknown> | null;
+  tickets?: Array<string> | null;
   /** Whether the money goes into the buyer's wallet, and not to where it was paid from. */
   to_wallet?: boolean;
 };
 
 /** How far a refund is. "under_way": The payment provider is being told. "sent": The payment provider has sent it. "failed": It could not be sent: somebody has to look after it. */
 export type RefundStage = "under_way" | "sent" | "failed";
+
+export type Released = {
+  released: number;
+};
 
 /** A request has gone on. Its client is told less. */
 export type RequestChanged = {
@@ -906,7 +1267,7 @@ export type RequestLine = {
 /** Requests of a desk. */
 export type RequestLines = {
   /** `before` for more of them, unless these were all. */
-  next?: number | null;
+  next?: number;
   /** The newest first. */
   requests: Array<RequestLine>;
 };
@@ -914,11 +1275,11 @@ export type RequestLines = {
 /** A request with what was said in it. */
 export type RequestNow = {
   /** How it stands for those who answer it, and for nobody else. */
-  desk?: DeskRequest | null;
+  desk?: DeskRequest;
   /** What was said, the oldest first. */
   messages: Array<ChatMessage>;
   /** `after` for more of them, unless these were all. */
-  next?: number | null;
+  next?: number;
   /** How it stands for its client. */
   request: OwnRequest;
   /** What it is about, in a line. It goes with the messages, some time after the request is over. */
@@ -928,7 +1289,7 @@ export type RequestNow = {
 /** Money of an order that goes back for a request. */
 export type RequestRefund = {
   /** What else is known of it. */
-  detail?: RefundDetail | null;
+  detail?: RefundDetail;
   /** Of which event. */
   event_id: string;
   /** How much. */
@@ -958,28 +1319,57 @@ export type ReturnStep = {
   percent: number;
 };
 
+export type RoomChanged = {
+  paused: boolean;
+  phase: RoomPhase;
+};
+
+/** What opens a room: the secret, where the host has kept it. */
+export type RoomOpening = {
+  secret?: string | null;
+};
+
+export type RoomPhase = "gathering" | "sealed" | "open";
+
+/** How many a room admits. */
+export type RoomRate = {
+  rate_per_minute: number;
+};
+
 /** What holds for all orders of an event. */
 export type SaleRules = {
   /** For so many days seats wait for banks that take their time. */
-  bank_days?: number | null;
+  bank_days?: number;
   /** Whether the event does not take place. */
-  cancelled?: Cancelled | null;
+  cancelled?: Cancelled;
   /** Whether it takes place at another time than tickets were sold for, or elsewhere. */
-  moved?: EventMoved | null;
+  moved?: EventMoved;
   /** How tickets are taken back, the earliest step first. */
   returns?: Array<ReturnStep>;
   /** By which clocks its times are told, such as `America/New_York`, where those are not the house's. */
-  time_zone?: string | null;
+  time_zone?: string;
 };
+
+export type SeatState = "available" | "held" | "sold";
 
 /** What is left of a hold, under a number of its own. */
 export type SeatsLeft = {
   /** Until when they are held. */
-  expires_at?: string | null;
+  expires_at?: string;
   /** The hold that the other seats have now; none where none are left. */
-  hold_id?: string | null;
+  hold_id?: string;
   /** Those seats. */
   seats: Array<string>;
+};
+
+/** How a section stands. */
+export type Section = {
+  available: number;
+  held: number;
+  name: string;
+  price: Money;
+  sold: number;
+  total: number;
 };
 
 /** Has something told again that a receiver did not take. */
@@ -1003,10 +1393,9 @@ export type SetDesk = {
   /** What people call it. */
   name?: string | null;
   /** Everybody who answers there, at most 200. */
-  staff?: Array<unknown> | null;
+  staff?: Array<Staff> | null;
   /** How much requests count in the load of whoever has them, from 1 to 10, by what they are about; 1 where it does not say so. */
-  weights?: {
-} | null;
+  weights?: Record<string, number> | null;
 };
 
 /** Says how people may pay for an event's seats. */
@@ -1024,7 +1413,7 @@ export type SetPerson = {
   /** Where mails go. A new address counts once its code was typed. */
   mail?: string | null;
   /** What one does not want mails about. */
-  muted?: Array<unknown> | null;
+  muted?: Array<Subject> | null;
   /** As it is to stand on tickets. */
   name?: string | null;
 };
@@ -1099,15 +1488,22 @@ export type SignalNow = {
   /** Counted for each receiver, from 1. */
   number: number;
   /** What was wrong, if it was not taken. */
-  reason?: string | null;
+  reason?: string;
   /** How far it is. */
   stage: SignalStage;
   /** What the other side answered last, as HTTP numbers it. */
-  status?: number | null;
+  status?: number;
 };
 
 /** How far a signal is. "waiting": It is its turn after others, or it is tried. "taken": The other side has it. "given_up": The other side did not take it. */
 export type SignalStage = "waiting" | "taken" | "given_up";
+
+/** The rule that extends an auction. */
+export type SoftClose = {
+  extend_s: number;
+  max_extensions: number;
+  window_s: number;
+};
 
 /** Somebody who answers at a desk. */
 export type Staff = {
@@ -1122,9 +1518,9 @@ export type StaffFigures = {
   /** How many were answered. */
   answered: number;
   /** Until they were answered first. */
-  first_answer_s?: Times | null;
+  first_answer_s?: Times;
   /** Under which name they answer. */
-  name?: string | null;
+  name?: string;
   /** How many are solved. */
   solved: number;
   /** Who. */
@@ -1138,7 +1534,7 @@ export type StaffNow = {
   /** The weights of their open requests, added up. */
   load: number;
   /** Under which name they answer. */
-  name?: string | null;
+  name?: string;
   /** How many those are. */
   requests: number;
   /** What they may do. */
@@ -1153,6 +1549,15 @@ export type Stage = "opening" | "open" | "paid" | "declined" | "lapsed" | "too_l
 /** What mails are about: each can be stopped by itself. "tickets": Tickets that one got. "payments": Payments that failed, and money that comes back. "events": Events that are moved or cancelled. */
 export type Subject = "tickets" | "payments" | "events";
 
+/** A sold seat, with the code that is printed on it. */
+export type Ticket = {
+  /** Signed; verifies offline with `/v1/ticket-key`. */
+  code: string;
+  price: Money;
+  seat: string;
+  ticket_id: string;
+};
+
 /** Somebody got a ticket from somebody else. */
 export type TicketCame = {
   /** For which event. */
@@ -1166,6 +1571,27 @@ export type TicketCame = {
   /** Who got it. */
   user: string;
 };
+
+/** A ticket for verification at the door. */
+export type TicketRow = {
+  buyer_id: string;
+  /** Signed; verifies offline with `/v1/ticket-key`. */
+  code: string;
+  hold_id: string;
+  price: Money;
+  seat: string;
+  seat_index: number;
+  ticket_id: string;
+};
+
+export type Tickets = {
+  /** What they were sold for. Another payment is one too many. */
+  payment_reference: string;
+  tickets: Array<Ticket>;
+};
+
+/** RFC 3339, UTC, with milliseconds. */
+export type Time = string;
 
 /** How long something took, in seconds. */
 export type Times = {
@@ -1203,6 +1629,37 @@ export type UndoLetIn = {
   ticket_id: string;
 };
 
+/** How a room stands; public. */
+export type WaitingRoom = {
+  admitted: number;
+  admitted_last_minute?: number;
+  bought: number;
+  commitment: string;
+  early: number;
+  entries: number;
+  entries_max: number;
+  entropy?: string;
+  event_id: string;
+  expired: number;
+  given_back: number;
+  left: number;
+  list_digest: string;
+  next_rank: number;
+  opens_at: Time;
+  oversubscription_percent: number;
+  pass_seconds: number;
+  passes_open: number;
+  passes_open_max: number;
+  paused: boolean;
+  phase: RoomPhase;
+  rate_per_minute: number;
+  seats_per_pass: number;
+  secret?: string;
+  seed?: string;
+  unsold: number;
+  waiting: number;
+};
+
 /** A wallet. */
 export type WalletView = {
   /** What is there. */
@@ -1226,7 +1683,7 @@ export type Wallets = {
 /** Why somebody got a request: they had the least to do of all who were present, unless somebody chose them. */
 export type Why = {
   /** Who chose them; themselves where they took it. */
-  by?: string | null;
+  by?: string;
   /** What they had to do before: the weights of their open requests, added up. */
   load: number;
   /** How many were present. */
@@ -1265,36 +1722,168 @@ export type RefusalCode = "insufficient_funds" | "quote_ended" | "too_many_payme
 /** By name: what is sent, and what comes back. */
 export interface Calls {
   assign: { sent: Assign; answer: DeskRequest };
+  auction: { sent: {
+  auction_id: string;
+}; answer: Auction };
+  auctions: { sent: AskAuctions; answer: {
+  items: Array<Auction>;
+  /** Give it as `after` for the next page; absent on the last. */
+  next?: string;
+} };
   be_present: { sent: BePresent; answer: Presence };
+  bids: { sent: {
+  /** `next` of the page before. */
+  after?: string | null;
+  auction_id: string;
+  /** Entries of a page: 100 unless it says so, 1,000 at most. */
+  limit?: number | null;
+}; answer: {
+  items: Array<Bid>;
+  /** Give it as `after` for the next page; absent on the last. */
+  next?: string;
+} };
+  cancel_auction: { sent: {
+  auction_id: string;
+}; answer: AuctionChanged };
   cancel_event: { sent: CancelEvent; answer: SaleRules };
   cancel_request: { sent: CancelRequest; answer: OwnRequest };
   check_out: { sent: Checkout; answer: Order };
+  close_auction: { sent: {
+  auction_id: string;
+}; answer: AuctionChanged };
+  confirm_hold: { sent: {
+  event_id: string;
+  hold_id: string;
+  payment_reference: string;
+  /** For cashiers: sold instead where the hold has run out. */
+  seats?: Array<string> | null;
+}; answer: Tickets };
   confirm_mail: { sent: ConfirmMail; answer: PersonSaved };
+  create_auction: { sent: NewAuction; answer: AuctionCreated };
+  create_event: { sent: NewEvent; answer: EventCreated };
+  create_item: { sent: NewItem; answer: ItemCreated };
+  create_waiting_room: { sent: {
+  /** Of a secret that the host keeps, in hexadecimal digits. */
+  commitment?: string | null;
+  entries_max?: number | null;
+  event_id: string;
+  opens_at?: string | null;
+  oversubscription_percent?: number | null;
+  pass_seconds?: number | null;
+  rate_per_minute: number;
+}; answer: WaitingRoom };
   desk: { sent: AskDesk; answer: DeskNow };
   desk_figures: { sent: AskFigures; answer: DeskFigures };
   desk_requests: { sent: AskRequests; answer: RequestLines };
   end_payment: { sent: EndPayment; answer: Payment };
+  event: { sent: {
+  event_id: string;
+}; answer: Event };
   event_orders: { sent: AskOrders; answer: EventOrders };
+  events: { sent: AskEvents; answer: {
+  items: Array<Event>;
+  /** Give it as `after` for the next page; absent on the last. */
+  next?: string;
+} };
   exchange: { sent: Exchange; answer: Moved };
   file_request: { sent: FileRequest; answer: OwnRequest };
   forget_person: { sent: ForgetPerson; answer: PersonSaved };
   give_back: { sent: GiveBack; answer: GivenBack };
   give_consent: { sent: GiveConsent; answer: PersonSaved };
+  hold_seats: { sent: {
+  best_available?: boolean | null;
+  event_id: string;
+  /** Of the event's waiting room, if it has one. */
+  pass?: string | null;
+  quantity?: number | null;
+  seats?: Array<string> | null;
+  section?: string | null;
+}; answer: Hold };
+  item: { sent: {
+  item_id: string;
+}; answer: Item };
+  join_queue: { sent: {
+  event_id: string;
+}; answer: QueuePlace };
+  leave_queue: { sent: {
+  event_id: string;
+}; answer: Empty };
   leave_seats: { sent: LeaveSeats; answer: SeatsLeft };
   let_in: { sent: LetIn; answer: Admission };
   look_again: { sent: LookAgain; answer: Order };
   mark_read: { sent: MarkRead; answer: ChatStands };
   move_event: { sent: MoveEvent; answer: SaleRules };
+  open_waiting_room: { sent: {
+  event_id: string;
+  secret?: string | null;
+}; answer: RoomChanged };
   orders: { sent: undefined; answer: OwnOrders };
+  overview: { sent: {
+  event_id: string;
+}; answer: {
+  event_id: string;
+  sections: Array<Section>;
+} };
+  own_bids: { sent: FirstOnes; answer: {
+  items: Array<OwnBid>;
+  /** Give it as `after` for the next page; absent on the last. */
+  next?: string;
+} };
+  own_holds: { sent: FirstOnes; answer: {
+  items: Array<OwnHold>;
+  /** Give it as `after` for the next page; absent on the last. */
+  next?: string;
+} };
+  own_tickets: { sent: FirstOnes; answer: {
+  items: Array<OwnTicket>;
+  /** Give it as `after` for the next page; absent on the last. */
+  next?: string;
+} };
   pass_on: { sent: PassOn; answer: PassedOn };
+  pause_waiting_room: { sent: {
+  event_id: string;
+}; answer: RoomChanged };
   person: { sent: AskPerson; answer: Person };
+  place_bid: { sent: {
+  /** Money in a request: the currency may be left out where the auction or event fixes it. */
+  amount: string | number | {
+  amount: string | number;
+  currency?: string;
+};
+  auction_id: string;
+  /** As in an amount that is an object: it must be the auction's. */
+  currency?: string | null;
+}; answer: BidPlaced };
+  queue_place: { sent: {
+  event_id: string;
+}; answer: QueuePlace };
   quote: { sent: Quote; answer: Quoted };
+  rate_waiting_room: { sent: {
+  event_id: string;
+  rate_per_minute: number;
+}; answer: RoomChanged };
   rates: { sent: undefined; answer: Rates };
   refund_request: { sent: RefundRequest; answer: DeskRequest };
+  release_hold: { sent: {
+  event_id: string;
+  hold_id: string;
+}; answer: Released };
   request: { sent: AskRequest; answer: RequestNow };
   requests: { sent: undefined; answer: OwnRequestList };
+  resume_waiting_room: { sent: {
+  event_id: string;
+}; answer: RoomChanged };
   retry_refunds: { sent: RetryRefunds; answer: Order };
   sale_rules: { sent: AskRules; answer: SaleRules };
+  seats: { sent: {
+  event_id: string;
+  section: string;
+}; answer: {
+  event_id: string;
+  labels: Array<string>;
+  section: string;
+  states: string;
+} };
   send_again: { sent: SendAgain; answer: SignalNow };
   set_desk: { sent: SetDesk; answer: DeskSettings };
   set_payments: { sent: SetPayments; answer: SaleRules };
@@ -1306,11 +1895,43 @@ export interface Calls {
   set_time_zone: { sent: SetTimeZone; answer: SaleRules };
   settle_refund: { sent: SettleRefund; answer: Order };
   signals: { sent: AskSignals; answer: DeskSignals };
+  start_auction: { sent: {
+  auction_id: string;
+}; answer: AuctionChanged };
+  tickets: { sent: {
+  /** `next` of the page before. */
+  after?: string | null;
+  event_id: string;
+  /** Entries of a page: 100 unless it says so, 1,000 at most. */
+  limit?: number | null;
+}; answer: {
+  items: Array<TicketRow>;
+  /** Give it as `after` for the next page; absent on the last. */
+  next?: string;
+} };
   top_up: { sent: TopUp; answer: Payment };
   transfer: { sent: Transfer; answer: Moved };
   undo_let_in: { sent: UndoLetIn; answer: Admission };
+  waiting_order: { sent: {
+  /** `next` of the page before. */
+  after?: string | null;
+  event_id: string;
+  /** Entries of a page: 100 unless it says so, 1,000 at most. */
+  limit?: number | null;
+}; answer: {
+  items: Array<QueueEntry>;
+  /** Give it as `after` for the next page; absent on the last. */
+  next?: string;
+} };
+  waiting_room: { sent: {
+  event_id: string;
+}; answer: WaitingRoom };
   wallets: { sent: undefined; answer: Wallets };
   withdraw: { sent: Withdraw; answer: Payment };
+  withdraw_bid: { sent: {
+  auction_id: string;
+  bid_id: string;
+}; answer: Empty };
   write_message: { sent: WriteMessage; answer: ChatStands };
   write_note: { sent: WriteNote; answer: ChatStands };
 }

@@ -10,6 +10,7 @@ const read = (name) => readFileSync(FOLDER + name, "utf8");
 
 const http = JSON.parse(read("openapi.json"));
 const socket = JSON.parse(read("asyncapi.json"));
+http.components.schemas = { ...socket.components.schemas, ...http.components.schemas };
 for (const [name, { payload }] of Object.entries(socket.components.messages)) {
   http.components.schemas[`${name}_message`] = payload;
 }

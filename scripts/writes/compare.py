@@ -83,8 +83,16 @@ def main() -> None:
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="compare-writes-")))
         grid = stack.enter_context(running_grid(program, directory, options.partitions, options.database))
-        redis = stack.enter_context(running_redis(os.environ["REDIS"], directory))
-        sides: list[Grid | Redis] = [grid, *redis]
+        sides: list[Grid | Redis] = [grid]
+        if before := os.environ.get("BEFORE"):
+            (directory / "before").mkdir()
+            other = stack.enter_context(
+                running_grid(before, directory / "before", options.partitions, options.database)
+            )
+            other.name = "the other build"
+            sides.append(other)
+        else:
+            sides += stack.enter_context(running_redis(os.environ["REDIS"], directory))
         if not options.json:
             print("\n".join(f"{side.name}: {side.promise}, when it answers" for side in sides))
         for kind in KINDS:

@@ -113,7 +113,7 @@ impl Pace {
 }
 
 /// Somebody who waits: for which kind, how urgent it is, and in which order they came.
-type Turn = (&'static str, Urgency, u64);
+type Rank = (&'static str, Urgency, u64);
 
 #[derive(Debug)]
 struct Line {
@@ -121,7 +121,7 @@ struct Line {
     nodes: f64,
     account: Pace,
     endpoints: BTreeMap<&'static str, Pace>,
-    waiting: BTreeSet<Turn>,
+    waiting: BTreeSet<Rank>,
     came: u64,
     under_way: usize,
 }
@@ -139,7 +139,7 @@ impl Line {
         }
     }
 
-    fn enter(&mut self, endpoint: &'static str, urgency: Urgency) -> Turn {
+    fn enter(&mut self, endpoint: &'static str, urgency: Urgency) -> Rank {
         self.came += 1;
         let place = (endpoint, urgency, self.came);
         self.waiting.insert(place);
@@ -153,7 +153,7 @@ impl Line {
     }
 
     /// Lets somebody go whose turn it is, or says how long they wait at least.
-    fn step(&mut self, place: Turn, now: Instant) -> Option<Duration> {
+    fn step(&mut self, place: Rank, now: Instant) -> Option<Duration> {
         let (endpoint, urgency, _) = place;
         if self.under_way >= UNDER_WAY_MAX {
             return Some(CROWDED);
@@ -181,7 +181,7 @@ impl Line {
 pub(crate) struct Budget(Mutex<Line>);
 
 /// Somebody who waits for their turn.
-struct Waiting<'a>(&'a Budget, Turn);
+struct Waiting<'a>(&'a Budget, Rank);
 
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
@@ -266,7 +266,7 @@ mod tests {
     };
 
     /// How many of those that wait for a kind are let go within some milliseconds.
-    fn let_go(line: &mut Line, places: &mut VecDeque<Turn>, from: Instant, ms: u64) -> usize {
+    fn let_go(line: &mut Line, places: &mut VecDeque<Rank>, from: Instant, ms: u64) -> usize {
         let before = places.len();
         for at in (0..ms).step_by(50) {
             let now = from + Duration::from_millis(at);

@@ -310,6 +310,8 @@ pub(crate) struct PriceChangedData {
 #[derive(Debug, Serialize, JsonSchema)]
 #[schemars(inline)]
 pub(crate) struct PriceData {
+    /// Null once all bids are withdrawn.
+    #[schemars(extend("nullable" = true))]
     pub(crate) current_price: Option<MoneyView>,
     pub(crate) minimum_next: MoneyView,
     pub(crate) bids: u32,

@@ -146,7 +146,7 @@ impl PersonSpace {
             Command::Mute(command) => {
                 if self.person(command.user).is_some() {
                     self.person_mut(command.user).muted.insert(command.subject);
-                    changed(context, order.user, vec!["muted".to_owned()]);
+                    changed(context, command.user, vec!["muted".to_owned()]);
                 }
                 Ok(PersonSaved::default())
             }

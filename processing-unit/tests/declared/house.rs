@@ -76,7 +76,7 @@ impl House {
     pub(crate) fn apply(
         &mut self,
         partition: PartitionId,
-        command: Option<Command>,
+        command: Option<processing_unit::Command>,
         deliveries: Vec<Delivery>,
     ) -> (Option<Reply>, Vec<Change>) {
         self.now += 1;

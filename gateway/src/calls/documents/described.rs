@@ -188,12 +188,12 @@ fn of_auctions_and_events(told: &mut impl FnMut(Describe) -> Value) -> Vec<Event
     events
 }
 
-/// A field that is left out where there is nothing in it is never null.
+/// A field that is left out where there is nothing in it is never null, unless it says so.
 fn as_written(mut schema: Value) -> Value {
     let required = schema["required"].as_array().cloned().unwrap_or_default();
     let fields = schema.get_mut("properties").and_then(Value::as_object_mut);
     for (name, field) in fields.into_iter().flatten() {
-        if !required.contains(&json!(name)) {
+        if !required.contains(&json!(name)) && field.get("nullable").is_none() {
             never_null(field);
         }
     }
@@ -209,6 +209,9 @@ fn as_written(mut schema: Value) -> Value {
 }
 
 pub(super) fn never_null(field: &mut Value) {
+    if let Some(Value::Array(values)) = field.get_mut("enum") {
+        values.retain(|value| !value.is_null());
+    }
     if let Some([kind, null]) = field["type"].as_array().map(Vec::as_slice)
         && null == "null"
     {

@@ -36,7 +36,7 @@ pub enum KeysError {
 }
 
 #[derive(Debug)]
-enum KeySource {
+enum KeysAt {
     Web(Box<ProviderClient>, Uri),
     File(PathBuf),
 }
@@ -44,7 +44,7 @@ enum KeySource {
 /// The keys, and where to fetch them again.
 #[derive(Debug)]
 pub(crate) struct KeySource {
-    place: KeySource,
+    place: KeysAt,
     present: RwLock<Option<Arc<KeySet>>>,
     /// When the last fetch began; held during one.
     fetching: tokio::sync::Mutex<Option<Instant>>,
@@ -73,7 +73,7 @@ impl KeySource {
             NoWay::Insecure => KeysError::Insecure(url.to_owned()),
             NoWay::NoAuthorities(error) => KeysError::NoAuthorities(error),
         })?;
-        let place = KeySource::Web(Box::new(client), uri);
+        let place = KeysAt::Web(Box::new(client), uri);
         Ok(Self::new(place, None, (refresh, refresh_min)))
     }
 
@@ -85,11 +85,11 @@ impl KeySource {
         if keys.len() == 0 {
             return Err(unusable("it has no key that can be used".to_owned()));
         }
-        Ok(Self::new(KeySource::File(path), Some(keys), times))
+        Ok(Self::new(KeysAt::File(path), Some(keys), times))
     }
 
     fn new(
-        place: KeySource,
+        place: KeysAt,
         keys: Option<KeySet>,
         (refresh, refresh_min): (Duration, Duration),
     ) -> Self {
@@ -156,8 +156,8 @@ impl KeySource {
 
     async fn fetch(&self) -> Result<KeySet, String> {
         let text = match &self.place {
-            KeySource::Web(client, uri) => client.get(uri).await?,
-            KeySource::File(path) => {
+            KeysAt::Web(client, uri) => client.get(uri).await?,
+            KeysAt::File(path) => {
                 let read = tokio::fs::read(path).await;
                 read.map(Bytes::from).map_err(|error| error.to_string())?
             }
