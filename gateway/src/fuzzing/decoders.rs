@@ -81,15 +81,22 @@ pub(crate) const BODIES: [(&str, Decoder); 16] = [
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::calls::CALLS;
     use crate::connection::http::router::sources;
+    use crate::protocol::shape::BODY_BYTES_MAX;
 
     #[test]
     fn every_body_that_is_read_is_here() {
-        let sources = sources();
-        let reads = ["json", "long_json"].map(|read| format!("body.{read}"));
-        let reads = reads.iter().map(|read| sources.matches(read).count());
+        let by_handlers = sources().matches(concat!("body", ".json")).count();
+        // What is a domain's command as it stands is short, and read by nothing but its type.
+        let calls = CALLS
+            .iter()
+            .filter(|call| call.is_command() && call.takes_something());
+        let by_calls = calls
+            .filter(|call| call.bytes_max >= BODY_BYTES_MAX)
+            .count();
         assert_eq!(
-            reads.sum::<usize>(),
+            by_handlers + by_calls,
             BODIES.len(),
             "a body has no decoder here"
         );

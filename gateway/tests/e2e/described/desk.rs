@@ -36,6 +36,8 @@ pub(super) fn calls(request_id: &Value) -> Vec<(u128, &'static str, Value)> {
         (CLIENT, "request", with(json!({}))),
         (LEAD, "request", with(json!({}))),
         (LEAD, "desk", json!({})),
+        (LEAD, "desk_requests", json!({})),
+        (LEAD, "desk_figures", json!({})),
         (LEAD, "signals", json!({})),
     ]
 }

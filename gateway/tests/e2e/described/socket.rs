@@ -331,6 +331,34 @@ impl Talk {
         self.tickets(grid, client).await;
     }
 
+    /// Somebody who leads the desk, is there, and watches it.
+    async fn lead(&mut self, grid: &Grid) -> Client {
+        let staff = json!({"staff": [{"user": person(desk::LEAD), "role": "lead"}]});
+        let manager = [("x-roles", "manager")];
+        let set = grid.call(
+            Method::POST,
+            "/v1/desk/set",
+            Some(person(9)),
+            &manager,
+            Some(staff),
+        );
+        assert_eq!(set.await.0, StatusCode::OK);
+        let mut lead = grid.connect(person(desk::LEAD)).await;
+        let first = self
+            .say(&mut lead, json!({"type": "subscribe", "topic": "desk"}))
+            .await;
+        assert_eq!(first["type"], "snapshot", "{first}");
+        for (name, data, event) in [
+            ("set_desk", json!({"name": "Box office"}), "desk_set"),
+            ("be_present", json!({}), "presence_changed"),
+        ] {
+            self.say(&mut lead, json!({"type": name, "data": data}))
+                .await;
+            self.told(&mut lead, event).await;
+        }
+        lead
+    }
+
     /// Of somebody who is told of what is their own.
     async fn tickets(&mut self, grid: &Grid, mut client: Client) {
         let event = grid.event(60).await;
@@ -370,9 +398,11 @@ impl Talk {
         ] {
             self.say(&mut client, call(name, &data)).await;
         }
+        let mut lead = self.lead(grid).await;
         let filed = self
             .say(&mut client, call("file_request", &desk::filed()))
             .await;
+        self.told(&mut lead, "request_changed").await;
         self.told(&mut client, "own_request_changed").await;
         for (_, name, data) in desk::calls(&filed["data"]["request_id"]) {
             let message = match data.is_null() {
