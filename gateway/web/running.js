@@ -53,7 +53,7 @@ export class Running {
   _drawStaff() {
     const items = this.staff.map((one) => {
       const name = this.nameOf(one.user);
-      const role = make("select", { "aria-label": `What ${name} may do` }, make("option", { value: "agent" }, "answers"), make("option", { value: "lead" }, "leads"));
+      const role = make("select", { id: `role-${one.user}`, "aria-label": `${name}: role` }, make("option", { value: "agent" }, "answers"), make("option", { value: "lead" }, "leads"));
       role.value = one.role;
       role.addEventListener("change", () => (one.role = /** @type {Staff["role"]} */ (role.value)));
       const remove = () => {
@@ -61,7 +61,7 @@ export class Running {
         this._drawStaff();
         at("new-staff").focus();
       };
-      return make("li", { class: "row" }, make("span", { class: "who" }, name), role, make("button", { type: "button", "aria-label": `Take ${name} off the staff`, class: "quiet", click: remove }, "✕"));
+      return make("li", { class: "row" }, make("label", { class: "who", for: role.id }, name), role, make("button", { type: "button", "aria-label": `Take ${name} off the staff`, class: "quiet", click: remove }, "✕"));
     });
     at("staff").replaceChildren(...items);
   }

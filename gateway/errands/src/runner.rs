@@ -101,13 +101,13 @@ impl Outside {
 
 /// Errands that are carried out beside the others.
 #[derive(Debug)]
-struct Lane {
+struct Queue {
     at_a_time: usize,
     schedule: Arc<Mutex<Schedule>>,
     attempts: JoinSet<(ErrandId, Option<Next>)>,
 }
 
-impl Lane {
+impl Queue {
     fn new(at_a_time: usize, schedule: &Arc<Mutex<Schedule>>) -> Self {
         Self {
             at_a_time,
@@ -154,26 +154,26 @@ impl Lane {
 }
 
 #[derive(Debug)]
-struct Lanes {
-    pages: Lane,
-    watches: Lane,
-    refunds: Lane,
-    mails: Lane,
-    signals: Lane,
+struct Queues {
+    pages: Queue,
+    watches: Queue,
+    refunds: Queue,
+    mails: Queue,
+    signals: Queue,
 }
 
-impl Lanes {
+impl Queues {
     fn new(progress: &Progress) -> Self {
         Self {
-            pages: Lane::new(PAGES_AT_A_TIME, &progress.pages),
-            watches: Lane::new(WATCHES_AT_A_TIME, &progress.watches),
-            refunds: Lane::new(REFUNDS_AT_A_TIME, &progress.refunds),
-            mails: Lane::new(MAILS_AT_A_TIME, &progress.mails),
-            signals: Lane::new(SIGNALS_AT_A_TIME, &progress.signals),
+            pages: Queue::new(PAGES_AT_A_TIME, &progress.pages),
+            watches: Queue::new(WATCHES_AT_A_TIME, &progress.watches),
+            refunds: Queue::new(REFUNDS_AT_A_TIME, &progress.refunds),
+            mails: Queue::new(MAILS_AT_A_TIME, &progress.mails),
+            signals: Queue::new(SIGNALS_AT_A_TIME, &progress.signals),
         }
     }
 
-    fn all(&mut self) -> [&mut Lane; 5] {
+    fn all(&mut self) -> [&mut Queue; 5] {
         let Self {
             pages,
             watches,
@@ -188,11 +188,11 @@ impl Lanes {
         if self
             .all()
             .iter()
-            .any(|lane| lane.schedule.lock().knows(place))
+            .any(|queue| queue.schedule.lock().knows(place))
         {
             return;
         }
-        let lane = match read_task(&errand.body) {
+        let queue = match read_task(&errand.body) {
             Some(Task::Mail(_)) => &mut self.mails,
             Some(Task::Signal(_)) => &mut self.signals,
             Some(Task::Wallet(task) | Task::Order(task)) => match task {
@@ -206,7 +206,7 @@ impl Lanes {
             Some(Task::Passes(_)) | None => &mut self.refunds,
         };
         let kind = ErrandKind::of(&errand.body);
-        lane.schedule.lock().add(place, kind, now);
+        queue.schedule.lock().add(place, kind, now);
     }
 
     /// Waits for an attempt to end, and notes how it goes on.
@@ -244,8 +244,8 @@ pub async fn run(
     beside.spawn(async move { daily::run(&asking, &providers).await });
     let trying = Arc::clone(&outside);
     beside.spawn(async move { trying.try_left().await });
-    let mut lanes = Lanes::new(&progress);
-    // Up to which number the errands of a partition are in the lanes.
+    let mut queues = Queues::new(&progress);
+    // Up to which number the errands of a partition are in the queues.
     let mut seen: BTreeMap<PartitionId, u64> = BTreeMap::new();
     let mut look_at = Instant::now();
     loop {
@@ -260,9 +260,9 @@ pub async fn run(
             seen.clear();
             outside.providers.share_among(client.gateways().len());
         }
-        look(&client, &mut lanes, &mut seen).await;
-        for lane in lanes.all() {
-            lane.begin(&client, &outside);
+        look(&client, &mut queues, &mut seen).await;
+        for queue in queues.all() {
+            queue.begin(&client, &outside);
         }
         let news = opened.iter_mut().map(|opened| async {
             // A replica that has gone has no news.
@@ -271,19 +271,23 @@ pub async fn run(
             }
         });
         let mut news: FuturesUnordered<_> = news.collect();
-        let due = lanes.all().into_iter().filter_map(|lane| lane.next());
+        let due = queues.all().into_iter().filter_map(|queue| queue.next());
         let wake = due.fold(look_at, Instant::min);
         tokio::select! {
             () = stop.cancelled() => return,
-            () = lanes.settle() => {}
+            () = queues.settle() => {}
             Some(()) = news.next() => {}
             () = tokio::time::sleep_until(wake.into()) => {}
         }
     }
 }
 
-/// Puts new errands into their lanes; all of a partition's where none are known, and forgets those that have gone.
-async fn look(client: &GridClient<Unit>, lanes: &mut Lanes, seen: &mut BTreeMap<PartitionId, u64>) {
+/// Puts new errands into their queues; all of a partition's where none are known, and forgets those that have gone.
+async fn look(
+    client: &GridClient<Unit>,
+    queues: &mut Queues,
+    seen: &mut BTreeMap<PartitionId, u64>,
+) {
     let now = Instant::now();
     let is_whole = seen.is_empty();
     let mut there = BTreeSet::new();
@@ -309,15 +313,15 @@ async fn look(client: &GridClient<Unit>, lanes: &mut Lanes, seen: &mut BTreeMap<
             .filter(|errand| errand.given_up.is_none());
         for errand in waiting {
             let place = (partition, errand.number);
-            lanes.add(place, &errand, now);
+            queues.add(place, &errand, now);
             if is_whole {
                 there.insert(place);
             }
         }
     }
     if is_whole {
-        for lane in lanes.all() {
-            lane.schedule.lock().retain(&there);
+        for queue in queues.all() {
+            queue.schedule.lock().retain(&there);
         }
     }
 }
@@ -591,7 +595,7 @@ mod tests {
             body: domains::write_result(&signal),
         };
         let place = (PartitionId(0), 1);
-        Lanes::new(&progress).add(place, &errand, Instant::now());
+        Queues::new(&progress).add(place, &errand, Instant::now());
         assert_eq!(progress.signals_waiting(), 1);
         let others = [
             &progress.pages,

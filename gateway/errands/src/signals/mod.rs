@@ -128,6 +128,15 @@ impl std::fmt::Debug for Signals {
     }
 }
 
+/// By which a receiver knows a signal again, also when a lead has it sent once more: that is another errand. What it says is part of
+/// it, since a grid that was restored to an earlier moment gives numbers twice.
+fn id_of(signal: &Signal) -> uuid::Uuid {
+    let said = format!("{} {} {}", signal.receiver, signal.number, signal.body);
+    let digest = ring::digest::digest(&ring::digest::SHA256, said.as_bytes());
+    let bytes = std::array::from_fn(|place| digest.as_ref()[place]);
+    uuid::Builder::from_custom_bytes(bytes).into_uuid()
+}
+
 /// A connector that believes these authorities.
 fn connector(roots: RootCertStore) -> Result<TlsConnector, rustls::Error> {
     let config = trust::believing(roots)?.with_no_client_auth();
@@ -188,15 +197,14 @@ impl Signals {
         signal: &Signal,
     ) -> Result<StatusCode, Missed> {
         let at_s = this.now.as_millis() / 1_000;
-        let signature = self
-            .secrets
-            .sign(signal.receiver, (this.key, at_s), &signal.body);
+        let id = id_of(signal);
+        let signature = self.secrets.sign(signal.receiver, (id, at_s), &signal.body);
         let request = Request::post(Uri::from(receiver.path.clone()))
             .header(header::HOST, &receiver.authority)
             .header(header::USER_AGENT, "Spacegrid")
             .header(header::CONTENT_TYPE, "application/json")
             .header(header::CONNECTION, "close")
-            .header("webhook-id", this.key.to_string())
+            .header("webhook-id", id.to_string())
             .header("webhook-timestamp", at_s)
             .header("webhook-signature", signature)
             .body(Full::from(signal.body.clone()));

@@ -37,7 +37,11 @@ pub(super) fn calls(request_id: &Value) -> Vec<(u128, &'static str, Value)> {
         (LEAD, "request", with(json!({}))),
         (LEAD, "desk", json!({})),
         (LEAD, "desk_requests", json!({})),
-        (LEAD, "desk_figures", json!({})),
+        (
+            LEAD,
+            "desk_figures",
+            json!({"today": "2026-12-20T00:00:00Z"}),
+        ),
         (LEAD, "signals", json!({})),
     ]
 }

@@ -487,10 +487,9 @@ impl Walk<'_> {
                 self.post(call.path, &[], with(who, data)).await;
                 continue;
             }
-            let query = match data["request_id"].as_str() {
-                Some(id) => format!("?request_id={id}"),
-                None => String::new(),
-            };
+            let fields = data.as_object().into_iter().flatten();
+            let fields = fields.map(|(name, value)| format!("{name}={}", text(value)));
+            let query = format!("?{}", fields.collect::<Vec<_>>().join("&"));
             let asked = Asked {
                 query: &query,
                 ..by(who)
