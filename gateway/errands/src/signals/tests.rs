@@ -152,9 +152,9 @@ async fn each_try_is_signed_anew_and_has_the_same_id() {
         .map(|request| verified(request, &secret))
         .collect();
     let same = signal(String::new());
-    let id = super::id_of(&same).to_string();
+    let id = id_of(&same).to_string();
     let next = Signal { number: 4, ..same };
-    assert_ne!(super::id_of(&next).to_string(), id);
+    assert_ne!(id_of(&next).to_string(), id);
     assert_eq!(
         tries,
         [(id.as_str(), "1700000000"), (id.as_str(), "1700000005")]
