@@ -1,6 +1,7 @@
 //! What clients do to items, auctions and bids.
 
 use axum::http::Method;
+use futures_util::FutureExt as _;
 use grid_core::Slot;
 use processing_unit::auction::{self, ItemChoice};
 use processing_unit::{AuctionId, BidId, Command, Currency, ItemId, Reply};
@@ -84,14 +85,13 @@ impl<'a> Operation<'a> {
         command: auction::Command,
         currency: Option<Currency>,
     ) -> impl Future<Output = Result<auction::Reply, Failure>> + use<'a> {
-        let executing = self.execute(Command::Auction(command));
-        async move {
-            match executing.await? {
-                Reply::Auction(Ok(reply)) => Ok(reply),
-                Reply::Auction(Err(refusal)) => Err(auction_refusal(&refusal, currency)),
+        self.execute(Command::Auction(command))
+            .map(move |reply| match reply? {
+                Reply::Auction(reply) => {
+                    reply.map_err(|refusal| auction_refusal(&refusal, currency))
+                }
                 _ => Err(Failure::unexpected("another domain's reply")),
-            }
-        }
+            })
     }
 }
 

@@ -4,16 +4,16 @@ use std::any::TypeId;
 use std::fmt;
 
 use axum::http::{Method, StatusCode};
+use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use grid::{CommandClass, Read};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use serde_json::value::{RawValue, to_raw_value};
 
 use super::asked::{Answer, Asked};
 use super::operation::Asker;
-use super::sent::{Address, Sent, fields_of};
+use super::sent::{Address, Parts, Sent, fields_of};
 use crate::failure::Failure;
 use crate::grid::Reflected;
 use crate::people::authorisation::{Action, Who};
@@ -23,6 +23,9 @@ use crate::protocol::schema::{self, Describe};
 use crate::protocol::shape::BODY_BYTES_MAX;
 use crate::protocol::slips::Purpose;
 use crate::shared::Shared;
+
+/// Room for a usual answer, in bytes.
+const ANSWER_BYTES: usize = 256;
 
 /// What a request counts for in the rates of its address and its user: as many requests as it costs about as much as.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,14 +54,14 @@ impl Price {
 /// What came of a call that was carried out.
 #[derive(Debug)]
 pub(crate) struct Answered {
-    pub(crate) json: Box<RawValue>,
+    pub(crate) json: Vec<u8>,
     pub(crate) reflected: Option<Reflected>,
     /// The fields that came with it, and that nobody read.
     pub(crate) unread: Vec<String>,
 }
 
 type Work<'a> = BoxFuture<'a, Result<Answered, Failure>>;
-type Begin = dyn for<'a> Fn(&Call, Asked<'a>, &[String], Sent<'_>) -> Result<Work<'a>, Failure>
+type Begin = dyn for<'a> Fn(&Call, Asked<'a>, &Parts<'_>, Sent<'_>) -> Result<Work<'a>, Failure>
     + Send
     + Sync;
 
@@ -143,8 +146,10 @@ impl Call {
             let no_id = || Failure::bad_request("an id of what it is about is no UUID");
             let address = I::read(address).ok_or_else(no_id)?;
             let (sent, unread) = call.read(sent)?;
-            let work = serve(asked, address, sent);
-            Ok(Box::pin(async move { written(&work.await?, unread) }))
+            // An `async` block that awaits it would have room for it twice.
+            Ok(serve(asked, address, sent)
+                .map(|done| written(&done?, unread))
+                .boxed())
         });
         Self {
             name,
@@ -269,17 +274,17 @@ impl Call {
     }
 
     /// What a message says in place of the address.
-    pub(crate) fn address_in(&self, sent: Sent<'_>) -> Result<Vec<String>, Failure> {
+    pub(crate) fn address_in<'a>(&self, sent: Sent<'a>) -> Result<Parts<'a>, Failure> {
         sent.address(&self.address)
     }
 
-    /// Carries it out for somebody who may.
-    pub(crate) async fn carry_out(
+    /// Reads what came with it, and begins to carry it out for somebody who may.
+    pub(crate) fn begin<'a>(
         &self,
-        (shared, by): (&Shared, Asker<'_>),
-        (address, sent): (&[String], Sent<'_>),
+        (shared, by): (&'a Shared, Asker<'a>),
+        (address, sent): (&Parts<'_>, Sent<'a>),
         fresh: Read,
-    ) -> Result<Answered, Failure> {
+    ) -> Result<Work<'a>, Failure> {
         let json = sent.json();
         if json.len() > self.bytes_max {
             let text = format!("that is too long: at most {} bytes", self.bytes_max);
@@ -293,7 +298,7 @@ impl Call {
             json,
             fresh,
         };
-        (self.begin)(self, asked, address, sent)?.await
+        (self.begin)(self, asked, address, sent)
     }
 
     pub(crate) fn read<S>(&self, sent: Sent<'_>) -> Result<(S, Vec<String>), Failure>
@@ -311,10 +316,11 @@ impl Call {
 }
 
 fn written(answer: &impl Answer, unread: Vec<String>) -> Result<Answered, Failure> {
-    let json = to_raw_value(answer.view());
+    let mut json = Vec::with_capacity(ANSWER_BYTES);
+    serde_json::to_writer(&mut json, answer.view())
+        .map_err(|_| Failure::new(ErrorCode::Internal, "the answer cannot be written"))?;
     Ok(Answered {
-        json: json
-            .map_err(|_| Failure::new(ErrorCode::Internal, "the answer cannot be written"))?,
+        json,
         reflected: answer.reflected(),
         unread,
     })

@@ -47,6 +47,11 @@ fn documents_are_as_the_calls_are_declared() {
 fn every_call_says_what_it_does() {
     for call in CALLS.iter() {
         assert!(call.summary().len() > 10, "{}", call.name);
+        assert!(
+            call.address.len() <= super::Parts::default().len(),
+            "{}",
+            call.name
+        );
         let others = CALLS.iter().filter(|other| other.name == call.name);
         assert_eq!(others.count(), 1, "{}", call.name);
     }

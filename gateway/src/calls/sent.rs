@@ -1,12 +1,9 @@
 //! What comes with a call, by whichever way, and how it is read.
 
-use std::collections::BTreeMap;
-
 use axum::extract::Query;
 use axum::http::Uri;
 use schemars::JsonSchema;
-use serde::de::DeserializeOwned;
-use serde_json::value::RawValue;
+use serde::de::{DeserializeOwned, Deserializer as _, IgnoredAny, MapAccess, Visitor};
 use uuid::Uuid;
 
 use crate::failure::Failure;
@@ -62,48 +59,71 @@ impl<'a> Sent<'a> {
     }
 
     /// What a message says in place of an address, by the names of these fields.
-    pub(super) fn address(self, fields: &[String]) -> Result<Vec<String>, Failure> {
-        if fields.is_empty() {
-            return Ok(Vec::new());
+    pub(super) fn address(self, fields: &[String]) -> Result<Parts<'a>, Failure> {
+        let mut parts = Parts::default();
+        if !fields.is_empty() {
+            let read = serde_json::Deserializer::from_str(self.json())
+                .deserialize_map(Picking(fields, &mut parts));
+            read.map_err(|error| Failure::bad_request(shape::reason(&error)))?;
         }
-        let given = serde_json::from_str::<BTreeMap<Text<'_>, &RawValue>>(self.json());
-        let given = given.map_err(|error| Failure::bad_request(shape::reason(&error)))?;
-        let part = |field: &String| {
-            let raw = given.get(&Text(field.into()));
-            let raw = raw.ok_or_else(|| Failure::bad_request(format!("`{field}` is missing")))?;
-            serde_json::from_str(raw.get())
-                .map_err(|_| Failure::bad_request(format!("`{field}` is a text")))
-        };
-        fields.iter().map(part).collect()
+        match fields.iter().zip(&parts).find(|(_, part)| part.is_none()) {
+            Some((field, _)) => Err(Failure::bad_request(format!("`{field}` is missing"))),
+            None => Ok(parts),
+        }
+    }
+}
+
+/// The parts of an address, of which none has more than two.
+pub(crate) type Parts<'a> = [Option<Text<'a>>; 2];
+
+/// Takes some fields of an object, without allocating: every bid and hold comes by here.
+struct Picking<'a, 'b>(&'b [String], &'b mut Parts<'a>);
+
+impl<'a> Visitor<'a> for Picking<'a, '_> {
+    type Value = ();
+
+    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<M: MapAccess<'a>>(self, mut given: M) -> Result<(), M::Error> {
+        while let Some(name) = given.next_key::<Text<'_>>()? {
+            let mut wanted = self.0.iter().zip(self.1.iter_mut());
+            match wanted.find(|(field, _)| *field == name.as_str()) {
+                Some((_, part)) => *part = given.next_value()?,
+                None => given.next_value().map(|IgnoredAny| ())?,
+            }
+        }
+        Ok(())
     }
 }
 
 /// What stands in the braces of a call's address, in their order.
 pub(crate) trait Address: Sized {
     /// `None` where an id is none.
-    fn read(parts: &[String]) -> Option<Self>;
+    fn read(parts: &[Option<Text<'_>>]) -> Option<Self>;
 }
 
 impl Address for () {
-    fn read(_: &[String]) -> Option<()> {
+    fn read(_: &[Option<Text<'_>>]) -> Option<()> {
         Some(())
     }
 }
 
 impl Address for Uuid {
-    fn read(parts: &[String]) -> Option<Self> {
-        Self::try_parse(parts.first()?).ok()
+    fn read(parts: &[Option<Text<'_>>]) -> Option<Self> {
+        Self::try_parse(parts.first()?.as_ref()?.as_str()).ok()
     }
 }
 
 impl Address for String {
-    fn read(parts: &[String]) -> Option<Self> {
-        parts.first().cloned()
+    fn read(parts: &[Option<Text<'_>>]) -> Option<Self> {
+        parts.first()?.clone().map(Text::into_string)
     }
 }
 
 impl<T: Address> Address for (Uuid, T) {
-    fn read(parts: &[String]) -> Option<Self> {
+    fn read(parts: &[Option<Text<'_>>]) -> Option<Self> {
         Some((Uuid::read(parts)?, T::read(parts.get(1..)?)?))
     }
 }

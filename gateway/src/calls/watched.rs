@@ -22,7 +22,7 @@ use crate::protocol::topic::OWN;
 pub(crate) struct Watched {
     /// By which messages name it.
     pub(crate) name: &'static str,
-    /// Who may ask for it. Where that is anybody, all begin with the same snapshot.
+    /// Who may ask for it. Where that is anybody or any watcher, all begin with the same snapshot.
     pub(crate) who: Who,
     /// What it is about where nobody says so.
     usual: Uuid,
@@ -81,7 +81,7 @@ pub(super) static WATCHED: &[Watched] = &[
 ];
 
 impl Watched {
-    /// What it is about, where a message says this. Of what everybody may watch there is one.
+    /// What it is about, where a message says this. Of what even strangers may watch there is one.
     pub(crate) fn about(&self, id: Option<Uuid>) -> Uuid {
         id.filter(|_| self.who != Who::Anybody)
             .unwrap_or(self.usual)

@@ -8,12 +8,12 @@ use tokio::time::Instant;
 use tracing::Instrument;
 
 use super::admission::WorkPermit;
-use crate::calls::{Answered, Asker};
+use crate::calls::Asker;
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::people::Caller;
 use crate::protocol::message;
-use crate::protocol::request::{Called, Envelope, Request, Token};
+use crate::protocol::request::{Envelope, Request, Token};
 use crate::protocol::topic::Topic;
 use crate::protocol::view::Empty;
 use crate::shared::Shared;
@@ -92,23 +92,19 @@ async fn answer(shared: &Shared, caller: Caller, envelope: Envelope) -> Bytes {
         key: key.as_deref(),
     };
     let span = tracing::debug_span!(target: REQUEST_LOG, "request", id = id.as_deref(), kind = called.call.name);
-    let result = carry_out(shared, asker, &called).instrument(span).await;
+    let (call, sent) = (called.call, called.sent());
+    let begun = call
+        .address_in(sent)
+        .and_then(|address| call.begin((shared, asker), (&address, sent), Read::Linearizable));
+    let result = match begun {
+        Ok(work) => work.instrument(span).await,
+        Err(failure) => Err(failure),
+    };
     shared.metrics.finished(kind, &result, started.elapsed());
     match &result {
-        Ok(answered) => message::reply(id.as_deref(), &answered.json),
+        Ok(answered) => message::reply_of(id.as_deref(), &answered.json),
         Err(failure) => message::error(id.as_deref(), failure),
     }
-}
-
-async fn carry_out(
-    shared: &Shared,
-    asker: Asker<'_>,
-    called: &Called,
-) -> Result<Answered, Failure> {
-    let (call, sent) = (called.call, called.sent());
-    let address = call.address_in(sent)?;
-    call.carry_out((shared, asker), (&address, sent), Read::Linearizable)
-        .await
 }
 
 /// Looks at a fresh token.

@@ -123,6 +123,15 @@ pub(crate) fn reply<T: Serialize>(id: Option<&str>, data: &T) -> Bytes {
     })
 }
 
+/// The same of data that is JSON already.
+pub(crate) fn reply_of(id: Option<&str>, json: &[u8]) -> Bytes {
+    let (name, id) = id.map_or(("", ""), |id| (r#","id":"#, id));
+    let head = [r#"{"type":"reply""#, name, id, r#","data":"#].map(str::as_bytes);
+    [head[0], head[1], head[2], head[3], json, b"}"]
+        .concat()
+        .into()
+}
+
 /// An error reply.
 pub(crate) fn error(id: Option<&str>, failure: &Failure) -> Bytes {
     bytes(&ErrorReply {

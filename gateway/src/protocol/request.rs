@@ -270,7 +270,8 @@ mod tests {
             panic!("no call");
         };
         let (call, sent) = (called.call, called.sent());
-        Ok((call.address_in(sent)?, call.read(sent)?.0))
+        let address = call.address_in(sent)?.into_iter().flatten();
+        Ok((address.map(Text::into_string).collect(), call.read(sent)?.0))
     }
 
     const ID: &str = "6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69";

@@ -1,6 +1,7 @@
 //! What clients do to events, holds and tickets.
 
 use axum::http::Method;
+use futures_util::FutureExt as _;
 use grid::Read;
 use processing_unit::box_office::{self, SEATS_PER_REQUEST_MAX};
 use processing_unit::order::SetTimeZone;
@@ -76,14 +77,11 @@ impl<'a> Operation<'a> {
         self,
         command: box_office::Command,
     ) -> impl Future<Output = Result<box_office::Reply, Failure>> + use<'a> {
-        let executing = self.execute(Command::BoxOffice(command));
-        async move {
-            match executing.await? {
-                Reply::BoxOffice(Ok(reply)) => Ok(reply),
-                Reply::BoxOffice(Err(refusal)) => Err(box_office_refusal(refusal)),
+        self.execute(Command::BoxOffice(command))
+            .map(|reply| match reply? {
+                Reply::BoxOffice(reply) => reply.map_err(box_office_refusal),
                 _ => Err(Failure::unexpected("another domain's reply")),
-            }
-        }
+            })
     }
 }
 
@@ -167,7 +165,10 @@ async fn hold_seats(asked: Asked<'_>, event_id: Uuid, mut body: HoldBody) -> Res
     let pass = body.pass.take();
     let choice = seat_choice(body)?;
     waiting::check_pass(asked, event_id, pass.as_deref())?;
-    let held = hold(asked, event_id, choice).await;
+    let held = match holding(&asked, event_id, choice) {
+        Ok(holding) => holding.await.and_then(held),
+        Err(failure) => Err(failure),
+    };
     let hold_id = held.as_ref().map_or(Uuid::nil(), |held| held.hold_id);
     let purchases = &asked.shared.purchases;
     purchases.note(
@@ -179,7 +180,12 @@ async fn hold_seats(asked: Asked<'_>, event_id: Uuid, mut body: HoldBody) -> Res
     held
 }
 
-async fn hold(asked: Asked<'_>, event_id: Uuid, choice: SeatChoice) -> Result<Hold, Failure> {
+/// No `async fn`: each hold that waits for the grid would keep the room of its operation's hasher.
+fn holding<'a>(
+    asked: &Asked<'a>,
+    event_id: Uuid,
+    choice: SeatChoice,
+) -> Result<impl Future<Output = Result<box_office::Reply, Failure>> + use<'a>, Failure> {
     let (buyer, id) = (asked.by.user(), EventId(event_id));
     let is_too_much =
         matches!(&choice, SeatChoice::Seats(seats) if seats.len() > SEATS_PER_REQUEST_MAX);
@@ -210,7 +216,11 @@ async fn hold(asked: Asked<'_>, event_id: Uuid, choice: SeatChoice) -> Result<Ho
             }
         }
     };
-    match operation.box_office(command).await? {
+    Ok(operation.box_office(command))
+}
+
+fn held(reply: box_office::Reply) -> Result<Hold, Failure> {
+    match reply {
         box_office::Reply::Held {
             hold_id,
             seats,

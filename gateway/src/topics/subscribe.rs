@@ -130,7 +130,7 @@ impl Hub {
         // Whoever has missed something may have lost the right to know it meanwhile.
         let stands = calls::as_it_stands(&self.grid, by, (watched, topic.id()), registered);
         let (data, position) = match watched.who {
-            Who::Anybody => self.present(topic, stands).await?,
+            Who::Anybody | Who::Watcher => self.present(topic, stands).await?,
             _ => stands
                 .await
                 .map(|(data, position)| (Arc::new(data), position))?,

@@ -14,12 +14,14 @@ const POSITION_HEADER: &str = "grid-position";
 /// How old the answer to a stale read with a bound may be, in milliseconds.
 const AGE_HEADER: &str = "grid-age-ms";
 
+fn written(value: &impl Serialize) -> Result<Vec<u8>, Failure> {
+    serde_json::to_vec(value)
+        .map_err(|_| Failure::new(ErrorCode::Internal, "the response cannot be written"))
+}
+
 /// A JSON response.
 pub(super) fn json<T: Serialize>(status: StatusCode, value: &T) -> Result<Response, Problem> {
-    let body = serde_json::to_vec(value)
-        .map_err(|_| Failure::new(ErrorCode::Internal, "the response cannot be written"))?;
-    let json = HeaderValue::from_static("application/json");
-    Ok((status, [(header::CONTENT_TYPE, json)], body).into_response())
+    Ok(answered(status, written(value)?, None))
 }
 
 pub(crate) fn ok<T: Serialize>(value: &T) -> Result<Response, Problem> {
@@ -28,17 +30,23 @@ pub(crate) fn ok<T: Serialize>(value: &T) -> Result<Response, Problem> {
 
 /// The same with what the answer reflects.
 pub(crate) fn ok_at<T: Serialize>(value: &T, reflected: Reflected) -> Result<Response, Problem> {
-    answered(StatusCode::OK, value, Some(reflected))
+    Ok(answered(StatusCode::OK, written(value)?, Some(reflected)))
 }
 
-pub(super) fn answered<T: Serialize>(
+pub(crate) fn created<T: Serialize>(value: &T) -> Result<Response, Problem> {
+    json(StatusCode::CREATED, value)
+}
+
+/// A response of JSON that is written already.
+pub(super) fn answered(
     status: StatusCode,
-    value: &T,
+    body: Vec<u8>,
     reflected: Option<Reflected>,
-) -> Result<Response, Problem> {
-    let mut response = json(status, value)?;
+) -> Response {
+    let json = HeaderValue::from_static("application/json");
+    let mut response = (status, [(header::CONTENT_TYPE, json)], body).into_response();
     let Some(reflected) = reflected else {
-        return Ok(response);
+        return response;
     };
     if let Ok(text) = HeaderValue::from_str(&reflected.position.to_string()) {
         response.headers_mut().insert(POSITION_HEADER, text);
@@ -47,9 +55,5 @@ pub(super) fn answered<T: Serialize>(
         let age_ms = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
         response.headers_mut().insert(AGE_HEADER, age_ms.into());
     }
-    Ok(response)
-}
-
-pub(crate) fn created<T: Serialize>(value: &T) -> Result<Response, Problem> {
-    json(StatusCode::CREATED, value)
+    response
 }

@@ -13,10 +13,11 @@ use uuid::Uuid;
 use super::answer::answered;
 use super::extract::{Body, fresh, idempotency_key, identified};
 use super::problem::Problem;
-use crate::calls::{Asker, CALLS, Call, Price, Sent};
+use crate::calls::{Asker, CALLS, Call, Parts, Price, Sent};
 use crate::failure::Failure;
 use crate::people::Caller;
 use crate::protocol::shape::BODY_BYTES_MAX;
+use crate::protocol::text::Text;
 use crate::shared::Shared;
 
 pub(super) fn routes() -> Router<Arc<Shared>> {
@@ -68,7 +69,8 @@ async fn serve(shared: Arc<Shared>, call: &Call, request: Request) -> Result<Res
     };
     let address = RawPathParams::from_request_parts(&mut parts, &()).await;
     let address = address.map_err(|_| Failure::bad_request("the address is no UTF-8"))?;
-    let address: Vec<_> = address.iter().map(|(_, part)| part.to_owned()).collect();
+    let mut address = address.iter().map(|(_, part)| Text(part.into()));
+    let address: Parts<'_> = [address.next(), address.next()];
     let uri = parts.uri.clone();
     let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
     let unread = body.unread();
@@ -78,10 +80,10 @@ async fn serve(shared: Arc<Shared>, call: &Call, request: Request) -> Result<Res
     };
     let sent = json.as_deref().map_or(Sent::Query(&uri), Sent::Body);
     let key = key.as_deref();
-    let done = call.carry_out((&shared, Asker { caller, key }), (&address, sent), read);
-    let done = done.await?;
+    let done = call.begin((&shared, Asker { caller, key }), (&address, sent), read);
+    let done = done?.await?;
     unread.note(done.unread);
-    answered(call.status, &done.json, done.reflected)
+    Ok(answered(call.status, done.json, done.reflected))
 }
 
 #[cfg(test)]
