@@ -62,6 +62,22 @@ def compare(sides: list[Grid | Redis], work: Work, pairs: int) -> Runs:
     return runs
 
 
+def compare_builds(builds: dict[str, str], work: Work, options: argparse.Namespace) -> Runs:
+    """Each run has a grid of its own, and the builds take turns at being first: which node leads what, and where its
+    memory lies, makes two grids of one build differ by more than most changes do."""
+    runs: Runs = {name: [] for name in builds}
+    for pair in range(options.pairs):
+        for name in list(builds)[:: -1 if pair % 2 else 1]:
+            with (
+                tempfile.TemporaryDirectory(prefix="compare-writes-") as directory,
+                running_grid(builds[name], Path(directory), options.partitions, options.database) as grid,
+            ):
+                grid.load(replace(work, seconds=WARM_UP_S))
+                runs[name].append(grid.load(work))
+            say(f"{work.kind}s, {pair + 1} of {options.pairs}, {name}: {runs[name][-1].servers_us:.1f} µs")
+    return runs
+
+
 def document(runs: Runs, layers: dict[str, Layer] | None) -> dict[str, object]:
     """One kind of work for programs."""
     ours, *others = runs
@@ -80,19 +96,21 @@ def main() -> None:
     # Whoever ends this ends what it has started.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     found: dict[str, dict[str, object]] = {}
+    if before := os.environ.get("BEFORE"):
+        builds = {"this build": program, "the other build": before}
+        for kind in KINDS:
+            runs = compare_builds(builds, Work(kind, options.connections, options.seconds), options)
+            found[kind] = document(runs, None)
+            if not options.json:
+                print(f"\n{comparison_text(kind, runs)}", flush=True)
+        if options.json:
+            print(json.dumps(found))
+        return
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="compare-writes-")))
         grid = stack.enter_context(running_grid(program, directory, options.partitions, options.database))
-        sides: list[Grid | Redis] = [grid]
-        if before := os.environ.get("BEFORE"):
-            (directory / "before").mkdir()
-            other = stack.enter_context(
-                running_grid(before, directory / "before", options.partitions, options.database)
-            )
-            other.name = "the other build"
-            sides.append(other)
-        else:
-            sides += stack.enter_context(running_redis(os.environ["REDIS"], directory))
+        redis = stack.enter_context(running_redis(os.environ["REDIS"], directory))
+        sides: list[Grid | Redis] = [grid, *redis]
         if not options.json:
             print("\n".join(f"{side.name}: {side.promise}, when it answers" for side in sides))
         for kind in KINDS:

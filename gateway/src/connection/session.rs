@@ -164,6 +164,8 @@ pub(super) async fn run(
 impl Session {
     fn poll_run(&mut self, cx: &mut Context<'_>) -> Poll<Ending> {
         self.outlet.register(cx.waker());
+        // Once the socket has nothing, it wakes this task when it has: asking again before costs as much as a message.
+        let mut is_dry = false;
         loop {
             let ended = self.outlet.ended();
             if let Some(
@@ -177,8 +179,8 @@ impl Session {
             if let Poll::Ready(ending) = self.poll_timer(cx) {
                 return Poll::Ready(ending);
             }
-            if !is_draining {
-                match self.poll_requests(cx) {
+            if !is_draining && !is_dry {
+                match self.poll_requests(cx, &mut is_dry) {
                     Ok(took) => moved |= took,
                     Err(ending) => return Poll::Ready(ending),
                 }
@@ -253,7 +255,7 @@ impl Session {
     }
 
     /// Takes in what the client sent, as far as there is room to work on it.
-    fn poll_requests(&mut self, cx: &mut Context<'_>) -> Result<bool, Ending> {
+    fn poll_requests(&mut self, cx: &mut Context<'_>, is_dry: &mut bool) -> Result<bool, Ending> {
         let mut took = false;
         let room = self.shared.settings.requests_in_flight_max;
         while self.socket.blocked.is_none()
@@ -261,7 +263,10 @@ impl Session {
             && self.socket.waiting() < room
         {
             let message = match self.socket.poll_next(cx) {
-                Poll::Pending => break,
+                Poll::Pending => {
+                    *is_dry = true;
+                    break;
+                }
                 Poll::Ready(None) => return Err(Ending::Closed),
                 Poll::Ready(Some(Err(error))) => return Err(Ending::of_error(&error)),
                 Poll::Ready(Some(Ok(message))) => message,
