@@ -1,61 +1,105 @@
 //! The protocol's error codes, and what they say to do.
 
-macro_rules! codes {
-    ($($(#[$doc:meta])* $Code:ident $name:literal,)*) => {
-        /// Why a gateway refuses something.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        #[expect(missing_docs, reason = "docs/protocol.md has the table")]
-        pub enum Code {
-            $($(#[$doc])* $Code,)*
-        }
-
-        impl Code {
-            /// Every code, in the order of the enum.
-            pub const ALL: [Self; [$($name),*].len()] = [$(Self::$Code),*];
-
-            /// Its name on the wire.
-            #[must_use]
-            pub const fn as_str(self) -> &'static str {
-                match self {
-                    $(Self::$Code => $name,)*
-                }
-            }
-        }
-    };
-}
-
-codes! {
-    BadRequest "bad_request",
-    Unauthenticated "unauthenticated",
-    Forbidden "forbidden",
-    NotFound "not_found",
-    BidTooLow "bid_too_low",
-    AuctionNotOpen "auction_not_open",
-    OwnBidLeads "own_bid_leads",
-    ItemAlreadyOnAuction "item_already_on_auction",
-    SeatTaken "seat_taken",
-    HoldExpired "hold_expired",
-    HoldNotFound "hold_not_found",
-    TooManySeats "too_many_seats",
-    NotEnoughSeats "not_enough_seats",
-    OnSaleClosed "on_sale_closed",
-    WaitingRoomRequired "waiting_room_required",
-    WaitingRoomFull "waiting_room_full",
-    WaitingRoomState "waiting_room_state",
-    SoldOut "sold_out",
-    IdempotencyConflict "idempotency_conflict",
-    MembershipRefused "membership_refused",
-    WrongGateway "wrong_gateway",
-    RateLimited "rate_limited",
-    Overloaded "overloaded",
-    Unavailable "unavailable",
-    MessageTooLarge "message_too_large",
-    Internal "internal",
+/// Why a gateway refuses something.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "docs/protocol.md has the table")]
+pub enum Code {
+    BadRequest,
+    Unauthenticated,
+    Forbidden,
+    NotFound,
+    BidTooLow,
+    AuctionNotOpen,
+    OwnBidLeads,
+    ItemAlreadyOnAuction,
+    SeatTaken,
+    HoldExpired,
+    HoldNotFound,
+    TooManySeats,
+    NotEnoughSeats,
+    OnSaleClosed,
+    WaitingRoomRequired,
+    WaitingRoomFull,
+    WaitingRoomState,
+    SoldOut,
+    IdempotencyConflict,
+    MembershipRefused,
+    WrongGateway,
+    RateLimited,
+    Overloaded,
+    Unavailable,
+    MessageTooLarge,
+    Internal,
     /// One that this client does not know.
-    Other "other",
+    Other,
 }
 
 impl Code {
+    /// Every code, in the order of the enum.
+    pub const ALL: [Self; 27] = [
+        Self::BadRequest,
+        Self::Unauthenticated,
+        Self::Forbidden,
+        Self::NotFound,
+        Self::BidTooLow,
+        Self::AuctionNotOpen,
+        Self::OwnBidLeads,
+        Self::ItemAlreadyOnAuction,
+        Self::SeatTaken,
+        Self::HoldExpired,
+        Self::HoldNotFound,
+        Self::TooManySeats,
+        Self::NotEnoughSeats,
+        Self::OnSaleClosed,
+        Self::WaitingRoomRequired,
+        Self::WaitingRoomFull,
+        Self::WaitingRoomState,
+        Self::SoldOut,
+        Self::IdempotencyConflict,
+        Self::MembershipRefused,
+        Self::WrongGateway,
+        Self::RateLimited,
+        Self::Overloaded,
+        Self::Unavailable,
+        Self::MessageTooLarge,
+        Self::Internal,
+        Self::Other,
+    ];
+
+    /// Its name on the wire.
+    #[must_use]
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::BadRequest => "bad_request",
+            Self::Unauthenticated => "unauthenticated",
+            Self::Forbidden => "forbidden",
+            Self::NotFound => "not_found",
+            Self::BidTooLow => "bid_too_low",
+            Self::AuctionNotOpen => "auction_not_open",
+            Self::OwnBidLeads => "own_bid_leads",
+            Self::ItemAlreadyOnAuction => "item_already_on_auction",
+            Self::SeatTaken => "seat_taken",
+            Self::HoldExpired => "hold_expired",
+            Self::HoldNotFound => "hold_not_found",
+            Self::TooManySeats => "too_many_seats",
+            Self::NotEnoughSeats => "not_enough_seats",
+            Self::OnSaleClosed => "on_sale_closed",
+            Self::WaitingRoomRequired => "waiting_room_required",
+            Self::WaitingRoomFull => "waiting_room_full",
+            Self::WaitingRoomState => "waiting_room_state",
+            Self::SoldOut => "sold_out",
+            Self::IdempotencyConflict => "idempotency_conflict",
+            Self::MembershipRefused => "membership_refused",
+            Self::WrongGateway => "wrong_gateway",
+            Self::RateLimited => "rate_limited",
+            Self::Overloaded => "overloaded",
+            Self::Unavailable => "unavailable",
+            Self::MessageTooLarge => "message_too_large",
+            Self::Internal => "internal",
+            Self::Other => "other",
+        }
+    }
+
     /// The code of that name.
     #[must_use]
     pub fn named(name: &str) -> Self {
