@@ -253,6 +253,11 @@ impl Call {
         self.action.who
     }
 
+    /// Whether its answer is as long as a list or a hall. Over HTTP a connection has one of those at a time.
+    pub(crate) fn may_answer_at_length(&self) -> bool {
+        self.is_positioned || self.price != Price::One
+    }
+
     /// Whether anything is read of what comes with it.
     pub(crate) const fn takes_something(&self) -> bool {
         self.sent.is_some()

@@ -12,12 +12,16 @@ use crate::calls::Asker;
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::people::Caller;
+use crate::protocol::code::ErrorCode;
 use crate::protocol::message;
 use crate::protocol::request::{Envelope, Request, Token};
 use crate::protocol::topic::Topic;
 use crate::protocol::view::Empty;
 use crate::shared::Shared;
 use crate::topics::{AskedPast, Opening, Subscriber};
+
+/// The longest list or hall that a message is answered with, in bytes: many answers may wait for a client that does not read.
+const LONG_ANSWER_BYTES_MAX: usize = 128 << 10;
 
 /// What came of a request.
 #[derive(Debug)]
@@ -100,6 +104,13 @@ async fn answer(shared: &Shared, caller: Caller, envelope: Envelope) -> Bytes {
         Ok(work) => work.instrument(span).await,
         Err(failure) => Err(failure),
     };
+    let result = result.and_then(|answered| {
+        if answered.json.len() > LONG_ANSWER_BYTES_MAX && call.may_answer_at_length() {
+            let text = "the answer is too long for a message: ask for less, or over HTTP";
+            return Err(Failure::new(ErrorCode::MessageTooLarge, text));
+        }
+        Ok(answered)
+    });
     shared.metrics.finished(kind, &result, started.elapsed());
     match &result {
         Ok(answered) => message::reply_of(id.as_deref(), &answered.json),

@@ -234,7 +234,7 @@ fn required<T>(value: Option<T>, field: &str) -> Result<T, String> {
     value.ok_or_else(|| format!("`{field}` is missing"))
 }
 
-/// Reads the commands of a batch. What needs the connection itself cannot be in one.
+/// Reads the commands of a batch. What needs the connection itself cannot be in one, nor what may have a long answer.
 fn batch(calls: &[&RawValue]) -> Result<Vec<Result<Envelope, BadMessage>>, String> {
     if calls.is_empty() || calls.len() > BATCH_CALLS_MAX {
         return Err(format!(
@@ -244,7 +244,11 @@ fn batch(calls: &[&RawValue]) -> Result<Vec<Result<Envelope, BadMessage>>, Strin
     let read = |call: &&RawValue| {
         let envelope = Envelope::read(call.get())?;
         match &envelope.request {
-            Request::Call(called) if called.call.name != JOIN_QUEUE => Ok(envelope),
+            Request::Call(called)
+                if called.call.name != JOIN_QUEUE && !called.call.may_answer_at_length() =>
+            {
+                Ok(envelope)
+            }
             _ => Err(BadMessage {
                 id: envelope.id,
                 reason: "that cannot be in a batch".to_owned(),

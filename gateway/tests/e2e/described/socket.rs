@@ -269,6 +269,28 @@ impl Talk {
         );
     }
 
+    /// Nobody has a gateway keep many long answers for them.
+    async fn at_length(&mut self, grid: &Grid) {
+        let mut hall = event_body(60);
+        let rows = (1..=100).map(|row| json!({"name": row.to_string(), "seats": 150}));
+        hall["sections"] =
+            json!([{"name": "Stalls", "price": "10.00", "rows": rows.collect::<Vec<_>>()}]);
+        let event = created(grid, "/v1/events", person(7), hall, "event_id").await;
+        let mut client = grid.connect(person(8)).await;
+        let seats = json!({"type": "seats", "data": {"event_id": event, "section": "Stalls"}});
+        let refused = self.say(&mut client, seats.clone()).await;
+        assert_eq!(refused["code"], "message_too_large", "{refused}");
+        let many = self
+            .say(&mut client, json!({"type": "batch", "calls": [seats]}))
+            .await;
+        assert_eq!(
+            many["data"]["answers"][0]["message"],
+            "that cannot be in a batch"
+        );
+        let (_, all) = grid.get(&format!("/v1/events/{event}/seats/Stalls")).await;
+        assert_eq!(text(&all["states"]).len(), 15_000);
+    }
+
     async fn wallets(&mut self, grid: &Grid) {
         let _provider = provider(grid).await;
         let mut client = grid.connect(person(1)).await;
@@ -465,6 +487,7 @@ async fn every_described_message_is_as_described() {
     talk.seats(&grid).await;
     talk.waiting_room(&grid).await;
     talk.by_data(&grid).await;
+    talk.at_length(&grid).await;
     talk.wallets(&grid).await;
     let mut client = grid.connect(person(1)).await;
     client.assert_alive().await;
