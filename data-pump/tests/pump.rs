@@ -438,9 +438,49 @@ async fn sell_until_the_log_goes(client: &GridClient<Unit>) {
         if round < 5 {
             sell(client, round).await;
             round += 1;
+        } else if has_snapshot_and_all_log(client) {
+            hold_and_release(client, round).await;
+            round += 1;
+            tokio::time::sleep(Duration::from_millis(500)).await;
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
+}
+
+fn has_snapshot_and_all_log(client: &GridClient<Unit>) -> bool {
+    let partition = client.layout().partition_of(event_id(0).0);
+    let replicas = client.status().replicas;
+    client.newest_snapshot(partition).is_some()
+        && replicas
+            .iter()
+            .all(|replica| replica.partition != partition || replica.purged_index == 0)
+}
+
+/// A pump tells the grid of its last fact. A snapshot that was taken after that is passed only with the next one.
+async fn hold_and_release(client: &GridClient<Unit>, number: u128) {
+    let (event_id, key) = (event_id(0), (1 << 90) + (number << 1));
+    let buyer = UserId(Uuid::from_u128(key));
+    let hold = box_office::Command::HoldBestAvailable {
+        event_id,
+        buyer,
+        section: None,
+        quantity: 1,
+    };
+    let Reply::BoxOffice(Ok(box_office::Reply::Held { hold_id, .. })) =
+        execute(client, key, hold).await
+    else {
+        panic!("there is a seat");
+    };
+    execute(
+        client,
+        key + 1,
+        box_office::Command::Release {
+            event_id,
+            hold_id,
+            buyer,
+        },
+    )
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
