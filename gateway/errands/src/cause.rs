@@ -3,6 +3,8 @@
 use std::error::Error;
 use std::io;
 
+const CUTS: &str = "it cuts the connection";
+
 /// What the innermost error says, which is what happened; those around it say where in a program.
 pub(crate) fn cause(error: &(dyn Error + 'static)) -> String {
     if let Some(error) = error.downcast_ref::<io::Error>() {
@@ -12,6 +14,12 @@ pub(crate) fn cause(error: &(dyn Error + 'static)) -> String {
         if let Some(inner) = error.get_ref() {
             return cause(inner);
         }
+    }
+    // Whether a side that hangs up resets the connection or closes it depends on what it had read by then.
+    if let Some(error) = error.downcast_ref::<hyper::Error>()
+        && (error.is_incomplete_message() || error.is_canceled() || error.is_closed())
+    {
+        return CUTS.to_owned();
     }
     match error.source() {
         Some(source) => cause(source),
@@ -25,7 +33,7 @@ fn words(kind: io::ErrorKind) -> Option<&'static str> {
         io::ErrorKind::ConnectionReset
         | io::ErrorKind::ConnectionAborted
         | io::ErrorKind::BrokenPipe
-        | io::ErrorKind::UnexpectedEof => Some("it cuts the connection"),
+        | io::ErrorKind::UnexpectedEof => Some(CUTS),
         io::ErrorKind::HostUnreachable | io::ErrorKind::NetworkUnreachable => {
             Some("there is no way to it through the network")
         }
@@ -45,5 +53,19 @@ mod tests {
         assert_eq!(cause(&around), "nobody listens there: connection refused");
         let unknown = io::Error::other("Name or service not known");
         assert_eq!(cause(&unknown), "Name or service not known");
+    }
+
+    #[tokio::test]
+    async fn a_service_that_closes_without_an_answer_cuts_the_connection_too() {
+        use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+        let (ours, mut theirs) = tokio::io::duplex(1_024);
+        let made = hyper::client::conn::http1::handshake(hyper_util::rt::TokioIo::new(ours));
+        let (mut sender, connection) = made.await.expect("in memory");
+        tokio::spawn(connection);
+        let asked = sender.send_request(hyper::Request::new(String::new()));
+        theirs.read_u8().await.expect("the request begins");
+        theirs.shutdown().await.expect("closed");
+        assert_eq!(cause(&asked.await.expect_err("no answer")), CUTS);
     }
 }
