@@ -49,10 +49,7 @@ where
 {
     async fn serve<S: Into<Command>, A>(asked: Asked<'_>, (): (), sent: S) -> Done<A> {
         let command = sent.into();
-        let said = said(&command);
-        execute(asked, &said, asked.by.caller.actor(), command)
-            .await
-            .map(Told::from)
+        as_caller(asked, &said(&command), command).await
     }
     prepared(name, path, who, serve::<S, A>)
 }
@@ -104,6 +101,12 @@ pub(super) fn question<A: Usual + 'static>(
 /// What tells a retry from another request: the client's own words, before anything is added to them.
 pub(super) fn said(command: &Command) -> String {
     serde_json::to_string(command).unwrap_or_default()
+}
+
+/// [`execute`] with the caller's own rights.
+pub(super) async fn as_caller<A>(asked: Asked<'_>, said: &str, command: Command) -> Done<A> {
+    let done = execute(asked, said, asked.by.caller.actor(), command).await;
+    done.map(Told::from)
 }
 
 /// Has the log carry a client's command out.

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use tickets::{NotRead, TicketSigner, read_scanned};
 
 use super::asked::Asked;
-use super::declared::{Done, Told, execute, said};
+use super::declared::{Done, Told, as_caller, execute, said};
 use super::domains::{answer, refused};
 use super::offered;
 use crate::failure::Failure;
@@ -46,7 +46,7 @@ pub(super) async fn quote(asked: Asked<'_>, (): (), Quote { sell, buy }: Quote) 
         return Err(Failure::unexpected("the rates were asked for"));
     };
     let rate = rates.and_then(|rates| rates.between(sell.currency, buy));
-    as_made(asked, &said(&at(None)), at(rate)).await
+    as_caller(asked, &said(&at(None)), at(rate)).await
 }
 
 /// Says who one is. What is left out stays as it is; an empty text takes it away.
@@ -74,7 +74,7 @@ pub(super) async fn set_person(asked: Asked<'_>, (): (), sent: SetPerson) -> Don
     };
     let said = said(&set.clone().into());
     let set = profile::complete(asked.shared, asked.by, set).await?;
-    as_made(asked, &said, set.into()).await
+    as_caller(asked, &said, set.into()).await
 }
 
 /// With the ticket that a code is.
@@ -116,7 +116,7 @@ pub(super) async fn set_time_zone(
 ) -> Done<SaleRules> {
     let said = said(&set.clone().into());
     set.time_zone = set.time_zone.as_deref().map(zones::named).transpose()?;
-    as_made(asked, &said, set.into()).await
+    as_caller(asked, &said, set.into()).await
 }
 
 /// With the zone of the new hall.
@@ -129,10 +129,5 @@ pub(super) async fn move_event(asked: Asked<'_>, (): (), mut moved: MoveEvent) -
         }
         _ => None,
     };
-    as_made(asked, &said, moved.into()).await
-}
-
-async fn as_made<A>(asked: Asked<'_>, said: &str, order: Command) -> Done<A> {
-    let done = execute(asked, said, asked.by.caller.actor(), order).await;
-    done.map(Told::from)
+    as_caller(asked, &said, moved.into()).await
 }

@@ -57,6 +57,11 @@ pub(super) fn price(call: Option<&Call>, uri: &Uri) -> u64 {
     price.of(Sent::Query(uri))
 }
 
+/// The longest body that is read. A call that takes less says so itself, with its own limit.
+pub(super) fn body_bytes_max(call: Option<&Call>) -> usize {
+    call.map_or(0, |call| call.bytes_max).max(BODY_BYTES_MAX)
+}
+
 async fn serve(shared: Arc<Shared>, call: &Call, request: Request) -> Result<Response, Problem> {
     let (mut parts, body) = request.into_parts();
     let nobody = || Caller::guest(Uuid::nil(), std::net::Ipv4Addr::UNSPECIFIED.into());
@@ -75,7 +80,7 @@ async fn serve(shared: Arc<Shared>, call: &Call, request: Request) -> Result<Res
     let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
     let unread = body.unread();
     let json = match call.is_command() && call.takes_something() {
-        true => Some(body.text_within(call.bytes_max.max(BODY_BYTES_MAX)).await?),
+        true => Some(body.text_within(body_bytes_max(Some(call))).await?),
         false => None,
     };
     let sent = json.as_deref().map_or(Sent::Query(&uri), Sent::Body);

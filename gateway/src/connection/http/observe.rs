@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use grid::{CommandClass, REQUEST_LOG};
 use tracing::Instrument;
 
-use super::calls::call_of;
+use super::calls::{body_bytes_max, call_of};
 use super::problem::Problem;
 use super::unread::Unread;
 use crate::connection::admission::WorkPermit;
@@ -18,7 +18,6 @@ use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::people::PeerAddress;
 use crate::protocol::code::ErrorCode;
-use crate::protocol::shape::BODY_BYTES_MAX;
 use crate::shared::Shared;
 
 /// Most bytes of a client's own id of its request; a longer one is replaced.
@@ -105,8 +104,7 @@ fn admit(shared: &Shared, request: &Request) -> Result<Option<WorkPermit>, Failu
         .get(header::CONTENT_LENGTH)
         .and_then(|value| value.to_str().ok()?.parse().ok());
     let has_body = request.headers().contains_key(header::TRANSFER_ENCODING);
-    let longest = call.map_or(0, |call| call.bytes_max).max(BODY_BYTES_MAX);
-    let longest = longest.min(shared.settings.body_bytes_max);
+    let longest = body_bytes_max(call).min(shared.settings.body_bytes_max);
     let bytes = match announced {
         Some(bytes) => longest.min(bytes),
         None if has_body => longest,
