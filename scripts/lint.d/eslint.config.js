@@ -12,6 +12,7 @@ export default defineConfig(
   },
   { files: ["**/tests/**/*.js"], languageOptions: { globals: globals.browser } },
   { files: ["scripts/**/*.js"], languageOptions: { globals: globals.node } },
+  { files: ["scripts/peers/**/*.js"], languageOptions: { globals: { Bun: "readonly" } } },
   {
     files: ["gateway/web/*.js"],
     plugins: { typescript: tseslint.plugin },

@@ -10,12 +10,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from runs import Run, Work, ended, loaded
+from gateways import Gateways
+from runs import Run, Work, ended
 
 NODES = 3
 START_TIMEOUT_S = 60
 CATCH_UP_TIMEOUT_S = 300
-LOADS = {"hold": "onsale", "bid": "bidding"}
 
 
 class Grid:
@@ -23,28 +23,22 @@ class Grid:
 
     name = "spacegrid"
     promise = "a majority has synced it"
+    kinds = ("hold", "bid", "sale")
 
     def __init__(self, program: str, data: Path, has_database: bool) -> None:
-        self._command = [program, "--json", "--data-dir", str(data)]
+        self.gateways = Gateways([program, "--json", "--data-dir", str(data)])
         self._data = data
         self._has_database = has_database
 
     def load(self, work: Work) -> Run:
-        """Loads it as fast as it answers."""
-        command = [*self._command, "load", LOADS[work.kind], "--no-check"]
-        command += ["--connections", str(work.people), "--duration", f"{work.seconds}s"]
-        heard = loaded(command, work, self.nodes, self._database)
-        figures = json.loads(heard.text)["runs"][0]["figures"]
-        if self._has_database:
-            self._catch_up()
-        latency = figures["latency"]
-        return heard.run(
-            figures["requests"],
-            figures["succeeded"].get(work.kind, 0),
-            figures["seconds"],
-            latency["p50_ms"],
-            latency["p99_ms"],
-        )
+        run = self.gateways.load(work, self.nodes, self._database)
+        self._catch_up()
+        return run
+
+    def warm_up(self, work: Work) -> str:
+        found = self.gateways.check(work)
+        self._catch_up()
+        return found
 
     def nodes(self) -> list[int]:
         """The nodes' processes."""
@@ -57,23 +51,21 @@ class Grid:
         return [int((self._data / "postgres/data/postmaster.pid").read_text().split()[0])]
 
     def _ask(self, *words: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run([*self._command, *words], check=False, capture_output=True, text=True)
+        return subprocess.run([*self.gateways.command, *words], check=False, capture_output=True, text=True)
 
     def await_ready(self, up: subprocess.Popen[str], log: Path) -> None:
-        """Waits until every partition is led, and puts the seats on sale of which the load makes copies."""
+        """Waits until every partition is led."""
         deadline = time.monotonic() + START_TIMEOUT_S
         while self._ask("status").returncode:
             if up.poll() is not None or time.monotonic() > deadline:
                 raise SystemExit(f"the grid does not start:\n{log.read_text()}")
             time.sleep(0.2)
-        imported = self._ask("import", "venue", "samples/arena.json")
-        if imported.returncode:
-            raise SystemExit(f"the venue cannot be imported: {imported.stderr}")
-        if self._has_database:
-            self._catch_up()
+        self._catch_up()
 
     def _catch_up(self) -> None:
         """Waits until the database has everything: the other side has the machine to itself."""
+        if not self._has_database:
+            return
         deadline = time.monotonic() + CATCH_UP_TIMEOUT_S
         while time.monotonic() < deadline:
             pumps = self._ask("pump", "status")
@@ -87,11 +79,15 @@ class Grid:
 
 
 @contextmanager
-def running_grid(program: str, directory: Path, partitions: int | None, has_database: bool) -> Iterator[Grid]:
+def running_grid(
+    program: str, directory: Path, partitions: int | None, has_database: bool, takes_payments: bool = False
+) -> Iterator[Grid]:
     """Starts a grid on free ports, and ends it."""
     grid = Grid(program, directory / "grid", has_database)
     words = ["up", "--nodes", str(NODES), "--port", "0"]
     words += ["--partitions", str(partitions)] if partitions else []
+    # The demonstration has a sandbox for them.
+    words += ["--demo"] if takes_payments else []
     words += [] if has_database else ["--no-database"]
     # A database that somebody uses is not for measurements: with one, it is the grid's own.
     environment = {name: value for name, value in os.environ.items() if name != "DATABASE_URL"}

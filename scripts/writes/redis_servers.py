@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import socket
 import subprocess
 import sys
 import time
@@ -12,6 +11,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from ports import free_ports
 from resp import ask
 from runs import Run, Work, ended, loaded
 
@@ -33,10 +33,18 @@ class Redis:
     # What follows every request, and is waited for.
     confirmation: list[str]
 
-    def load(self, work: Work) -> Run:
-        """Loads it as fast as it answers."""
+    kinds = ("hold", "bid")
+
+    def configure(self) -> None:
         for port in self.ports:
             ask(port, "CONFIG", "SET", "appendfsync", self.appendfsync)
+
+    def warm_up(self, work: Work) -> None:
+        self.load(work)
+
+    def load(self, work: Work) -> Run:
+        """Loads it as fast as it answers."""
+        self.configure()
         loader = Path(__file__).with_name("redis_load.py")
         words = [str(self.ports[0]), work.kind, str(work.people), str(work.seconds), *self.confirmation]
         heard = loaded([sys.executable, str(loader), *words], work, lambda: self.pids)
@@ -61,14 +69,6 @@ def settings(ports: list[int], pids: list[int]) -> list[Redis]:
             confirmation,
         ),
     ]
-
-
-def free_ports(count: int) -> list[int]:
-    with ExitStack() as stack:
-        sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
-        for one in sockets:
-            one.bind(("127.0.0.1", 0))
-        return [one.getsockname()[1] for one in sockets]
 
 
 @contextmanager

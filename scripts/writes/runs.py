@@ -2,25 +2,39 @@
 
 from __future__ import annotations
 
+import select
 import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from processes import Meter, Pids
 
 # What a load needs beside its seconds: events and connections before the first request, late answers after the last.
 PATIENCE_S = 120
+WARM_UP_S = 3
+FIRST_LINE_TIMEOUT_S = 30
 
 
 @dataclass(frozen=True)
 class Work:
-    """What is asked, by how many people, for how long."""
+    """What is asked, by how many people, for how long, how often; without a rate, as fast as answers come."""
 
     kind: str
     people: int
     seconds: int
+    pairs: int
+    rate_per_s: int | None
+
+    @property
+    def title(self) -> str:
+        name = {"hold": "holds", "bid": "bids", "sale": "a sale"}.get(self.kind, self.kind)
+        return f"{name} at {self.rate_per_s:,}/s" if self.rate_per_s else name
+
+    def shortened(self) -> Work:
+        """To warm up with."""
+        return replace(self, seconds=min(self.seconds, WARM_UP_S))
 
 
 @dataclass(frozen=True)
@@ -78,6 +92,13 @@ def loaded(command: list[str], work: Work, servers: Pids, database: Pids = tuple
     if loader.returncode:
         raise SystemExit(f"a load ended with {loader.returncode}: {' '.join(command)}\n{text}".rstrip())
     return Heard(text, end, meter)
+
+
+def first_line(process: subprocess.Popen[str]) -> str:
+    """What a server says when it is ready; nothing if it ends first, or takes too long."""
+    if not process.stdout or not select.select([process.stdout], [], [], FIRST_LINE_TIMEOUT_S)[0]:
+        return ""
+    return process.stdout.readline().strip()
 
 
 @contextmanager

@@ -2,29 +2,35 @@
 
 from __future__ import annotations
 
-from dataclasses import fields
+from collections.abc import Iterable
+from dataclasses import asdict
+from math import inf
 from statistics import median
 
 from layers import Layer
 from runs import Run
 
 Runs = dict[str, list[Run]]
+Figures = dict[str, float]
+COMPARED = ("requests_per_s", "p50_ms", "p99_ms", "servers_us")
 # Parts of a layer that are told, if they are worth it.
 PARTS_MAX = 4
 PART_PERCENT_MIN = 0.5
 
 
-def medians(runs: list[Run]) -> dict[str, float]:
+def figures_of(runs: list[Run]) -> list[Figures]:
+    return [{name: value for name, value in asdict(run).items() if name != "span"} for run in runs]
+
+
+def medians(runs: list[Figures]) -> Figures:
     """Of every figure, the run in the middle."""
-    figures = [field.name for field in fields(Run) if field.name != "span"]
-    return {name: median(getattr(run, name) for run in runs) for name in figures}
+    return {name: median(run[name] for run in runs) for name in runs[0]}
 
 
-def ratios(ours: list[Run], theirs: list[Run]) -> dict[str, float]:
+def ratios(ours: list[Figures], theirs: list[Figures], names: Iterable[str]) -> Figures:
     """Ours by theirs, pair by pair, so that a slow minute of the machine is in both; then the pair in the middle."""
-    names = ("requests_per_s", "p99_ms", "servers_us")
     pairs = list(zip(ours, theirs, strict=True))
-    return {name: median(getattr(one, name) / getattr(other, name) for one, other in pairs) for name in names}
+    return {name: median(one[name] / other[name] if other[name] else inf for one, other in pairs) for name in names}
 
 
 def table(header: list[str], rows: list[list[str]], left: tuple[int, ...] = (0,)) -> str:
@@ -40,28 +46,38 @@ def table(header: list[str], rows: list[list[str]], left: tuple[int, ...] = (0,)
     return "\n".join(lines)
 
 
-def comparison_text(kind: str, runs: Runs) -> str:
+def comparison_text(title: str, runs: Runs) -> str:
     """One kind of work: the medians of each side, then ours beside each of the others."""
     ours, *others = runs
     has_database = any(run.database_us for run in runs[ours])
-    header = [f"{kind}s, medians", "requests/s", "accepted", "p50 ms", "p99 ms", "µs of the servers", "µs of the load"]
+    header = [f"{title}, medians", "requests/s", "accepted", "p50 ms", "p99 ms", "µs of the servers", "µs of the load"]
     rows = []
     for name, own in runs.items():
-        middle = medians(own)
+        middle = medians(figures_of(own))
         row = [name, f"{middle['requests_per_s']:,.0f}", f"{middle['accepted_percent']:.0f} %"]
-        row += [f"{middle['p50_ms']:.1f}", f"{middle['p99_ms']:.1f}"]
+        row += [f"{middle['p50_ms']:.2f}", f"{middle['p99_ms']:.1f}"]
         row += [f"{middle['servers_us']:.1f}", f"{middle['loader_us']:.1f} ({middle['loader_percent']:.0f} %)"]
         rows.append(row)
     text = table(header, rows)
     if has_database:
-        text += f"\nPostgreSQL beside it: {medians(runs[ours])['database_us']:.1f} µs an operation"
+        text += f"\nPostgreSQL beside it: {medians(figures_of(runs[ours]))['database_us']:.1f} µs an operation"
     for name in others:
-        ratio = ratios(runs[ours], runs[name])
+        ratio = ratios(figures_of(runs[ours]), figures_of(runs[name]), COMPARED)
         text += (
             f"\n{ours} beside {name}: {ratio['requests_per_s']:.2f} times the rate, "
-            f"{ratio['p99_ms']:.2f} times the p99, {ratio['servers_us']:.2f} times the processor time"
+            f"{ratio['p50_ms']:.2f} times the p50, {ratio['p99_ms']:.2f} times the p99, "
+            f"{ratio['servers_us']:.2f} times the processor time"
         )
     return text
+
+
+def figures_text(title: str, found: dict[str, list[Figures]]) -> str:
+    """Whatever figures two sides have: the medians of each, then the first beside the second."""
+    ours, theirs = found.values()
+    names = list(ours[0])
+    lines = {side: medians(own) for side, own in found.items()} | {"times": ratios(ours, theirs, names)}
+    rows = [[side, *(f"{figures[name]:,.2f}" for name in names)] for side, figures in lines.items()]
+    return table([f"{title}, medians", *names], rows)
 
 
 def layers_text(kind: str, layers: dict[str, Layer], servers_us: float) -> str:
