@@ -359,6 +359,13 @@ pub struct PumpSettings {
     /// Log and states in the database that are not needed to restore any moment of this last while are
     /// deleted. Default 744 hours (31 days); 0 keeps everything.
     pub archive_keep_hours: u64,
+    /// Events and auctions leave the nodes' memory so many days after their end, and the database alone has them from then on.
+    /// Default 0: only by `grid event archive` and `grid auction archive`.
+    pub archive_ended_after_days: u32,
+    /// The files of ticket keys from before `--new-keys`, which open the events and auctions that were archived under them.
+    /// Default none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub earlier_ticket_key_files: Vec<PathBuf>,
     /// The file with the grid's key for the audit trail, 64 hexadecimal digits, the same on all nodes. The
     /// command line comes before it. Default none: what is written is chained, and no root is signed.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -392,6 +399,8 @@ impl Default for PumpSettings {
             archive: true,
             archive_state_every_bytes: 256 << 20,
             archive_keep_hours: 744,
+            archive_ended_after_days: 0,
+            earlier_ticket_key_files: Vec::new(),
             audit_key_file: None,
             audit_root_interval_s: 60,
             audit_root_leaves_max: 65_536,

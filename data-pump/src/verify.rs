@@ -318,10 +318,27 @@ impl Verifier {
     /// As [`Self::checkpoints`].
     #[boxed]
     pub async fn records(&mut self, partition: u32) -> Result<Vec<WrittenRecord>, sqlx::Error> {
-        sqlx::query_as("SELECT kind, entity, part, data FROM records WHERE partition = $1")
+        sqlx::query_as(
+            "SELECT kind, entity, part, data FROM records
+             WHERE partition = $1 AND (kind = 'archived' OR entity NOT IN (SELECT entity FROM archived WHERE partition = $1))",
+        )
             .bind(i32::try_from(partition).unwrap_or(i32::MAX))
             .fetch_all(self.connected().await?)
             .await
+    }
+
+    /// Some of the events and auctions that are archived, and whose packs are not there.
+    ///
+    /// # Errors
+    /// The database's.
+    #[boxed]
+    pub async fn lost_packs(&mut self, limit: i64) -> Result<Vec<Uuid>, sqlx::Error> {
+        sqlx::query_scalar(
+            "SELECT entity FROM archived LEFT JOIN packs USING (entity, digest) WHERE written_at IS NULL LIMIT $1",
+        )
+        .bind(limit)
+        .fetch_all(self.connected().await?)
+        .await
     }
 
     /// Whether a pump has made its tables here.

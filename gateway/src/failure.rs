@@ -76,6 +76,14 @@ impl Failure {
         Self::new(code, message).with(Detail::RetryAfter { retry_after_ms })
     }
 
+    /// One of a domain, with a code of its own.
+    pub(crate) fn refused(code: &'static str, message: String) -> Self {
+        Self {
+            own_code: Some(code),
+            ..Self::new(ErrorCode::Refused, message)
+        }
+    }
+
     /// The code that clients get.
     pub(crate) fn name(&self) -> &'static str {
         self.own_code.unwrap_or(self.code.as_str())

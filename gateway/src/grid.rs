@@ -2,6 +2,7 @@
 //!
 //! What it deliberately does not do: know who asks, or how the answer leaves.
 
+mod archived;
 mod command_key;
 pub(crate) mod event_layout;
 pub(crate) mod scatter;
@@ -9,8 +10,8 @@ pub(crate) mod scatter;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use grid::{CommandClass, CommandRequest, REQUEST_LOG, Read, RoutingClient};
-use grid_core::{Cursor, IdempotencyKey, PartitionId, SlotLayout};
+use grid::{CommandClass, EncodedCommand, REQUEST_LOG, Read, RoutingClient};
+use grid_core::{Cursor, IdempotencyKey, PartitionId, SlotLayout, codec};
 use processing_unit::box_office::Query as BoxOfficeQuery;
 use processing_unit::{
     Answer, AuctionId, Command, Currency, EventId, Query, Reply, Unit, UserId, auction, box_office,
@@ -79,29 +80,36 @@ impl Grid {
         self.keys.make(self.client.rules(), user, key)
     }
 
-    /// Carries a command out and returns the domain's reply, refusals included.
-    pub(crate) async fn execute(
+    /// Carries a command out and returns the domain's reply, refusals included. While it waits, only its bytes are kept.
+    pub(crate) fn execute(
         &self,
         class: CommandClass,
         partition: PartitionId,
-        key: IdempotencyKey,
-        fingerprint: u64,
-        command: Command,
-    ) -> Result<Reply, Failure> {
+        (key, fingerprint): (IdempotencyKey, u64),
+        command: &Command,
+    ) -> impl Future<Output = Result<Reply, Failure>> + use<'_> {
         tracing::debug!(
             target: REQUEST_LOG,
             command = %format_args!("{:032x}", key.0),
             %partition,
             "handed to the grid"
         );
-        let request = CommandRequest {
+        let command = EncodedCommand {
+            partition,
             key,
             fingerprint,
-            command,
+            class,
+            // Nothing is no command either, and the grid says so.
+            body: codec::encode(command).unwrap_or_default().into(),
         };
-        let deadline = self.deadline();
-        let executing = self.client.execute_as(class, partition, request, deadline);
-        Ok(executing.await?.reply)
+        async move {
+            let executing = self.client.execute_encoded(&command, self.deadline());
+            let pack = match executing.await?.reply {
+                Reply::Away(pack) => pack,
+                reply => return Ok(reply),
+            };
+            Box::pin(self.execute_archived(pack, &command)).await
+        }
     }
 
     /// Asks a partition. What a replica does not have that may be behind is asked of the leader too, before
@@ -133,12 +141,17 @@ impl Grid {
         read: Read,
         deadline: Instant,
     ) -> Result<(Answer, Reflected), Failure> {
-        let answered = self.client.query(partition, query, read, deadline).await?;
+        let asking = self.client.query(partition, query.clone(), read, deadline);
+        let answered = asking.await?;
         let reflected = Reflected {
             position: answered.position,
             age: answered.age,
         };
-        Ok((answered.answer, reflected))
+        let answer = match answered.answer {
+            Answer::Away(pack) => Box::pin(self.ask_archived(pack, query, deadline)).await?,
+            answer => answer,
+        };
+        Ok((answer, reflected))
     }
 
     /// Asks the box office.
@@ -257,7 +270,7 @@ fn is_nothing(answer: &Answer) -> bool {
                 | box_office::Answer::Holds(None)
         ),
         // A person without anything has nothing everywhere.
-        Answer::Domain(_) => false,
+        Answer::Domain(_) | Answer::Away(_) => false,
         Answer::WaitingRoom(answer) => match answer {
             waiting_room::Answer::Marker(room) => room.is_none(),
             waiting_room::Answer::Order(rows) => rows.is_none(),

@@ -17,6 +17,7 @@
 //! gateway can be lost at any time).
 
 mod admin;
+mod archived;
 mod auctions;
 mod cache;
 pub mod calls;

@@ -1717,10 +1717,31 @@ export type WriteNote = {
 };
 
 /** Why nothing was done. */
-export type RefusalCode = "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "wrong_code" | "too_many_codes" | "request_ended" | "too_many_open" | "too_many_open" | "chat_full" | "already_taken" | "not_present";
+export type RefusalCode = "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "wrong_code" | "too_many_codes" | "request_ended" | "too_many_open" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over";
 
 /** By name: what is sent, and what comes back. */
 export interface Calls {
+  archived_auctions: { sent: AskAuctions; answer: {
+  items: Array<Auction>;
+  /** Give it as `after` for the next page; absent on the last. */
+  next?: string;
+} };
+  archived_bids: { sent: FirstOnes; answer: {
+  items: Array<OwnBid>;
+  /** Give it as `after` for the next page; absent on the last. */
+  next?: string;
+} };
+  archived_events: { sent: AskEvents; answer: {
+  items: Array<Event>;
+  /** Give it as `after` for the next page; absent on the last. */
+  next?: string;
+} };
+  archived_orders: { sent: FirstOnes; answer: OwnOrders };
+  archived_tickets: { sent: FirstOnes; answer: {
+  items: Array<OwnTicket>;
+  /** Give it as `after` for the next page; absent on the last. */
+  next?: string;
+} };
   assign: { sent: Assign; answer: DeskRequest };
   auction: { sent: {
   auction_id: string;

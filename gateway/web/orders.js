@@ -353,6 +353,21 @@ async function readOrders() {
   lookSoon();
 }
 
+/** Shows the payments of events that are archived. They come from the database, so only who wants them asks. */
+async function showEarlier() {
+  try {
+    /** @type {OwnOrders} */
+    const own = await grid.get("/v1/me/archive/orders");
+    const rows = await Promise.all(own.orders.filter((order) => !isGone(order)).map(pastRow));
+    at("earlier").replaceChildren(...rows);
+    show(at("earlier"), rows.length > 0);
+    show(at("show-earlier"), false);
+    say(at("earlier-said"), "info", rows.length > 0 ? "" : "There are none.");
+  } catch (error) {
+    say(at("earlier-said"), "error", failureText(error));
+  }
+}
+
 async function start() {
   startPage();
   offerNumber();
@@ -376,6 +391,8 @@ async function start() {
     setInterval(read, READ_PERIOD_MS);
     return;
   }
+  show(at("earlier-part"), true);
+  at("show-earlier").addEventListener("click", () => void showEarlier());
   watchOwn({
     onSnapshot: (own) => {
       orders.clear();

@@ -96,6 +96,7 @@ const FAILURES = {
   unreadable_code: "This cannot be read as a ticket's code.",
   returns_closed: "Tickets of this event cannot be given back now.",
   event_cancelled: "The event is cancelled.",
+  event_over: "The event is over.",
   request_ended: "This request is over. You can ask something new.",
   too_many_open: "Many of your requests are open. Say of one that it is settled, or wait for an answer.",
   chat_full: "This request is as long as it can be. Ask something new, and name this one there.",

@@ -9,6 +9,8 @@ import { when } from "./times.js";
 
 const NEWS = "news";
 const LIST_LIMIT = 1_000;
+/** How long the database is waited for; without it the file says why it lacks what is archived. */
+const ARCHIVE_WAIT_MS = 4_000;
 /** @type {[Subject, HTMLInputElement][]} */
 const SUBJECTS = [
   ["tickets", at("about-tickets")],
@@ -80,7 +82,12 @@ async function download() {
       await thread.newer(0);
       requests.push({ ...request, subject: thread.subject, said: thread.messages });
     }
-    const text = JSON.stringify({ person: about, ...wallets, ...orders, tickets, holds, bids, requests }, null, 2);
+    const earlier = ["tickets", "orders", "bids"].map(async (what) => {
+      const list = await grid.get(`/v1/me/archive/${what}?limit=${LIST_LIMIT}`, { deadlineMs: ARCHIVE_WAIT_MS });
+      return [what, list.items ?? list.orders];
+    });
+    const archived = await Promise.all(earlier).then(Object.fromEntries, failureText);
+    const text = JSON.stringify({ person: about, ...wallets, ...orders, tickets, holds, bids, requests, archived }, null, 2);
     const link = make("a", { href: URL.createObjectURL(new Blob([text], { type: "application/json" })), download: "about me.json" });
     link.click();
     setTimeout(() => URL.revokeObjectURL(link.href), 60_000);

@@ -158,6 +158,11 @@ impl<S: Space> Feed<S> {
         self.reader.unplaced
     }
 
+    /// Whether it reads from another node.
+    pub(crate) fn is_remote(&self) -> bool {
+        matches!(self.reader.origin, Origin::Remote { .. })
+    }
+
     /// The reader's place: what it has returned so far.
     #[must_use]
     pub fn cursor(&self) -> Cursor {

@@ -71,13 +71,13 @@ mod wal;
 
 pub use admission::CommandClass;
 pub use client::{
-    Answered, CommandRequest, Executed, GridClient, LogError, LoggedEntry, NodeClient, OpenErrands,
-    Read, Router, RoutingClient, SpaceClient,
+    Answered, CommandRequest, EncodedCommand, Executed, GridClient, LogError, LoggedEntry,
+    NodeClient, OpenErrands, Read, Router, RoutingClient, SpaceClient,
 };
 pub use cluster::{
-    ClusterMap, Deposit, GroupEntry, KeyId, KeyOrder, KeyVerdict, META, MemberAction, MemberChange,
-    MembershipStatus, Move, MovePlan, MoveReason, NodeEntry, NodeState, Refusal, Revocation,
-    Revocations,
+    ClusterMap, Deposit, GroupEntry, Inquiry, KeyId, KeyOrder, KeyVerdict, META, MemberAction,
+    MemberChange, MembershipStatus, Move, MovePlan, MoveReason, NodeEntry, NodeState, Refusal,
+    Revocation, Revocations,
 };
 pub use connect::{ConnectError, ConnectOptions, Connection, GridConnection};
 pub use error::{GridError, OperationError, StartError};

@@ -23,7 +23,7 @@ use crate::status::{PostStatus, ReplicaStatus};
 use crate::wal::Wal;
 
 pub(crate) use answering::Fresh;
-pub(crate) use submitting::Awaited;
+pub(crate) use submitting::{Awaited, Deciding};
 
 /// One replica and everything around it.
 pub(crate) struct Member {

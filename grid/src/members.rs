@@ -9,7 +9,7 @@ use std::time::Instant;
 use grid_core::{PartitionId, SpaceKind};
 use parking_lot::{Mutex, RwLock};
 
-use crate::cluster::{Deposits, NodeInfo, Standing};
+use crate::cluster::{Deposits, Inquiries, NodeInfo, Standing};
 use crate::held::Held;
 use crate::node_id::NodeId;
 use crate::opening::Opener;
@@ -31,6 +31,7 @@ pub(crate) struct Members {
     pub(crate) storage: Arc<Storage>,
     pub(crate) standing: Standing,
     pub(crate) deposits: Deposits,
+    pub(crate) inquiries: Inquiries,
     pub(crate) attached: RwLock<BTreeMap<&'static str, Attachment>>,
     pub(crate) started: Instant,
     /// How this node came up.

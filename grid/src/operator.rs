@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 
 use crate::client::NodeClient;
 use crate::clock::GridClock;
-use crate::cluster::Deposit;
+use crate::cluster::{Deposit, Inquiry};
 use crate::error::{GridError, OperationError};
 use crate::gauges;
 use crate::health::{self, GridHealth};
@@ -46,6 +46,12 @@ impl NodeClient {
     #[must_use]
     pub fn deposits(&self) -> mpsc::Receiver<Deposit> {
         self.members.deposits.take_over()
+    }
+
+    /// The same of what is asked of this node by [`Router::inquire`](crate::Router::inquire).
+    #[must_use]
+    pub fn inquiries(&self) -> mpsc::Receiver<Inquiry> {
+        self.members.inquiries.take_over()
     }
 
     /// The index of the last entry that this node's replica of a partition has applied.

@@ -94,6 +94,19 @@ pub(crate) enum Submission {
     },
 }
 
+impl Submission {
+    /// As how many commands it counts: letters cost as much.
+    fn weight(&self) -> usize {
+        match self {
+            Self::Delivery {
+                delivery: Delivery::Parcel(parcel),
+                ..
+            } => parcel.letters.len(),
+            _ => 1,
+        }
+    }
+}
+
 /// Hears whether something stands in the log that has no outcome.
 pub(crate) type Noted = Box<dyn FnOnce(Result<(), ProposalError>) + Send>;
 
@@ -282,10 +295,8 @@ impl Proposer {
             let batch = take_batch(&mut waiting);
             let delay = self.replica.commit_delay().present();
             let (partition, now) = (self.replica.partition(), monotonic_now());
-            let spacing = self
-                .streams
-                .entry_spacing(partition, batch.len(), delay, now);
-            not_before = spacing.map(|spacing| now + spacing);
+            let weight = batch.iter().map(Submission::weight).sum();
+            not_before = self.streams.next_round(partition, weight, delay, now);
             self.propose(batch, permit).await;
         }
     }

@@ -28,6 +28,11 @@ const FEED_CHANGES_MAX: usize = 20_000;
 /// What the bookkeeping of a batch costs beside its entry's bytes.
 const BATCH_OVERHEAD_BYTES: usize = 128;
 
+/// Changes that are older than this, in ms, are kept only within ...
+const FEED_FRESH_MS: u64 = 600_000;
+/// ... one part in so many of the feed's room: a quiet partition remembers days, and a rush gives its memory back.
+const FEED_OLD_SHARE: usize = 32;
+
 /// The recent changes, oldest first.
 ///
 /// Invariant: it holds every batch of entries in `floor + 1 ..= upto`.
@@ -393,6 +398,12 @@ impl ReplicaState {
         self.applied.send_modify(|_| {});
     }
 
+    /// Whether [`Self::recent`] has everything after `index`, however little that is.
+    pub(crate) fn is_recent(&self, index: u64) -> bool {
+        let ring = self.ring.lock();
+        (ring.floor..=ring.upto).contains(&index)
+    }
+
     /// The recent changes of entries after `index`.
     pub(crate) fn recent(&self, index: u64) -> Recent {
         let ring = self.ring.lock();
@@ -452,13 +463,22 @@ impl Ring {
         if batch.count() == 0 {
             return;
         }
+        let now = batch.at();
         self.bytes += bytes;
         self.batches.push_back((batch, bytes));
-        while self.bytes > self.bytes_max && self.batches.len() > 1 {
-            if let Some((oldest, bytes)) = self.batches.pop_front() {
-                self.bytes -= bytes;
-                self.floor = oldest.index();
+        while self.batches.len() > 1
+            && let Some((oldest, bytes)) = self.batches.front()
+        {
+            let room = match now.millis_since(oldest.at()) > FEED_FRESH_MS {
+                true => self.bytes_max / FEED_OLD_SHARE,
+                false => self.bytes_max,
+            };
+            if self.bytes <= room {
+                return;
             }
+            self.bytes -= bytes;
+            self.floor = oldest.index();
+            self.batches.pop_front();
         }
     }
 }
@@ -478,6 +498,24 @@ mod tests {
     use grid_core::ChangeBatch;
 
     use super::*;
+
+    #[test]
+    fn a_rush_gives_its_room_back_and_the_last_of_it_stays() {
+        let mut ring = Ring::at(0, 100 * FEED_OLD_SHARE);
+        let mut push = |index, at_ms| {
+            let batch = ChangeBatch {
+                index,
+                at: Timestamp::from_millis(at_ms),
+                hash: StateHash::default(),
+                changes: vec![()],
+            };
+            ring.push(Arc::new(batch), 10);
+            ring.floor
+        };
+        assert_eq!((1..=99).map(|index| push(index, 0)).max(), Some(0));
+        assert_eq!(push(100, FEED_FRESH_MS), 0);
+        assert_eq!(push(101, FEED_FRESH_MS + 1), 91);
+    }
 
     #[test]
     fn one_read_ends_with_the_batch_that_makes_it_long_enough() {

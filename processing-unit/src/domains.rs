@@ -8,12 +8,14 @@ use grid_core::courier::errands::Errand;
 use grid_core::key::SLOT_COUNT;
 use grid_core::{Letter, Slot, Timestamp};
 use serde::de::DeserializeOwned;
+use serde_bytes::ByteBuf;
 
 use crate::auction::AuctionSpace;
 use crate::box_office;
 use crate::desk::DeskSpace;
 use crate::domain::Domain;
 use crate::domain::table::domains;
+use crate::ended::{EndedSpace, Waiting};
 use crate::ids::UserId;
 use crate::mailbox::MailboxSpace;
 use crate::messages::Context;
@@ -118,6 +120,9 @@ macro_rules! states {
 
             /// Takes a letter, or keeps it until it can be read.
             pub(crate) fn deliver(&mut self, context: Context, letter: &Letter) {
+                if self.ended.away(letter.to).is_some() {
+                    return self.ended.keep(letter.to, Waiting::Letter(letter.clone()));
+                }
                 match unread::read(context.rules(), letter) {
                     $($(Ok(Notice::$Letter(notice)) => {
                         self.$field.$hear(context, letter, notice $(, &mut self.$hear_with)*);
@@ -134,6 +139,10 @@ macro_rules! states {
                 result: Option<&[u8]>,
             ) {
                 match read_task(&errand.body) {
+                    Some(Task::Order(_)) if self.ended.away(errand.entity).is_some() => {
+                        let waiting = Waiting::Errand(errand.clone(), result.map(ByteBuf::from));
+                        self.ended.keep(errand.entity, waiting);
+                    }
                     $($(Some(Task::$Errand(task)) => {
                         let result = read_result(result);
                         self.$field
@@ -217,6 +226,18 @@ impl Domains {
         }
     }
 
+    /// Hands over what waited for an event that has just come back.
+    pub(crate) fn deliver_released(&mut self, context: Context) {
+        for waiting in self.ended.take_released() {
+            match waiting {
+                Waiting::Letter(letter) => self.deliver(context, &letter),
+                Waiting::Errand(errand, result) => {
+                    self.finish_errand(context, &errand, result.as_ref().map(|bytes| &bytes[..]));
+                }
+            }
+        }
+    }
+
     fn own(&self, user: UserId) -> Own {
         let wallet::Answer::Wallets(has) = self.wallets.query(&wallet::Question::Wallets { user });
         Own {
@@ -254,6 +275,8 @@ impl Domains {
         all.try_for_each(|domain| domain.check_invariants())?;
         let box_office = &self.sales.box_office;
         self.sales.waiting_rooms.check_beside(box_office)?;
-        self.orders.check_beside(box_office)
+        self.orders.check_beside(box_office)?;
+        let seen = (&self.auctions, &self.sales, &self.orders);
+        self.ended.check_beside(seen)
     }
 }

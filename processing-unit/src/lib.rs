@@ -2,7 +2,7 @@
 //!
 //! One folder a domain: [`auction`] (timed English auctions), [`box_office`] (reserved seats) and
 //! [`waiting_room`] (who may hold seats, and when), then those of the table in `domain/table.rs`: [`wallet`], [`rates`],
-//! [`order`], [`person`], [`mailbox`], [`passes`] and [`desk`]. The [`Unit`] composes them into the one [`grid_core::Space`] that a
+//! [`order`], [`person`], [`mailbox`], [`passes`], [`desk`] and [`ended`]. The [`Unit`] composes them into the one [`grid_core::Space`] that a
 //! partition holds.
 //!
 //! ```text
@@ -37,6 +37,7 @@ pub mod signal;
 pub mod auction;
 pub mod box_office;
 pub mod desk;
+pub mod ended;
 pub mod mailbox;
 pub mod order;
 pub mod passes;
@@ -47,7 +48,10 @@ pub mod waiting_room;
 pub mod wallet;
 
 pub mod domains;
+pub mod inquiry;
+mod subject;
 mod unit;
+mod unpacked;
 
 pub use ids::{AuctionId, BidId, EventId, HoldId, ItemId, TicketId, UserId};
 pub use messages::Change;
@@ -56,3 +60,4 @@ pub use money::{Currency, Money};
 pub use named::Named;
 pub use rules::*;
 pub use unit::{Answer, Command, Query, Reply, Unit, UnitView};
+pub use unpacked::Unpacked;

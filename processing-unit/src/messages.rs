@@ -16,6 +16,7 @@ use crate::box_office::messages as box_office;
 use crate::desk::messages as desk;
 use crate::domain::message::{self, ErrandKind};
 use crate::domain::table::domains;
+use crate::ended::messages as ended;
 use crate::ids::{Actor, EventId, UserId};
 use crate::mailbox::messages as mailbox;
 use crate::moment::Moment;
@@ -238,7 +239,8 @@ pub enum Change {
     Auction(auction::Change),
     BoxOffice(box_office::Change),
     WaitingRoom(waiting_room::Change),
-    Domain(Named<Fact>),
+    /// In a box: every replica keeps its recent changes, and a bid needs a third of the room of an order.
+    Domain(Named<Box<Fact>>),
 }
 
 macro_rules! oldest {
@@ -258,7 +260,7 @@ where
     Fact: From<F>,
 {
     fn from(fact: F) -> Self {
-        Self::Domain(Named(fact.into()))
+        Self::Domain(Named(Box::new(fact.into())))
     }
 }
 

@@ -4,10 +4,16 @@
 //! it. Everything younger is MessagePack with names: a field that is `None` is left out, an unknown one is refused.
 
 use grid_core::CodecError;
-use grid_core::codec::check_end;
+use grid_core::codec::{Appending, check_end};
+use rmp_serde::encode::write_named;
 use serde::de::{DeserializeOwned, Error as _};
 use serde::ser::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+/// Room for most values, in bytes, so that their buffer need not grow.
+const USUAL_BYTES: usize = 384;
+/// The same for letters and errands, which are kept.
+const LETTER_BYTES: usize = 128;
 
 /// See the module. In JSON it is the value alone.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -18,7 +24,8 @@ impl<T: Serialize> Serialize for Named<T> {
         if serializer.is_human_readable() {
             return self.0.serialize(serializer);
         }
-        let bytes = rmp_serde::to_vec_named(&self.0).map_err(S::Error::custom)?;
+        let mut bytes = Vec::with_capacity(USUAL_BYTES);
+        write_named(&mut Appending(&mut bytes), &self.0).map_err(S::Error::custom)?;
         serializer.serialize_bytes(&bytes)
     }
 }
@@ -84,7 +91,10 @@ pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 /// # Errors
 /// When it cannot be encoded, a bug of its type.
 pub(crate) fn to_bytes<T: Serialize>(value: &T) -> Result<Vec<u8>, CodecError> {
-    rmp_serde::to_vec_named(value).map_err(|error| CodecError::Encode(error.to_string()))
+    let mut bytes = Vec::with_capacity(LETTER_BYTES);
+    let written = write_named(&mut Appending(&mut bytes), value);
+    written.map_err(|error| CodecError::Encode(error.to_string()))?;
+    Ok(bytes)
 }
 
 /// The value of some bytes.

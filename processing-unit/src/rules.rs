@@ -25,6 +25,8 @@ pub const RULES_TICKETS: u16 = 9;
 pub const RULES_DESK: u16 = 10;
 /// A lot has details that are stored by name.
 pub const RULES_DETAILS: u16 = 11;
+/// Events and auctions that have ended can leave memory, and come back.
+pub const RULES_ENDED: u16 = 12;
 
 /// The newest that this build knows.
-pub(crate) const RULES_NEWEST: u16 = RULES_DETAILS;
+pub(crate) const RULES_NEWEST: u16 = RULES_ENDED;

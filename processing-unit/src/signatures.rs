@@ -114,6 +114,33 @@ impl<K: Copy + Ord> SignatureFile<K> {
         }
     }
 
+    /// Forgets an entity. The last one gets its number, so that numbers stay dense.
+    pub(crate) fn remove(&mut self, key: K) {
+        let Some(number) = self.numbers.remove(&key).map(|number| number as usize) else {
+            return;
+        };
+        self.keys.swap_remove(number);
+        let last = self.keys.len();
+        let moved = self.keys.get(number).copied();
+        if let Some(moved) = moved {
+            self.numbers.insert(moved, number as u32);
+        }
+        for slice in 0..self.slices.len() {
+            let is_set = moved.is_some() && self.has(slice, last as u32);
+            self.unset(slice, last);
+            match is_set {
+                true => self.set(slice, number),
+                false => self.unset(slice, number),
+            }
+        }
+    }
+
+    fn unset(&mut self, slice: usize, number: usize) {
+        if let Some(word) = self.slices[slice].get_mut(number / 64) {
+            *word &= !(1 << (number % 64));
+        }
+    }
+
     fn set(&mut self, slice: usize, number: usize) {
         let slice = &mut self.slices[slice];
         if slice.len() <= number / 64 {
@@ -141,10 +168,8 @@ impl<K: Copy + Ord> SignatureFile<K> {
         let Some(number) = self.numbers.get(&key).map(|number| *number as usize) else {
             return;
         };
-        for slice in &mut self.slices[slices] {
-            if let Some(word) = slice.get_mut(number / 64) {
-                *word &= !(1 << (number % 64));
-            }
+        for slice in slices {
+            self.unset(slice, number);
         }
         for slice in marks.into_iter().flat_map(Mark::slices) {
             self.set(slice, number);

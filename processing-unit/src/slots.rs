@@ -113,6 +113,19 @@ pub(crate) fn restore_slot<'a, T: SlotState>(
     Ok(rest)
 }
 
+/// Forgets an entity. A slot that is left empty is as one that never had any, also in a snapshot.
+pub(crate) fn take_entity<K: Clone + Ord, V>(
+    slots: &mut SlotMap<Entities<K, V>>,
+    slot: Slot,
+    id: &K,
+) {
+    let entities = slots.get_mut(slot);
+    entities.remove(id);
+    if entities.is_empty() {
+        slots.clear(slot);
+    }
+}
+
 /// Appends entities by their ids.
 ///
 /// # Errors

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
 use crate::domains::{self, Domains};
+use crate::ended::{Away, Spaces};
 use crate::messages::{Change, Context};
 use crate::named::Named;
 use crate::rules::{RULES_MONEY, RULES_NEWEST, RULES_WAITING_ROOM};
@@ -44,6 +45,8 @@ pub enum Reply {
     BoxOffice(Result<box_office::Reply, box_office::Refusal>),
     WaitingRoom(Result<waiting_room::Reply, waiting_room::Refusal>),
     Domain(Named<Result<domains::Done, domains::Refusal>>),
+    /// What the command is about is archived.
+    Away(Away),
 }
 
 /// A question to one of the domains.
@@ -64,6 +67,8 @@ pub enum Answer {
     BoxOffice(box_office::Answer),
     WaitingRoom(waiting_room::Answer),
     Domain(Named<domains::Answer>),
+    /// What the question is about is archived.
+    Away(Away),
 }
 
 /// The state of one partition: everything whose key lies in its slots.
@@ -79,10 +84,58 @@ impl Unit {
         &self.domains
     }
 
-    /// What all events have sold.
+    /// Those that have parts of a pack.
+    pub(crate) fn spaces(&mut self) -> Spaces<'_> {
+        let domains = &mut self.domains;
+        (
+            &mut domains.auctions,
+            &mut domains.sales,
+            &mut domains.orders,
+        )
+    }
+
+    fn away_of(&self, command: &Command) -> Option<Away> {
+        let ended = &self.domains.ended;
+        match command {
+            Command::Auction(command) => ended.away_of_auction(command),
+            Command::BoxOffice(command) => ended.away_of_sale(command),
+            Command::WaitingRoom(command) => ended.away(command.event_id().0),
+            Command::Domain(Named(issued)) => ended.away_of_domain(&issued.command),
+        }
+    }
+
+    fn away_for(&self, query: &Query) -> Option<Away> {
+        let ended = &self.domains.ended;
+        match query {
+            Query::Auction(query) => ended.away_for_auction(query),
+            Query::BoxOffice(query) => ended.away_for_sale(query),
+            Query::WaitingRoom(query) => ended.away_for_room(query),
+            Query::Domain(Named(question)) => ended.away_for_domain(question),
+        }
+    }
+
+    /// What all events in memory have sold.
     #[must_use]
     pub fn sale_totals(&self) -> box_office::SaleTotals {
         self.domains.sales.box_office.totals()
+    }
+}
+
+/// What anybody may ask for does not bring an event back.
+fn reply_while_away(command: &Command, away: Away) -> Reply {
+    use box_office::Command::{CreateEvent, HoldBestAvailable, HoldSeats};
+
+    match command {
+        Command::BoxOffice(HoldSeats { .. } | HoldBestAvailable { .. }) => {
+            Reply::BoxOffice(Err(box_office::Refusal::EventOver))
+        }
+        Command::BoxOffice(CreateEvent { .. }) => {
+            Reply::BoxOffice(Err(box_office::Refusal::IdInUse))
+        }
+        Command::WaitingRoom(waiting_room::Command::Join { .. }) => {
+            Reply::WaitingRoom(Err(waiting_room::Refusal::EventOver))
+        }
+        _ => Reply::Away(away),
     }
 }
 
@@ -157,6 +210,9 @@ impl Space for Unit {
     }
 
     fn apply(&mut self, context: Context, command: Command) -> Reply {
+        if let Some(away) = self.away_of(&command) {
+            return reply_while_away(&command, away);
+        }
         let domains = &mut self.domains;
         match command {
             Command::Auction(command) => Reply::Auction(domains.auctions.apply(context, command)),
@@ -167,7 +223,9 @@ impl Space for Unit {
                 Reply::WaitingRoom(rooms.apply(context, &sales.box_office, command))
             }
             Command::Domain(Named(command)) => {
-                Reply::Domain(Named(domains.apply(context, command)))
+                let done = domains.apply(context, command);
+                domains.deliver_released(context);
+                Reply::Domain(Named(done))
             }
         }
     }
@@ -209,6 +267,9 @@ impl Space for Unit {
     }
 
     fn query_part(&self, query: &Query, before: Option<Part<Answer>>) -> Part<Answer> {
+        if let Some(away) = self.away_for(query) {
+            return Part::whole(Answer::Away(away));
+        }
         let Domains {
             auctions, sales, ..
         } = &self.domains;
@@ -276,6 +337,10 @@ impl Space for Unit {
                 return Err(CodecError::Decode(unknown));
             };
             codec::check_end(domain.restore_slot(slot, &part)?)?;
+        }
+        let Domains { ended, orders, .. } = &mut self.domains;
+        for event_id in ended.returned_in(slot) {
+            orders.note_returned(event_id);
         }
         Ok(())
     }

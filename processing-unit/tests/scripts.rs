@@ -65,6 +65,7 @@ impl Runner {
                     Reply::Auction(Err(refusal)) => format!("refused: {refusal:?}"),
                     Reply::BoxOffice(Err(refusal)) => format!("refused: {refusal:?}"),
                     Reply::Domain(reply) => format!("{reply:?}"),
+                    Reply::Away(away) => format!("{away:?}"),
                 },
                 other => format!("{other:?}"),
             };
@@ -115,6 +116,7 @@ impl goldenscript::Runner for Runner {
                     processing_unit::Answer::BoxOffice(answer) => format!("{answer:?}"),
                     processing_unit::Answer::WaitingRoom(answer) => format!("{answer:?}"),
                     processing_unit::Answer::Domain(answer) => format!("{answer:?}"),
+                    processing_unit::Answer::Away(away) => format!("{away:?}"),
                 };
                 Ok(format!(
                     "{} = {}\n",

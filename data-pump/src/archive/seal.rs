@@ -90,11 +90,22 @@ impl ArchiveKey {
 pub(crate) struct Seal {
     key: ArchiveKey,
     grid_id: Uuid,
+    /// They open, and never seal.
+    earlier: Vec<ArchiveKey>,
 }
 
 impl Seal {
     pub(crate) fn new(key: ArchiveKey, grid_id: Uuid) -> Self {
-        Self { key, grid_id }
+        Self {
+            key,
+            grid_id,
+            earlier: Vec::new(),
+        }
+    }
+
+    /// The same that also opens what these keys have sealed.
+    pub(crate) fn after(self, earlier: Vec<ArchiveKey>) -> Self {
+        Self { earlier, ..self }
     }
 
     /// Whether it opens what it seals with the key of this name.
@@ -119,6 +130,16 @@ impl Seal {
         let tag = key.seal_in_place_separate_tag(nonce(), aad, plain).ok()?;
         sealed.extend_from_slice(tag.as_ref());
         Some(sealed)
+    }
+
+    /// The content of a part that was sealed with one of its keys, by whichever grid: one that is restored goes on with it.
+    ///
+    /// # Errors
+    /// See [`SealError`].
+    pub(crate) fn open(&self, place: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
+        let grid = sealed.get(GRID).and_then(|id| Uuid::from_slice(id).ok());
+        let keys = self.earlier.iter().chain([&self.key]).cloned().collect();
+        KeyRing::new(keys, grid.into_iter().collect()).open(place, sealed)
     }
 }
 
@@ -187,6 +208,20 @@ impl KeyRing {
 mod tests {
     use super::*;
     use crate::audit::from_hex;
+
+    #[test]
+    fn a_later_grid_opens_what_was_sealed_with_a_key_that_it_is_given() {
+        let of_grid = |number: u8| {
+            let key = ArchiveKey::of(&[number; 32]);
+            Seal::new(key, Uuid::from_u128(number.into()))
+        };
+        let (old, new) = (of_grid(1), of_grid(2));
+        let sealed = old.seal(b"here", &[b"a bid"]).expect("random bytes");
+        let closed = Err(SealError::OtherKey(old.key.id));
+        assert_eq!(new.open(b"here", &sealed), closed);
+        let new = new.after(vec![old.key]);
+        assert_eq!(new.open(b"here", &sealed), Ok(b"a bid".to_vec()));
+    }
 
     #[test]
     fn what_was_sealed_once_opens_for_ever() {

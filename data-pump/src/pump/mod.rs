@@ -15,6 +15,7 @@ mod connections;
 mod control;
 mod dead_lettering;
 mod dead_letters;
+mod ended;
 mod error;
 mod look;
 mod months;
@@ -175,6 +176,7 @@ impl Pump {
             options.settings.connections_max,
         )
         .map_err(PumpError::Url)?;
+        let earlier_keys = ended::earlier_keys(&options.settings.earlier_ticket_key_files);
         let (stop, stopped) = watch::channel(false);
         let layout = options.client.layout();
         let shared = Arc::new(Shared {
@@ -186,8 +188,8 @@ impl Pump {
             steps_back: options.steps_back,
             held: Arc::default(),
             drained: Arc::default(),
+            seal: Seal::new(options.archive_key, options.grid_id).after(earlier_keys),
             settings: options.settings,
-            seal: Seal::new(options.archive_key, options.grid_id),
             audit_key: options.audit_key,
             stop: stopped,
             active_writers: AtomicUsize::new(0),
@@ -205,6 +207,10 @@ impl Pump {
             Arc::clone(&shared),
             deposits,
         ));
+        let inquiries = options.client.inquiries();
+        writers.spawn(ended::answer(Arc::clone(&shared), inquiries));
+        writers.spawn(ended::archive_by_age(Arc::clone(&shared)));
+        writers.spawn(ended::bring_wanted_back(Arc::clone(&shared)));
         let statuses = Statuses {
             client: options.client,
             writers: Arc::new(receivers),

@@ -405,7 +405,7 @@ fn wallets(log: &mut Log) {
             to,
         };
         let fact = Fact::Wallet(wallet::Fact::Posted(posted));
-        log.add(seconds, Change::Domain(Named(fact)));
+        log.add(seconds, Change::Domain(Named(Box::new(fact))));
     };
     let (cash, clearing, available) = (Account::Cash, Account::Clearing, Account::Available);
     let paid_in = (cash, available);
@@ -454,7 +454,7 @@ fn desk(log: &mut Log) {
     };
     let mut tell = |seconds, request| {
         let fact = Fact::Desk(desk::Fact::Changed(RequestChanged { request }));
-        log.add(seconds, Change::Domain(Named(fact)));
+        log.add(seconds, Change::Domain(Named(Box::new(fact))));
     };
     for number in 1..=10 {
         let filed_at = 6_000 + 100 * u64::from(number);

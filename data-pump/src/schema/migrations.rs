@@ -36,6 +36,7 @@ const FILES: &[(&str, &str)] = files![
     "0027_audit_seams",
     "0028_details",
     "0029_requests",
+    "0030_packs",
 ];
 
 pub(super) static MIGRATOR: LazyLock<Migrator> = LazyLock::new(|| {

@@ -7,6 +7,7 @@
 //! read the node's data directory or was given the token by someone who may.
 
 mod clock;
+pub(crate) mod ended;
 mod errand_course;
 mod errands;
 mod gate;

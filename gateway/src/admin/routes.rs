@@ -5,7 +5,9 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::{get, post};
 
-use super::{clock, errands, history, letters, members, operate, people, rules, sessions, status};
+use super::{
+    clock, ended, errands, history, letters, members, operate, people, rules, sessions, status,
+};
 use crate::shared::Shared;
 
 /// Where the verbs are.
@@ -26,6 +28,8 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
         )
         .route("/partitions/{partition}/items", get(people::items))
         .route("/partitions/{partition}/records", get(people::records))
+        .route("/partitions/{partition}/ended", get(ended::list))
+        .route("/archive", post(ended::archive))
         .route("/errands", get(errands::list))
         .route("/letters", get(letters::list))
         .route("/letters/unread", get(letters::unread))

@@ -10,4 +10,4 @@ mod views;
 pub(crate) use events::{auction_event, owner};
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use terms::{new_auction, new_item};
-pub(crate) use views::{auction, item};
+pub(crate) use views::{auction, item, own_bid};

@@ -50,14 +50,14 @@ async fn item(asked: Asked<'_>, id: Uuid, (): ()) -> Result<ItemView, Failure> {
 /// Asks for auctions, by id.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
-struct AskAuctions {
-    limit: Limit,
-    after: After,
+pub(crate) struct AskAuctions {
+    pub(crate) limit: Limit,
+    pub(crate) after: After,
     #[schemars(with = "Option<AuctionStatus>")]
-    status: Option<String>,
-    category: Option<String>,
+    pub(crate) status: Option<String>,
+    pub(crate) category: Option<String>,
     /// Part of a title.
-    q: Option<String>,
+    pub(crate) q: Option<String>,
 }
 
 async fn list(asked: Asked<'_>, (): (), list: AskAuctions) -> Result<Page<AuctionView>, Failure> {

@@ -60,7 +60,8 @@ pub(crate) struct Answered {
     pub(crate) unread: Vec<String>,
 }
 
-type Work<'a> = BoxFuture<'a, Result<Answered, Failure>>;
+/// A call that is under way.
+pub(crate) type Work<'a> = BoxFuture<'a, Result<Answered, Failure>>;
 type Begin = dyn for<'a> Fn(&Call, Asked<'a>, &Parts<'_>, Sent<'_>) -> Result<Work<'a>, Failure>
     + Send
     + Sync;

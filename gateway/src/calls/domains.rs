@@ -105,11 +105,10 @@ pub(crate) fn refused(refusal: domains::Refusal) -> Failure {
         "not_found" => Failure::not_found(text),
         "overloaded" => Failure::later(ErrorCode::Overloaded, text, 1_000),
         code => Failure {
-            own_code: Some(code),
             detail: Some(plain(&refusal))
                 .filter(|detail| *detail != serde_json::json!({}))
                 .map(Detail::OfDomain),
-            ..Failure::new(ErrorCode::Refused, text)
+            ..Failure::refused(code, text)
         },
     }
 }

@@ -25,7 +25,7 @@ mod watched;
 pub use crate::people::authorisation::Who;
 pub(crate) use asked::{Asked, At};
 pub use call::Call;
-pub(crate) use call::Price;
+pub(crate) use call::{Price, Work};
 pub(crate) use domains::{answer, execute, on_own_behalf, plain, refused};
 pub(crate) use offered::not_offered;
 pub(crate) use operation::{Asker, Operation, minted, minted_id};

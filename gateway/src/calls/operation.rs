@@ -115,18 +115,14 @@ impl<'a> Operation<'a> {
         self
     }
 
-    /// The hasher's buffers are not kept while the grid works.
+    /// Neither the hasher's buffers nor the command are kept while the grid works.
+    #[expect(clippy::needless_pass_by_value, reason = "so no caller keeps it")]
     pub(crate) fn execute(
         self,
         command: Command,
     ) -> impl Future<Output = Result<Reply, Failure>> + use<'a> {
         let fingerprint = self.fingerprint.digest();
-        self.grid.execute(
-            self.class,
-            self.partition,
-            self.key.key,
-            fingerprint,
-            command,
-        )
+        let key = (self.key.key, fingerprint);
+        self.grid.execute(self.class, self.partition, key, &command)
     }
 }

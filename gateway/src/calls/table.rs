@@ -9,7 +9,7 @@ use super::call::Call;
 use super::declared::{Usual, command, inquiry, prepared, question};
 use super::prepared;
 use crate::people::authorisation::Who;
-use crate::{auctions, seats, waiting};
+use crate::{archived, auctions, seats, waiting};
 
 /// Everything that clients do.
 pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
@@ -24,6 +24,7 @@ pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
         orders(),
         people(),
         desks(),
+        archived::calls(),
     ];
     let mut calls: Vec<Call> = tables.into_iter().flatten().collect();
     for (number, call) in calls.iter_mut().enumerate() {

@@ -14,13 +14,13 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
 use tokio::time::{Instant, Sleep};
 use tokio_tungstenite::tungstenite::Message;
 
 use super::farewell::{self, Ending};
-use super::socket::Socket;
+use super::in_flight::InFlight;
+use super::reading::SHORT_FRAME_BYTES_MAX;
+use super::socket::{Heard, Socket};
 use super::transport::{ConnectionSocket, Transport};
 use super::work::Done;
 use crate::edge::{Quota, Rate, RateLimit};
@@ -42,8 +42,6 @@ const WRITE_TIMEOUT_MS: u64 = 20_000;
 /// What one connection may send.
 const MESSAGES: RateLimit = RateLimit::burst(MESSAGES_BURST_MAX, MESSAGE_PAUSE);
 
-type Work = Pin<Box<dyn Future<Output = Done> + Send>>;
-
 /// What clients ask is in `dispatch`.
 pub(super) struct Session {
     pub(super) shared: Arc<Shared>,
@@ -53,13 +51,15 @@ pub(super) struct Session {
     pub(super) quota: Quota,
     pub(super) number: u64,
     pub(super) outlet: Arc<Outlet>,
-    pub(super) in_flight: FuturesUnordered<Work>,
+    pub(super) in_flight: InFlight,
     pub(super) queues: Queues,
     messages: Rate,
     opened: Instant,
     heard: Instant,
     pinged: Instant,
     timer: Pin<Box<Sleep>>,
+    /// When that is due: before, it need not be looked at.
+    timer_due: Instant,
     /// When the client's token runs out.
     end: Option<Instant>,
 }
@@ -109,12 +109,13 @@ pub(super) async fn run(
     let now = Instant::now();
     let mut session = Session {
         timer: Box::pin(tokio::time::sleep_until(now)),
+        timer_due: now,
         socket,
         caller,
         quota,
         number,
         outlet,
-        in_flight: FuturesUnordered::new(),
+        in_flight: InFlight::default(),
         queues: Queues::default(),
         messages: Rate::default(),
         opened: now,
@@ -166,6 +167,7 @@ impl Session {
         self.outlet.register(cx.waker());
         // Once the socket has nothing, it wakes this task when it has: asking again before costs as much as a message.
         let mut is_dry = false;
+        let mut now = Instant::now();
         loop {
             let ended = self.outlet.ended();
             if let Some(
@@ -176,16 +178,19 @@ impl Session {
             }
             let is_draining = ended.is_some();
             let mut moved = false;
-            if let Poll::Ready(ending) = self.poll_timer(cx) {
+            if now >= self.timer_due
+                && let Poll::Ready(ending) = self.poll_timer(cx)
+            {
                 return Poll::Ready(ending);
             }
             if !is_draining && !is_dry {
                 match self.poll_requests(cx, &mut is_dry) {
-                    Ok(took) => moved |= took,
+                    // With nothing more to read, what was begun is polled below, and wakes this task.
+                    Ok(took) => moved |= took && !is_dry,
                     Err(ending) => return Poll::Ready(ending),
                 }
             }
-            while let Poll::Ready(Some(done)) = self.in_flight.poll_next_unpin(cx) {
+            while let Some(done) = self.in_flight.take_done(cx) {
                 moved = true;
                 self.finish(done);
             }
@@ -205,7 +210,7 @@ impl Session {
                     // Whoever drains keeps the pen, and waits only for what is in flight.
                     let may_rest = self.outlet.rest_pen();
                     moved |= was_blocked || !(may_rest || is_draining);
-                    if is_draining && self.in_flight.is_empty() && self.socket.waiting() == 0 {
+                    if is_draining && self.in_flight.len() == 0 && self.socket.waiting() == 0 {
                         return Poll::Ready(Ending::Draining);
                     }
                 }
@@ -217,6 +222,7 @@ impl Session {
             if !moved {
                 return Poll::Pending;
             }
+            now = now.max(self.heard);
         }
     }
 
@@ -249,30 +255,43 @@ impl Session {
             }
             let next = ping_due.min(idle_end).min(now + write_timeout);
             let next = self.end.map_or(next, |end| next.min(end));
-            self.timer.as_mut().reset(next);
+            self.wake_at(next);
         }
         Poll::Pending
+    }
+
+    fn wake_at(&mut self, due: Instant) {
+        self.timer.as_mut().reset(due);
+        self.timer_due = due;
     }
 
     /// Takes in what the client sent, as far as there is room to work on it.
     fn poll_requests(&mut self, cx: &mut Context<'_>, is_dry: &mut bool) -> Result<bool, Ending> {
         let mut took = false;
+        let mut frame = [0; SHORT_FRAME_BYTES_MAX];
         let room = self.shared.settings.requests_in_flight_max;
         while self.socket.blocked.is_none()
             && self.in_flight.len() < room
             && self.socket.waiting() < room
         {
-            let message = match self.socket.poll_next(cx) {
+            let heard = match self.socket.poll_next(cx, &mut frame) {
                 Poll::Pending => {
                     *is_dry = true;
                     break;
                 }
-                Poll::Ready(None) => return Err(Ending::Closed),
-                Poll::Ready(Some(Err(error))) => return Err(Ending::of_error(&error)),
-                Poll::Ready(Some(Ok(message))) => message,
+                Poll::Ready(Ok(None)) => return Err(Ending::Closed),
+                Poll::Ready(Err(error)) => return Err(Ending::of_error(&error)),
+                Poll::Ready(Ok(Some(heard))) => heard,
             };
             took = true;
             self.heard = Instant::now();
+            let message = match heard {
+                Heard::Text(text) => {
+                    self.take_request(text);
+                    continue;
+                }
+                Heard::Message(message) => message,
+            };
             match message {
                 Message::Text(text) => self.take_request(text.as_str()),
                 Message::Binary(_) => {
@@ -308,7 +327,8 @@ impl Session {
         if self.shared.identity.is_revoked(&caller) {
             self.outlet.end(EndReason::Revoked);
         }
-        self.timer.as_mut().reset(Instant::now());
+        // At once, by whatever time the task has read last.
+        self.wake_at(self.opened);
     }
 
     fn finish(&mut self, done: Done) {

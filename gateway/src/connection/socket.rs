@@ -1,7 +1,7 @@
 //! One client's WebSocket, with what waits to be written to it.
 //!
-//! The WebSocket library is left to read, and to answer pings. Frames do not go through it: it would
-//! copy each into a buffer that every connection then keeps. It writes only between them, since nothing
+//! The WebSocket library is left to read what is not [short and whole](super::reading), and to answer pings. Frames do not go
+//! through it: it would copy each into a buffer that every connection then keeps. It writes only between them, since nothing
 //! is read and no ping is sent while the client takes nothing.
 
 use std::collections::VecDeque;
@@ -11,13 +11,14 @@ use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, Bytes, BytesMut};
 use futures_util::{Sink, StreamExt};
-use tokio::io::AsyncWrite;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::Instant;
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error, Message};
 
 use super::farewell::Ending;
+use super::reading::{Lent, SHORT_FRAME_BYTES_MAX, whole_text};
 use super::transport::ConnectionSocket;
 use crate::protocol::frame::Frame;
 
@@ -29,8 +30,19 @@ const CONTROL_BUFFER_BYTES: usize = 1 << 10;
 /// call of the system; a longer message goes alone.
 const WRITE_BATCH_BYTES_MAX: usize = 16 << 10;
 
+/// What a client has sent.
+pub(super) enum Heard<'a> {
+    /// The short way.
+    Text(&'a str),
+    /// By the library.
+    Message(Message),
+}
+
 pub(super) struct Socket {
-    stream: WebSocketStream<ConnectionSocket>,
+    stream: WebSocketStream<Lent>,
+    /// Whether the library may have something to write: a ping or a pong.
+    is_library_writing: bool,
+    message_bytes_max: usize,
     /// Whole frames to write; bounded by what is in flight and what one opening replays.
     out: VecDeque<Bytes>,
     /// What the stream has not taken yet of frames that are being written.
@@ -51,23 +63,44 @@ impl Socket {
             .write_buffer_size(CONTROL_BUFFER_BYTES)
             .max_message_size(Some(message_bytes_max))
             .max_frame_size(Some(message_bytes_max));
-        let stream = WebSocketStream::from_partially_read(stream, read, Role::Server, Some(limits));
+        let stream = Lent::new(stream, read);
+        let stream = WebSocketStream::from_raw_socket(stream, Role::Server, Some(limits));
         Self {
             stream: stream.await,
+            is_library_writing: false,
+            message_bytes_max,
             out: VecDeque::new(),
             writing: Bytes::new(),
             blocked: None,
         }
     }
 
-    pub(super) fn poll_next(
+    /// The next message, which may lie in `room`; `None` after the last.
+    pub(super) fn poll_next<'a>(
         &mut self,
         cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Message, Error>>> {
-        self.stream.poll_next_unpin(cx)
+        room: &'a mut [u8; SHORT_FRAME_BYTES_MAX],
+    ) -> Poll<Result<Option<Heard<'a>>, Error>> {
+        let lent = self.stream.get_mut();
+        if lent.is_between_messages() {
+            let mut buffer = ReadBuf::new(room);
+            ready!(Pin::new(&mut lent.socket).poll_read(cx, &mut buffer))?;
+            let bytes = buffer.filled().len();
+            match whole_text(&mut room[..bytes], self.message_bytes_max) {
+                Ok(text) => return Poll::Ready(Ok(Some(Heard::Text(text)))),
+                Err(read) => lent.hand_over(read),
+            }
+        }
+        self.is_library_writing = true;
+        let message = ready!(self.stream.poll_next_unpin(cx)).transpose()?;
+        if let Some(message) = &message {
+            self.stream.get_mut().note_told(message.len());
+        }
+        Poll::Ready(Ok(message.map(Heard::Message)))
     }
 
     pub(super) fn ping(&mut self) -> Result<(), Error> {
+        self.is_library_writing = true;
         Pin::new(&mut self.stream).start_send(Message::Ping(Bytes::new()))
     }
 
@@ -93,16 +126,15 @@ impl Socket {
         cx: &mut Context<'_>,
         kept: usize,
     ) -> Poll<Result<(), Error>> {
-        let mut stream = Pin::new(&mut self.stream);
         if self.writing.is_empty() {
-            ready!(stream.as_mut().poll_flush(cx))?;
+            ready!(self.poll_flush(cx))?;
             if self.out.is_empty() {
                 return Poll::Ready(Ok(()));
             }
         }
         loop {
             while !self.writing.is_empty() {
-                let socket = Pin::new(stream.as_mut().get_mut().get_mut());
+                let socket = Pin::new(self.stream.get_mut());
                 match ready!(socket.poll_write(cx, &self.writing)).map_err(Error::Io)? {
                     0 => return Poll::Ready(Err(Error::Io(ErrorKind::WriteZero.into()))),
                     bytes => self.writing.advance(bytes),
@@ -116,15 +148,22 @@ impl Socket {
         if self.out.capacity() > kept {
             self.out = VecDeque::new();
         }
-        stream.poll_flush(cx)
+        self.poll_flush(cx)
+    }
+
+    fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Error>> {
+        if !self.is_library_writing {
+            let socket = Pin::new(self.stream.get_mut());
+            return socket.poll_flush(cx).map_err(Error::Io);
+        }
+        ready!(Pin::new(&mut self.stream).poll_flush(cx))?;
+        self.is_library_writing = false;
+        Poll::Ready(Ok(()))
     }
 
     /// The stream, and what must go out before a goodbye: what has begun to, and all that waits unless the client does
     /// not take it anyway.
-    pub(super) fn end(
-        self,
-        ending: Ending,
-    ) -> (WebSocketStream<ConnectionSocket>, VecDeque<Bytes>) {
+    pub(super) fn end(self, ending: Ending) -> (WebSocketStream<Lent>, VecDeque<Bytes>) {
         let mut unsent = match ending {
             Ending::Closed | Ending::Broken => return (self.stream, VecDeque::new()),
             Ending::SlowConsumer => VecDeque::new(),

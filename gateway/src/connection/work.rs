@@ -8,13 +8,13 @@ use tokio::time::Instant;
 use tracing::Instrument;
 
 use super::admission::WorkPermit;
-use crate::calls::Asker;
+use crate::calls::{Asker, Work};
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::message;
-use crate::protocol::request::{Envelope, Request, Token};
+use crate::protocol::request::{Called, Envelope, Request, Token};
 use crate::protocol::topic::Topic;
 use crate::protocol::view::Empty;
 use crate::shared::Shared;
@@ -53,13 +53,20 @@ pub(crate) fn kind_of(request: &Request) -> RequestKind {
 }
 
 /// Carries a command out. The permit is its room in the gateway, free again when it has ended.
-pub(crate) async fn command(
+///
+/// No `async fn`, which would have room for what it is given twice.
+#[expect(clippy::manual_async_fn, reason = "see above")]
+pub(crate) fn command(
     shared: Arc<Shared>,
     caller: Caller,
     envelope: Envelope,
-    _permit: WorkPermit,
-) -> Done {
-    Done::Reply(answer(&shared, caller, envelope).await)
+    permit: WorkPermit,
+) -> impl Future<Output = Done> {
+    async move {
+        let reply = answer(&shared, &caller, &envelope).await;
+        drop(permit);
+        Done::Reply(reply)
+    }
 }
 
 /// Carries out commands together, and answers them in one message.
@@ -73,7 +80,7 @@ pub(crate) async fn batch(
     let started = Instant::now();
     let answers = calls.into_iter().map(|call| async {
         match call {
-            Ok(envelope) => answer(&shared, caller, envelope).await,
+            Ok(envelope) => answer(&shared, &caller, &envelope).await,
             Err(refused) => refused,
         }
     });
@@ -84,26 +91,19 @@ pub(crate) async fn batch(
     Done::Reply(message::answers(id.as_deref(), &answers))
 }
 
-async fn answer(shared: &Shared, caller: Caller, envelope: Envelope) -> Bytes {
+async fn answer(shared: &Shared, caller: &Caller, envelope: &Envelope) -> Bytes {
     let started = Instant::now();
     let Envelope { id, key, request } = envelope;
-    let kind = kind_of(&request);
+    let kind = kind_of(request);
     let Request::Call(called) = request else {
         return message::error(id.as_deref(), &Failure::unexpected("a call was expected"));
     };
-    let asker = Asker {
-        caller,
-        key: key.as_deref(),
-    };
     let span = tracing::debug_span!(target: REQUEST_LOG, "request", id = id.as_deref(), kind = called.call.name);
-    let (call, sent) = (called.call, called.sent());
-    let begun = call
-        .address_in(sent)
-        .and_then(|address| call.begin((shared, asker), (&address, sent), Read::Linearizable));
-    let result = match begun {
+    let result = match span.in_scope(|| begin(shared, (caller, key.as_deref()), called)) {
         Ok(work) => work.instrument(span).await,
         Err(failure) => Err(failure),
     };
+    let call = called.call;
     let result = result.and_then(|answered| {
         if answered.json.len() > LONG_ANSWER_BYTES_MAX && call.may_answer_at_length() {
             let text = "the answer is too long for a message: ask for less, or over HTTP";
@@ -116,6 +116,17 @@ async fn answer(shared: &Shared, caller: Caller, envelope: Envelope) -> Bytes {
         Ok(answered) => message::reply_of(id.as_deref(), &answered.json),
         Err(failure) => message::error(id.as_deref(), failure),
     }
+}
+
+fn begin<'a>(
+    shared: &'a Shared,
+    (caller, key): (&Caller, Option<&'a str>),
+    called: &'a Called,
+) -> Result<Work<'a>, Failure> {
+    let (call, sent, caller) = (called.call, called.sent(), *caller);
+    let address = call.address_in(sent)?;
+    let by = Asker { caller, key };
+    call.begin((shared, by), (&address, sent), Read::Linearizable)
 }
 
 /// Looks at a fresh token.

@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
+use crate::admin::ended::Archive;
 use crate::admin::members::MemberBody;
 use crate::admin::operate::Target;
 use crate::auctions;
@@ -34,7 +35,7 @@ fn act<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<T, Failure> {
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// By a name that is fit for a folder.
-pub(crate) const BODIES: [(&str, Decoder); 16] = [
+pub(crate) const BODIES: [(&str, Decoder); 17] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Purpose::Create)?;
         drop(auctions::new_item(Uuid::nil(), body));
@@ -75,6 +76,7 @@ pub(crate) const BODIES: [(&str, Decoder); 16] = [
     ("device", |bytes| act::<Device>(bytes).map(drop)),
     ("device_log", |bytes| act::<Logs>(bytes).map(drop)),
     ("replica", |bytes| act::<Target>(bytes).map(drop)),
+    ("archive", |bytes| act::<Archive>(bytes).map(drop)),
     ("member", |bytes| act::<MemberBody>(bytes).map(drop)),
 ];
 

@@ -70,11 +70,6 @@ pub(crate) struct SubscribedHead<'a> {
 }
 
 #[derive(Serialize)]
-struct Answers<'a> {
-    answers: Vec<&'a RawValue>,
-}
-
-#[derive(Serialize)]
 struct Mode {
     mode: &'static str,
 }
@@ -145,11 +140,9 @@ pub(crate) fn error(id: Option<&str>, failure: &Failure) -> Bytes {
 
 /// The answers to a batch, each as it would be by itself.
 pub(crate) fn answers(id: Option<&str>, answers: &[Bytes]) -> Bytes {
-    let raw_answers = answers
-        .iter()
-        .map(|answer| serde_json::from_slice::<&RawValue>(answer));
-    let answers: Vec<&RawValue> = raw_answers.filter_map(Result::ok).collect();
-    reply(id, &Answers { answers })
+    let answers: Vec<&[u8]> = answers.iter().map(|answer| &answer[..]).collect();
+    let data = [&b"{\"answers\":["[..], &answers.join(&b','), b"]}"];
+    reply_of(id, &data.concat())
 }
 
 /// What is said of a topic, and nothing besides.

@@ -168,6 +168,7 @@ fn echoable(raw: &RawValue) -> Result<Option<Box<str>>, &'static str> {
         && match json.as_bytes().first() {
             Some(b'n') => return Ok(None),
             Some(b'"') => serde_json::from_str::<Text<'_>>(json).is_ok(),
+            _ if json.bytes().all(|byte| byte.is_ascii_digit()) => true,
             Some(b'0'..=b'9' | b'-') => json.parse::<f64>().is_ok_and(f64::is_finite),
             _ => false,
         };

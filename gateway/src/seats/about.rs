@@ -7,8 +7,9 @@ use grid::Read;
 use grid_core::PartitionId;
 use processing_unit::domains::{self, Question};
 use processing_unit::order::EventAbout;
-use processing_unit::{Answer, EventId, Named, Query, RULES_TICKETS, order};
+use processing_unit::{Answer, EventId, Named, Query, RULES_TICKETS, box_office, order};
 
+use super::views;
 use crate::protocol::view::EventView;
 use crate::shared::Shared;
 
@@ -36,13 +37,27 @@ pub(super) async fn tell(shared: &Shared, events: &mut [EventView], read: Read) 
     });
     let about = join_all(asking).await.into_iter().flatten();
     let about: BTreeMap<EventId, EventAbout> = about.map(|one| (one.event_id, one)).collect();
-    let house_zone = shared.house.time_zone().iana_name().map(str::to_owned);
     for event in events {
-        let known = about.get(&EventId(event.event_id));
-        event.cancelled = known.is_some_and(|one| one.is_cancelled);
-        let own = known.and_then(|one| one.time_zone.clone());
-        event.time_zone = own.or_else(|| house_zone.clone());
+        add(shared, event, about.get(&EventId(event.event_id)));
     }
+}
+
+/// An event of which that is known already.
+pub(crate) fn event_with(
+    shared: &Shared,
+    event: box_office::EventView,
+    about: &EventAbout,
+) -> EventView {
+    let mut view = views::event(event);
+    add(shared, &mut view, Some(about));
+    view
+}
+
+fn add(shared: &Shared, event: &mut EventView, about: Option<&EventAbout>) {
+    event.cancelled = about.is_some_and(|about| about.is_cancelled);
+    let own = about.and_then(|about| about.time_zone.clone());
+    let of_house = || shared.house.time_zone().iana_name().map(str::to_owned);
+    event.time_zone = own.or_else(of_house);
 }
 
 fn of_answer(answer: order::Answer) -> Vec<EventAbout> {

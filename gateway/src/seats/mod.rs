@@ -9,6 +9,7 @@ mod terms;
 mod views;
 pub(crate) mod zones;
 
+pub(crate) use about::event_with;
 pub(crate) use refusals::box_office_refusal;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use terms::{new_event, seat_choice};

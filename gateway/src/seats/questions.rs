@@ -71,11 +71,11 @@ pub(crate) fn calls() -> Vec<Call> {
 /// Asks for events, by id.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
-struct AskEvents {
-    limit: Limit,
-    after: After,
+pub(crate) struct AskEvents {
+    pub(crate) limit: Limit,
+    pub(crate) after: After,
     /// Part of a name.
-    q: Option<String>,
+    pub(crate) q: Option<String>,
 }
 
 async fn list(asked: Asked<'_>, (): (), list: AskEvents) -> Result<Page<EventView>, Failure> {

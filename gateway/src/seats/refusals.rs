@@ -10,12 +10,6 @@ pub(crate) fn box_office_refusal(refusal: box_office::Refusal) -> Failure {
     use box_office::Refusal;
 
     let text = refusal.to_string();
-    if refusal == Refusal::EventCancelled {
-        return Failure {
-            own_code: Some("event_cancelled"),
-            ..Failure::new(ErrorCode::Refused, text)
-        };
-    }
     let (code, detail) = match refusal {
         Refusal::EventNotFound | Refusal::SectionNotFound => (ErrorCode::NotFound, None),
         Refusal::SeatNotFound { seats } => (ErrorCode::NotFound, Some(Detail::Seats { seats })),
@@ -36,7 +30,8 @@ pub(crate) fn box_office_refusal(refusal: box_office::Refusal) -> Failure {
         Refusal::HoldNotFound => (ErrorCode::HoldNotFound, None),
         Refusal::HoldExpired => (ErrorCode::HoldExpired, None),
         Refusal::Invalid(_) => (ErrorCode::BadRequest, None),
-        Refusal::EventCancelled => (ErrorCode::Refused, None),
+        Refusal::EventCancelled => return Failure::refused("event_cancelled", text),
+        Refusal::EventOver => return Failure::refused("event_over", text),
         Refusal::WaitingRoomRequired => {
             let reason = "not_admitted";
             (

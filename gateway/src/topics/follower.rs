@@ -5,7 +5,6 @@
 //! meanwhile, in the grid's memory.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use grid::{Feed, FeedError, FeedSlice};
@@ -36,8 +35,7 @@ impl Hub {
     }
 
     fn note_placed(&self, partition: PartitionId, is_placed: bool) {
-        let noted = &self.partition(partition).is_placed;
-        noted.store(is_placed, Ordering::Relaxed);
+        self.partition(partition).is_placed.send_replace(is_placed);
     }
 
     async fn follow(&self, partition: PartitionId, mut feed: Feed<Unit>) {
@@ -45,6 +43,7 @@ impl Hub {
         let mut timetable = Timetable::new(self.seat_update_interval_ms);
         let mut ahead_since = None;
         loop {
+            client.bring_home(&mut feed);
             let is_unplaced = feed.is_unplaced();
             // Dropping the wait for the feed loses nothing of it.
             let next = tokio::select! {
@@ -94,6 +93,7 @@ impl Hub {
                     tracing::warn!(%partition, %error, "this node's feed begins anew; its subscribers resume");
                     tokio::time::sleep(Duration::from_millis(FEED_RETRY_MS)).await;
                     feed = client.follow(partition, None);
+                    self.note_placed(partition, !feed.is_unplaced());
                     self.registry(partition).restart(feed.cursor().index);
                 }
             }

@@ -1,18 +1,19 @@
 //! The hub itself: the subscribers of each partition, and whose turn it is to ask the grid for them.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
+use grid::GridError;
 use grid_core::PartitionId;
 use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::{Mutex as Turn, MutexGuard as HeldTurn};
+use tokio::sync::{Mutex as Turn, MutexGuard as HeldTurn, watch};
 use uuid::Uuid;
 
 use super::outlet::Outlet;
 use super::registry::Registry;
 use super::subscribers::SubscriberKey;
 use crate::edge::Edge;
+use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::observe::Metrics;
 use crate::protocol::topic::Topic;
@@ -34,7 +35,7 @@ pub(crate) struct Hub {
 pub(super) struct Partition {
     registry: Mutex<Registry>,
     /// Whether the place in its feed is known: who subscribes before would have to begin anew.
-    pub(super) is_placed: AtomicBool,
+    pub(super) is_placed: watch::Sender<bool>,
     /// Whose turn it is to ask the grid on behalf of subscribers.
     asking: Turn<()>,
     /// Whose turn it is to have its log read.
@@ -49,7 +50,7 @@ impl Hub {
     ) -> Arc<Self> {
         let partition = |partition| Partition {
             registry: Mutex::new(Registry::new(partition)),
-            is_placed: AtomicBool::new(false),
+            is_placed: watch::Sender::new(false),
             asking: Turn::new(()),
             reading_log: Turn::new(()),
         };
@@ -84,7 +85,21 @@ impl Hub {
 
     /// Whether the place in a partition's feed is known.
     pub(crate) fn is_placed(&self, partition: PartitionId) -> bool {
-        self.partition(partition).is_placed.load(Ordering::Relaxed)
+        *self.partition(partition).is_placed.borrow()
+    }
+
+    /// Waits until the place in the feed of a topic's partition is known. A node takes clients a moment before.
+    ///
+    /// # Errors
+    /// No replica has told it for as long as a request may take.
+    pub(super) async fn placed(&self, topic: Topic) -> Result<(), Failure> {
+        let partition = self.grid.layout.partition_of(topic.id());
+        let mut is_placed = self.partition(partition).is_placed.subscribe();
+        let placed = is_placed.wait_for(|is_placed| *is_placed);
+        match tokio::time::timeout_at(self.grid.deadline().into(), placed).await {
+            Ok(Ok(_)) => Ok(()),
+            Ok(Err(_)) | Err(_) => Err(GridError::Unavailable.into()),
+        }
     }
 
     /// One message about all the seats that a slow subscriber of an event has missed.

@@ -86,6 +86,7 @@ impl Hub {
         past: &AskedPast,
     ) -> Result<Opening, Failure> {
         let past = past.read(&self.grid, topic)?;
+        self.placed(topic).await?;
         match topic {
             Topic::Auction(id) => self.open_auction(subscriber, id, past).await,
             Topic::Event(id) => self.open_event(subscriber, id, past).await,

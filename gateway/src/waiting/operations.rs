@@ -93,6 +93,7 @@ fn refused(refusal: &Refusal) -> Failure {
         Refusal::Forbidden => ErrorCode::Forbidden,
         Refusal::RoomFull { .. } => ErrorCode::WaitingRoomFull,
         Refusal::SoldOut => ErrorCode::SoldOut,
+        Refusal::EventOver => return Failure::refused("event_over", refusal.to_string()),
         Refusal::WrongSecret | Refusal::Invalid(_) => ErrorCode::BadRequest,
     };
     Failure::new(code, refusal.to_string())

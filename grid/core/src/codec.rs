@@ -13,6 +13,9 @@ pub const VALUE_BYTES_MAX: usize = 64 << 20;
 /// The same for what a snapshot or an archive has of one slot: a large sale has all of its orders in one.
 pub const SLOT_BYTES_MAX: usize = 256 << 20;
 
+/// Room for a usual command or reply, in bytes, so that its buffer need not grow.
+const USUAL_BYTES: usize = 128;
+
 /// Bytes that are not the value they should be. The caller must not go on with this input: from a
 /// peer it ends the connection, from a disk it is corruption, from a log it stops the replica.
 #[derive(Debug, thiserror::Error)]
@@ -40,13 +43,52 @@ fn configuration<const BYTES_MAX: usize>() -> impl bincode::config::Config {
     bincode::config::standard().with_limit::<BYTES_MAX>()
 }
 
+/// What an encoder writes to. Most of that is a byte or two, for which a call of `memcpy` costs several times the copy.
+#[derive(Debug)]
+pub struct Appending<'a>(pub &'a mut Vec<u8>);
+
+impl Appending<'_> {
+    #[inline(always)]
+    fn append(&mut self, bytes: &[u8]) {
+        match bytes {
+            [byte] => self.0.push(*byte),
+            _ => self.0.extend_from_slice(bytes),
+        }
+    }
+}
+
+impl bincode::enc::write::Writer for Appending<'_> {
+    #[inline(always)]
+    fn write(&mut self, bytes: &[u8]) -> Result<(), bincode::error::EncodeError> {
+        self.append(bytes);
+        Ok(())
+    }
+}
+
+impl std::io::Write for Appending<'_> {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        self.append(bytes);
+        Ok(bytes.len())
+    }
+
+    #[inline(always)]
+    fn write_all(&mut self, bytes: &[u8]) -> std::io::Result<()> {
+        self.append(bytes);
+        Ok(())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
+    }
+}
+
 /// Encodes a value into a new buffer.
 ///
 /// # Errors
 /// [`CodecError::Encode`] when serde cannot describe the value.
 pub fn encode<T: Serialize>(value: &T) -> Result<Vec<u8>, CodecError> {
-    bincode::serde::encode_to_vec(value, configuration::<VALUE_BYTES_MAX>())
-        .map_err(|error| CodecError::Encode(error.to_string()))
+    let mut bytes = Vec::with_capacity(USUAL_BYTES);
+    encode_into(value, &mut bytes).map(|()| bytes)
 }
 
 /// Appends a value's encoding to `out`.
@@ -54,8 +96,7 @@ pub fn encode<T: Serialize>(value: &T) -> Result<Vec<u8>, CodecError> {
 /// # Errors
 /// [`CodecError::Encode`] when serde cannot describe the value; `out` may then hold a partial value.
 pub fn encode_into<T: Serialize>(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
-    bincode::serde::encode_into_std_write(value, out, configuration::<VALUE_BYTES_MAX>())
-        .map(|_| ())
+    bincode::serde::encode_into_writer(value, Appending(out), configuration::<VALUE_BYTES_MAX>())
         .map_err(|error| CodecError::Encode(error.to_string()))
 }
 

@@ -37,6 +37,11 @@ impl<T: Clone + Default> SlotMap<T> {
         Arc::make_mut(self.slots[usize::from(slot.number())].get_or_insert_default())
     }
 
+    /// Has the slot hold nothing.
+    pub fn clear(&mut self, slot: Slot) {
+        self.slots[usize::from(slot.number())] = None;
+    }
+
     /// The occupied slots with their values, ascending.
     pub fn iter(&self) -> impl Iterator<Item = (Slot, &T)> {
         self.slots.iter().enumerate().filter_map(|(number, value)| {

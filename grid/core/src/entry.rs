@@ -28,6 +28,9 @@ pub const ENTRY_COMMANDS_MAX: usize = 1024;
 /// The most deadlines that one tick fires.
 pub const TICK_DEADLINES_MAX: usize = 1024;
 
+/// What stands before a command of usual length at most, in bytes: key, fingerprint and length.
+const RECORD_HEAD_BYTES: usize = 17 + 9 + 3;
+
 /// One client's command inside an entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CommandRecord<'a> {
@@ -103,7 +106,12 @@ impl<'a> Entry<'a> {
     /// # Errors
     /// None for well-formed commands; see [`codec::encode`].
     pub fn encode(&self) -> Result<Vec<u8>, CodecError> {
-        let mut bytes = codec::encode(self)?;
+        let records = self.commands.iter();
+        let room: usize = records
+            .map(|record| record.body.len() + RECORD_HEAD_BYTES)
+            .sum();
+        let mut bytes = Vec::with_capacity(room + 2 * RECORD_HEAD_BYTES);
+        codec::encode_into(self, &mut bytes)?;
         if self.format == ENTRY_FORMAT_DELIVERIES {
             codec::encode_into(&self.deliveries, &mut bytes)?;
         }

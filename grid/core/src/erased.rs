@@ -261,6 +261,9 @@ pub trait Batch: Any + Send + Sync {
     /// The entry's log index.
     fn index(&self) -> u64;
 
+    /// The entry's time.
+    fn at(&self) -> Timestamp;
+
     /// How many changes there are.
     fn count(&self) -> usize;
 
@@ -274,6 +277,10 @@ pub trait Batch: Any + Send + Sync {
 impl<C: Serialize + Send + Sync + 'static> Batch for ChangeBatch<C> {
     fn index(&self) -> u64 {
         self.index
+    }
+
+    fn at(&self) -> Timestamp {
+        self.at
     }
 
     fn count(&self) -> usize {

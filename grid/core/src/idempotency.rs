@@ -20,6 +20,7 @@ use hashbrown::HashTable;
 use serde::de::{Error, SeqAccess, Visitor};
 use serde::ser::SerializeSeq;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_bytes::{ByteBuf, Bytes};
 
 use crate::time::Timestamp;
 
@@ -153,7 +154,7 @@ impl Serialize for Chunk {
                 key: whole(record.key),
                 fingerprint: record.fingerprint,
                 at: record.at,
-                reply: self.reply(place),
+                reply: Bytes::new(self.reply(place)),
             })?;
         }
         list.end()
@@ -179,7 +180,7 @@ impl<'de> Visitor<'de> for ChunkVisitor {
         let mut chunk = Chunk::default();
         let announced = list.size_hint().unwrap_or(0);
         chunk.records.reserve_exact(announced.min(CHUNK_RECORDS));
-        while let Some(record) = list.next_element::<StoredRecord<Vec<u8>>>()? {
+        while let Some(record) = list.next_element::<StoredRecord<ByteBuf>>()? {
             if chunk.is_full() {
                 return Err(A::Error::custom("more records than a chunk holds"));
             }
@@ -329,10 +330,13 @@ impl IdempotencyRecords {
             for (place, record) in chunk.records.iter().enumerate() {
                 let hash = hash_of(record.key);
                 let number = self.first_number.wrapping_add(place as u64) as u32;
-                let found = self.tables[table_of(hash)]
-                    .find_entry(spread(hash), |place| place.number == number);
-                if let Ok(found) = found {
+                let table = &mut self.tables[table_of(hash)];
+                if let Ok(found) = table.find_entry(spread(hash), |place| place.number == number) {
                     found.remove();
+                }
+                // The room of a rush goes with its records.
+                if table.len() < table.capacity() / 4 {
+                    table.shrink_to_fit(|place| spread(place.hash));
                 }
             }
             self.len -= chunk.records.len();

@@ -1,10 +1,13 @@
 //! Commands: carried out exactly once, wherever their partition is led.
 
 use std::collections::BTreeMap;
+use std::pin::Pin;
+use std::task::{Context, Poll};
 use std::time::Instant;
 
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use futures_util::FutureExt as _;
 use grid_config::WalSync;
 use grid_core::{Cursor, IdempotencyKey, Outcome, PartitionId, Space, codec};
 
@@ -12,10 +15,11 @@ use super::logged;
 use super::{ATTEMPT_TIMEOUT, NodeClient, Router, SpaceClient};
 use crate::admission::CommandClass;
 use crate::error::GridError;
+use crate::member::Deciding;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, remaining, whole_ms};
 use crate::service::wire::{ExecuteReply, ExecuteRequest, SERVICE_EXECUTE, Settled};
-use crate::transport::TransportError;
+use crate::transport::{Lane, PendingReply, TransportError};
 
 /// What a refused client is told to wait when the way to the leader's node is full.
 const FORWARDING_RETRY_AFTER_MS: u64 = 100;
@@ -54,12 +58,19 @@ enum Attempt {
     Failed(GridError),
 }
 
-/// A command on its way, encoded.
-struct Order {
-    key: IdempotencyKey,
-    fingerprint: u64,
-    class: CommandClass,
-    body: Bytes,
+/// A command on its way: a [`CommandRequest`] as the log will have it.
+#[derive(Clone, Debug)]
+pub struct EncodedCommand {
+    /// Where it goes.
+    pub partition: PartitionId,
+    /// See [`CommandRequest`].
+    pub key: IdempotencyKey,
+    /// See [`CommandRequest`].
+    pub fingerprint: u64,
+    /// Whether it is let in when there is too much.
+    pub class: CommandClass,
+    /// One of the space's commands, by [`codec`].
+    pub body: Bytes,
 }
 
 impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
@@ -89,18 +100,63 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
         request: CommandRequest<S::Command>,
         deadline: Instant,
     ) -> Result<Executed<S::Reply>, GridError> {
-        let body = codec::encode(&request.command).map_err(|_| GridError::Malformed)?;
-        let order = Order {
+        let command = EncodedCommand {
+            partition,
             key: request.key,
             fingerprint: request.fingerprint,
             class,
-            body: body.into(),
+            body: codec::encode(&request.command)
+                .map_err(|_| GridError::Malformed)?
+                .into(),
         };
-        let carrying = self.as_ref().carry_out(partition, order, deadline);
-        // It was carried out, by a build that replies in other words.
-        let settled = carrying.await?.read();
-        let (outcome, index) = settled.ok_or(GridError::OutcomeUnknown)?;
-        executed(partition, outcome, index)
+        self.execute_encoded(&command, deadline).await
+    }
+
+    /// The same for one that its caller has encoded, and so need not keep while it waits.
+    ///
+    /// # Errors
+    /// See [`GridError`].
+    pub fn execute_encoded<'a>(
+        &'a self,
+        command: &'a EncodedCommand,
+        deadline: Instant,
+    ) -> impl Future<Output = Result<Executed<S::Reply>, GridError>> + use<'a, S, H> {
+        self.as_ref().carry_out(command, deadline).map(|settled| {
+            // It was carried out, by a build that replies in other words.
+            let (outcome, index) = settled?.read().ok_or(GridError::OutcomeUnknown)?;
+            executed(command.partition, outcome, index)
+        })
+    }
+}
+
+/// An attempt that is under way. Every waiting client has one, so it is small.
+enum Begun {
+    Here(Deciding),
+    There(PendingReply),
+}
+
+impl Future for Begun {
+    type Output = Attempt;
+
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Attempt> {
+        match self.get_mut() {
+            Self::Here(deciding) => deciding.poll_unpin(cx).map(|decided| match decided {
+                Ok(Ok(settled)) => Attempt::Done(settled),
+                Ok(Err(error)) => attempt_of(error.into()),
+                // The group stopped with the command in hand.
+                Err(_) => Attempt::Unknown,
+            }),
+            Self::There(pending) => pending.poll_unpin(cx).map(|replied| match replied {
+                Ok(reply) => match codec::decode_prefix(&reply) {
+                    Ok((ExecuteReply::Decided, settled)) => {
+                        Attempt::Done(Settled::There(reply.slice_ref(settled)))
+                    }
+                    Ok((refused, _)) => attempt_of(refused),
+                    Err(_) => Attempt::Unknown,
+                },
+                Err(error) => attempt_after(&error),
+            }),
+        }
     }
 }
 
@@ -108,19 +164,18 @@ impl Router {
     #[boxed]
     async fn carry_out(
         &self,
-        partition: PartitionId,
-        order: Order,
+        command: &EncodedCommand,
         deadline: Instant,
     ) -> Result<Settled, GridError> {
         let mut unknown = false;
         let asked = monotonic_now();
         loop {
-            let attempt = match self.leader(partition)? {
-                Some(node) if node == self.outlook.node => {
-                    self.execute_here(partition, &order, deadline).await
+            let attempt = match self.begin(command, deadline) {
+                Ok((begun, until)) => {
+                    let ended = tokio::time::timeout_at(until.into(), begun).await;
+                    ended.unwrap_or(Attempt::Unknown)
                 }
-                Some(node) => self.execute_there(node, partition, &order, deadline).await,
-                None => Attempt::Elsewhere(None),
+                Err(attempt) => attempt,
             };
             match attempt {
                 Attempt::Done(settled) => {
@@ -130,7 +185,7 @@ impl Router {
                 }
                 Attempt::Failed(error) => return Err(error),
                 Attempt::Unknown => unknown = true,
-                Attempt::Elsewhere(leader) => self.hint(partition, leader),
+                Attempt::Elsewhere(leader) => self.hint(command.partition, leader),
             }
             if remaining(deadline).is_zero() {
                 return Err(match unknown {
@@ -138,65 +193,45 @@ impl Router {
                     false => GridError::Unavailable,
                 });
             }
-            self.pause(partition, deadline).await;
+            Box::pin(self.pause(command.partition, deadline)).await;
         }
     }
 
-    async fn execute_here(
+    /// Hands a command to whoever leads, and says until when they are waited for; or else what came of it at once.
+    fn begin(
         &self,
-        partition: PartitionId,
-        order: &Order,
+        command: &EncodedCommand,
         deadline: Instant,
-    ) -> Attempt {
-        let Some(member) = self.replica(partition) else {
-            return Attempt::Elsewhere(None);
-        };
-        let body = order.body.clone();
-        let executing = member.execute(order.key, order.fingerprint, order.class, body, deadline);
-        match executing.await {
-            Ok(settled) => Attempt::Done(settled),
-            Err(error) => attempt_of(error.into()),
+    ) -> Result<(Begun, Instant), Attempt> {
+        let EncodedCommand {
+            partition,
+            key,
+            fingerprint,
+            class,
+            ref body,
+        } = *command;
+        let leader = self.leader(partition).map_err(Attempt::Failed)?;
+        let node = leader.ok_or(Attempt::Elsewhere(None))?;
+        if node == self.outlook.node {
+            let member = self.replica(partition).ok_or(Attempt::Elsewhere(None))?;
+            let deciding = member.begin(key, fingerprint, class, body.clone(), deadline);
+            return Ok((Begun::Here(deciding), deadline));
         }
-    }
-
-    async fn execute_there(
-        &self,
-        node: NodeId,
-        partition: PartitionId,
-        order: &Order,
-        deadline: Instant,
-    ) -> Attempt {
-        let timeout = remaining(deadline).min(ATTEMPT_TIMEOUT);
+        let now = monotonic_now();
+        let timeout = deadline.saturating_duration_since(now).min(ATTEMPT_TIMEOUT);
         let message = ExecuteRequest {
             partition,
-            key: order.key,
-            fingerprint: order.fingerprint,
-            class: order.class,
+            key,
+            fingerprint,
+            class,
             remaining_ms: whole_ms(timeout),
-            body: &order.body,
+            body,
         };
-        let Ok(payload) = codec::encode(&message) else {
-            return Attempt::Failed(GridError::Malformed);
-        };
-        match self
-            .outlook
-            .request(node, SERVICE_EXECUTE, payload, timeout)
-            .await
-        {
-            Ok(reply) => match codec::decode_prefix(&reply) {
-                Ok((ExecuteReply::Decided, settled)) => {
-                    Attempt::Done(Settled::There(reply.slice_ref(settled)))
-                }
-                Ok((refused, _)) => attempt_of(refused),
-                Err(_) => Attempt::Unknown,
-            },
-            Err(TransportError::TooLarge { .. }) => Attempt::Failed(GridError::Malformed),
-            // A full queue on the way is as good a reason as one at the end of it.
-            Err(TransportError::Overloaded { .. }) => Attempt::Failed(GridError::Overloaded {
-                retry_after_ms: FORWARDING_RETRY_AFTER_MS,
-            }),
-            Err(error) if error.may_have_been_sent() => Attempt::Unknown,
-            Err(_) => Attempt::Elsewhere(None),
+        let payload = codec::encode(&message).map_err(|_| Attempt::Failed(GridError::Malformed))?;
+        let transport = &self.outlook.transport;
+        match transport.send_request(node, Lane::Control, SERVICE_EXECUTE, payload.into()) {
+            Ok(pending) => Ok((Begun::There(pending), now + timeout)),
+            Err(error) => Err(attempt_after(&error)),
         }
     }
 }
@@ -240,6 +275,19 @@ impl NodeClient {
             retry_after_ms: CHECKPOINT_RETRY_AFTER_MS,
         })?;
         logged(awaited, deadline).await
+    }
+}
+
+/// What a way that has failed makes of an attempt.
+fn attempt_after(error: &TransportError) -> Attempt {
+    match error {
+        TransportError::TooLarge { .. } => Attempt::Failed(GridError::Malformed),
+        // A full queue on the way is as good a reason as one at the end of it.
+        TransportError::Overloaded { .. } => Attempt::Failed(GridError::Overloaded {
+            retry_after_ms: FORWARDING_RETRY_AFTER_MS,
+        }),
+        error if error.may_have_been_sent() => Attempt::Unknown,
+        _ => Attempt::Elsewhere(None),
     }
 }
 

@@ -28,7 +28,7 @@ use crate::node_id::NodeId;
 use crate::outlook::Outlook;
 use crate::platform::remaining;
 
-pub use commands::{CommandRequest, Executed};
+pub use commands::{CommandRequest, EncodedCommand, Executed};
 pub use letters::OpenErrands;
 pub use reads::{Answered, LogError, LoggedEntry, Read};
 
@@ -259,6 +259,12 @@ impl Router {
         self.members.as_ref()?.held.get(partition)
     }
 
+    /// The same where it can be read: one that differs from the others has nothing to tell.
+    fn serving(&self, partition: PartitionId) -> Option<Arc<Member>> {
+        let own = self.replica(partition);
+        own.filter(|member| member.is_serving() && !member.replica.has_diverged())
+    }
+
     pub(crate) fn known(&self, partition: PartitionId) -> Result<(), GridError> {
         if partition.0 < self.outlook.layout.partitions() {
             Ok(())
@@ -286,8 +292,7 @@ impl Router {
         passed_over: &[NodeId],
     ) -> Result<Option<NodeId>, GridError> {
         self.known(partition)?;
-        let own = self.replica(partition);
-        let own = own.filter(|member| member.is_serving() && !member.replica.has_diverged());
+        let own = self.serving(partition);
         let leader = self.outlook.leader(partition);
         let others = leader.into_iter().chain(self.outlook.holders(partition));
         let others = others.filter(|node| self.outlook.transport.is_reachable(*node));

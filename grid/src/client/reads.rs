@@ -16,6 +16,7 @@ use crate::feed::{Feed, Reach, Reader, ReplayPace};
 use crate::member::Fresh;
 use crate::node_id::NodeId;
 use crate::platform::{self, remaining, whole_ms};
+use crate::replica::resume_after;
 use crate::service::wire::{
     FeedHeader, Freshness, QueryReply, QueryRequest, SERVICE_FEED, SERVICE_QUERY, SERVICE_REPLAY,
 };
@@ -151,6 +152,20 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
         Feed::of(router.follow_at(partition, from, ReplayPace::Usual))
     }
 
+    /// Has a feed that began at another node go on at this one's replica, once that is where the feed is: every change that
+    /// comes from there is encoded, sent and decoded, though it is here anyway.
+    pub fn bring_home(&self, feed: &mut Feed<S>) {
+        if !feed.is_remote() || feed.is_unplaced() {
+            return;
+        }
+        let at = feed.cursor();
+        if let Some(member) = self.as_ref().serving(at.partition)
+            && member.replica.is_recent(resume_after(at))
+        {
+            *feed = Feed::of(member.feed(Some(at), ReplayPace::Usual));
+        }
+    }
+
     /// Reads a partition's changes after `from` for one client that comes back. However many do, the pump and
     /// those who follow do not wait for them.
     #[must_use]
@@ -263,11 +278,7 @@ impl Router {
     }
 
     fn follow_at(&self, partition: PartitionId, from: Option<Cursor>, pace: ReplayPace) -> Reader {
-        // A replica that differs from the others has nothing to tell.
-        if let Some(member) = self.replica(partition)
-            && member.is_serving()
-            && !member.replica.has_diverged()
-        {
+        if let Some(member) = self.serving(partition) {
             return member.feed(from, pace);
         }
         let node = match self.nearest(partition, &[]) {

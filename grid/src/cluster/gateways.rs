@@ -6,8 +6,8 @@
 //! ```
 //!
 //! The allow-list is here, in [`may_ask`] and [`may_follow`]: carry a command out, answer a query, tell
-//! changes, the report above, a user's own logout, keep something ([`deposits`](super::deposits)), and whether
-//! a key is the grid's. What nodes do among themselves (consensus, membership, rebuilding, the state of a node)
+//! changes, the report above, a user's own logout, keep something ([`deposits`](super::deposits)) or ask for it
+//! ([`inquiries`](super::inquiries)), and whether a key is the grid's. What nodes do among themselves (consensus, membership, rebuilding, the state of a node)
 //! is not in it, and a new service is not either until somebody adds it.
 //!
 //! Invariants: the table is bounded; a gateway that says nothing for [`PRESENCE`] is in it no more; a gateway
@@ -37,6 +37,8 @@ pub(crate) const SERVICE_DEPOSIT: u8 = 52;
 
 /// Service, for gateways: is this key the grid's?
 pub(crate) const SERVICE_KEY: u8 = 53;
+/// Service, for gateways: ask whoever keeps something beside the grid.
+pub(crate) const SERVICE_INQUIRY: u8 = 54;
 
 /// How long a gateway counts as present after its last report.
 const PRESENCE: Duration = Duration::from_millis(5_000);
@@ -55,6 +57,7 @@ pub(crate) fn may_ask(service: u8) -> bool {
             | SERVICE_REVOKE
             | SERVICE_DEPOSIT
             | SERVICE_KEY
+            | SERVICE_INQUIRY
     )
 }
 
@@ -181,12 +184,12 @@ mod tests {
     }
 
     #[test]
-    fn gateways_may_ask_eight_things() {
+    fn gateways_may_ask_nine_things() {
         let asked: Vec<u8> = (0..=u8::MAX).filter(|service| may_ask(*service)).collect();
         assert_eq!(
             asked,
-            [10, 11, 50, 51, 52, 53],
-            "commands, queries, reports, logouts, deposits, keys"
+            [10, 11, 50, 51, 52, 53, 54],
+            "commands, queries, reports, logouts, deposits, keys, inquiries"
         );
         let followed: Vec<u8> = (0..=u8::MAX)
             .filter(|service| may_follow(*service))

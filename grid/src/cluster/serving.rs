@@ -9,7 +9,8 @@ use grid_core::codec;
 use super::admin::administer;
 use super::disks::DiskReport;
 use super::gateways::{
-    Briefing, Report, RevokeRequest, SERVICE_DEPOSIT, SERVICE_KEY, SERVICE_REPORT, SERVICE_REVOKE,
+    Briefing, Report, RevokeRequest, SERVICE_DEPOSIT, SERVICE_INQUIRY, SERVICE_KEY, SERVICE_REPORT,
+    SERVICE_REVOKE,
 };
 use super::map::{ClusterMap, NodeInfo};
 use super::messages::{
@@ -93,6 +94,7 @@ pub(crate) fn serve(
             })
         }
         SERVICE_DEPOSIT => members.deposits.take_up(from, payload, reply),
+        SERVICE_INQUIRY => members.inquiries.take_up(payload, reply),
         SERVICE_KEY => spawn_decoded(members, payload, async |members, request| {
             // Without a verdict it is asked again.
             if let Some(verdict) = orders::answer_key(&members, request).await {

@@ -25,6 +25,9 @@ const FULL_DISK_RETRY_AFTER_MS: u64 = 2_000;
 /// Says whether something without an outcome has come into the log, unless the group stops.
 pub(crate) type Awaited = oneshot::Receiver<Result<(), ProposalError>>;
 
+/// Says what became of a command.
+pub(crate) type Deciding = oneshot::Receiver<Result<Settled, ProposalError>>;
+
 impl Member {
     /// Puts a command in the proposer's queue. `decided` is called once, at once where the command is not
     /// taken, unless the group stops.
@@ -120,7 +123,24 @@ impl Member {
         }
     }
 
-    /// Carries a command out on this replica, if it leads.
+    /// Begins to carry a command out on this replica, if it leads. Where the group stops with it in hand, nothing is told.
+    pub(crate) fn begin(
+        &self,
+        key: IdempotencyKey,
+        fingerprint: u64,
+        class: CommandClass,
+        body: Bytes,
+        deadline: Instant,
+    ) -> Deciding {
+        let (sender, decision) = oneshot::channel();
+        self.submit(key, fingerprint, class, body, deadline, move |decided| {
+            // The caller may have stopped waiting; the decision stands.
+            let _ = sender.send(decided.map(Settled::here));
+        });
+        decision
+    }
+
+    /// The same to its end.
     pub(crate) async fn execute(
         &self,
         key: IdempotencyKey,
@@ -129,11 +149,7 @@ impl Member {
         body: Bytes,
         deadline: Instant,
     ) -> Result<Settled, ProposalError> {
-        let (sender, decision) = oneshot::channel();
-        self.submit(key, fingerprint, class, body, deadline, move |decided| {
-            // The caller may have stopped waiting; the decision stands.
-            let _ = sender.send(decided.map(Settled::here));
-        });
+        let decision = self.begin(key, fingerprint, class, body, deadline);
         match tokio::time::timeout_at(deadline.into(), decision).await {
             Ok(Ok(decided)) => decided,
             // The group stopped with the command in hand, or time ran out.

@@ -10,7 +10,7 @@ use parking_lot::{Mutex, RwLock};
 
 use super::duties;
 use super::options::NodeOptions;
-use crate::cluster::{self, ClusterMap, Deposits, Founding, Standing};
+use crate::cluster::{self, ClusterMap, Deposits, Founding, Inquiries, Standing};
 use crate::disk_guard;
 use crate::error::StartError;
 use crate::identity::NodeDirectory;
@@ -79,6 +79,7 @@ pub(super) async fn start(
         storage: Arc::new(Storage::new(directory, Arc::clone(&opener.wal))?),
         opener,
         deposits: Deposits::default(),
+        inquiries: Inquiries::default(),
         attached: RwLock::default(),
         started: monotonic_now(),
         start: Mutex::default(),

@@ -3,8 +3,8 @@
 //! An entry has a fixed cost on every replica: a write and a sync, messages, wake-ups. So commands gather
 //! while an entry is in flight, and where they come in a stream for a little longer: entries then keep a
 //! distance that follows what they take to commit, so that the slower the machine is, the more commands
-//! share one. The partitions of a node that have a stream share its time, so that the distance may grow with
-//! their number. Enough commands leave at once; and whoever is alone waits for nobody. The distance is bounded,
+//! share one. The partitions of a node that have a stream leave together, in *rounds*: one write to each peer and few syncs
+//! serve all of them, and the distance may grow with their number. Enough commands leave at once; and whoever is alone waits for nobody. The distance is bounded,
 //! because a buyer waits for it.
 
 use std::collections::BTreeMap;
@@ -21,8 +21,10 @@ pub(super) const ENTRIES_IN_FLIGHT_MAX: usize = 4;
 const PIPELINED_COMMANDS_MIN: usize = 128;
 /// An entry of at least this many commands tells of a stream.
 const STREAM_COMMANDS_MIN: usize = 8;
-/// In a stream, entries keep this many times the distance of what they take to commit...
+/// In a stream, entries keep this many times the distance of what they take to commit, ...
 const ENTRY_SPACING_COMMITS: u32 = 3;
+/// ... once more for each other stream of the node up to so many times, ...
+const ENTRY_SPACING_COMMITS_MAX: u32 = 5;
 /// ... but no more than this for each stream of the node, ...
 const ENTRY_SPACING_MAX: Duration = Duration::from_millis(8);
 /// ... of which so many count. Their product is what a client may wait for it.
@@ -32,29 +34,41 @@ const STREAM_MEMORY: Duration = Duration::from_millis(100);
 
 /// The partitions that this node leads and that have a stream of commands.
 #[derive(Debug, Default)]
-pub(crate) struct Streams {
-    seen: Mutex<BTreeMap<PartitionId, Instant>>,
+pub(crate) struct Streams(Mutex<Rounds>);
+
+#[derive(Debug, Default)]
+struct Rounds {
+    /// When each last told of a stream.
+    seen: BTreeMap<PartitionId, Instant>,
+    /// When the entries of all of them leave next.
+    next: Option<Instant>,
 }
 
 impl Streams {
-    /// How long after an entry of so many commands, which leaves `now`, the partition's next may follow, when its
-    /// entries commit in `delay`.
-    pub(super) fn entry_spacing(
+    /// When the partition's next entry may follow one of so many commands, which leaves `now`, where its entries commit in
+    /// `delay`.
+    pub(super) fn next_round(
         &self,
         partition: PartitionId,
         commands: usize,
         delay: Duration,
         now: Instant,
-    ) -> Option<Duration> {
+    ) -> Option<Instant> {
         if commands < STREAM_COMMANDS_MIN {
             return None;
         }
-        let mut seen = self.seen.lock();
+        let mut rounds = self.0.lock();
+        let Rounds { seen, next } = &mut *rounds;
         seen.insert(partition, now);
-        seen.retain(|_, at| now.saturating_duration_since(*at) <= STREAM_MEMORY);
-        let streams = u32::try_from(seen.len()).unwrap_or(u32::MAX);
-        let most = ENTRY_SPACING_MAX * streams.min(STREAMS_COUNTED_MAX);
-        Some(most.min(delay.saturating_mul(ENTRY_SPACING_COMMITS)))
+        if next.is_none_or(|next| next <= now) {
+            seen.retain(|_, at| now.saturating_duration_since(*at) <= STREAM_MEMORY);
+            let streams = u32::try_from(seen.len()).unwrap_or(u32::MAX);
+            let most = ENTRY_SPACING_MAX * streams.min(STREAMS_COUNTED_MAX);
+            let commits = (ENTRY_SPACING_COMMITS - 1).saturating_add(streams);
+            let spacing = delay.saturating_mul(commits.min(ENTRY_SPACING_COMMITS_MAX));
+            *next = Some(now + most.min(spacing));
+        }
+        *next
     }
 }
 
@@ -173,31 +187,31 @@ mod tests {
 
     #[test]
     fn entries_keep_a_distance_only_in_a_stream_and_never_a_long_one() {
-        let (streams, now) = (Streams::default(), Instant::now());
-        let spacing = |commands, delay| streams.entry_spacing(PartitionId(1), commands, delay, now);
-        assert_eq!(spacing(STREAM_COMMANDS_MIN - 1, ms(2)), None);
-        assert_eq!(spacing(STREAM_COMMANDS_MIN, ms(2)), Some(ms(6)));
-        assert_eq!(spacing(100, ms(500)), Some(ENTRY_SPACING_MAX));
+        let now = Instant::now();
+        let next =
+            |commands, delay| Streams::default().next_round(PartitionId(1), commands, delay, now);
+        assert_eq!(next(STREAM_COMMANDS_MIN - 1, ms(2)), None);
+        assert_eq!(next(STREAM_COMMANDS_MIN, ms(2)), Some(now + ms(6)));
+        assert_eq!(next(100, ms(500)), Some(now + ENTRY_SPACING_MAX));
     }
 
     #[test]
-    fn streams_of_one_node_share_its_time_while_they_last() {
+    fn streams_of_one_node_leave_together_and_share_its_time_while_they_last() {
         let (streams, start) = (Streams::default(), Instant::now());
-        let spacing = |partition, delay, after| {
-            streams.entry_spacing(PartitionId(partition), 100, delay, start + after)
+        let next = |partition, delay, after| {
+            let next = streams.next_round(PartitionId(partition), 100, delay, start + after);
+            next.map(|next| next - start)
         };
-        assert_eq!(spacing(1, ms(500), ms(0)), Some(ms(8)));
-        assert_eq!(spacing(2, ms(500), ms(10)), Some(ms(16)));
-        assert_eq!(spacing(1, ms(4), ms(20)), Some(ms(12)), "a fast node");
+        assert_eq!(next(1, ms(500), ms(0)), Some(ms(8)));
+        assert_eq!(next(2, ms(500), ms(5)), Some(ms(8)), "with the first");
+        assert_eq!(next(2, ms(500), ms(8)), Some(ms(24)));
+        assert_eq!(next(1, ms(4), ms(24)), Some(ms(40)), "a fast node");
         for partition in 3..9 {
-            spacing(partition, ms(500), ms(30));
+            assert_eq!(next(partition, ms(500), ms(30)), Some(ms(40)));
         }
-        assert_eq!(spacing(1, ms(500), ms(40)), Some(ms(32)));
-        assert_eq!(
-            spacing(1, ms(500), ms(200)),
-            Some(ms(8)),
-            "the others ended"
-        );
+        assert_eq!(next(1, ms(500), ms(40)), Some(ms(72)));
+        assert_eq!(next(1, ms(2), ms(72)), Some(ms(82)));
+        assert_eq!(next(1, ms(500), ms(200)), Some(ms(208)), "the others ended");
     }
 
     #[tokio::test(start_paused = true)]

@@ -7,9 +7,10 @@
 //! dropped; when the connection ends, for whatever reason, a panic of a handler included, every
 //! open request and stream is told.
 
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Duration;
+use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use grid_core::FixedHashMap;
@@ -174,12 +175,12 @@ impl Connection {
             .push(Frame::bare(kind, 0), Admission::Ordinary);
     }
 
-    pub(super) async fn request(
-        &self,
+    /// Sends a request.
+    pub(super) fn request(
+        self: Arc<Self>,
         service: u8,
         payload: Bytes,
-        timeout: Duration,
-    ) -> Result<Bytes, TransportError> {
+    ) -> Result<PendingReply, TransportError> {
         let peer = self.peer;
         if payload.len() > PAYLOAD_BYTES_MAX {
             return Err(TransportError::TooLarge {
@@ -198,13 +199,14 @@ impl Connection {
             }
             table.entries.insert(id, reply_to);
         }
-        // From here the entry leaves the table also when the caller drops this future.
-        let mut entry = PendingEntry {
+        let pending = PendingReply {
             connection: self,
             id,
-            is_pending: true,
+            reply,
         };
-        self.outbound
+        pending
+            .connection
+            .outbound
             .push(
                 Frame::new(Kind::Request { service }, id, payload),
                 Admission::Ordinary,
@@ -213,12 +215,7 @@ impl Connection {
                 PushError::Full(_) => TransportError::Overloaded { peer },
                 PushError::Closed => TransportError::Unreachable { peer },
             })?;
-        let Ok(replied) = tokio::time::timeout(timeout, reply).await else {
-            return Err(TransportError::Timeout { peer });
-        };
-        // Whoever has answered, or closed the connection, has taken it out of the table.
-        entry.is_pending = false;
-        replied.unwrap_or(Err(TransportError::Disconnected { peer }))
+        Ok(pending)
     }
 
     pub(super) fn open_stream(
@@ -317,16 +314,29 @@ impl Connection {
     }
 }
 
-/// Takes a request out of the table however its caller leaves.
-struct PendingEntry<'a> {
-    connection: &'a Connection,
+/// The reply to a request that was sent. It takes the request out of the table however its caller leaves.
+#[derive(Debug)]
+pub(crate) struct PendingReply {
+    connection: Arc<Connection>,
     id: u64,
-    is_pending: bool,
+    reply: oneshot::Receiver<Result<Bytes, TransportError>>,
 }
 
-impl Drop for PendingEntry<'_> {
+impl Future for PendingReply {
+    type Output = Result<Bytes, TransportError>;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        Pin::new(&mut self.reply).poll(cx).map(|replied| {
+            let peer = self.connection.peer;
+            replied.unwrap_or(Err(TransportError::Disconnected { peer }))
+        })
+    }
+}
+
+impl Drop for PendingReply {
     fn drop(&mut self) {
-        if self.is_pending {
+        // Whoever has answered, or closed the connection, has taken it out.
+        if !self.reply.is_terminated() {
             self.connection.requests.lock().entries.remove(&self.id);
         }
     }

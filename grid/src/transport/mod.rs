@@ -54,7 +54,7 @@ use tokio::sync::watch;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 
-pub(crate) use connection::Replier;
+pub(crate) use connection::{PendingReply, Replier};
 pub(crate) use error::TransportError;
 pub(crate) use handshake::{FINGERPRINT_BYTES_MAX, Refusal, RefusalReason, Role, WHICHEVER_GRID};
 pub(crate) use peers::{PeerSpec, PeerTable};
@@ -352,9 +352,23 @@ impl Transport {
         payload: Bytes,
         timeout: Duration,
     ) -> Result<Bytes, TransportError> {
-        self.connection(peer, lane)?
-            .request(service, payload, timeout)
-            .await
+        let reply = self.send_request(peer, lane, service, payload)?;
+        let replied = tokio::time::timeout(timeout, reply).await;
+        replied.unwrap_or(Err(TransportError::Timeout { peer }))
+    }
+
+    /// The same for whoever decides by themselves how long they wait.
+    ///
+    /// # Errors
+    /// See [`TransportError`]; it was not sent.
+    pub(crate) fn send_request(
+        &self,
+        peer: u64,
+        lane: Lane,
+        service: u8,
+        payload: Bytes,
+    ) -> Result<PendingReply, TransportError> {
+        self.connection(peer, lane)?.request(service, payload)
     }
 
     /// Opens a stream to `service` of a peer; `header` is its first words. Returns before the peer

@@ -1,6 +1,7 @@
 //! A visit: one request to a node by its address, from someone who is no member or does not know the
 //! members' numbers. A gateway visits as a gateway, anybody else as a guest.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -79,7 +80,9 @@ impl Transport {
         let connection = Connection::new(answer.from, hello.lane, self.inner.stop.child_token());
         connection.note_guest();
         spawn_tasks(&connection, wire, None, &self.inner.tasks);
-        let reply = connection.request(service, payload, wait).await;
+        let asking = async { Arc::clone(&connection).request(service, payload)?.await };
+        let reply = timeout(wait, asking).await;
+        let reply = reply.unwrap_or(Err(TransportError::Timeout { peer: answer.from }));
         connection.close();
         reply.map_err(|error: TransportError| unreachable(error.to_string()))
     }

@@ -62,6 +62,20 @@ impl AuctionIndex {
         }
     }
 
+    /// Forgets an auction that has ended, with all its bids.
+    pub(super) fn remove(&mut self, auction_id: AuctionId, auction: &Auction) {
+        self.listed.remove(auction_id);
+        for bidder in auction.bidders.iter() {
+            self.aliases.remove(&(auction_id, *bidder));
+        }
+        for (place, bid) in (0..).zip(auction.bids.iter()) {
+            if let Some(bidder) = auction.bidder(bid.alias) {
+                self.bids -= 1;
+                self.by_bidder.remove(&(bidder, bid.at, auction_id, place));
+            }
+        }
+    }
+
     /// What auctions of a status are listed by.
     pub(super) fn mark_of(status: Status) -> Mark {
         Mark::State(status as u8)

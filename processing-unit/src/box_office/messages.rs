@@ -227,6 +227,9 @@ pub enum Refusal {
     /// The event does not take place. The unit says so, which knows the orders; since [`crate::RULES_ORDERS`].
     #[error("the event is cancelled")]
     EventCancelled,
+    /// The event is archived. The unit says so; since [`crate::RULES_ENDED`].
+    #[error("the event is over")]
+    EventOver,
 }
 
 /// Why a hold's seats came back.

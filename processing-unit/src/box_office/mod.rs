@@ -32,6 +32,7 @@ mod holding;
 mod index;
 mod invariants;
 mod layout;
+mod packing;
 mod query;
 mod returns;
 mod sale;
@@ -42,6 +43,7 @@ mod terms;
 mod totals;
 
 pub use messages::*;
+pub(crate) use packing::Packed;
 pub use space::{BoxOfficeSpace, SaleFacts};
 pub use state::EXPIRED_HOLDS_KEPT;
 pub use totals::SaleTotals;

@@ -131,7 +131,7 @@ impl BoxOfficeSpace {
         })
     }
 
-    fn add_index(&mut self, event_id: EventId, event: &Event) {
+    pub(super) fn add_index(&mut self, event_id: EventId, event: &Event) {
         self.indexes.insert(event_id, EventIndex::new(event));
         self.listed.add(event_id, event.terms.marks());
         for (_, hold) in event.holds.iter() {

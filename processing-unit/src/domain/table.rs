@@ -62,6 +62,13 @@ macro_rules! domains {
                 record Request(desk::DeskRequest),
                 due next_deadline => fire_next(),
             }
+            ended: EndedSpace = Ended {
+                command ended::Command => apply(auctions, sales, orders) -> ended::Done | ended::Refusal,
+                question ended::Question => query(auctions, sales, orders) -> ended::Answer,
+                fact ended::Archived,
+                record Archived(ended::Archived),
+                due next_deadline => fire_next(orders),
+            }
         }
     };
 }

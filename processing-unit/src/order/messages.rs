@@ -13,7 +13,7 @@ use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
 use crate::named::is_default;
-use crate::rules::{RULES_MONEY, RULES_ORDERS, RULES_TICKETS};
+use crate::rules::{RULES_ENDED, RULES_MONEY, RULES_ORDERS, RULES_TICKETS};
 
 /// How much longer seats are held, once, when their buyer begins to pay, in ms.
 pub const PAYING_MS: u64 = 300_000;
@@ -506,6 +506,10 @@ pub enum Notice {
     Changed(Box<Order>),
     TicketCame(TicketCame),
     EventChanged(EventChanged),
+    /// The event has left memory, and so may the copies of its orders.
+    Archived(EventId),
+    /// It is back, and so is this order, as it was.
+    Returned(Box<Order>),
 }
 
 /// What wallets write to events.
@@ -531,7 +535,10 @@ pub enum WalletNotice {
 
 impl message::Notice for Notice {
     fn since(&self) -> u16 {
-        0
+        match self {
+            Self::Archived(_) | Self::Returned(_) => RULES_ENDED,
+            Self::Changed(_) | Self::TicketCame(_) | Self::EventChanged(_) => 0,
+        }
     }
 }
 

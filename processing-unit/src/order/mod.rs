@@ -34,6 +34,7 @@ mod mending;
 pub(crate) mod messages;
 mod model;
 mod moving;
+mod packing;
 mod paying;
 mod questions;
 mod refunds;
@@ -44,4 +45,5 @@ mod state;
 
 pub use asked::{AskedRefund, RefundNews, RefundOutcome, RequestRefund};
 pub use messages::*;
+pub(crate) use packing::Packed;
 pub use space::OrderSpace;

@@ -10,6 +10,7 @@ use super::messages::{
     Refusal, RulesSet, SetPayments, SetReturns, ZONE_BYTES_MAX,
 };
 use super::model::{Order, SaleRules};
+use super::packing::return_copy;
 use super::questions::{
     Answer, AskOrders, EventAbout, EventOrders, OwnOrders, Question, TicketHolder,
 };
@@ -37,6 +38,8 @@ pub struct OrderSpace {
     pub(super) slots: SlotMap<OrderSlot>,
     pub(super) indexes: FixedHashMap<EventId, EventIndex>,
     pub(super) due: std::collections::BTreeSet<(Timestamp, EventId)>,
+    /// Events that were archived, and are back. Derived from what remains of them.
+    pub(super) returned: std::collections::BTreeSet<EventId>,
 }
 
 /// Whether money is followed to its end yet; before, everything is decided as it was.
@@ -153,6 +156,8 @@ impl OrderSpace {
                 let changed = OrderChanged { order: *order };
                 context.emit(Fact::OwnChanged(changed));
             }
+            Notice::Archived(event_id) => self.drop_copies(to, event_id),
+            Notice::Returned(order) => self.person(to).keep_unless_known(*order),
             Notice::TicketCame(came) => {
                 people.tell(context, to, mails::about_ticket(&came));
                 context.emit(Fact::TicketCame(came));
@@ -253,6 +258,10 @@ impl OrderSpace {
                 return;
             }
         }
+        if let Some(before) = before.filter(|_| self.returned.contains(&order.event_id)) {
+            // Without their copy all of it would be news, and mailed again.
+            return_copy(context, before);
+        }
         let notice = Notice::Changed(Box::new(seen));
         write(context, (order.event_id.0, order.buyer.0), notice);
     }
@@ -269,7 +278,7 @@ impl OrderSpace {
         slot.events.get(&event_id).map(|event| &**event)
     }
 
-    fn person(&mut self, user: UserId) -> &mut PersonState {
+    pub(super) fn person(&mut self, user: UserId) -> &mut PersonState {
         let slot = self.slots.get_mut(Slot::of(user.0));
         Arc::make_mut(slot.people.entry(user).or_default())
     }
@@ -300,6 +309,15 @@ impl OrderSpace {
         event.is_some_and(|event| event.rules.0.cancelled.is_some())
     }
 
+    /// What the box office does not know of an event.
+    pub(crate) fn about(&self, event_id: EventId) -> EventAbout {
+        EventAbout {
+            event_id,
+            is_cancelled: self.is_cancelled(event_id),
+            time_zone: self.rules(event_id).time_zone,
+        }
+    }
+
     /// Answers a question at a time.
     #[must_use]
     pub(crate) fn query(&self, question: &Question, sales: &Sales) -> Answer {
@@ -322,16 +340,9 @@ impl OrderSpace {
                 told.orders = seen.collect();
                 Answer::OfEvent(told)
             }
-            Question::About { among } => Answer::About(
-                among
-                    .iter()
-                    .map(|event_id| EventAbout {
-                        event_id: *event_id,
-                        is_cancelled: self.is_cancelled(*event_id),
-                        time_zone: self.rules(*event_id).time_zone,
-                    })
-                    .collect(),
-            ),
+            Question::About { among } => {
+                Answer::About(among.iter().map(|event_id| self.about(*event_id)).collect())
+            }
             Question::Ticket {
                 event_id,
                 seat,

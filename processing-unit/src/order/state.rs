@@ -56,6 +56,23 @@ pub(super) struct PersonState {
 }
 
 impl PersonState {
+    /// Keeps an order among those of its time, unless it is here already.
+    pub(super) fn keep_unless_known(&mut self, order: Order) {
+        let orders = &mut self.orders;
+        if orders
+            .iter()
+            .any(|known| known.0.order_id == order.order_id)
+        {
+            return;
+        }
+        // It stays whatever its age: news of it may follow.
+        if orders.len() >= ORDERS_TOLD_MAX {
+            orders.pop_front();
+        }
+        let place = orders.partition_point(|known| known.0.ordered_at <= order.ordered_at);
+        orders.insert(place, Named(order));
+    }
+
     /// Keeps an order as it stands now, and returns how it stood.
     pub(super) fn keep(&mut self, order: Order) -> Option<Order> {
         let known = self.orders.iter_mut();

@@ -142,6 +142,9 @@ pub enum Refusal {
     /// Terms that make no sense; the text names the field.
     #[error("{0}")]
     Invalid(String),
+    /// The event is archived. The unit says so; since [`crate::RULES_ENDED`].
+    #[error("the event is over")]
+    EventOver,
 }
 
 /// How far a room is.

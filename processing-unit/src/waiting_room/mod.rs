@@ -39,10 +39,12 @@ mod admission;
 mod ahead;
 mod index;
 mod invariants;
+mod packing;
 mod query;
 mod queueing;
 mod space;
 mod state;
 
 pub use messages::*;
+pub(crate) use packing::Packed;
 pub use space::WaitingRoomSpace;

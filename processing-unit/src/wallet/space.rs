@@ -252,7 +252,7 @@ impl WalletSpace {
         let wallet = self
             .known(user)
             .and_then(|person| person.wallets.get(&currency));
-        wallet.cloned().unwrap_or_default().balance(currency)
+        wallet.unwrap_or(&Wallet::default()).balance(currency)
     }
 
     pub(super) fn check_funds(&self, user: UserId, money: Money) -> Result<(), Refusal> {

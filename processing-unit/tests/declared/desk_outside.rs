@@ -24,7 +24,7 @@ fn selling_and_answering(eve: processing_unit::UserId) -> House {
     house
 }
 
-fn refund_of(request_id: Uuid, order: &Order) -> RefundRequest {
+pub(crate) fn refund_of(request_id: Uuid, order: &Order) -> RefundRequest {
     RefundRequest {
         desk_id: None,
         request_id,

@@ -109,8 +109,8 @@ impl House {
         }
         let changes = applied.batch.changes.clone();
         for change in &changes {
-            if let Change::Domain(Named(domains::Fact::Wallet(wallet::Fact::Posted(posted)))) =
-                change
+            if let Change::Domain(Named(fact)) = change
+                && let domains::Fact::Wallet(wallet::Fact::Posted(posted)) = &**fact
             {
                 self.postings[partition.0 as usize].push((index, posted.clone()));
             }

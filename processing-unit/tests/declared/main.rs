@@ -6,6 +6,7 @@ mod desk;
 mod desk_balance;
 mod desk_outside;
 mod desk_overview;
+mod ended;
 mod house;
 mod money_after;
 mod orders;

@@ -425,7 +425,7 @@ fn a_cancelled_event_pays_everybody_back_once() {
         let orders = changes.iter().filter(|change| {
             matches!(
                 change,
-                Change::Domain(Named(Fact::Tickets(order::Fact::Changed(_))))
+                Change::Domain(Named(fact)) if matches!(**fact, Fact::Tickets(order::Fact::Changed(_)))
             )
         });
         assert!(orders.count() <= 64, "other buyers wait");

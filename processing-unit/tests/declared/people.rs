@@ -172,8 +172,11 @@ fn a_mail_is_sent_once_and_what_became_of_it_is_written_down() {
         let news = Delivery::Errand(ErrandNews::Done { number, result });
         told.extend(house.apply(partition, None, vec![news]).1);
     }
-    let [Change::Domain(Named(Fact::Person(person::Fact::Mailed(mailed))))] = &told[..] else {
+    let [Change::Domain(Named(fact))] = &told[..] else {
         panic!("{told:?}");
+    };
+    let Fact::Person(person::Fact::Mailed(mailed)) = &**fact else {
+        panic!("{fact:?}");
     };
     assert_eq!(
         (mailed.kind, mailed.outcome),

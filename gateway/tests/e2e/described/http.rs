@@ -16,8 +16,14 @@ use crate::orders::{hold, order_at};
 use crate::people::{link_to_stop, mail_code};
 use crate::wallets::{choose, euros, pay, provider};
 
-/// Operations that a grid of one node, or one that takes callers at their word, can only refuse.
-const REFUSED_HERE: [&str; 19] = [
+/// Operations that a grid of one node without a database, or one that takes callers at their word, can only refuse.
+const REFUSED_HERE: [&str; 25] = [
+    "archive",
+    "archivedEvents",
+    "archivedAuctions",
+    "archivedTickets",
+    "archivedOrders",
+    "archivedBids",
     "openWaitingRoom",
     "ticketApplePass",
     "ticketGooglePass",
@@ -543,6 +549,12 @@ impl Walk<'_> {
             self.get(address, &[]).await;
         }
         self.get("/admin/v1/digests/{partition}", &["0"]).await;
+        let query = "?kind=auction";
+        let ended = Asked { query, ..nobody() };
+        let list = "/admin/v1/partitions/{partition}/ended";
+        self.ask(Method::GET, list, &["0"], ended, 200).await;
+        self.ask(Method::GET, "/v1/archive/events", &[], nobody(), 503)
+            .await;
         let snapshot = "/admin/v1/partitions/{partition}/snapshot";
         let node = || Asked {
             body: Some(json!({"node": 1})),

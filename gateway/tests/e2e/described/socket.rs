@@ -491,6 +491,11 @@ async fn every_described_message_is_as_described() {
     talk.wallets(&grid).await;
     let mut client = grid.connect(person(1)).await;
     client.assert_alive().await;
+    for what in ["events", "auctions", "tickets", "orders", "bids"] {
+        let archived = json!({"type": format!("archived_{what}")});
+        let refused = talk.say(&mut client, archived).await;
+        assert_eq!(refused["code"], "unavailable", "there is no database");
+    }
     let authenticate = json!({"type": "authenticate", "token": "none"});
     let refused = talk.say(&mut client, authenticate).await;
     assert_eq!(refused["code"], "bad_request", "{refused}");

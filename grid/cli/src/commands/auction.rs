@@ -4,9 +4,11 @@ use anyhow::Context as _;
 use clap::{Args, Subcommand};
 use jiff::{SignedDuration, Timestamp};
 use processing_unit::Currency;
+use processing_unit::ended::Kind;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::ended::{ArchiveArgs, archive};
 use crate::amount;
 use crate::api::{Money, escape};
 use crate::context::Context;
@@ -50,6 +52,8 @@ pub(crate) enum AuctionCommand {
         /// Its id
         auction_id: String,
     },
+    /// Have auctions that have ended leave the nodes' memory; they are read from the database from then on
+    Archive(ArchiveArgs),
 }
 
 /// `grid auction create`
@@ -142,6 +146,7 @@ pub(crate) async fn run(context: &Context, command: AuctionCommand) -> anyhow::R
         AuctionCommand::Start { auction_id } => step(context, &auction_id, "start").await,
         AuctionCommand::Close { auction_id } => step(context, &auction_id, "close").await,
         AuctionCommand::Cancel { auction_id } => step(context, &auction_id, "cancel").await,
+        AuctionCommand::Archive(args) => archive(context, Kind::Auction, args).await,
     }
 }
 

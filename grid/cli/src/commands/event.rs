@@ -3,9 +3,11 @@
 use std::path::PathBuf;
 
 use clap::Subcommand;
+use processing_unit::ended::Kind;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::ended::{ArchiveArgs, archive};
 use super::import::{VenueArgs, import_venue};
 use crate::api::{Money, escape};
 use crate::context::Context;
@@ -26,6 +28,8 @@ pub(crate) enum EventCommand {
         /// A venue in JSON
         file: PathBuf,
     },
+    /// Have events that are over leave the nodes' memory; they are read from the database from then on
+    Archive(ArchiveArgs),
 }
 
 #[derive(Debug, Deserialize)]
@@ -62,6 +66,7 @@ pub(crate) async fn run(context: &Context, command: EventCommand) -> anyhow::Res
         EventCommand::List => list(context).await,
         EventCommand::Show { event_id } => show(context, &event_id).await,
         EventCommand::Create { file } => import_venue(context, &VenueArgs::plain(file)).await,
+        EventCommand::Archive(args) => archive(context, Kind::Event, args).await,
     }
 }
 

@@ -9,6 +9,7 @@ pub(crate) mod clock;
 pub(crate) mod completions;
 pub(crate) mod database;
 pub(crate) mod doctor;
+mod ended;
 pub(crate) mod errands;
 pub(crate) mod event;
 pub(crate) mod gateway;

@@ -173,6 +173,12 @@ async fn compare_database(
             letter.reason, letter.error
         ));
     }
+    let lost = verifier.lost_packs(100).await;
+    for entity in lost.map_err(|error| database(&error))? {
+        differences.push(format!(
+            "{entity} is archived, and its pack is lost: restore the tables `packs` and `pack_holdings` from a backup"
+        ));
+    }
     verifier.pause().await;
     Ok(Compared::of(&entities))
 }

@@ -153,7 +153,7 @@ mod tests {
         let last = history.last_mut().expect("something happened");
         last.changes.extend((100..).zip(facts).map(|(seq, fact)| {
             let fact = Fact::Tickets(serde_json::from_value(fact).expect("a fact of orders"));
-            (seq, Change::Domain(Named(fact)))
+            (seq, Change::Domain(Named(Box::new(fact))))
         }));
 
         let public = told(&history, false);

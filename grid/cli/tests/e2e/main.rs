@@ -17,6 +17,7 @@ mod commands;
 mod departures;
 mod disk;
 mod doctor;
+mod ended;
 mod faults;
 mod faulty_disk;
 mod files;

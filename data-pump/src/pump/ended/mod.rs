@@ -1,0 +1,148 @@
+//! Events and auctions that have ended, in the database instead of the grid's memory (see `processing_unit::ended`).
+//!
+//! ```text
+//!   an operator, or their age ─► leaving ─► packs, pack_holdings ─► reading ─► gateways
+//!                                                     └───────────► returning ─► the grid
+//! ```
+//!
+//! Invariants: nothing leaves before its pack is committed, and the other tables have all its changes; nothing is answered from a
+//! pack, and none is brought back, that has not the digest which the grid remembers. Readers use one connection at a time, so
+//! that they never have all of the writers'.
+
+mod leaving;
+mod reading;
+mod returning;
+mod sealing;
+mod tables;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use grid::GridError;
+use grid_core::{IdempotencyKey, codec};
+use processing_unit::auction::Actor;
+use processing_unit::inquiry::{Finding, Inquiry};
+use processing_unit::{Command, Named, Reply, UserId, domains, ended};
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+use uuid::Uuid;
+
+use super::error::WriterFailure;
+use super::shared::Shared;
+pub(super) use leaving::archive_by_age;
+use reading::Reader;
+pub(super) use returning::bring_wanted_back;
+pub(super) use sealing::earlier_keys;
+
+/// How long the grid may take for one question or command.
+const GRID_WAIT: Duration = Duration::from_secs(30);
+/// Operators' orders that a node works on at a time; another node is asked for the next.
+const ORDERS_MAX: usize = 2;
+/// What was unpacked is forgotten when nobody has asked anything for so long.
+const READER_IDLE_MAX: Duration = Duration::from_secs(30);
+
+/// Why nothing came of it. All but [`Self::Lost`] may pass.
+#[derive(Debug, thiserror::Error)]
+enum Trouble {
+    #[error(transparent)]
+    Database(#[from] WriterFailure),
+    #[error(transparent)]
+    Grid(#[from] GridError),
+    #[error("{0}")]
+    Refused(#[from] ended::Refusal),
+    #[error(
+        "the database has no pack of {0} that opens; restore the table `packs` from its backup, or name the key of its time in \
+         pump.earlier_ticket_key_files"
+    )]
+    Lost(Uuid),
+    #[error("{0}")]
+    Other(&'static str),
+}
+
+/// Has the grid carry out a command about what has ended.
+async fn order(shared: &Shared, command: ended::Command) -> Result<ended::Done, Trouble> {
+    let by = Actor {
+        user: UserId(Uuid::nil()),
+        is_manager: true,
+    };
+    let command = domains::Command::from(command);
+    let partition = shared.client.layout().partition_of(command.entity(by.user));
+    let request = grid::CommandRequest {
+        key: IdempotencyKey(Uuid::new_v4().as_u128()),
+        fingerprint: 0,
+        command: Command::Domain(Named(domains::Issued { by, command })),
+    };
+    let deadline = Instant::now() + GRID_WAIT;
+    match shared
+        .client
+        .execute(partition, request, deadline)
+        .await?
+        .reply
+    {
+        Reply::Domain(Named(Ok(domains::Done::Ended(done)))) => Ok(done),
+        Reply::Domain(Named(Err(domains::Refusal::Ended(refusal)))) => Err(refusal.into()),
+        _ => Err(Trouble::Other("the grid's reply does not fit the command")),
+    }
+}
+
+/// Answers what gateways ask of this node, until the pump stops.
+pub(super) async fn answer(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid::Inquiry>) {
+    let mut stop = shared.stop.clone();
+    let mut reader = Reader::new(Arc::clone(&shared));
+    let mut orders = JoinSet::new();
+    let answering = async {
+        loop {
+            let asked = match tokio::time::timeout(READER_IDLE_MAX, inquiries.recv()).await {
+                Ok(Some(asked)) => asked,
+                Ok(None) => return,
+                Err(_) => {
+                    reader.forget();
+                    continue;
+                }
+            };
+            while orders.try_join_next().is_some() {}
+            let found = match codec::decode(&asked.payload) {
+                Ok(Inquiry::Archive(entities)) if orders.len() < ORDERS_MAX => {
+                    let shared = Arc::clone(&shared);
+                    orders.spawn(async move {
+                        let staying = leaving::archive(&shared, entities, Duration::ZERO).await;
+                        tell(asked, staying.map(Finding::Staying));
+                    });
+                    continue;
+                }
+                // A node of a newer build may know it, and another one have room.
+                Ok(Inquiry::Archive(_)) | Err(_) => continue,
+                _ if asked.is_given_up() => continue,
+                Ok(Inquiry::Ask(pack, query)) => reader.ask(pack, &query).await,
+                Ok(Inquiry::Try(pack, command)) => reader.try_out(pack, &command).await,
+                Ok(Inquiry::List(listing)) => reader.list(&listing).await,
+                Ok(Inquiry::Holdings {
+                    person,
+                    kind,
+                    limit,
+                }) => reader.holdings(person, kind, limit).await,
+            };
+            tell(asked, found);
+        }
+    };
+    tokio::select! {
+        _ = stop.wait_for(|stop| *stop) => {}
+        () = answering => {}
+    }
+}
+
+fn tell(asked: grid::Inquiry, found: Result<Finding, Trouble>) {
+    let finding = found.unwrap_or_else(|trouble| match trouble {
+        Trouble::Lost(_) => {
+            tracing::error!("{trouble}");
+            Finding::Lost
+        }
+        _ => {
+            tracing::debug!(%trouble, "what is archived cannot be had just now");
+            Finding::Later
+        }
+    });
+    if let Ok(answer) = codec::encode(&finding) {
+        asked.answer(answer.into());
+    }
+}

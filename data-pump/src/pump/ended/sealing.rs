@@ -1,0 +1,93 @@
+//! What the tables of packs hold: compressed, then sealed to its row, so that it opens in no other.
+
+use std::path::PathBuf;
+
+use grid_core::codec;
+use processing_unit::ended::{Away, Digest};
+use processing_unit::inquiry::{Holding, Listed};
+use processing_unit::{Named, Unpacked, UserId};
+use serde::de::DeserializeOwned;
+use uuid::Uuid;
+use zstd::bulk::Compressor;
+
+use super::tables::{HoldingRow, PackRow};
+use crate::archive::{ArchiveKey, Seal};
+use crate::audit::from_hex;
+
+/// Ids do not get shorter at any level.
+const COMPRESSION_LEVEL: i32 = 1;
+
+/// Which part of a pack something is.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Part {
+    Whole,
+    Listed,
+    Of(UserId),
+}
+
+impl Part {
+    /// Packs depend on each byte of it.
+    fn place(self, pack: Away) -> Vec<u8> {
+        let name: &[u8] = match &self {
+            Self::Whole => b"whole",
+            Self::Listed => b"listed",
+            Self::Of(person) => person.0.as_bytes(),
+        };
+        [b"pack", &pack.entity.as_bytes()[..], &pack.digest.0, name].concat()
+    }
+}
+
+/// The keys in these files. One that cannot be read is left out, and said to be: the pump has more to do than old packs.
+pub(in crate::pump) fn earlier_keys(files: &[PathBuf]) -> Vec<ArchiveKey> {
+    let read = |file: &PathBuf| {
+        let text = std::fs::read_to_string(file).map_err(|error| error.to_string());
+        let digits = || "it has not 64 hexadecimal digits".to_owned();
+        let key = text.and_then(|text| from_hex(text.trim()).ok_or_else(digits));
+        let file = file.display();
+        key.inspect_err(|why| tracing::error!(%file, why, "an earlier ticket key cannot be read"))
+            .ok()
+    };
+    let keys = files.iter().filter_map(read);
+    keys.map(|key| ArchiveKey::of(&key)).collect()
+}
+
+/// The rows of a pack; `None` where it does not unpack, or the system has no randomness to give.
+pub(super) fn rows(seal: &Seal, entity: Uuid, bytes: &[u8]) -> Option<PackRow> {
+    let digest = Digest::of(bytes);
+    let pack = Away { entity, digest };
+    let mut compressor = Compressor::new(COMPRESSION_LEVEL).ok()?;
+    let mut sealed = |part: Part, bytes: &[u8]| {
+        seal.seal(&part.place(pack), &[&compressor.compress(bytes).ok()?])
+    };
+    let (listed, people) = Unpacked::describe(entity, bytes).ok()?;
+    let (kind, ended_at) = listed.kind_and_end();
+    let mut holdings = Vec::with_capacity(people.len());
+    for (person, holding) in people {
+        let holding = codec::encode(&Named::<Holding>(holding)).ok()?;
+        let holding = sealed(Part::Of(person), &holding)?;
+        holdings.push(HoldingRow { person, holding });
+    }
+    Some(PackRow {
+        pack,
+        kind,
+        ended_at,
+        listed: sealed(Part::Listed, &codec::encode(&Named::<Listed>(listed)).ok()?)?,
+        whole: sealed(Part::Whole, bytes)?,
+        holdings,
+    })
+}
+
+/// What was sealed; `None` where it was altered or moved, or is of another key.
+pub(super) fn open(seal: &Seal, (pack, part): (Away, Part), sealed: &[u8]) -> Option<Vec<u8>> {
+    let compressed = seal.open(&part.place(pack), sealed).ok()?;
+    zstd::stream::decode_all(&compressed[..]).ok()
+}
+
+/// The same of a value.
+pub(super) fn read<T: DeserializeOwned>(
+    seal: &Seal,
+    place: (Away, Part),
+    sealed: &[u8],
+) -> Option<Named<T>> {
+    codec::decode(&open(seal, place, sealed)?).ok()
+}

@@ -1,0 +1,223 @@
+//! The statements about packs.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use grid_core::{Cursor, Timestamp};
+use processing_unit::UserId;
+use processing_unit::auction::Status;
+use processing_unit::ended::{Away, Digest, Kind};
+use processing_unit::inquiry::Listing;
+use sqlx::{Connection, PgConnection};
+use uuid::Uuid;
+
+use super::super::connections::WRITE_WAIT;
+use super::super::error::{WriteError, WriterFailure};
+use super::super::partition_writer::settle;
+use super::super::shared::{Shared, acquire};
+use crate::columns::{log_index, partition_number};
+
+/// The most rows of one answer, whatever is asked.
+const ROWS_MAX: u32 = 1_000;
+
+/// A pack, sealed.
+#[derive(Debug)]
+pub(super) struct PackRow {
+    pub(super) pack: Away,
+    pub(super) kind: Kind,
+    pub(super) ended_at: Timestamp,
+    pub(super) listed: Vec<u8>,
+    pub(super) whole: Vec<u8>,
+    pub(super) holdings: Vec<HoldingRow>,
+}
+
+/// What one person has in it, sealed.
+#[derive(Debug)]
+pub(super) struct HoldingRow {
+    pub(super) person: UserId,
+    pub(super) holding: Vec<u8>,
+}
+
+/// Something sealed, with the pack that it is of.
+pub(super) type Sealed = (Away, Vec<u8>);
+
+/// Does something with one of the pump's connections.
+async fn with_connection<T>(
+    shared: &Arc<Shared>,
+    work: impl AsyncFnOnce(&mut PgConnection) -> Result<T, sqlx::Error>,
+) -> Result<T, WriterFailure> {
+    shared.make_schema().await?;
+    let mut lease = acquire(shared).await?;
+    let done = tokio::time::timeout(WRITE_WAIT, work(&mut lease)).await;
+    settle(lease, done.map(|done| done.map_err(WriteError::of))).await
+}
+
+/// Whether the database has a partition of this grid up to a place.
+pub(super) async fn has_reached(shared: &Arc<Shared>, at: Cursor) -> Result<bool, WriterFailure> {
+    let query = sqlx::query_scalar(
+        "SELECT EXISTS (SELECT FROM pump_checkpoint
+                        WHERE partition = $1 AND grid_id = $2 AND applied_index >= $3 AND refill_asked_at IS NULL)",
+    );
+    let query = query
+        .bind(partition_number(at.partition.0))
+        .bind(shared.grid_id)
+        .bind(log_index(at.index));
+    with_connection(shared, async |connection| query.fetch_one(connection).await).await
+}
+
+/// Those of some entities of which changes are parked, and so in no table.
+pub(super) async fn parked(
+    shared: &Arc<Shared>,
+    entities: Vec<Uuid>,
+) -> Result<Vec<Uuid>, WriterFailure> {
+    let query =
+        sqlx::query_scalar("SELECT DISTINCT entity FROM dead_letter WHERE entity = ANY($1)");
+    let query = query.bind(entities);
+    with_connection(shared, async |connection| query.fetch_all(connection).await).await
+}
+
+/// Writes packs for good, unless they are there. Returns the entities of those that have been for `age`.
+pub(super) async fn write(
+    shared: &Arc<Shared>,
+    rows: &[PackRow],
+    age: Duration,
+) -> Result<Vec<Uuid>, WriterFailure> {
+    let entities: Vec<Uuid> = rows.iter().map(|row| row.pack.entity).collect();
+    let bytes = |of: fn(&PackRow) -> &[u8]| rows.iter().map(move |row| of(row).to_vec());
+    let digests: Vec<Vec<u8>> = bytes(|row| &row.pack.digest.0).collect();
+    let packs = sqlx::query(
+        "INSERT INTO packs (entity, digest, listed, pack)
+         SELECT * FROM unnest($1::uuid[], $2::bytea[], $3::bytea[], $4::bytea[]) ON CONFLICT DO NOTHING",
+    );
+    let packs = packs
+        .bind(&entities)
+        .bind(&digests)
+        .bind(bytes(|row| &row.listed).collect::<Vec<_>>())
+        .bind(bytes(|row| &row.whole).collect::<Vec<_>>());
+    let (mut numbers, mut people, mut held) = (Vec::new(), Vec::new(), Vec::new());
+    for (number, row) in (1_i32..).zip(rows) {
+        for HoldingRow { person, holding } in &row.holdings {
+            numbers.push(number);
+            people.push(person.0);
+            held.push(&holding[..]);
+        }
+    }
+    let holdings = sqlx::query(
+        "INSERT INTO pack_holdings (person, kind, ended_at, entity, digest, holding)
+         SELECT person, kind, to_timestamp(ended_ms / 1000.0), entity, digest, holding
+         FROM unnest($1::integer[], $2::uuid[], $3::bytea[]) AS held (number, person, holding),
+              LATERAL (SELECT ($4::uuid[])[number] AS entity, ($5::bytea[])[number] AS digest,
+                              ($6::text[])[number] AS kind, ($7::bigint[])[number] AS ended_ms) AS pack
+         ON CONFLICT DO NOTHING",
+    );
+    let ends = rows.iter().map(|row| log_index(row.ended_at.as_millis()));
+    let holdings = holdings
+        .bind(numbers)
+        .bind(people)
+        .bind(held)
+        .bind(&entities)
+        .bind(&digests)
+        .bind(rows.iter().map(|row| row.kind.as_str()).collect::<Vec<_>>())
+        .bind(ends.collect::<Vec<_>>());
+    let settled = sqlx::query_scalar(
+        "SELECT entity FROM unnest($1::uuid[], $2::bytea[]) AS wanted (entity, digest) JOIN packs USING (entity, digest)
+         WHERE $3 = 0 OR written_at <= now() - $3 * interval '1 second'",
+    );
+    let settled = settled
+        .bind(&entities)
+        .bind(&digests)
+        .bind(log_index(age.as_secs()));
+    with_connection(shared, async |connection| {
+        let mut transaction = connection.begin().await?;
+        // The log keeps what else a database may lose with its last transactions.
+        let durable = sqlx::query(
+            "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'",
+        );
+        durable.execute(&mut *transaction).await?;
+        packs.execute(&mut *transaction).await?;
+        holdings.execute(&mut *transaction).await?;
+        let settled = settled.fetch_all(&mut *transaction).await?;
+        transaction.commit().await.map(|()| settled)
+    })
+    .await
+}
+
+/// A whole pack, sealed.
+pub(super) async fn whole(
+    shared: &Arc<Shared>,
+    pack: Away,
+) -> Result<Option<Vec<u8>>, WriterFailure> {
+    let query = sqlx::query_scalar("SELECT pack FROM packs WHERE entity = $1 AND digest = $2");
+    let query = query.bind(pack.entity).bind(pack.digest.0.to_vec());
+    with_connection(shared, async |connection| {
+        query.fetch_optional(connection).await
+    })
+    .await
+}
+
+/// What a person has in packs that are away, those that ended last first.
+pub(super) async fn holdings(
+    shared: &Arc<Shared>,
+    (person, kind): (UserId, Kind),
+    limit: u32,
+) -> Result<Vec<Sealed>, WriterFailure> {
+    let query = sqlx::query_as(
+        "SELECT entity, digest, holding FROM pack_holdings h
+         WHERE person = $1 AND kind = $2
+               AND EXISTS (SELECT FROM archived a WHERE a.entity = h.entity AND a.digest = h.digest OFFSET 0)
+         ORDER BY ended_at DESC, entity DESC LIMIT $3",
+    );
+    let query = query
+        .bind(person.0)
+        .bind(kind.as_str())
+        .bind(i64::from(limit.min(ROWS_MAX)));
+    let rows = with_connection(shared, async |connection| query.fetch_all(connection).await);
+    rows.await.map(sealed)
+}
+
+/// How lists show some packs that are away, by id.
+pub(super) async fn listed(
+    shared: &Arc<Shared>,
+    listing: &Listing,
+) -> Result<Vec<Sealed>, WriterFailure> {
+    let query = sqlx::query_as(match listing.kind {
+        Kind::Event => {
+            "SELECT entity, digest, listed FROM archived JOIN packs USING (entity, digest) JOIN events ON event_id = entity
+             WHERE entity > $1 AND $4::text IS NULL AND $5::text IS NULL
+                   AND greatest(strpos(lower(name), lower($3)), strpos(lower(artist), lower($3)),
+                                strpos(lower(venue), lower($3))) > 0
+             ORDER BY entity LIMIT $2"
+        }
+        Kind::Auction => {
+            "SELECT entity, digest, listed FROM archived JOIN packs USING (entity, digest) JOIN auctions ON auction_id = entity
+             WHERE entity > $1 AND strpos(lower(title), lower($3)) > 0
+                   AND category = coalesce($4, category) AND status = coalesce($5, status)
+             ORDER BY entity LIMIT $2"
+        }
+    });
+    let status = listing.status.map(|status| match status {
+        Status::Scheduled => "scheduled",
+        Status::Open => "open",
+        Status::Ended => "ended",
+        Status::Cancelled => "cancelled",
+    });
+    // No text in the database has a NUL, and it takes none.
+    let storable = |text: &str| text.replace('\0', "\u{fffd}");
+    let query = query
+        .bind(listing.after.unwrap_or_default())
+        .bind(i64::from(listing.limit.min(ROWS_MAX)))
+        .bind(storable(listing.text.as_deref().unwrap_or_default()))
+        .bind(listing.category.as_deref().map(storable))
+        .bind(status);
+    let rows = with_connection(shared, async |connection| query.fetch_all(connection).await);
+    rows.await.map(sealed)
+}
+
+fn sealed(rows: Vec<(Uuid, Vec<u8>, Vec<u8>)>) -> Vec<Sealed> {
+    let of_row = |(entity, digest, sealed): (Uuid, Vec<u8>, Vec<u8>)| {
+        // With another digest it does not open.
+        let digest = Digest(digest.try_into().unwrap_or_default());
+        (Away { entity, digest }, sealed)
+    };
+    rows.into_iter().map(of_row).collect()
+}

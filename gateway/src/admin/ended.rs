@@ -1,0 +1,125 @@
+//! Events and auctions that have ended: which there are in memory, and having them archived.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::extract::{Path, State};
+use axum::http::Uri;
+use axum::response::Response;
+use grid::Read;
+use grid_core::Timestamp;
+use processing_unit::ended::{self, Kind};
+use processing_unit::inquiry::{ARCHIVED_AT_A_TIME_MAX, Finding, Inquiry};
+use processing_unit::{Answer, Moment, Named, Query, RULES_ENDED, domains};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::calls::Sent;
+use crate::connection::http::{self, Body, Known, Problem, ok};
+use crate::convert::now;
+use crate::failure::Failure;
+use crate::protocol::page::{After, Page};
+use crate::shared::Shared;
+
+/// How long one order to archive may take.
+const ARCHIVE_WAIT: Duration = Duration::from_secs(120);
+
+#[derive(Deserialize)]
+struct AskEnded {
+    kind: Kind,
+    #[serde(default)]
+    older_than_s: u64,
+    #[serde(default)]
+    after: After,
+}
+
+fn check_upgraded(shared: &Shared) -> Result<(), Failure> {
+    match shared.grid.client.rules() >= RULES_ENDED {
+        true => Ok(()),
+        false => Err(Failure::bad_request(
+            "nothing is archived before the upgrade has ended: see `grid upgrade`",
+        )),
+    }
+}
+
+/// The ids of a partition's events or auctions that have ended, by slots.
+pub(super) async fn list(
+    State(shared): State<Arc<Shared>>,
+    Path(partition): Path<String>,
+    uri: Uri,
+) -> Result<Response, Problem> {
+    check_upgraded(&shared)?;
+    let asked: AskEnded = Sent::Query(&uri).read()?;
+    let age_ms = asked.older_than_s.saturating_mul(1_000);
+    let by_ms = match (asked.kind, age_ms) {
+        // Also those that were closed before their time.
+        (Kind::Auction, 0) => u64::MAX,
+        _ => now().as_millis().saturating_sub(age_ms),
+    };
+    let question = ended::Question::Ended {
+        kind: asked.kind,
+        by: Moment(Timestamp::from_millis(by_ms)),
+        first: asked.after.get()?.unwrap_or(0),
+    };
+    let query = Query::Domain(Named(question.into()));
+    let partition = http::partition(&partition)?;
+    let told = shared.grid.ask(partition, query, Read::Linearizable);
+    let Answer::Domain(Named(domains::Answer::Ended(ended::Answer::Ended { entities, next }))) =
+        told.await?.0
+    else {
+        return Err(Failure::unexpected("what has ended was asked for").into());
+    };
+    ok(&Page {
+        items: entities,
+        next: next.map(|slot| slot.to_string()),
+    })
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct Archive {
+    ids: Vec<Uuid>,
+}
+
+#[derive(Serialize)]
+struct Staying {
+    id: Uuid,
+    reason: String,
+}
+
+#[derive(Serialize)]
+struct Archived {
+    archived: usize,
+    staying: Vec<Staying>,
+}
+
+/// Has events and auctions leave memory, as far as they can. It bears repeating.
+pub(super) async fn archive(
+    State(shared): State<Arc<Shared>>,
+    known: Known,
+    body: Body,
+) -> Result<Response, Problem> {
+    known.must_manage("only a manager archives")?;
+    check_upgraded(&shared)?;
+    let Archive { mut ids } = body.json().await?;
+    ids.sort_unstable();
+    ids.dedup();
+    let named = ids.len();
+    if named > ARCHIVED_AT_A_TIME_MAX {
+        let text = format!("`ids` has at most {ARCHIVED_AT_A_TIME_MAX}");
+        return Err(Failure::bad_request(text).into());
+    }
+    let (inquiry, deadline) = (Inquiry::Archive(ids), Instant::now() + ARCHIVE_WAIT);
+    let found = shared.grid.inquire(&inquiry, deadline).await;
+    let found = found.map_err(|failure| Failure {
+        message: "no node reaches a database, which is where the archived goes".into(),
+        ..failure
+    });
+    let Finding::Staying(staying) = found? else {
+        return Err(Failure::unexpected("something was to be archived").into());
+    };
+    let archived = named.saturating_sub(staying.len());
+    let staying = staying.into_iter();
+    let staying = staying.map(|(id, reason)| Staying { id, reason }).collect();
+    ok(&Archived { archived, staying })
+}

@@ -1,0 +1,48 @@
+//! The requests of one connection that are under way. Most connections have one at a time, which needs no set around it.
+
+use std::pin::Pin;
+use std::task::{Context, Poll};
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+
+use super::work::Done;
+
+type Work = Pin<Box<dyn Future<Output = Done> + Send>>;
+
+/// Invariant: requests are polled first in the order in which they came, and so reach the grid in it.
+#[derive(Default)]
+pub(super) struct InFlight {
+    first: Option<Work>,
+    /// Made when there are any.
+    others: Option<FuturesUnordered<Work>>,
+}
+
+impl InFlight {
+    pub(super) fn push(&mut self, work: Work) {
+        match self.len() {
+            0 => self.first = Some(work),
+            _ => self.others.get_or_insert_default().push(work),
+        }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        usize::from(self.first.is_some()) + self.others.as_ref().map_or(0, FuturesUnordered::len)
+    }
+
+    /// One that has ended, if there is one; else the task is woken when there is.
+    pub(super) fn take_done(&mut self, cx: &mut Context<'_>) -> Option<Done> {
+        if let Some(first) = &mut self.first
+            && let Poll::Ready(done) = first.as_mut().poll(cx)
+        {
+            self.first = None;
+            return Some(done);
+        }
+        match self.others.as_mut()?.poll_next_unpin(cx) {
+            Poll::Ready(Some(done)) => return Some(done),
+            Poll::Ready(None) => self.others = None,
+            Poll::Pending => {}
+        }
+        None
+    }
+}

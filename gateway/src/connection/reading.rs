@@ -1,0 +1,188 @@
+//! The short way of a client's message. Nearly every read is one short text frame, whole: that is unmasked where it was read.
+//! All else is the WebSocket library's, whose buffer and state are cold by the time that a connection speaks again.
+//!
+//! Invariant: nothing goes the short way while the library has a part of a message.
+
+use std::io;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+
+use bytes::{Buf, Bytes};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+use super::transport::ConnectionSocket;
+
+/// The longest frame that goes the short way, in bytes.
+pub(super) const SHORT_FRAME_BYTES_MAX: usize = 1 << 10;
+/// The first byte of a text frame that is a whole message, without extensions (RFC 6455, section 5.2).
+const WHOLE_TEXT: u8 = 0x81;
+/// In the second byte: the payload is masked, as every client's must be.
+const MASKED: u8 = 0x80;
+/// In the second byte: the length is in the next two.
+const LONGER: u8 = 126;
+const MASK_BYTES: usize = 4;
+
+/// The text of `bytes`, if they are exactly one frame with a whole text message of at most `bytes_max`.
+///
+/// # Errors
+/// The bytes as they came, where they are anything else.
+pub(super) fn whole_text(bytes: &mut [u8], bytes_max: usize) -> Result<&str, &[u8]> {
+    let (start, length) = match *bytes {
+        [WHOLE_TEXT, second, high, low, ..] if second == MASKED | LONGER => {
+            (4 + MASK_BYTES, usize::from(u16::from_be_bytes([high, low])))
+        }
+        [WHOLE_TEXT, second, ..] if (MASKED..MASKED | LONGER).contains(&second) => {
+            (2 + MASK_BYTES, usize::from(second & !MASKED))
+        }
+        _ => return Err(bytes),
+    };
+    if bytes.len() != start + length || length > bytes_max {
+        return Err(bytes);
+    }
+    let mask = std::array::from_fn(|place| bytes[start - MASK_BYTES + place]);
+    let payload = &mut bytes[start..];
+    unmask(payload, mask);
+    if !payload.is_ascii() && std::str::from_utf8(payload).is_err() {
+        unmask(payload, mask);
+        return Err(bytes);
+    }
+    std::str::from_utf8(&bytes[start..]).map_err(|_| &*bytes)
+}
+
+fn unmask(payload: &mut [u8], mask: [u8; MASK_BYTES]) {
+    let (words, rest) = payload.as_chunks_mut();
+    for word in words {
+        *word = (u32::from_ne_bytes(*word) ^ u32::from_ne_bytes(mask)).to_ne_bytes();
+    }
+    for (byte, mask) in rest.iter_mut().zip(mask) {
+        *byte ^= mask;
+    }
+}
+
+/// A connection's socket as the library has it.
+#[derive(Debug)]
+pub(super) struct Lent {
+    pub(super) socket: ConnectionSocket,
+    /// Read already, and the library's.
+    unread: Bytes,
+    /// No fewer bytes than the library has of messages to come, `unread` included.
+    held: usize,
+}
+
+impl Lent {
+    pub(super) fn new(socket: ConnectionSocket, unread: Vec<u8>) -> Self {
+        Self {
+            socket,
+            held: unread.len(),
+            unread: unread.into(),
+        }
+    }
+
+    /// Whether the next byte of the socket begins a message, for certain. After one that came in several frames nobody knows.
+    pub(super) const fn is_between_messages(&self) -> bool {
+        self.held == 0
+    }
+
+    /// Has the library read what cannot go the short way.
+    pub(super) fn hand_over(&mut self, read: &[u8]) {
+        self.held = read.len();
+        self.unread = Bytes::copy_from_slice(read);
+    }
+
+    /// Notes that the library has told a message of so many bytes, whose frame was no shorter than it must be.
+    pub(super) fn note_told(&mut self, bytes: usize) {
+        let head = match bytes {
+            0..126 => 2,
+            126..65_536 => 4,
+            _ => 10,
+        };
+        self.held = self.held.saturating_sub(head + MASK_BYTES + bytes);
+    }
+}
+
+impl AsyncRead for Lent {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        if !self.unread.is_empty() {
+            let bytes = self.unread.len().min(buffer.remaining());
+            buffer.put_slice(&self.unread[..bytes]);
+            self.unread.advance(bytes);
+            if self.unread.is_empty() {
+                self.unread = Bytes::new();
+            }
+            return Poll::Ready(Ok(()));
+        }
+        let before = buffer.filled().len();
+        ready!(Pin::new(&mut self.socket).poll_read(cx, buffer))?;
+        self.held = self.held.saturating_add(buffer.filled().len() - before);
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl AsyncWrite for Lent {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.socket).poll_write(cx, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.socket).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.socket).poll_shutdown(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio_tungstenite::tungstenite::protocol::frame::Frame;
+    use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
+
+    use super::*;
+
+    fn sent(payload: &[u8], (data, is_final): (Data, bool), mask: Option<[u8; 4]>) -> Vec<u8> {
+        let mut frame = Frame::message(payload.to_vec(), OpCode::Data(data), is_final);
+        frame.header_mut().mask = mask;
+        let mut bytes = Vec::new();
+        frame.format(&mut bytes).expect("in memory");
+        bytes
+    }
+
+    const MASK: Option<[u8; 4]> = Some([1, 0x82, 3, 0xf4]);
+    const TEXT: (Data, bool) = (Data::Text, true);
+
+    #[test]
+    fn a_whole_text_is_what_the_library_has_masked() {
+        for length in [0, 1, 2, 3, 4, 61, 62, 63, 64, 400] {
+            for text in ["ü".repeat(length), format!("{}!", "ü".repeat(length))] {
+                let mut bytes = sent(text.as_bytes(), TEXT, MASK);
+                assert_eq!(whole_text(&mut bytes, 801), Ok(text.as_str()));
+            }
+        }
+    }
+
+    #[test]
+    fn all_else_is_left_as_it_came() {
+        let whole = sent(b"hello", TEXT, MASK);
+        let others = [
+            sent(b"hello", TEXT, None),
+            sent(b"hello", (Data::Text, false), MASK),
+            sent(b"hello", (Data::Binary, true), MASK),
+            sent(b"hel\xffo", TEXT, MASK),
+            sent(b"too long", TEXT, MASK),
+            [&whole[..], &whole].concat(),
+        ];
+        let parts = (0..whole.len()).map(|bytes| whole[..bytes].to_vec());
+        for came in others.into_iter().chain(parts) {
+            let mut bytes = came.clone();
+            assert_eq!(whole_text(&mut bytes, 7), Err(&came[..]));
+        }
+    }
+}

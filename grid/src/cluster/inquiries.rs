@@ -1,0 +1,111 @@
+//! What any process asks of whoever keeps something beside the grid's own data, such as a node's pump.
+//!
+//! ```text
+//!   Router::inquire ─► its own node, then one node after the other, until one answers
+//!                        └─► a queue ─► whoever took `NodeClient::inquiries` ─ Inquiry::answer ─► who asked
+//! ```
+//!
+//! Invariant: at most [`INQUIRIES_MAX`] wait at a node. One that does not fit, is not taken, or is let go of is refused at once.
+//!
+//! What it deliberately does not do: look at what they say.
+
+use std::time::Instant;
+
+use async_recursion::async_recursion as boxed;
+use bytes::Bytes;
+use parking_lot::RwLock;
+use tokio::sync::{mpsc, oneshot};
+
+use super::gateways::SERVICE_INQUIRY;
+use crate::client::Router;
+use crate::platform::remaining;
+use crate::transport::{Lane, Replier};
+
+/// Inquiries that wait at a node.
+const INQUIRIES_MAX: usize = 256;
+/// The longest one, in bytes.
+const INQUIRY_BYTES_MAX: usize = 512 << 10;
+
+/// Something that is asked. Dropping it has the next node asked.
+#[derive(Debug)]
+pub struct Inquiry {
+    /// What it is, in the words of whoever uses this.
+    pub payload: Bytes,
+    asker: Asker,
+}
+
+#[derive(Debug)]
+enum Asker {
+    Here(oneshot::Sender<Bytes>),
+    There(Replier),
+}
+
+impl Inquiry {
+    /// Whether it is known that nobody waits for the answer any more.
+    #[must_use]
+    pub fn is_given_up(&self) -> bool {
+        matches!(&self.asker, Asker::Here(asker) if asker.is_closed())
+    }
+
+    /// Tells whoever asked, if they still wait.
+    pub fn answer(self, answer: Bytes) {
+        match self.asker {
+            Asker::Here(asker) => drop(asker.send(answer)),
+            Asker::There(asker) => asker.send(answer),
+        }
+    }
+}
+
+/// The way to whoever answers inquiries at a node.
+#[derive(Default)]
+pub(crate) struct Inquiries(RwLock<Option<mpsc::Sender<Inquiry>>>);
+
+impl Inquiries {
+    /// Queues one of another process.
+    pub(super) fn take_up(&self, payload: &Bytes, reply: Replier) {
+        self.queue(payload, Asker::There(reply));
+    }
+
+    fn queue(&self, payload: &Bytes, asker: Asker) {
+        if payload.len() <= INQUIRY_BYTES_MAX
+            && let Some(taker) = &*self.0.read()
+        {
+            let payload = payload.clone();
+            // Where there is no room, the drop says so.
+            let _ = taker.try_send(Inquiry { payload, asker });
+        }
+    }
+
+    pub(crate) fn take_over(&self) -> mpsc::Receiver<Inquiry> {
+        let (taker, inquiries) = mpsc::channel(INQUIRIES_MAX);
+        *self.0.write() = Some(taker);
+        inquiries
+    }
+}
+
+impl Router {
+    /// Asks something of at most 512 KiB, which must bear being asked twice; `None` where no node answers by `deadline`.
+    #[boxed]
+    pub async fn inquire(&self, payload: Bytes, deadline: Instant) -> Option<Bytes> {
+        if let Some(members) = self.node() {
+            let (asker, answer) = oneshot::channel();
+            members.inquiries.queue(&payload, Asker::Here(asker));
+            let answered = tokio::time::timeout_at(deadline.into(), answer).await;
+            if let Ok(answer) = answered.ok()? {
+                return Some(answer);
+            }
+        }
+        let transport = &self.outlook.transport;
+        for node in self.outlook.reachable() {
+            let (payload, wait) = (payload.clone(), remaining(deadline));
+            if wait.is_zero() {
+                break;
+            }
+            let asked = transport.request(node, Lane::Bulk, SERVICE_INQUIRY, payload, wait);
+            if let Ok(answer) = asked.await {
+                return Some(answer);
+            }
+        }
+        None
+    }
+}

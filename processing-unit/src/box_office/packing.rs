@@ -1,0 +1,59 @@
+//! An event that is over leaves the space, and comes back: see [`crate::ended`].
+
+use std::sync::Arc;
+
+use grid_core::{Slot, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use super::space::BoxOfficeSpace;
+use super::state::Event;
+use crate::ids::{EventId, UserId};
+use crate::slots::take_entity;
+
+/// An event with its seats and sales.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Packed(Arc<Event>);
+
+impl Packed {
+    pub(crate) fn starts_at(&self) -> Timestamp {
+        self.0.terms.starts_at
+    }
+
+    pub(crate) fn has_holds(&self) -> bool {
+        self.0.holds.len() > 0
+    }
+
+    /// Who has tickets, once for each sale.
+    pub(crate) fn holders(&self) -> impl Iterator<Item = UserId> {
+        let sales = self.0.sales.iter();
+        sales
+            .filter(|sale| !sale.tickets.is_empty())
+            .map(|sale| sale.buyer)
+    }
+}
+
+impl BoxOfficeSpace {
+    /// The events of a slot, with when they begin.
+    pub(crate) fn beginnings_in(&self, slot: Slot) -> impl Iterator<Item = (EventId, Timestamp)> {
+        let events = self.slots.get(slot).into_iter().flatten();
+        events.map(|(event_id, event)| (*event_id, event.terms.starts_at))
+    }
+
+    pub(crate) fn pack(&self, event_id: EventId) -> Option<Packed> {
+        let event = self.slots.get(Slot::of(event_id.0))?.get(&event_id)?;
+        Some(Packed(Arc::clone(event)))
+    }
+
+    /// Forgets an event of which no seats are on hold.
+    pub(crate) fn take_out(&mut self, event_id: EventId) {
+        take_entity(&mut self.slots, Slot::of(event_id.0), &event_id);
+        self.indexes.remove(&event_id);
+        self.listed.remove(event_id);
+    }
+
+    pub(crate) fn put_back(&mut self, event_id: EventId, Packed(event): Packed) {
+        self.add_index(event_id, &event);
+        let slot = self.slots.get_mut(Slot::of(event_id.0));
+        slot.insert(event_id, event);
+    }
+}

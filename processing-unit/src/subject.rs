@@ -1,0 +1,97 @@
+//! Which archived event or auction a command or a question is about, if any.
+
+use uuid::Uuid;
+
+use crate::ended::{Away, EndedSpace};
+use crate::ids::{ItemId, UserId};
+use crate::messages::{self, Question};
+use crate::{auction, box_office, order, waiting_room};
+
+impl EndedSpace {
+    fn away_either(&self, auction_id: Uuid, item_id: ItemId) -> Option<Away> {
+        self.away(auction_id).or_else(|| self.away_item(item_id))
+    }
+
+    pub(crate) fn away_of_auction(&self, command: &auction::Command) -> Option<Away> {
+        use auction::Command::{
+            Cancel, Close, CreateAuction, CreateItem, PlaceBid, Start, WithdrawBid,
+        };
+        match command {
+            CreateItem { item, .. } => self.away_item(item.item_id),
+            CreateAuction { auction, .. } => {
+                self.away_either(auction.auction_id.0, auction.item.item_id())
+            }
+            Start { auction_id, .. }
+            | Close { auction_id, .. }
+            | Cancel { auction_id, .. }
+            | PlaceBid { auction_id, .. }
+            | WithdrawBid { auction_id, .. } => self.away(auction_id.0),
+        }
+    }
+
+    pub(crate) fn away_of_sale(&self, command: &box_office::Command) -> Option<Away> {
+        use box_office::Command::{
+            Confirm, ConfirmPaid, CreateEvent, HoldBestAvailable, HoldSeats, Release,
+        };
+        match command {
+            CreateEvent { event, .. } => self.away(event.event_id.0),
+            HoldSeats { event_id, .. }
+            | HoldBestAvailable { event_id, .. }
+            | Confirm { event_id, .. }
+            | Release { event_id, .. }
+            | ConfirmPaid { event_id, .. } => self.away(event_id.0),
+        }
+    }
+
+    pub(crate) fn away_of_domain(&self, command: &messages::Command) -> Option<Away> {
+        match command {
+            messages::Command::Tickets(command) => self.away(command.event_id().0),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn away_for_auction(&self, query: &auction::Query) -> Option<Away> {
+        use auction::Query::{Auction, Auctions, Bids, BidsOf, Item, Items, Totals};
+        match query {
+            Item { item_id } => self.away_item(*item_id),
+            Auction { auction_id } | Bids { auction_id, .. } => self.away(auction_id.0),
+            Auctions { .. } | BidsOf { .. } | Totals | Items { .. } => None,
+        }
+    }
+
+    pub(crate) fn away_for_sale(&self, query: &box_office::Query) -> Option<Away> {
+        use box_office::Query::{
+            Event, Events, Holds, HoldsOf, Layout, Overview, Sale, Seats, Tickets, TicketsOf,
+        };
+        match query {
+            Event { event_id }
+            | Layout { event_id }
+            | Overview { event_id }
+            | Seats { event_id, .. }
+            | Tickets { event_id, .. }
+            | Holds { event_id, .. }
+            | Sale { event_id, .. } => self.away(event_id.0),
+            Events { .. } | HoldsOf { .. } | TicketsOf { .. } => None,
+        }
+    }
+
+    pub(crate) fn away_for_room(&self, query: &waiting_room::Query) -> Option<Away> {
+        use waiting_room::Query::{Marker, Order, Places};
+        let (Marker { event_id } | Places { event_id, .. } | Order { event_id, .. }) = query;
+        self.away(event_id.0)
+    }
+
+    /// A question about several events is one about those in memory.
+    pub(crate) fn away_for_domain(&self, question: &Question) -> Option<Away> {
+        use order::Question::{About, Cancelled, Own};
+        match question {
+            Question::Tickets(About { among } | Cancelled { among }) => match among[..] {
+                [event_id] => self.away(event_id.0),
+                _ => None,
+            },
+            Question::Tickets(Own { .. }) => None,
+            Question::Tickets(_) => self.away(question.entity(UserId(Uuid::nil()))),
+            _ => None,
+        }
+    }
+}
