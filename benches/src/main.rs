@@ -50,6 +50,7 @@ mod usage;
 mod venue;
 mod watch;
 mod wire;
+mod year;
 
 use std::process::ExitCode;
 

@@ -8,6 +8,7 @@ mod rush;
 mod scenarios;
 mod transfers;
 mod watch;
+mod year;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,6 +41,7 @@ use rush::RushArgs;
 use scenarios::{FaultsArgs, RecoveryArgs, RestartArgs, ScaleArgs, SnapshotArgs};
 use transfers::TransfersArgs;
 use watch::{BareWriterArgs, StormArgs, WatchArgs, WatchersArgs};
+use year::YearArgs;
 
 /// `grid load …`
 #[derive(Debug, Subcommand)]
@@ -57,6 +59,8 @@ pub(crate) enum LoadCommand {
     Bidding(BiddingArgs),
     /// Bidders by themselves, and beside others who ask for what costs the grid most: lists and the past
     Neighbours(NeighboursArgs),
+    /// Twelve months of a busy house, each archived at its end: whether memory grows, whether all can still be read
+    Year(YearArgs),
     /// Money between many wallets: two accounts by chance, a few far more often than others
     Transfers(TransfersArgs),
     /// Customers who ask a request desk, people who come and go and answer there: whether everybody has somebody, and all
@@ -242,7 +246,7 @@ impl LoadCommand {
             Self::Scale(args) => args.common.threads,
             Self::Payments(args) => args.common.threads,
             Self::Idle(_) | Self::Rush(_) | Self::Watch(_) | Self::Storm(_) => 1,
-            Self::Neighbours(_) | Self::Transfers(_) | Self::Desk(_) => 1,
+            Self::Neighbours(_) | Self::Transfers(_) | Self::Desk(_) | Self::Year(_) => 1,
             Self::Watchers(_) | Self::BareWriter(_) => 1,
             Self::Snapshot(args) => args.common.threads,
             Self::Recovery(args) => args.threads,
@@ -294,6 +298,7 @@ pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Resu
         LoadCommand::Bidding(args) => run_bidding(context, &context.api()?, args).await,
         LoadCommand::Overload(args) => run_overload(context, &context.api()?, args).await,
         LoadCommand::Idle(args) => run_idle(context, &context.api()?, args).await,
+        LoadCommand::Year(args) => year::run(context, args).await,
         LoadCommand::Rush(args) => rush::run(context, args).await,
         LoadCommand::Neighbours(args) => neighbours::run(context, args).await,
         LoadCommand::Transfers(args) => transfers::run(context, args).await,
