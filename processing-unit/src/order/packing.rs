@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::messages::Notice;
 use super::model::{Order, RefundStage};
-use super::space::OrderSpace;
+use super::space::{OrderSpace, return_copy};
 use super::state::{EventIndex, EventState};
 use crate::ids::{EventId, UserId};
 use crate::messages::{Context, write};
@@ -116,10 +116,4 @@ impl OrderSpace {
             self.slots.clear(slot);
         }
     }
-}
-
-/// Gives a buyer the copy of an order, which is no news to them.
-pub(super) fn return_copy(context: Context, order: &Order) {
-    let notice = Notice::Returned(Box::new(order.seen_by_buyer()));
-    write(context, (order.event_id.0, order.buyer.0), notice);
 }

@@ -10,7 +10,6 @@ use super::messages::{
     Refusal, RulesSet, SetPayments, SetReturns, ZONE_BYTES_MAX,
 };
 use super::model::{Order, SaleRules};
-use super::packing::return_copy;
 use super::questions::{
     Answer, AskOrders, EventAbout, EventOrders, OwnOrders, Question, TicketHolder,
 };
@@ -40,6 +39,12 @@ pub struct OrderSpace {
     pub(super) due: std::collections::BTreeSet<(Timestamp, EventId)>,
     /// Events that were archived, and are back. Derived from what remains of them.
     pub(super) returned: std::collections::BTreeSet<EventId>,
+}
+
+/// Gives a buyer the copy of an order, which is no news to them.
+pub(super) fn return_copy(context: Context, order: &Order) {
+    let notice = Notice::Returned(Box::new(order.seen_by_buyer()));
+    write(context, (order.event_id.0, order.buyer.0), notice);
 }
 
 /// Whether money is followed to its end yet; before, everything is decided as it was.

@@ -235,6 +235,12 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     click(&mut ann, "#back-dialog button[value=yes]").await;
     ann.until(&says("past", "went back")).await;
     ann.until(&shows("ul.tickets > li", 0)).await;
+    // This grid has no database to ask: the page says so, and keeps its button.
+    click(&mut ann, "#show-earlier").await;
+    ann.until("!document.getElementById('earlier-said').hidden")
+        .await;
+    ann.until("!document.getElementById('show-earlier').hidden")
+        .await;
     ann.picture("ticket-8-given-back.png").await;
     mail(&sandbox, "on their way back").await;
     assert_eq!(json!(free(&mut ann).await), json!(before + 1));
