@@ -117,7 +117,12 @@ async fn tickets(
     (): (),
     list: FirstOnes,
 ) -> Result<Page<OwnTicketView>, Failure> {
-    let tickets = own(asked, (Kind::Event, list), |holding| holding.tickets).await?;
+    // Within an event in the order that they had while it was in memory.
+    let by_id = |Holding { mut tickets, .. }| {
+        tickets.sort_by_key(|own| own.ticket.ticket_id);
+        tickets
+    };
+    let tickets = own(asked, (Kind::Event, list), by_id).await?;
     let signer = &asked.shared.signer;
     Ok(Page::only(
         tickets.map(|own| seats::own_ticket(own, signer)),

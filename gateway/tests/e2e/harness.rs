@@ -414,6 +414,8 @@ impl Client {
         };
         let socket = socket2::SockRef::from(stream);
         socket.set_recv_buffer_size(65_536).expect("set");
+        // A server that says goodbye reads only so much more; what it leaves unread resets the connection.
+        socket.set_send_buffer_size(65_536).expect("set");
     }
 
     pub(crate) async fn send_text(&mut self, text: &str) {

@@ -166,7 +166,9 @@ fn the_pure_crates_have_no_way_to_the_outside() {
 #[test]
 fn no_domain_knows_the_list_of_them() {
     let folder = root().join("processing-unit/src");
-    let above = ["lib.rs", "domains.rs", "unit.rs"].map(|name| folder.join(name));
+    // The last two ask a whole unit about what is archived.
+    let above = ["lib", "domains", "unit", "unpacked", "inquiry"];
+    let above = above.map(|name| folder.join(format!("{name}.rs")));
     for path in sources(&folder) {
         let text = fs::read_to_string(&path).expect("a source file");
         for list in ["crate::domains", "crate::unit"] {

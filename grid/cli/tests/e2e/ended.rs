@@ -114,6 +114,8 @@ async fn what_has_ended_is_read_from_the_database_and_comes_back_to_be_changed()
             .map(|list| list.replace('#', part))
             .collect::<Vec<_>>()
     };
+    // It waits until every replica has all of that, for any may answer.
+    assert_eq!(grid.run(&["verify"]).done()["ok"], true);
     let (answers, pages) = (read(&grid, &by_id).await, read(&grid, &lists("")).await);
 
     let archived = |kind: &str| grid.run(&[kind, "archive", "--all"]).done()["archived"] == 1;
