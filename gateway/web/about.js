@@ -1,9 +1,10 @@
 /** What requests are about: what people call it, and where it is to be seen. */
 /** @import { About, AboutKind, RequestStatus } from "./calls.js" */
+import { t } from "./language.js";
 import { grid } from "./page.js";
 
 /** @type {Record<AboutKind, string>} */
-export const KINDS = { event: "Event", order: "Order", ticket: "Ticket", auction: "Auction", payment: "Payment", other: "Something else" };
+export const KINDS = { event: t("Event"), order: t("Order"), ticket: t("Ticket"), auction: t("Auction"), payment: t("Payment"), other: t("Something else") };
 
 /** Each asked for once. @type {Map<string, Promise<string>>} */
 const names = new Map();

@@ -1,28 +1,33 @@
 /** The request that is open at the desk: what is known of it, and what can be done with it besides writing. */
 /** @import { DeskRequest, Order, RequestStatus, StaffNow, Why } from "./calls.js" */
 /** @import { Thread } from "./thread.js" */
+import { t } from "./language.js";
 import { answerOf, at, failureText, grid, make, say, sayForNow, show } from "./page.js";
 import { aboutText, isOver } from "./about.js";
 import { show as money, sum } from "./money.js";
-import { REFUNDS, seatName, wordsFor } from "./paying.js";
+import { refundText, seatName } from "./paying.js";
 import { momentHere } from "./times.js";
 
 /** @type {Record<RequestStatus, [kind: string, text: string]>} */
 export const STATUS = {
-  new: ["bad", "New"],
-  open: ["", "Open"],
-  waiting: ["muted", "Waits for the client"],
-  solved: ["good", "Solved"],
-  closed: ["muted", "Closed"],
-  cancelled: ["muted", "Settled by the client"],
+  new: ["bad", t("New")],
+  open: ["", t("Open")],
+  waiting: ["muted", t("Waits for the client")],
+  solved: ["good", t("Solved")],
+  closed: ["muted", t("Closed")],
+  cancelled: ["muted", t("Settled by the client")],
 };
 
 /** Why somebody has a request. @param {Why} why @param {string} owner @param {(user: string) => string} nameOf */
 function whyText({ by, load, present }, owner, nameOf) {
+  const name = nameOf(owner);
   if (by) {
-    return by === owner ? "taken by hand" : `given by ${nameOf(by)}`;
+    return by === owner ? t("{name}: taken by hand", { name }) : t("{name}: assigned by {other}", { name, other: nameOf(by) });
   }
-  return present === 1 ? "nobody else was there" : `the least to do (${load}) of ${present} who were there`;
+  if (present === 1) {
+    return t("{name}: nobody else was there", { name });
+  }
+  return t("{name}: the least to do ({load}) of {present} who were there", { name, load: String(load), present: String(present) });
 }
 
 export class Answering {
@@ -49,9 +54,9 @@ export class Answering {
   draw(request, thread, { me, isLead, staff }) {
     this.request = request;
     const { status, assigned_to: owner, number, refunds = [] } = request;
-    at("subject").textContent = thread.subject || `Request ${number}`;
+    at("subject").textContent = thread.subject || t("Request {number}", { number: String(number) });
     const [kind, text] = STATUS[status];
-    at("head-line").replaceChildren(make("span", { class: `badge ${kind}` }, text), ` ${owner ? (owner === me ? "You have it" : `${this.nameOf(owner)} has it`) : "Nobody has it"}`);
+    at("head-line").replaceChildren(make("span", { class: `badge ${kind}` }, text), " ", owner ? (owner === me ? t("You have it") : t("{name} has it", { name: this.nameOf(owner) })) : t("Nobody has it"));
     const isOpen = !isOver(status) && status !== "solved";
     show(at("take"), isOpen && owner !== me);
     show(at("solve"), isOpen && owner === me);
@@ -72,8 +77,11 @@ export class Answering {
       return;
     }
     const present = staff.filter((one) => (one.is_present && one.user !== request.client) || one.user === owner);
-    const options = present.map((one) => make("option", { value: one.user }, `${this.nameOf(one.user)} · ${one.requests} open${one.is_present ? "" : ", away"}`));
-    at("give").replaceChildren(...(owner ? [] : [make("option", { value: "" }, "nobody")]), ...options);
+    const options = present.map(({ user, requests: count, is_present: isPresent }) => {
+      const facts = [this.nameOf(user), t("{count} open requests", { count }), ...(isPresent ? [] : [t("away")])];
+      return make("option", { value: user }, facts.join(" · "));
+    });
+    at("give").replaceChildren(...(owner ? [] : [make("option", { value: "" }, t("nobody"))]), ...options);
     at("give").value = owner ?? "";
   }
 
@@ -87,13 +95,13 @@ export class Answering {
     const sale = about?.event_id ?? (about?.kind === "event" ? about.id : "");
     /** @type {[string, string | Node][]} */
     const rows = [
-      ["About", sale ? make("a", { href: `/sale/${sale}` }, what) : what],
-      ["Number", String(number)],
-      ["Client", isLead ? make("a", { href: `?view=all&client=${client}` }, client) : client],
-      ["Came", momentHere(filed_at, now)],
-      ["Answered", answered_at ? momentHere(answered_at, now) : "not yet"],
-      ["Why", owner && why ? `${this.nameOf(owner)}: ${whyText(why, owner, this.nameOf)}` : ""],
-      ...refunds.map((refund) => /** @type {[string, string]} */ (["Money", `${money(refund.money)} ${wordsFor(REFUNDS, refund)}`])),
+      [t("Concerns"), sale ? make("a", { href: `/sale/${sale}` }, what) : what],
+      [t("Number"), String(number)],
+      [t("Client"), isLead ? make("a", { href: `?view=all&client=${client}` }, client) : client],
+      [t("Received"), momentHere(filed_at, now)],
+      [t("Answered"), answered_at ? momentHere(answered_at, now) : t("not yet")],
+      [t("Why"), owner && why ? whyText(why, owner, this.nameOf) : ""],
+      ...refunds.map((refund) => /** @type {[string, string]} */ ([t("Money"), refundText(refund)])),
     ];
     at("known").replaceChildren(...rows.filter(([, value]) => value !== "").map(([name, value]) => make("div", {}, make("dt", {}, name), make("dd", {}, value))));
   }
@@ -122,12 +130,12 @@ export class Answering {
       at("stands").value = this.request?.status ?? "open";
       return;
     }
-    await this._do(() => grid.call("set_status", { ...of, status }), status === "solved" ? "Solved. If the client writes, it is open again." : "Saved.");
+    await this._do(() => grid.call("set_status", { ...of, status }), status === "solved" ? t("Solved. If the client writes, it is open again.") : t("Saved."));
   }
 
   /** @param {string} [to] */
   async _give(to) {
-    await this._do(() => grid.call("assign", { ...this._of, ...(to ? { to } : {}) }), to ? `${this.nameOf(to)} has it now.` : "It is yours.");
+    await this._do(() => grid.call("assign", { ...this._of, ...(to ? { to } : {}) }), to ? t("Assigned to: {name}.", { name: this.nameOf(to) }) : t("It is yours."));
   }
 
   /** Gives back what a request is about, once the sum is said. */
@@ -135,7 +143,7 @@ export class Answering {
     const { about } = /** @type {DeskRequest} */ (this.request);
     const eventId = about?.event_id;
     if (!about || !eventId) {
-      say(at("chat-said"), "error", "It does not say of which event the tickets are. Give them back at the sale's page.");
+      say(at("chat-said"), "error", t("It does not say of which event the tickets are. Refund them at the sale's page."));
       return;
     }
     const of = this._of;
@@ -146,7 +154,7 @@ export class Answering {
     }
     const what = about.kind === "ticket" ? { tickets: [about.id] } : { order_id: about.id };
     const toWallet = at("to-wallet").checked ? { to_wallet: true } : {};
-    await this._do(() => grid.call("refund_request", { ...of, event_id: eventId, ...what, ...toWallet }), "The money is being sent. How that goes is told above.");
+    await this._do(() => grid.call("refund_request", { ...of, event_id: eventId, ...what, ...toWallet }), t("The money is being sent. How that goes is told above."));
   }
 }
 
@@ -162,14 +170,14 @@ async function costOf(eventId, kind, id) {
         const wanted = tickets.filter((ticket) => (kind === "ticket" ? ticket.ticket_id === id : order_id === id));
         const total = sum(wanted.map((ticket) => ticket.price));
         if (total) {
-          return `${money(total)} for ${wanted.map((ticket) => seatName(ticket.seat)).join("; ")}.`;
+          return t("{money} for {seats}.", { money: money(total), seats: wanted.map((ticket) => seatName(ticket.seat)).join("; ") });
         }
       }
       before = page.next;
     } while (before);
-    return "No ticket of it is good any more: perhaps the money went back already.";
+    return t("No ticket of it is good any more: perhaps the money went back already.");
   } catch {
     // Whoever answers requests need not run sales.
-    return "What these tickets cost goes back: the sum is told as soon as it is on its way.";
+    return t("What these tickets cost goes back: the sum is told as soon as it is on its way.");
   }
 }

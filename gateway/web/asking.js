@@ -2,6 +2,7 @@
 /** @import { About, Own, OwnRequest } from "./calls.js" */
 /** @import { OwnBid, OwnTicket, Page } from "./spacegrid.js" */
 /** @import { Outbox } from "./unsent.js" */
+import { t } from "./language.js";
 import { at, failureText, grid, make, say } from "./page.js";
 import { aboutText, KINDS, nameOf } from "./about.js";
 import { bytesOf, lengthText } from "./chat.js";
@@ -69,11 +70,11 @@ export class Asking {
     const day = (/** @type {string} */ time) => dayHere(time, grid.serverNow());
     /** @type {[string, Choice[]][]} */
     const groups = [
-      ["Tickets", tickets.items.map(({ ticket_id: id, event_id, seat }) => ({ about: { kind: "ticket", id, event_id }, text: nameOf("events", event_id).then((name) => `${name}: ${seatName(seat)}`) }))],
-      ["Orders", own.orders.map(({ order_id: id, event_id, total, ordered_at }) => ({ about: { kind: "order", id, event_id }, text: nameOf("events", event_id).then((name) => `${name}: ${money(total)}, ${day(ordered_at)}`) }))],
-      ["Auctions", auctions.map((id) => ({ about: { kind: "auction", id }, text: nameOf("auctions", id) }))],
-      ["Payments", [
-        ...own.payments.map((payment) => ({ about: /** @type {About} */ ({ kind: "payment", id: payment.payment_id }), text: `${money(payment.money)}, under way` })),
+      [t("Tickets"), tickets.items.map(({ ticket_id: id, event_id, seat }) => ({ about: { kind: "ticket", id, event_id }, text: nameOf("events", event_id).then((name) => `${name}: ${seatName(seat)}`) }))],
+      [t("Orders"), own.orders.map(({ order_id: id, event_id, total, ordered_at }) => ({ about: { kind: "order", id, event_id }, text: nameOf("events", event_id).then((name) => `${name}: ${money(total)}, ${day(ordered_at)}`) }))],
+      [t("Auctions"), auctions.map((id) => ({ about: { kind: "auction", id }, text: nameOf("auctions", id) }))],
+      [t("Payments"), [
+        ...own.payments.map((payment) => ({ about: /** @type {About} */ ({ kind: "payment", id: payment.payment_id }), text: t("{money}, under way", { money: money(payment.money) }) })),
         ...own.wallets.flatMap(({ newest }) => newest).map((entry) => ({ about: /** @type {About} */ ({ kind: "payment", id: entry.movement_id }), text: `${money(entry.change)}, ${day(entry.at)}` })),
       ]],
     ];
@@ -123,7 +124,7 @@ export class Asking {
   async _file() {
     const text = at("question").value.trim();
     if (text === "") {
-      say(at("asked"), "error", "Write what you want to know.");
+      say(at("asked"), "error", t("Write what you want to know."));
       at("question").focus();
       return;
     }

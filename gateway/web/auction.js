@@ -6,12 +6,14 @@
  * @import { Auction, AuctionEvents, Bid, Item, Message, OwnBid, Page } from "./spacegrid.js"
  * @typedef {Omit<Bid, "number">} KnownBid
  */
+import { locale, t } from "./language.js";
 import { askAddress } from "./about.js";
-import { announce, answerOf, at, Countdown, duration, failureText, grid, idInAddress, make, onOld, say, show, spokenDuration, startPage } from "./page.js";
-import { isKnown } from "./identity.js";
+import { announce, answerOf, at, Countdown, duration, failureText, grid, idInAddress, make, onOld, say, setTitle, show, spokenDuration, startPage } from "./page.js";
+import { goToLogin, hasLogin, isKnown, offersAccounts } from "./identity.js";
 import { BidTooLow, newKey, SpacegridError } from "./spacegrid.js";
 import { digitsOf, estimateText, minorOf, quickBids, show as money, typed, withoutSign } from "./money.js";
 import { clockTime, moment, when } from "./times.js";
+import { isWatched, watchLot } from "./watchlist.js";
 
 const HISTORY_SHOWN_MAX = 50;
 /** How long a new price is marked. */
@@ -31,6 +33,8 @@ let auction;
 let bids = [];
 let isHistoryRead = false;
 let hasBid = false;
+/** Whether the visitor is told of the lot when they are not here. */
+let isWatching = false;
 /**
  * A bid whose outcome is in doubt: bidding the same again repeats it under the same key.
  * @type {{amount: string, key: string} | null}
@@ -44,7 +48,7 @@ let oldSince = null;
 
 const clock = new Countdown({
   tick: showClock,
-  speak: (leftMs) => announce(`${spokenDuration(leftMs)} left`),
+  speak: (leftMs) => announce(t("{time} left", { time: spokenDuration(leftMs) })),
 });
 
 /** @param {number} leftMs */
@@ -55,76 +59,92 @@ function isUrgent(leftMs) {
 /** @param {number} leftMs */
 function showClock(leftMs) {
   grid.isUrgent = leftMs <= URGENT_MS;
-  at("clock").textContent = leftMs > 0 ? duration(leftMs) : "now";
+  at("clock").textContent = leftMs > 0 ? duration(leftMs) : t("now");
   at("clock").classList.toggle("urgent", isUrgent(leftMs));
   const rule = auction.soft_close;
   const isClosing = rule && isUrgent(leftMs) && auction.extensions < rule.max_extensions;
   show(at("soft-close"), Boolean(rule) && auction.status === "open");
   if (rule) {
     const text = isClosing
-      ? `Closing: a bid now gives everybody ${duration(rule.extend_s * 1_000)} more.`
-      : `A bid in the last ${duration(rule.window_s * 1_000)} extends the end to ${duration(rule.extend_s * 1_000)} after it.`;
+      ? t("Closing: a bid now gives everybody {time} more.", { time: duration(rule.extend_s * 1_000) })
+      : t("A bid in the last {window} extends the end to {time} after it.", { window: duration(rule.window_s * 1_000), time: duration(rule.extend_s * 1_000) });
     at("soft-close").textContent = `${text} ${extendedText()}`;
   }
 }
 
 function extendedText() {
   const { extensions } = auction;
-  return extensions === 0 ? "" : `Extended ${extensions === 1 ? "once" : `${extensions} times`}.`;
+  return extensions === 0 ? "" : t("Extended {count} times.", { count: extensions });
 }
 
 function showTimes() {
   const { status } = auction;
   const isLive = status === "open" || status === "scheduled";
-  at("clock-label").textContent = { open: "Ends in", scheduled: "Starts in", ended: "Ended", cancelled: "Cancelled" }[status];
+  at("clock-label").textContent = { open: t("Ends in"), scheduled: t("Starts in"), ended: t("Ended"), cancelled: t("Cancelled") }[status];
   clock.at = isLive ? (status === "open" ? auction.end_time : auction.start_time) : null;
   if (!isLive) {
     grid.isUrgent = false;
     // A host may have closed it before its time.
     const isEarly = Date.parse(auction.end_time) > grid.serverNow();
-    at("clock").textContent = status === "cancelled" ? "–" : isEarly ? "early" : when(auction.end_time);
+    at("clock").textContent = status === "cancelled" ? "–" : isEarly ? t("early") : when(auction.end_time);
     at("clock").classList.remove("urgent");
     at("clock").classList.add("small");
   }
   const now = grid.serverNow();
-  const next = status === "open" ? `Ends ${moment(auction.end_time, now)}` : `Starts ${moment(auction.start_time, now)}`;
+  const next = status === "open" ? t("Ends {time}", { time: moment(auction.end_time, now) }) : t("Starts {time}", { time: moment(auction.start_time, now) });
   at("clock-note").textContent = isLive ? next : extendedText();
 }
 
-const STATUS = { open: ["Live", "good live"], scheduled: ["Coming", ""], ended: ["Ended", "muted"], cancelled: ["Cancelled", "muted"] };
+const STATUS = { open: [t("Live"), "good live"], scheduled: [t("Coming"), ""], ended: [t("Ended"), "muted"], cancelled: [t("Cancelled"), "muted"] };
 
+/** After a cut the price is known before the bids that made it: the newest of those that are known may be passed. */
 function leader() {
-  return bids.find((bid) => !bid.withdrawn) ?? null;
+  const newest = bids.find((bid) => !bid.withdrawn);
+  const price = auction.current_price?.amount;
+  if (!newest || price === undefined) {
+    return null;
+  }
+  const digits = digitsOf(price);
+  return minorOf(newest.amount.amount, digits) >= minorOf(price, digits) ? newest : null;
+}
+
+const UNSOLD = { no_bids: t("Not sold: there was no bid."), reserve_not_met: t("Not sold: the reserve was not met."), passed: t("Not sold: the lot was passed.") };
+
+/** The grid calls those who bid "bidder-3". @param {string} alias */
+function bidderName(alias) {
+  const number = /^bidder-(\d+)$/.exec(alias)?.[1];
+  return number ? t("Bidder {number}", { number }) : alias;
 }
 
 /** The visitor's own stand, in words, with a mark that does not depend on colour. @returns {[kind: string, text: string] | null} */
 function ownStanding() {
   const { status, outcome } = auction;
   if (oldSince !== null && (status === "open" || status === "scheduled")) {
-    const what = leader()?.own ? "You led" : hasBid ? "You were outbid" : "This is how it stood";
-    return ["muted", `${what} at ${clockTime(oldSince)}. Nothing has been heard since.`];
+    const time = clockTime(oldSince);
+    const what = leader()?.own ? t("You led at {time}.", { time }) : hasBid ? t("You were outbid at {time}.", { time }) : t("This is how it stood at {time}.", { time });
+    return ["muted", `${what} ${t("Nothing has been heard since.")}`];
   }
   if (status === "cancelled") {
-    return ["muted", "The auction was cancelled."];
+    return ["muted", t("The auction was cancelled.")];
   }
   if (status === "ended") {
     if (!outcome?.sold) {
-      const why = { no_bids: "there was no bid", reserve_not_met: "the reserve was not met", passed: "the lot was passed" };
-      return ["muted", `Not sold: ${outcome ? why[outcome.reason] : "no sale"}.`];
+      return ["muted", outcome ? UNSOLD[outcome.reason] : t("Not sold.")];
     }
+    const [winner, price] = [bidderName(outcome.winner), money(outcome.amount)];
     if (outcome.own || leader()?.own) {
-      return ["good", `✓ You won at ${money(outcome.amount)}.`];
+      return ["good", t("✓ You won at {price}.", { price })];
     }
-    return hasBid ? ["bad", `✕ Sold to ${outcome.winner} for ${money(outcome.amount)}. You did not win.`] : ["muted", `Sold to ${outcome.winner} for ${money(outcome.amount)}.`];
+    return hasBid ? ["bad", t("✕ Sold to {winner} for {price}. You did not win.", { winner, price })] : ["muted", t("Sold to {winner} for {price}.", { winner, price })];
   }
   if (leader()?.own) {
-    return ["good", "✓ You lead."];
+    return ["good", t("✓ You lead.")];
   }
   if (status !== "open" || auction.own) {
     return null;
   }
   // There is always something, so that what is below stays where it is while a finger comes down on it.
-  return hasBid ? ["bad", "✕ You have been outbid."] : ["muted", "You have not bid."];
+  return hasBid ? ["bad", t("✕ You have been outbid.")] : ["muted", t("You have not bid.")];
 }
 
 function showStanding() {
@@ -136,7 +156,7 @@ function showStanding() {
   }
   const bid = withdrawable();
   show(at("withdraw"), bid !== null);
-  at("withdraw").textContent = bid ? `Withdraw my bid of ${money(bid.amount)}` : "Withdraw my bid";
+  at("withdraw").textContent = bid ? t("Withdraw my bid of {money}", { money: money(bid.amount) }) : t("Withdraw my bid");
 }
 
 /** The visitor's newest bid that stands, where the auction lets them take it back. */
@@ -148,7 +168,7 @@ function withdrawable() {
 function showPrice() {
   const { outcome } = auction;
   const text = money(outcome?.sold ? outcome.amount : (auction.current_price ?? auction.starting_price));
-  at("price-label").textContent = outcome?.sold ? "Sold for" : auction.current_price ? "Current bid" : "Starting price";
+  at("price-label").textContent = outcome?.sold ? t("Sold for") : auction.current_price ? t("Current bid") : t("Starting price");
   if (at("price").textContent !== text) {
     const isFirst = at("price").textContent === "–";
     at("price").textContent = text;
@@ -158,15 +178,15 @@ function showPrice() {
       setTimeout(() => at("price").classList.remove("flash"), FLASH_MS);
     }
   }
-  at("price-note").textContent = auction.reserve_met === null ? "No reserve" : auction.reserve_met ? "Reserve met" : "Reserve not met";
+  at("price-note").textContent = auction.reserve_met === null ? t("No reserve") : auction.reserve_met ? t("Reserve met") : t("Reserve not met");
 }
 
 function showBidding() {
   const isOpen = auction.status === "open";
   show(at("bidding"), isOpen && !auction.own);
   show(at("own-lot"), isOpen && Boolean(auction.own));
-  at("minimum").textContent = `At least ${money(auction.minimum_next)}`;
-  at("amount-label").textContent = `Amount in ${auction.currency}`;
+  at("minimum").textContent = t("At least {money}", { money: money(auction.minimum_next) });
+  at("amount-label").textContent = t("Amount in {currency}", { currency: auction.currency });
   offerMinimum();
   showQuickBids();
 }
@@ -197,7 +217,7 @@ function showIntention() {
   const amount = intended();
   const { minimum_next: minimum, currency } = auction;
   const digits = digitsOf(minimum.amount);
-  at("place").textContent = amount === null ? "Place bid" : `Bid ${money({ amount, currency })}`;
+  at("place").textContent = amount === null ? t("Place a binding bid") : t("Place a binding bid of {money}", { money: money({ amount, currency }) });
   at("minimum").classList.toggle("missed", amount !== null && minorOf(amount, digits) < minorOf(minimum.amount, digits));
 }
 
@@ -205,8 +225,7 @@ function showIntention() {
 function showQuickBids() {
   const amounts = quickBids(auction.minimum_next, auction.increments);
   while (at("quick").children.length < amounts.length) {
-    const label = at("quick").children.length === 0 ? "Set the minimum, " : "Set ";
-    const button = make("button", { type: "button", class: "quick-bid" }, make("span", { class: "unseen" }, label), make("span"));
+    const button = make("button", { type: "button", class: "quick-bid" });
     button.addEventListener("click", () => {
       at("amount").value = button.dataset.amount ?? "";
       showIntention();
@@ -218,19 +237,21 @@ function showQuickBids() {
     const button = /** @type {HTMLElement} */ (at("quick").children[place]);
     if (!button.matches(":active")) {
       button.dataset.amount = amount.amount;
-      button.children[1].textContent = money(amount);
+      const text = money(amount);
+      button.textContent = text;
+      button.ariaLabel = place === 0 ? t("Enter the minimum, {money}", { money: text }) : t("Enter {money}", { money: text });
     }
   });
 }
 
 /** @param {KnownBid} bid @param {boolean} isLeading */
 function bidRow(bid, isLeading) {
-  const name = bid.own ? "You" : bid.user_id;
+  const name = bid.own ? t("You") : bidderName(bid.user_id);
   return make(
     "li",
     { class: [bid.own ? "own" : "", bid.withdrawn ? "withdrawn" : "", isLeading ? "leading" : ""].join(" ").trim() },
-    make("span", { class: "who" }, name, isLeading ? make("span", { class: "badge good" }, auction.status === "ended" ? "highest" : "leads") : null),
-    make("span", { class: "amount" }, money(bid.amount), bid.withdrawn ? make("span", { class: "hint" }, " withdrawn") : null),
+    make("span", { class: "who" }, name, isLeading ? make("span", { class: "badge good" }, auction.status === "ended" ? t("highest") : t("leads")) : null),
+    make("span", { class: "amount" }, money(bid.amount), bid.withdrawn ? make("span", { class: "hint" }, " ", t("withdrawn")) : null),
     make("time", { class: "hint", datetime: bid.at }, clockTime(bid.at)),
   );
 }
@@ -238,8 +259,41 @@ function bidRow(bid, isLeading) {
 function showHistory() {
   const leading = leader();
   at("history").replaceChildren(...bids.slice(0, HISTORY_SHOWN_MAX).map((bid) => bidRow(bid, bid === leading)));
-  at("count").textContent = String(auction.bids);
+  at("count").textContent = auction.bids.toLocaleString(locale);
   show(at("no-bids"), isHistoryRead && bids.length === 0);
+}
+
+function showWatching() {
+  const isAhead = (auction.status === "open" || auction.status === "scheduled") && !auction.own;
+  show(at("watch"), isAhead);
+  at("watch").ariaPressed = String(isWatching);
+  show(at("watching"), isAhead && isWatching);
+}
+
+/** @param {boolean} isWanted */
+async function watch(isWanted) {
+  await watchLot(auctionId, isWanted);
+  isWatching = isWanted;
+  showWatching();
+}
+
+async function toggleWatching() {
+  say(at("watch-message"), "info", "");
+  try {
+    // News finds nobody who is only this browser.
+    if (!isWatching && !hasLogin() && (await offersAccounts())) {
+      goToLogin();
+    } else {
+      await watch(!isWatching);
+    }
+  } catch (error) {
+    say(at("watch-message"), "error", failureText(error));
+  }
+}
+
+async function recallWatching() {
+  isWatching = (await isKnown()) && (await isWatched(auctionId));
+  showWatching();
 }
 
 function showAll() {
@@ -250,13 +304,14 @@ function showAll() {
   at("category").textContent = auction.category;
   show(at("estimate"), Boolean(auction.estimate));
   at("estimate").textContent = auction.estimate ? estimateText(auction.estimate) : "";
-  document.title = `${auction.title} · Spacegrid`;
+  setTitle(auction.title);
   show(at("stand"), true);
   showPrice();
   showTimes();
   showStanding();
   showBidding();
   showHistory();
+  showWatching();
   at("main").setAttribute("aria-busy", "false");
 }
 
@@ -308,7 +363,7 @@ const EVENTS = {
   auction_started: (data) => {
     auction.status = "open";
     auction.start_time = data.start_time;
-    announce("The auction is open.");
+    announce(t("The auction is open."));
   },
   bid_placed: (data, message) => {
     const wasLeading = leader()?.own;
@@ -332,17 +387,16 @@ const EVENTS = {
   },
   auction_extended: (data) => {
     Object.assign(auction, { end_time: data.end_time, extensions: data.extensions });
-    announce("The end was extended.");
+    announce(t("The end was extended."));
   },
   auction_ended: (data) => {
     Object.assign(auction, { status: "ended", outcome: data });
-    announce("The auction has ended.");
+    announce(t("The auction has ended."));
   },
   auction_cancelled: () => {
     auction.status = "cancelled";
   },
 };
-
 
 /** Whether a person means an amount, where it is far above the least. @param {string} amount */
 async function isMeant(amount) {
@@ -353,9 +407,9 @@ async function isMeant(amount) {
     return true;
   }
   const text = money({ amount, currency });
-  at("sure-title").textContent = `Do you mean ${text}?`;
-  at("sure-text").textContent = `That is ${wanted / least} times the least bid, ${money(minimum)}. Your bid is the price that you pay if nobody bids more.`;
-  at("sure").textContent = `Bid ${text}`;
+  at("sure-title").textContent = t("Do you mean {money}?", { money: text });
+  at("sure-text").textContent = t("That is {count} times the least bid, {money}. Your bid is the price that you pay if nobody bids more.", { count: Number(wanted / least), money: money(minimum) });
+  at("sure").textContent = t("Place a binding bid of {money}", { money: text });
   return (await answerOf(at("sure-dialog"))) === "bid";
 }
 
@@ -365,7 +419,7 @@ async function placeBid(submit) {
   const message = at("bid-message");
   const amount = intended();
   if (amount === null) {
-    say(message, "error", `Please enter an amount such as ${auction.minimum_next.amount}.`);
+    say(message, "error", t("Please enter an amount such as {amount}.", { amount: auction.minimum_next.amount }));
     at("amount").focus();
     return;
   }
@@ -382,10 +436,13 @@ async function bid(amount) {
   at("place").disabled = true;
   const key = doubtful?.amount === amount ? doubtful.key : newKey();
   doubtful = { amount, key };
+  // Sent ahead of the bid and not waited for: in a lot's last second nothing may hold a bid up.
+  watch(true).catch(() => {});
   try {
     const reply = await grid.placeBid(auctionId, amount, { key });
     doubtful = null;
-    say(message, "good", reply.rank === 1 ? `Your bid of ${money(reply.amount)} is in.` : `Your bid of ${money(reply.amount)} is in, but another leads.`);
+    const placed = { money: money(reply.amount) };
+    say(message, "good", reply.rank === 1 ? t("Your bid of {money} is in.", placed) : t("Your bid of {money} is in, but another leads.", placed));
     // What was typed has served: the field follows the least amount again.
     at("amount").blur();
     at("amount").value = "";
@@ -393,7 +450,7 @@ async function bid(amount) {
   } catch (error) {
     doubtful = error instanceof SpacegridError && error.isRetryable ? doubtful : null;
     const minimum = error instanceof BidTooLow && error.minimum;
-    say(message, "error", minimum ? `Too low: at least ${money({ amount: minimum, currency: auction.currency })}.` : failureText(error));
+    say(message, "error", minimum ? t("Too low: at least {money}.", { money: money({ amount: minimum, currency: auction.currency }) }) : failureText(error));
     if (at("amount").value === offer.amount) {
       // Nobody has typed it: the field goes on with the least amount.
       at("amount").blur();
@@ -408,14 +465,14 @@ async function withdraw() {
   if (bid === null) {
     return;
   }
-  at("withdraw-title").textContent = `Withdraw your bid of ${money(bid.amount)}?`;
+  at("withdraw-title").textContent = t("Withdraw your bid of {money}?", { money: money(bid.amount) });
   if ((await answerOf(at("withdraw-dialog"))) !== "withdraw") {
     return;
   }
   at("withdraw").disabled = true;
   try {
     await grid.withdrawBid(auctionId, bid.bid_id, { key: `withdraw-${bid.bid_id}` });
-    say(at("bid-message"), "info", `Your bid of ${money(bid.amount)} is withdrawn.`);
+    say(at("bid-message"), "info", t("Your bid of {money} is withdrawn.", { money: money(bid.amount) }));
   } catch (error) {
     say(at("bid-message"), "error", failureText(error));
   } finally {
@@ -435,6 +492,7 @@ at("amount").addEventListener("input", () => auction && showIntention());
 // Who has emptied the field and then presses the button has named no amount.
 at("amount").addEventListener("blur", () => auction && at("amount").value !== "" && offerMinimum());
 at("withdraw").addEventListener("click", withdraw);
+at("watch").addEventListener("click", toggleWatching);
 grid.watchAuction(auctionId, {
   onSnapshot: (data) => {
     const isFirst = !auction;
@@ -443,6 +501,8 @@ grid.watchAuction(auctionId, {
     void readHistory();
     if (isFirst) {
       void readItem();
+      // Without the gateway the lot is shown as not watched.
+      recallWatching().catch(() => {});
     }
   },
   onEvent: (type, data, message) => {
@@ -452,8 +512,8 @@ grid.watchAuction(auctionId, {
     }
   },
   onError: (error) => {
-    say(at("missing"), "error", error.code === "bad_request" ? "This is not the address of an auction." : failureText(error));
+    say(at("missing"), "error", error.code === "bad_request" ? t("This is not the address of an auction.") : failureText(error));
     at("main").setAttribute("aria-busy", "false");
-    at("status").textContent = "Not found";
+    at("status").textContent = t("Not found");
   },
 });

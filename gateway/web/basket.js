@@ -18,8 +18,10 @@
  * @property {() => void} onChange
  * @property {(hold: Hold) => void} onHeld
  * @property {() => void} onNotAdmitted
+ * @property {() => void} onCancelled the grid says that the event does not take place
  */
-import { description, isKnown, isPassing } from "./identity.js";
+import { t } from "./language.js";
+import { description, hasAccount, isKnown, isPassing } from "./identity.js";
 import { announce, at, codeOf, Countdown, duration, failureText, grid, make, say, sayForNow, show, spokenDuration } from "./page.js";
 import { newKey, SeatTaken, SpacegridError } from "./spacegrid.js";
 import { show as money, sum } from "./money.js";
@@ -27,6 +29,7 @@ import { keepBuyer, readPerson, showBuyer } from "./buyer.js";
 import { codePicture } from "./paying.js";
 import { store, stored, tab } from "./storage.js";
 import { Till } from "./till.js";
+import { followHold } from "./watchlist.js";
 
 const LIST_LIMIT = 1_000;
 /** Changes of the visitor's seats that come together are asked about together. */
@@ -37,11 +40,11 @@ const TABS_AS = "spacegrid.basket.";
 /** A message about the basket: on a phone it lies over the page, so it goes by itself. @param {"error" | "good" | "info"} kind @param {string} text */
 const tell = (kind, text) => sayForNow(at("basket-message"), kind, text);
 
-const NOT_YET = "You can choose seats when it is your turn.";
+const NOT_YET = t("You can choose seats when it is your turn.");
 
 export class Basket {
   /** @param {Options} options */
-  constructor({ eventId, seatText, priceOf, isFree, onChange, onHeld, onNotAdmitted }) {
+  constructor({ eventId, seatText, priceOf, isFree, onChange, onHeld, onNotAdmitted, onCancelled }) {
     this.eventId = eventId;
     this.seatText = seatText;
     this.priceOf = priceOf;
@@ -49,6 +52,7 @@ export class Basket {
     this.onChange = onChange;
     this.onHeld = onHeld;
     this.onNotAdmitted = onNotAdmitted;
+    this.onCancelled = onCancelled;
     /** @type {Set<string>} */
     this.picked = new Set();
     /** @type {Map<string, Hold>} */
@@ -75,6 +79,8 @@ export class Basket {
     this.paysHere = false;
     /** What the buyer has said of themselves. @type {Promise<Person> | null} */
     this.buyer = null;
+    /** Whether the form that says who buys what is on the screen. */
+    this.isFormSeen = false;
     this.till = new Till({
       eventId,
       seatText,
@@ -85,8 +91,11 @@ export class Basket {
     description().then(
       (login) => {
         this.paysHere = login.pays_here ?? false;
-        if (isPassing()) {
-          at("buyer-hint").textContent = "Without an account, only a mail leads you back to your tickets when this tab is closed.";
+        if (hasAccount()) {
+          at("buyer-mail").readOnly = true;
+          at("buyer-hint").textContent = t("The address is that of your account, and is changed there.");
+        } else if (isPassing()) {
+          at("buyer-hint").textContent = t("Without an account, only a mail leads you back to your tickets when this tab is closed.");
         }
         this.showAll();
       },
@@ -96,7 +105,7 @@ export class Basket {
     );
     this.clock = new Countdown({
       tick: (leftMs) => this.showClock(leftMs),
-      speak: (leftMs) => announce(`${spokenDuration(leftMs)} left to buy your seats`),
+      speak: (leftMs) => announce(t("{time} left to buy your seats", { time: spokenDuration(leftMs) })),
     });
     at("clear").addEventListener("click", () => {
       this.picked.clear();
@@ -107,6 +116,10 @@ export class Basket {
     at("confirm-form").addEventListener("submit", (event) => this.confirm(event));
     at("release").addEventListener("click", () => this.release());
     at("next").addEventListener("click", () => this.next());
+    new IntersectionObserver((seen) => {
+      this.isFormSeen = seen[seen.length - 1].isIntersecting;
+      this.showNext();
+    }).observe(at("confirm-form"));
     addEventListener("pageshow", (event) => {
       // Back from the payment page, with what stood here before.
       if (event.persisted) {
@@ -174,19 +187,19 @@ export class Basket {
       return;
     }
     if (this.picked.delete(label)) {
-      announce(`${this.seatText(label)} left.`);
+      announce(t("{seat} is no longer chosen.", { seat: this.seatText(label) }));
     } else if (this.marks().has(label)) {
-      announce(`${this.seatText(label)} is yours already.`);
+      announce(t("{seat} is yours already.", { seat: this.seatText(label) }));
       return;
     } else if (state !== "available") {
-      tell("info", state === "held" ? "Somebody is buying that seat just now. It may come back." : "That seat is sold.");
+      tell("info", state === "held" ? t("Somebody is buying that seat just now. It may come back.") : t("That seat is sold."));
       return;
     } else if (this.ownCount + this.picked.size >= this.seatsMax) {
-      tell("error", `One buyer may have ${this.seatsMax} seats.`);
+      tell("error", t("One buyer may have {count} seats.", { count: this.seatsMax }));
       return;
     } else {
       this.picked.add(label);
-      announce(`${this.seatText(label)} chosen. ${this.picked.size} in all.`);
+      announce(t("{seat} chosen. {number} in all.", { seat: this.seatText(label), number: this.picked.size }));
     }
     this.changed();
   }
@@ -222,8 +235,7 @@ export class Basket {
     const owned = this.marks();
     const taken = lost.filter((label) => !owned.has(label));
     if (taken.length > 0) {
-      const were = taken.length === 1 ? "was" : "were";
-      tell("error", `${taken.map(this.seatText).join(", ")} ${were} just taken by somebody else.`);
+      tell("error", t("Just taken by somebody else: {seats}.", { seats: this.seatsText(taken) }));
     }
     if (lost.length > 0) {
       this.changed();
@@ -233,7 +245,7 @@ export class Basket {
   /** The server ended a hold. @param {string} holdId */
   holdExpired(holdId) {
     if (this.holds.delete(holdId)) {
-      tell("error", "Your time ran out and the seats went back on sale.");
+      tell("error", t("Your time ran out and the seats went back on sale."));
       this.changed();
     }
   }
@@ -249,7 +261,7 @@ export class Basket {
     const quantity = Number(at("quantity").value);
     const section = at("section").value;
     if (!Number.isInteger(quantity) || quantity < 1) {
-      say(at("best-message"), "error", "Please enter how many seats.");
+      say(at("best-message"), "error", t("Please enter how many seats."));
       return;
     }
     await this.take({ quantity, ...(section ? { section } : {}) }, at("best"), at("best-message"));
@@ -269,11 +281,12 @@ export class Basket {
       const hold = await grid.holdSeats(this.eventId, wanted, { key: asked.key });
       this.doubtful = null;
       this.holds.set(hold.hold_id, hold);
+      followHold(this.eventId, hold.hold_id);
       this.tabs.postMessage("held");
       hold.seats.forEach((label) => this.picked.delete(label));
       this.changed();
       this.onHeld(hold);
-      announce(`Held for you: ${hold.seats.map(this.seatText).join(", ")}.`);
+      announce(t("Held for you: {seats}.", { seats: this.seatsText(hold.seats) }));
       at(this.paysHere ? "confirm" : "payment").focus();
     } catch (error) {
       this.doubtful = error instanceof SpacegridError && error.isRetryable ? asked : null;
@@ -290,31 +303,43 @@ export class Basket {
     }
   }
 
+  /** Each name has commas of its own. @param {string[]} labels */
+  seatsText(labels) {
+    return labels.map(this.seatText).join("; ");
+  }
+
   /** @param {unknown} error */
   refusal(error) {
+    if (codeOf(error) === "event_cancelled") {
+      this.onCancelled();
+    }
     if (error instanceof SeatTaken) {
-      return `Already taken: ${error.seats.map(this.seatText).join(", ")}. Nothing was held; please choose again.`;
+      return t("Already taken: {seats}. Nothing was held; please choose again.", { seats: this.seatsText(error.seats) });
     }
     const { available, has, limit } = (error instanceof SpacegridError && error.detail) || {};
     if (codeOf(error) === "not_enough_seats") {
-      return `There are not so many seats side by side${available ? `; ${available} are free` : ""}.`;
+      return available ? t("There are not so many seats side by side; {count} are free.", { count: available }) : t("There are not so many seats side by side.");
     }
     if (codeOf(error) === "too_many_seats") {
-      return `One buyer may have ${limit} seats; you have ${has}.`;
+      return t("One buyer may have {count} seats; you have {number}.", { count: limit ?? this.seatsMax, number: has ?? this.ownCount });
     }
-    return codeOf(error) === "on_sale_closed" ? "The sale has not begun yet." : failureText(error);
+    return codeOf(error) === "on_sale_closed" ? t("The sale has not begun yet.") : failureText(error);
   }
 
   /** @param {Event} submit */
   async confirm(submit) {
     submit.preventDefault();
+    // The bottom bar submits the form, too, whatever its button says.
+    if (at("confirm").disabled) {
+      return;
+    }
     if (this.paysHere) {
       await this.pay();
       return;
     }
     const reference = at("payment").value.trim();
     if (reference === "") {
-      tell("error", "Please enter the payment reference.");
+      tell("error", t("Please enter the payment reference."));
       at("payment").focus();
       return;
     }
@@ -329,7 +354,7 @@ export class Basket {
       }
       at("payment").value = "";
       this.tabs.postMessage("bought");
-      tell("good", "Bought. Your tickets are below.");
+      tell("good", t("Bought. Your tickets are below."));
       this.changed();
       at("tickets-title").focus();
     } catch (error) {
@@ -338,7 +363,7 @@ export class Basket {
       if (["hold_expired", "hold_not_found"].includes(codeOf(error))) {
         await this.load();
         if (wanted.every((label) => this.marks().get(label) === "ticket")) {
-          tell("good", "You have bought them already. Your tickets are below.");
+          tell("good", t("You have bought them already. Your tickets are below."));
         }
       }
     } finally {
@@ -351,7 +376,7 @@ export class Basket {
   async pay() {
     at("confirm").disabled = true;
     this.isTaking = true;
-    tell("info", "You are taken to the payment page…");
+    tell("info", t("You are taken to the payment page…"));
     try {
       if (this.buyer) {
         await keepBuyer(await this.buyer);
@@ -359,7 +384,7 @@ export class Basket {
       }
       if (!(await this.till.pay())) {
         await this.load();
-        tell("error", "You changed your seats elsewhere. Please look at the sum, and pay again.");
+        tell("error", t("You changed your seats elsewhere. Please look at the sum, and pay again."));
       }
     } catch (error) {
       tell("error", this.refusal(error));
@@ -377,7 +402,7 @@ export class Basket {
     try {
       await grid.call("leave_seats", { event_id: this.eventId, hold_id, seats: [label] }, { key: `leave-${hold_id}-${label}` });
       this.tabs.postMessage("given back");
-      announce(`${this.seatText(label)} is back on sale.`);
+      announce(t("{seat} is back on sale.", { seat: this.seatText(label) }));
     } catch (error) {
       tell("error", this.refusal(error));
     } finally {
@@ -398,7 +423,7 @@ export class Basket {
         this.holds.delete(holdId);
       }
       this.tabs.postMessage("given back");
-      tell("info", "The seats are back on sale.");
+      tell("info", t("The seats are back on sale."));
     } catch (error) {
       tell("error", this.refusal(error));
       void this.load();
@@ -409,14 +434,13 @@ export class Basket {
     }
   }
 
-  /** The button that is always in sight: it holds what is chosen, or pays for it; first it leads to where the sum stands. */
+  /** The button that is always in sight: it holds what is chosen, leads to the form, and beside that pays. */
   next() {
     if (this.picked.size > 0) {
       void this.holdPicked();
       return;
     }
-    const { top, bottom } = at("confirm").getBoundingClientRect();
-    if (top >= 0 && bottom <= at("next-bar").getBoundingClientRect().top) {
+    if (this.isFormSeen) {
       at("confirm-form").requestSubmit();
     } else {
       at("confirm").scrollIntoView({ block: "center" });
@@ -430,9 +454,9 @@ export class Basket {
     const seats = this.picked.size > 0 ? [...this.picked] : held;
     const total = sum(seats.map(this.priceOf).filter((price) => price !== null));
     show(at("next-bar"), seats.length > 0);
-    at("next-total").textContent = `${seats.length} ${seats.length === 1 ? "seat" : "seats"}${total ? ` · ${money(total)}` : ""}`;
-    at("next-seats").textContent = seats.map(this.seatText).join("; ");
-    at("next").textContent = this.picked.size > 0 ? "Hold" : "Pay";
+    at("next-total").textContent = [t("{count} seats", { count: seats.length }), ...(total ? [money(total)] : [])].join(" · ");
+    at("next-seats").textContent = this.seatsText(seats);
+    at("next").textContent = this.picked.size > 0 ? t("Hold") : this.isFormSeen ? t("Order and pay") : t("Continue");
     show(at("next-clock"), this.picked.size === 0);
   }
 
@@ -456,10 +480,10 @@ export class Basket {
     }
   }
 
-  /** A seat in a list: what it is called, what it costs, and the way to do without it. @param {string} label @param {string} verb @param {() => void} leave */
-  seatRow(label, verb, leave) {
+  /** A seat in a list: what it is called, what it costs, and the way to do without it. @param {string} label @param {() => void} leave */
+  seatRow(label, leave) {
     const price = this.priceOf(label);
-    const button = make("button", { type: "button", class: "quiet", "aria-label": `${verb} ${this.seatText(label)}`, click: leave }, "✕");
+    const button = make("button", { type: "button", class: "quiet", "aria-label": t("Remove {seat}", { seat: this.seatText(label) }), click: leave }, "✕");
     return make("li", {}, make("span", {}, this.seatText(label)), make("span", { class: "hint" }, price ? money(price) : ""), button);
   }
 
@@ -468,11 +492,11 @@ export class Basket {
     show(at("picked-part"), this.picked.size > 0);
     show(at("held-part"), holds.length > 0);
     show(at("basket-empty"), this.picked.size === 0 && holds.length === 0);
-    at("basket-empty").textContent = this.isOpen ? "Choose seats on the map, or let us find the best ones." : NOT_YET;
-    at("picked").replaceChildren(...[...this.picked].map((label) => this.seatRow(label, "Leave", () => this.toggle(label, "available"))));
+    at("basket-empty").textContent = this.isOpen ? t("Choose seats on the map, or let us find the best ones.") : NOT_YET;
+    at("picked").replaceChildren(...[...this.picked].map((label) => this.seatRow(label, () => this.toggle(label, "available"))));
     const price = sum([...this.picked].map((label) => this.priceOf(label)).filter((known) => known !== null));
-    at("hold").textContent = price ? `Hold ${this.picked.size} for ${money(price)}` : "Hold these seats";
-    at("held").replaceChildren(...holds.flatMap((hold) => hold.seats.map((label) => this.seatRow(label, "Give back", () => void this.leave(hold, label)))));
+    at("hold").textContent = price ? t("Hold {count} seats for {money}", { count: this.picked.size, money: money(price) }) : t("Hold these seats");
+    at("held").replaceChildren(...holds.flatMap((hold) => hold.seats.map((label) => this.seatRow(label, () => void this.leave(hold, label)))));
     const total = sum(holds.map((hold) => hold.total));
     at("total").textContent = total ? money(total) : "";
     show(at("reference-part"), !this.paysHere);
@@ -496,7 +520,7 @@ export class Basket {
           make("strong", {}, this.seatText(ticket.seat)),
           make("span", { class: "hint" }, ` ${money(ticket.price)}`),
           codePicture(ticket.ticket_id, this.seatText(ticket.seat), 220),
-          make("details", {}, make("summary", {}, "Code as text"), make("code", { "aria-label": "Ticket code" }, ticket.code)),
+          make("details", {}, make("summary", {}, t("Code as text")), make("code", { "aria-label": t("Ticket code") }, ticket.code)),
         ),
       ),
     );

@@ -1,5 +1,7 @@
 /** What the visitor says of themselves: at the checkout, and the code that proves a new mail address. */
 /** @import { Person } from "./calls.js" */
+import { language, t } from "./language.js";
+import { rename } from "./identity.js";
 import { announce, at, failureText, grid, say, show } from "./page.js";
 
 /** @returns {Promise<Person>} */
@@ -17,8 +19,9 @@ export async function keepBuyer(person) {
   const mail = at("buyer-mail").value.trim();
   const isSameMail = mail === (person.new_mail ?? person.mail ?? "");
   if (name !== (person.name ?? "") || !isSameMail) {
-    const language = person.language ? {} : { language: navigator.language };
-    await grid.call("set_person", { name, ...(isSameMail ? {} : { mail }), ...language });
+    const spoken = person.language ? {} : { language };
+    await grid.call("set_person", { name, ...(isSameMail ? {} : { mail }), ...spoken });
+    rename(name);
   }
 }
 
@@ -32,7 +35,7 @@ export function offerCode(onProven) {
       await grid.call("confirm_mail", { code: at("mail-code").value });
       at("mail-code").value = "";
       show(at("code-form"), false);
-      announce("Your mail address is confirmed.");
+      announce(t("Your mail address is confirmed."));
       onProven();
     } catch (error) {
       say(said, "error", failureText(error));
@@ -42,7 +45,7 @@ export function offerCode(onProven) {
   at("new-code").addEventListener("click", async () => {
     try {
       await grid.call("set_person", { mail });
-      say(said, "good", "A new code is on its way.");
+      say(said, "good", t("A new code is on its way."));
     } catch (error) {
       say(said, "error", failureText(error));
     }

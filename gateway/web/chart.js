@@ -1,4 +1,5 @@
 /** Charts of days: columns beside each other, and what they show as a table. */
+import { t } from "./language.js";
 import { make } from "./page.js";
 
 /** @typedef {{name: string, kind: "first" | "second" | "third", values: (number | null)[]}} Row of a chart, by day */
@@ -20,7 +21,7 @@ export function chart(title, days, rows, text) {
     return make("div", { class: "column" }, make("div", { class: "column-bars" }, ...bars), make("span", {}, day));
   });
   const legend = rows.map(({ name, kind }) => make("li", {}, make("span", { class: `swatch ${kind}` }), name));
-  const head = make("tr", {}, make("th", { scope: "col" }, "Day"), ...rows.map(({ name }) => make("th", { scope: "col" }, name)));
+  const head = make("tr", {}, make("th", { scope: "col" }, t("Day")), ...rows.map(({ name }) => make("th", { scope: "col" }, name)));
   const lines = days.map(([, day], index) => {
     const cells = rows.map(({ values }) => make("td", {}, typeof values[index] === "number" ? text(values[index]) : "–"));
     return make("tr", {}, make("th", { scope: "row" }, day), ...cells);
@@ -31,6 +32,6 @@ export function chart(title, days, rows, text) {
     make("figcaption", {}, title),
     make("ul", { class: "legend" }, ...legend),
     make("div", { class: "columns", "aria-hidden": "true" }, make("span", { class: "highest" }, text(highest)), ...columns),
-    make("div", { class: "scroll", tabindex: 0, role: "group", "aria-label": `${title}, as numbers` }, make("table", { class: "figures-table" }, make("thead", {}, head), make("tbody", {}, ...lines.reverse()))),
+    make("div", { class: "scroll", tabindex: 0, role: "group", "aria-label": t("{title}, as numbers", { title }) }, make("table", { class: "figures-table" }, make("thead", {}, head), make("tbody", {}, ...lines.reverse()))),
   );
 }

@@ -5,6 +5,7 @@
 /** @import { ChatSide } from "./calls.js" */
 /** @import { Said, Thread } from "./thread.js" */
 /** @import { Outbox, Unsent } from "./unsent.js" */
+import { locale, t } from "./language.js";
 import { at, failureText, grid, make, say, show } from "./page.js";
 import { dayHere, timeHere } from "./times.js";
 
@@ -25,8 +26,11 @@ export function lengthText(text) {
   if (share <= 1) {
     return "";
   }
-  const much = share < 2 ? `${Math.ceil((share - 1) * 100)} % longer than` : `${Math.floor(share).toLocaleString()} times as long as`;
-  return `This is ${much} a message can be. Send it in parts.`;
+  if (share >= 2) {
+    return t("This is {count} times as long as a message can be. Send it in parts.", { count: Math.floor(share) });
+  }
+  const percent = (Math.ceil((share - 1) * 100) / 100).toLocaleString(locale, { style: "percent" });
+  return t("This is {percent} longer than a message can be. Send it in parts.", { percent });
 }
 
 /** A text as it was written. Addresses in it can be followed. @param {string} text */
@@ -154,9 +158,9 @@ export class Chat {
     return make(
       "li",
       { class: `said own ${isNote ? "note" : this.side}` },
-      make("div", { class: "bubble unsent" }, written(text), make("span", { class: "state" }, grid.isLive ? "Sending…" : "Is sent once there is a connection")),
-      problem ? make("span", { class: "by problem" }, `Not sent. ${problem}`) : null,
-      problem ? make("button", { type: "button", class: "quiet", click: edit }, "Change it") : null,
+      make("div", { class: "bubble unsent" }, written(text), make("span", { class: "state" }, grid.isLive ? t("Sending…") : t("Is sent once there is a connection"))),
+      problem ? make("span", { class: "by problem" }, `${t("Not sent.")} ${problem}`) : null,
+      problem ? make("button", { type: "button", class: "quiet", click: edit }, t("Edit the message")) : null,
     );
   }
 

@@ -1,6 +1,7 @@
 /** The way from seats on hold to the page where they are paid, for all pages that have a button for it. */
 /** @import { Checkout, Order } from "./calls.js" */
 /** @import { Money } from "./spacegrid.js" */
+import { t } from "./language.js";
 import { grid } from "./page.js";
 import { payAt } from "./paying.js";
 
@@ -57,9 +58,9 @@ export class PaymentPage {
     } else if (order.stage === "paid" || order.stage === "promised") {
       location.assign(BACK);
     } else if (begun.from_wallet && !order.from_wallet) {
-      this.onNone("There is less money in your wallet than that. Nothing was taken: please look at the sum, and pay again.");
+      this.onNone(t("There is less money in your wallet than that. Nothing was taken: please look at the sum, and pay again."));
     } else {
-      this.onNone("There is no payment page just now, and nothing was taken. Please try again in a moment.");
+      this.onNone(t("There is no payment page just now, and nothing was taken. Please try again in a moment."));
     }
   }
 }

@@ -3,7 +3,8 @@
 /** @import { Here } from "./following.js" */
 /** @import { Talk } from "./talks.js" */
 /** @import { Of } from "./thread.js" */
-import { announce, at, codeOf, failureText, grid, say, show, startPage } from "./page.js";
+import { t } from "./language.js";
+import { announce, at, codeOf, failureText, grid, say, setTitle, show, startPage } from "./page.js";
 import { KINDS } from "./about.js";
 import { Answering, STATUS } from "./answering.js";
 import { Chat } from "./chat.js";
@@ -54,7 +55,7 @@ function threadOf(of) {
 /** What people of the desk are called there. @param {string} user */
 function nameOf(user) {
   const { name } = /** @type {{name?: string}} */ (desk?.staff.find((one) => one.user === user) ?? {});
-  return user === me ? "You" : (name ?? user.slice(0, 8));
+  return user === me ? t("You") : (name ?? user.slice(0, 8));
 }
 
 const outbox = new Outbox(`${TEXTS}desk`, tab, threadOf, ({ request_id: id }) => id === chosen && chat.draw());
@@ -62,7 +63,7 @@ const chat = new Chat({
   side: "desk",
   outbox,
   sides: { answer: at("as-answer"), note: at("as-note") },
-  nameOf: ({ from, by, name }) => (from === "client" ? "Client" : by ? (name ?? nameOf(by)) : "Noted by itself"),
+  nameOf: ({ from, by, name }) => (from === "client" ? t("Client") : by ? (name ?? nameOf(by)) : t("Noted automatically")),
 });
 const answering = new Answering({ nameOf, onChange: take });
 const presence = new Presence(here);
@@ -72,12 +73,12 @@ const overview = new Overview(here, nameOf);
 function talkOf(request) {
   const { request_id: id, number, about, status, waits_since: since, unread, assigned_to: owner } = request;
   const waitsS = since ? Math.max(0, grid.serverNow() - Date.parse(since)) / 1_000 : 0;
-  const who = owner === me ? "" : owner ? `${nameOf(owner)} has it` : "nobody has it";
+  const who = owner === me ? "" : owner ? t("{name} has it", { name: nameOf(owner) }) : t("Nobody has it");
   return {
     href: `?request=${id}`,
     isOpen: id === chosen,
-    subject: threadOf(request).subject || `Request ${number}`,
-    time: since ? `waits ${lasting(waitsS)}` : "",
+    subject: threadOf(request).subject || t("Request {number}", { number: String(number) }),
+    time: since ? t("waits {time}", { time: lasting(waitsS) }) : "",
     isLate: waitsS > (desk?.settings.answer_within_minutes ?? Infinity) * 60,
     about: [about ? KINDS[about.kind] : "", who].filter(Boolean).join(" · "),
     unread,
@@ -94,7 +95,7 @@ function draw() {
   open.sort((a, b) => (a.waits_since ?? NEVER).localeCompare(b.waits_since ?? NEVER) || a.number - b.number);
   const mine = open.filter((request) => request.assigned_to === me);
   const waiting = open.filter((request) => request.waits_since && request.assigned_to !== me);
-  at("desk-name").textContent = desk.settings.name ?? "Request desk";
+  at("desk-name").textContent = desk.settings.name ?? t("Request desk");
   drawTalks(at("mine"), mine.map(talkOf));
   drawTalks(at("waiting"), waiting.map(talkOf));
   at("mine").setAttribute("aria-busy", "false");
@@ -102,7 +103,7 @@ function draw() {
   at("waiting-count").textContent = String(waiting.length || "");
   show(at("no-mine"), mine.length === 0);
   show(at("no-waiting"), waiting.length === 0);
-  document.title = `${mine.some((request) => request.unread > 0) ? "● " : ""}Request desk · Spacegrid`;
+  setTitle(`${mine.some((request) => request.unread > 0) ? "● " : ""}${t("Request desk")}`);
   drawOpen();
 }
 
@@ -152,7 +153,7 @@ function take(request) {
     void thread.newer(countOf(request), 1).then(draw, fail);
   }
   if (request.assigned_to === me && before?.assigned_to !== me) {
-    announce("A request for you.");
+    announce(t("A request for you."));
   }
   draw();
   void readOpen().catch(fail);
@@ -226,7 +227,7 @@ async function findOutRole() {
   } else {
     const mayJoin = await grid.get(`/v1/desk/signals?${new URLSearchParams(here)}`).then(...YES_OR_NO);
     show(at("join-part"), mayJoin);
-    say(at("problem"), "info", mayJoin ? "" : "You do not answer at this desk.");
+    say(at("problem"), "info", mayJoin ? "" : t("You do not answer at this desk."));
   }
   return now !== undefined;
 }
@@ -258,7 +259,7 @@ async function start() {
   setInterval(draw, CLOCK_MS);
   const isGuest = !(await isKnown());
   if (isGuest || !(await findOutRole())) {
-    isGuest && say(at("problem"), "info", "Log in to answer requests.");
+    isGuest && say(at("problem"), "info", t("Log in to answer requests."));
     show(at("list-part"), false);
     return;
   }

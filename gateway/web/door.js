@@ -9,7 +9,8 @@
  */
 /** @import { Admission } from "./calls.js" */
 /** @import { EventDescription } from "./spacegrid.js" */
-import { answerOf, at, codeOf, failureText, grid, idInAddress, make, show, startPage } from "./page.js";
+import { locale, t } from "./language.js";
+import { answerOf, at, codeOf, failureText, grid, idInAddress, make, setTitle, show, startPage } from "./page.js";
 import { actAs } from "./identity.js";
 import { seatName } from "./paying.js";
 import { clockTime, when } from "./times.js";
@@ -75,7 +76,7 @@ async function mayOpen() {
   if (isSure || evening === null || Date.parse(evening.starts_at) - grid.serverNow() < EARLY_MS) {
     return true;
   }
-  at("early-text").textContent = `${evening.name} begins ${when(evening.starts_at, evening.time_zone)}.`;
+  at("early-text").textContent = t("{name} begins {time}.", { name: evening.name, time: when(evening.starts_at, evening.time_zone) });
   isSure = (await answerOf(at("early-dialog"))) === "yes";
   at("code").focus();
   return isSure;
@@ -103,9 +104,9 @@ async function undo() {
     letIn -= 1;
     last = { code: "", at: 0 };
     offerUndo(null);
-    say("info", "Taken back", `${seatName(seat)}: the ticket is good again`);
+    say("info", t("Undone"), t("{seat}: the ticket is good again", { seat: seatName(seat) }));
   } catch (error) {
-    say("info", "Not taken back", failureText(error));
+    say("info", t("Not undone"), failureText(error));
   }
   showCounts();
   at("code").focus();
@@ -137,16 +138,22 @@ function say(kind, text, detail) {
 }
 
 function showCounts() {
-  at("let-in").textContent = String(letIn);
+  at("let-in").textContent = letIn.toLocaleString(locale);
   const count = kept.untold.length;
-  at("untold").textContent = count > 0 ? `${count} will be told to the others when there is a network.` : "";
+  at("untold").textContent = count > 0 ? t("{count} scans will be told to the other doors when there is a network.", { count }) : "";
 }
 
 /** @param {Admission | undefined} first */
-const before = (first) => (first ? `${seatName(first.seat)}: since ${clockTime(first.at)}${first.door ? ` at ${first.door}` : ""}` : "");
+function before(first) {
+  if (!first) {
+    return "";
+  }
+  const [seat, time, door] = [seatName(first.seat), clockTime(first.at), first.door];
+  return door ? t("{seat}: since {time} at {door}", { seat, time, door }) : t("{seat}: since {time}", { seat, time });
+}
 
 /** What is said where the payment for a ticket is in doubt: the ticket itself is the right one. */
-const DISPUTED = /** @type {const} */ (["Payment disputed", "The buyer's bank was asked to take the money back. Ask whoever runs the sale."]);
+const DISPUTED = /** @type {const} */ ([t("Payment disputed"), t("The buyer's bank was asked to take the money back. Ask whoever runs the sale.")]);
 
 /** What the grid says of a scan. @param {Scan} scan @param {boolean} isLate */
 async function tell({ code, at: time, door }, isLate) {
@@ -160,12 +167,12 @@ async function tell({ code, at: time, door }, isLate) {
 async function decideHere(scan) {
   const seat = await seatOf(scan.code);
   if (seat === null) {
-    say("bad", "Not a ticket", "There is no network, and the code is not signed for this event.");
+    say("bad", t("Not a ticket"), t("There is no network, and the code is not signed for this event."));
     return;
   }
   const known = kept.seen[scan.code];
   if (known) {
-    say("bad", "Already in", `${seatName(seat)}: since ${clockTime(known)} at this door`);
+    say("bad", t("Already in"), t("{seat}: since {time} at this door", { seat: seatName(seat), time: clockTime(known) }));
     return;
   }
   kept.seen[scan.code] = scan.at;
@@ -173,7 +180,7 @@ async function decideHere(scan) {
   store(device, SCANS_AS, kept);
   letIn += 1;
   offerUndo({ code: scan.code, seat, ticketId: null });
-  say("good", "Welcome", `${seatName(seat)} (without a network)`);
+  say("good", t("Welcome"), t("{seat} (without a network)", { seat: seatName(seat) }));
 }
 
 /** @param {string} text */
@@ -196,21 +203,21 @@ async function scan(text) {
     store(device, SCANS_AS, kept);
     letIn += 1;
     offerUndo({ code, seat: admission.seat, ticketId: admission.ticket_id });
-    say("good", "Welcome", seatName(admission.seat));
+    say("good", t("Welcome"), seatName(admission.seat));
   } catch (error) {
     const { detail } = error instanceof SpacegridError ? error : { detail: undefined };
     if (codeOf(error) === "already_let_in") {
-      say("bad", "Already in", before(detail?.first));
+      say("bad", t("Already in"), before(detail?.first));
     } else if (codeOf(error) === "unreadable_code") {
-      say("info", "Cannot be read", "This is no ticket's code. Scan it again. If that does not help, see which keyboard this computer believes to have.");
+      say("info", t("Cannot be read"), t("This is no ticket's code. Scan it again. If that does not help, see which keyboard this computer believes to have."));
     } else if (codeOf(error) === "ticket_ended") {
-      say("bad", "Not good", "This is no ticket for tonight, or it was given back or passed on.");
+      say("bad", t("Not good"), t("This is no ticket for tonight, or it was returned or transferred."));
     } else if (codeOf(error) === "payment_disputed") {
       say("bad", ...DISPUTED);
     } else if (codeOf(error) === "" || OFFLINE.includes(codeOf(error))) {
       await decideHere(scanned);
     } else {
-      say("bad", "Not checked", failureText(error));
+      say("bad", t("Not checked"), failureText(error));
     }
   }
   showCounts();
@@ -228,9 +235,9 @@ async function tellLater() {
       }
       const detail = error instanceof SpacegridError ? before(error.detail?.first) : "";
       if (codeOf(error) === "payment_disputed") {
-        say("info", DISPUTED[0], `${seatName(oldest.seat)} came in, though the buyer's bank was asked to take the money back`);
+        say("info", DISPUTED[0], t("{seat} came in, though the buyer's bank was asked to take the money back", { seat: seatName(oldest.seat) }));
       } else {
-        say("info", "Came in twice", detail || `${seatName(oldest.seat)}: that ticket was good no more`);
+        say("info", t("Came in twice"), detail || t("{seat}: that ticket was good no more", { seat: seatName(oldest.seat) }));
       }
     }
     kept.untold.shift();
@@ -275,7 +282,7 @@ async function start() {
     void scan(code);
   });
   show(at("use-camera"), "BarcodeDetector" in globalThis && Boolean(navigator.mediaDevices));
-  at("use-camera").addEventListener("click", () => void useCamera().catch(() => say("info", "No camera", "This browser may not use it.")));
+  at("use-camera").addEventListener("click", () => void useCamera().catch(() => say("info", t("No camera"), t("This browser may not use it."))));
   at("code").focus();
   showCounts();
   setInterval(() => void tellLater(), TELL_PAUSE_MS);
@@ -287,7 +294,7 @@ async function start() {
   evening = event;
   at("name").textContent = event.name;
   at("about").textContent = `${when(event.starts_at, event.time_zone)} · ${event.venue}`;
-  document.title = `Door: ${event.name} · Spacegrid`;
+  setTitle(t("Door: {name}", { name: event.name }));
 }
 
-start().catch((error) => say("info", "No network", failureText(error)));
+start().catch((error) => say("info", t("No network"), failureText(error)));

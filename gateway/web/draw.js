@@ -7,6 +7,7 @@
  * site that this file comes from. For them there is verify_order.py, which they can read and run themselves.
  */
 /** @import { Page, QueueEntry, WaitingRoom } from "./spacegrid.js" */
+import { t } from "./language.js";
 import { grid } from "./page.js";
 import { sha256 } from "./sha256.js";
 
@@ -66,16 +67,16 @@ export async function checkDraw(eventId, { commitment, own, onProgress }) {
 
   const secret = bytesOf(room.secret ?? "");
   const seal = hash("spacegrid room commitment", secret);
-  must(digitsOf(seal) === commitment, "the secret is not the one that was sealed before the draw");
+  must(digitsOf(seal) === commitment, t("The secret is not the one that was sealed before the draw."));
   const isWhole = rows.length === room.early && rows.every((row, index) => row.number === index);
-  must(isWhole, "the list has gaps");
-  must(own === null || rows[own.number]?.pseudonym === own.pseudonym, "you are not in the list");
+  must(isWhole, t("The list has gaps."));
+  must(own === null || rows[own.number]?.pseudonym === own.pseudonym, t("You are not in the list."));
   const digest = rows.reduce((before, row) => sha256(before, bytesOf(row.pseudonym)), new Uint8Array(32));
-  must(digitsOf(digest) === room.list_digest, "the list was changed after it was closed");
+  must(digitsOf(digest) === room.list_digest, t("The list was changed after it was closed."));
   const event = bytesOf(eventId.replaceAll("-", ""));
   const seed = hash("spacegrid room seed", secret, bytesOf(room.entropy ?? ""), digest, event);
-  must(digitsOf(seed) === room.seed, "the order was not drawn from the secret, the chance and the list");
+  must(digitsOf(seed) === room.seed, t("The order was not drawn from the secret, the chance and the list."));
   const isDrawn = drawn(seed, rows).every((number, rank) => rows[number]?.rank === rank);
-  must(isDrawn, "somebody has a place that was not drawn");
+  must(isDrawn, t("Somebody has a place that was not drawn."));
   return { people: rows.length, wrong };
 }

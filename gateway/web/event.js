@@ -8,24 +8,28 @@
  * @import { Kind } from "./seatmap.js"
  * @import { Section } from "./venue.js"
  */
+import { locale, t } from "./language.js";
 import { askAddress } from "./about.js";
-import { announce, at, codeOf, Countdown, duration, failureText, grid, idInAddress, make, say, show, startPage } from "./page.js";
+import { announce, at, codeOf, Countdown, duration, failureText, grid, idInAddress, make, say, setTitle, show, startPage } from "./page.js";
 import { show as money } from "./money.js";
 import { when } from "./times.js";
 import { Basket } from "./basket.js";
 import { WaitingRoom } from "./queue.js";
-import { drawMark, priceColour, SeatMap } from "./seatmap.js";
+import { SeatMap } from "./seatmap.js";
+import { drawMark, priceColour } from "./seatmarks.js";
 import { Venue } from "./venue.js";
 
 const LAYOUT_DEADLINE_MS = 60_000;
+/** The seats' topic does not tell that an event is cancelled or moved: so often a page that is looked at asks. */
+const LOOK_INTERVAL_MS = 15_000;
 /** @type {[kind: Kind, text: string][]} */
 const LEGEND = [
-  ["available", "free"],
-  ["held", "being bought"],
-  ["sold", "sold"],
-  ["picked", "chosen"],
-  ["mine", "held for you"],
-  ["ticket", "your ticket"],
+  ["available", t("free")],
+  ["held", t("being bought")],
+  ["sold", t("sold")],
+  ["picked", t("chosen")],
+  ["mine", t("held for you")],
+  ["ticket", t("your ticket")],
 ];
 
 const eventId = idInAddress();
@@ -43,7 +47,7 @@ let waiting = null;
 /** @param {string} label */
 function seatText(label) {
   const seat = venue?.seat(label);
-  return seat ? `${seat.section.name}, row ${seat.row}, seat ${seat.number}` : label;
+  return seat ? t("{section}, row {row}, seat {seat}", { section: seat.section.name, row: seat.row, seat: seat.number }) : label;
 }
 
 const basket = new Basket({
@@ -59,6 +63,7 @@ const basket = new Basket({
     }
   },
   onNotAdmitted: () => queue.load(),
+  onCancelled: () => void lookAgain(),
 });
 
 const queue = new WaitingRoom({
@@ -72,7 +77,7 @@ const queue = new WaitingRoom({
 });
 
 function showTitle() {
-  document.title = `${queue.titleMark}${event?.name ?? "Tickets"} · Spacegrid`;
+  setTitle([queue.titleMark, event?.name ?? t("Tickets")].filter(Boolean).join(" "));
 }
 
 const map = new SeatMap(at("seats"), {
@@ -92,8 +97,10 @@ const map = new SeatMap(at("seats"), {
   },
 });
 
-const STATE_TEXT = { available: "free", held: "being bought by somebody", sold: "sold" };
-const MARK_TEXT = { picked: "chosen", mine: "held for you", ticket: "your ticket" };
+const KIND_TEXT = Object.fromEntries(LEGEND);
+
+/** @param {number} count @param {number} total */
+const freeText = (count, total) => t("{count} of {total} seats free", { count, total: total.toLocaleString(locale) });
 
 /** Shows what is under the pointer or the cursor, and returns it. @param {string | null} label @param {Section | null} section */
 function showTip(label, section) {
@@ -103,8 +110,8 @@ function showTip(label, section) {
   }
   const mark = label && basket.marks().get(label);
   const text = label
-    ? `${seatText(label)} · ${money(section.price)} · ${mark ? MARK_TEXT[mark] : STATE_TEXT[venue?.seat(label)?.state ?? "sold"]}`
-    : `${section.name} · ${money(section.price)} · ${section.available} of ${section.labels.length} free`;
+    ? `${seatText(label)} · ${money(section.price)} · ${KIND_TEXT[mark || (venue?.seat(label)?.state ?? "sold")]}`
+    : `${section.name} · ${money(section.price)} · ${freeText(section.available, section.labels.length)}`;
   at("seat-tip").textContent = text;
   return text;
 }
@@ -127,7 +134,7 @@ function showPrices(venue) {
       const swatch = make("span", { class: "swatch", "aria-hidden": "true" });
       swatch.style.backgroundColor = priceColour(rank);
       const [most, least] = [money(sections[0].price), money(sections[sections.length - 1].price)];
-      const text = most === least ? most : `${least} to ${most}`;
+      const text = most === least ? most : t("{least} to {most}", { least, most });
       return make("li", {}, make("button", { type: "button", class: "quiet", click: () => map.goToAll(sections) }, swatch, text));
     }),
   );
@@ -137,12 +144,13 @@ const saleClock = new Countdown({ tick: showSale, marksS: [60, 10] });
 
 /** Says that the event does not take place, and why; nothing can be bought. */
 async function showCancelled() {
-  at("sale-state").textContent = "Cancelled";
+  at("sale-state").textContent = t("Cancelled");
   at("sale-state").className = "badge bad";
   at("main").classList.add("cancelled");
+  at("on-sale").textContent = "";
   /** @type {SaleRules} */
   const { cancelled } = await grid.get(`/v1/sales/rules?event_id=${eventId}`);
-  say(at("missing"), "error", `This event is cancelled. ${cancelled?.reason ?? ""} Whoever has paid here gets the money back by itself.`);
+  say(at("missing"), "error", [t("This event is cancelled."), cancelled?.reason, t("Whoever has paid here gets the money back automatically.")].filter(Boolean).join(" "));
 }
 
 /** @param {number} leftMs */
@@ -152,7 +160,7 @@ function showSale(leftMs) {
   }
   const isOpen = leftMs <= 0;
   const isSoldOut = venue !== null && venue.available === 0;
-  const [text, kind] = isOpen ? (isSoldOut ? ["Sold out", "bad"] : ["On sale", "good live"]) : [`On sale in ${duration(leftMs)}`, ""];
+  const [text, kind] = isOpen ? (isSoldOut ? [t("Sold out"), "bad"] : [t("On sale"), "good live"]) : [t("On sale in {time}", { time: duration(leftMs) }), ""];
   at("sale-state").textContent = text;
   at("sale-state").className = `badge ${kind}`;
   at("best").disabled ||= !isOpen;
@@ -169,10 +177,10 @@ function showCounts(venue) {
   if (event && Date.parse(event.on_sale_at) <= grid.serverNow()) {
     showSale(0);
   }
-  at("available").textContent = `${venue.available.toLocaleString()} of ${venue.total.toLocaleString()} seats free`;
+  at("available").textContent = freeText(venue.available, venue.total);
   venue.sections.forEach((section, number) => {
     const count = at("sections").children[number]?.querySelector(".free");
-    const text = `${section.available} free`;
+    const text = t("{count} seats free", { count: section.available });
     if (count && count.textContent !== text) {
       count.textContent = text;
     }
@@ -242,6 +250,7 @@ async function showSnapshot(data) {
     map.redraw();
     showCounts(venue);
     void basket.askWhose();
+    void lookAgain();
     return;
   }
   const isReading = waiting !== null;
@@ -266,23 +275,43 @@ async function showSnapshot(data) {
   at("main").setAttribute("aria-busy", "false");
 }
 
-async function readEvent() {
-  try {
-    event = /** @type {EventDescription} */ (await grid.get(`/v1/events/${eventId}`));
-  } catch (error) {
-    say(at("missing"), "error", codeOf(error) === "bad_request" ? "This is not the address of an event." : failureText(error));
-    at("sale-state").textContent = "Not found";
-    return;
-  }
+/** @param {EventDescription} event */
+async function showEvent(event) {
   showTitle();
   at("name").textContent = event.name;
   at("date").textContent = when(event.starts_at, event.time_zone);
   at("place").textContent = [event.artist, event.venue].filter(Boolean).join(" · ");
   if (event.cancelled) {
     await showCancelled().catch((error) => say(at("missing"), "error", failureText(error)));
+  }
+}
+
+/** Sees whether the event still takes place, and when and where. */
+async function lookAgain() {
+  if (event === null || event.cancelled || document.hidden || !grid.isLive) {
     return;
   }
-  at("on-sale").textContent = Date.parse(event.on_sale_at) > grid.serverNow() ? `On sale ${when(event.on_sale_at, event.time_zone)}` : "";
+  try {
+    event = /** @type {EventDescription} */ (await grid.get(`/v1/events/${eventId}?read=stale`));
+    await showEvent(event);
+  } catch {
+    // The next look may do better; the banner says where there is no connection.
+  }
+}
+
+async function readEvent() {
+  try {
+    event = /** @type {EventDescription} */ (await grid.get(`/v1/events/${eventId}`));
+  } catch (error) {
+    say(at("missing"), "error", codeOf(error) === "bad_request" ? t("This is not the address of an event.") : failureText(error));
+    at("sale-state").textContent = t("Not found");
+    return;
+  }
+  await showEvent(event);
+  if (event.cancelled) {
+    return;
+  }
+  at("on-sale").textContent = Date.parse(event.on_sale_at) > grid.serverNow() ? t("The sale begins: {time}", { time: when(event.on_sale_at, event.time_zone) }) : "";
   at("quantity").max = String(event.max_seats_per_buyer);
   basket.holdSeconds = event.hold_seconds;
   basket.seatsMax = event.max_seats_per_buyer;
@@ -306,6 +335,7 @@ startPage();
 const readingLabels = readLabels();
 // Whoever needs them says what is wrong.
 readingLabels.catch(() => {});
+at("seats").ariaRoleDescription = t("Seat map");
 showLegend();
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
   showLegend();
@@ -314,6 +344,8 @@ matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
 at("zoom-in").addEventListener("click", () => map.zoom(1.6));
 at("zoom-out").addEventListener("click", () => map.zoom(1 / 1.6));
 at("zoom-fit").addEventListener("click", () => map.fit());
+setInterval(lookAgain, LOOK_INTERVAL_MS);
+document.addEventListener("visibilitychange", lookAgain);
 void readEvent();
 void basket.load();
 grid.watchEvent(eventId, {

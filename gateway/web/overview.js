@@ -1,6 +1,7 @@
 /** What leads and managers see besides: all requests, who answers, and how the desk does. */
 /** @import { DeskNow, RequestLine } from "./calls.js" */
 /** @import { Here } from "./following.js" */
+import { locale, t } from "./language.js";
 import { at, failureText, grid, make, say, show } from "./page.js";
 import { KINDS } from "./about.js";
 import { STATUS } from "./answering.js";
@@ -16,7 +17,7 @@ import { briefly, lasting } from "./times.js";
 /** @typedef {{days: Day[], staff: Person[]}} Figures */
 /** @typedef {"all" | "people" | "figures" | "settings"} View */
 
-const [DAY, DATE] = [new Intl.DateTimeFormat(undefined, { day: "numeric" }), new Intl.DateTimeFormat(undefined, { month: "short", day: "numeric" })];
+const [DAY, DATE] = [new Intl.DateTimeFormat(locale, { day: "numeric" }), new Intl.DateTimeFormat(locale, { month: "short", day: "numeric" })];
 
 export class Overview {
   /** @param {Here} here @param {(user: string) => string} nameOf */
@@ -55,9 +56,10 @@ export class Overview {
     this.desk = now;
     this.running.take(now.settings);
     const people = now.staff.map(({ user }) => make("option", { value: user }, this.nameOf(user)));
-    if (at("by-person").textContent !== `anybody${people.map((one) => one.textContent).join("")}`) {
+    const options = [make("option", { value: "" }, t("anybody")), ...people];
+    if (at("by-person").textContent !== options.map((one) => one.textContent).join("")) {
       const chosen = at("by-person").value;
-      at("by-person").replaceChildren(make("option", { value: "" }, "anybody"), ...people);
+      at("by-person").replaceChildren(...options);
       at("by-person").value = chosen;
     }
     this._drawPeople();
@@ -87,9 +89,9 @@ export class Overview {
     const { request_id: id, number, about, status, assigned_to: owner, filed_at: filedAt } = request;
     return talkItem({
       href: `?request=${id}`,
-      subject: subject || `Request ${number}`,
+      subject: subject || t("Request {number}", { number: String(number) }),
       time: briefly(filedAt, grid.serverNow()),
-      about: [`${number}`, about ? KINDS[about.kind] : "", owner ? this.nameOf(owner) : "nobody has it"].filter(Boolean).join(" · "),
+      about: [`${number}`, about ? KINDS[about.kind] : "", owner ? this.nameOf(owner) : t("Nobody has it")].filter(Boolean).join(" · "),
       badge: STATUS[status],
     });
   }
@@ -105,23 +107,23 @@ export class Overview {
       const names = days.map(({ from }) => /** @type {[string, string]} */ ([DAY.format(new Date(from)), DATE.format(new Date(from))]));
       const spread = (/** @type {"first_answer_s" | "solution_s"} */ what) =>
         /** @type {import("./chart.js").Row[]} */ ([
-          { name: "Half within", kind: "first", values: days.map((day) => day[what]?.p50 ?? null) },
-          { name: "Nine of ten within", kind: "second", values: days.map((day) => day[what]?.p90 ?? null) },
+          { name: t("Half within"), kind: "first", values: days.map((day) => day[what]?.p50 ?? null) },
+          { name: t("Nine of ten within"), kind: "second", values: days.map((day) => day[what]?.p90 ?? null) },
         ]);
-      const count = (/** @type {number} */ value) => value.toLocaleString();
+      const count = (/** @type {number} */ value) => value.toLocaleString(locale);
       at("charts").replaceChildren(
         chart(
-          "Requests",
+          t("Requests"),
           names,
           [
-            { name: "Came", kind: "first", values: days.map((day) => day.filed) },
-            { name: "Answered", kind: "second", values: days.map((day) => day.answered) },
-            { name: "Solved", kind: "third", values: days.map((day) => day.solved) },
+            { name: t("Received"), kind: "first", values: days.map((day) => day.filed) },
+            { name: t("Answered"), kind: "second", values: days.map((day) => day.answered) },
+            { name: t("Solved"), kind: "third", values: days.map((day) => day.solved) },
           ],
           count,
         ),
-        chart("Time to the first answer", names, spread("first_answer_s"), lasting),
-        chart("Time to the solution", names, spread("solution_s"), lasting),
+        chart(t("Time to the first answer"), names, spread("first_answer_s"), lasting),
+        chart(t("Time to the solution"), names, spread("solution_s"), lasting),
       );
       at("charts").setAttribute("aria-busy", "false");
       say(at("problem"), "error", "");
@@ -131,12 +133,13 @@ export class Overview {
   }
 
   _drawPeople() {
-    const head = ["Who", "Open (load)", "Answered", "Solved", "First answer"].map((text) => make("th", { scope: "col" }, text));
+    const head = [t("Who"), t("Open (load)"), t("Answered"), t("Solved"), t("First answer")].map((text) => make("th", { scope: "col" }, text));
     const rows = (this.desk?.staff ?? []).map(({ user, role, is_present: isPresent, load, requests }) => {
       const { answered = 0, solved = 0, first_answer_s: answer } = this.people.get(user) ?? {};
-      const badge = make("span", { class: `badge ${isPresent ? "good live" : "muted"}` }, isPresent ? "there" : "away");
+      const badge = make("span", { class: `badge ${isPresent ? "good live" : "muted"}` }, isPresent ? t("there") : t("away"));
       const cells = [`${requests} (${load})`, String(answered), String(solved), answer ? lasting(answer.p50) : "–"];
-      return make("tr", {}, make("th", { scope: "row" }, `${this.nameOf(user)}${role === "lead" ? ", lead" : ""} `, badge), ...cells.map((cell) => make("td", {}, cell)));
+      const name = this.nameOf(user);
+      return make("tr", {}, make("th", { scope: "row" }, role === "lead" ? t("{name}, lead", { name }) : name, " ", badge), ...cells.map((cell) => make("td", {}, cell)));
     });
     at("people").replaceChildren(make("thead", {}, make("tr", {}, ...head)), make("tbody", {}, ...rows));
   }

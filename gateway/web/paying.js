@@ -1,6 +1,7 @@
 /** What pages that sell and show tickets and money have in common: seats' names, codes, one's number, the way to a payment page and back, and how money that goes back stands. */
 /** @import { Money, Order, Refund, RefundDetail, RefundStage } from "./calls.js" */
-import { digitsOf, minorOf, sum } from "./money.js";
+import { t } from "./language.js";
+import { digitsOf, minorOf, show as moneyText, sum } from "./money.js";
 import { announce, at, grid, make } from "./page.js";
 
 /** Codes by ticket, each asked for once: they never change. @type {Map<string, HTMLImageElement>} */
@@ -11,7 +12,7 @@ export function seatName(label) {
   const parts = label.split("-");
   const seat = parts.pop() ?? "";
   const row = parts.pop() ?? "";
-  return `${parts.join("-")}, row ${row}, seat ${seat}`;
+  return t("{section}, row {row}, seat {seat}", { section: parts.join("-"), row, seat });
 }
 
 /** What is scanned at the door. Without it the code's text is still there. @param {string} ticketId @param {string} seat as people say it @param {number} size */
@@ -20,7 +21,7 @@ export function codePicture(ticketId, seat, size) {
   if (known) {
     return known;
   }
-  const image = make("img", { alt: `QR code of your ticket for ${seat}`, width: size, height: size, hidden: true });
+  const image = make("img", { alt: t("QR code of your ticket for {seat}", { seat }), width: size, height: size, hidden: true });
   pictures.set(ticketId, image);
   grid.ticketPicture(ticketId).then(
     (picture) => {
@@ -49,8 +50,8 @@ export const isNumber = (text) => /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i
 export function offerNumber() {
   at("copy").addEventListener("click", async () => {
     await navigator.clipboard.writeText(at("number").textContent ?? "");
-    announce("Copied.");
-    at("copy").textContent = "Copied";
+    announce(t("Copied."));
+    at("copy").textContent = t("Copied");
   });
 }
 
@@ -65,25 +66,38 @@ export function shortOf({ total, tickets = [], refunds = [] }) {
   return kept > 0 ? "part" : "all";
 }
 
-/** What is said of a refund by its stage, and where more is known by stage and detail. @typedef {Record<RefundStage, string> & Partial<Record<`${RefundStage} ${RefundDetail}`, string>>} RefundWords */
+/**
+ * What is said of a refund by its stage, and where more is known by stage and detail.
+ * @template [Words=string]
+ * @typedef {Record<RefundStage, Words> & Partial<Record<`${RefundStage} ${RefundDetail}`, Words>>} RefundWords
+ */
 
-/** How a refund stands. @param {RefundWords} words @param {Pick<Refund, "stage" | "detail">} refund */
+/**
+ * How a refund stands.
+ * @template Words
+ * @param {RefundWords<Words>} words
+ * @param {Pick<Refund, "stage" | "detail">} refund
+ * @returns {Words}
+ */
 export function wordsFor(words, { stage, detail }) {
   return (detail && words[`${stage} ${detail}`]) || words[stage];
 }
 
-/** What follows a sum that goes back, for people of the house. @type {RefundWords} */
-export const REFUNDS = {
-  under_way: "on its way back",
-  "under_way with_bank": "on its way back, with the buyer's bank",
-  "under_way no_funds": "waits: you have too little money at the payment provider",
-  "under_way to_wallet": "on its way into the buyer's wallet",
-  "under_way disputed": "waits until the buyer's bank has decided",
-  sent: "sent back",
-  "sent to_wallet": "sent back into the buyer's wallet",
-  "sent elsewhere": "sent back at the payment provider's page",
-  "sent disputed": "taken back by the buyer's bank",
-  "sent by_hand": "settled by other means",
-  failed: "could not be sent back",
-  "failed came_back": "came back from the buyer's bank",
+/** @type {RefundWords<(money: string) => string>} */
+const REFUNDS = {
+  under_way: (money) => t("{money} on its way back", { money }),
+  "under_way with_bank": (money) => t("{money} on its way back, with the buyer's bank", { money }),
+  "under_way no_funds": (money) => t("{money} waits: you have too little money at the payment provider", { money }),
+  "under_way to_wallet": (money) => t("{money} on its way into the buyer's wallet", { money }),
+  "under_way disputed": (money) => t("{money} waits until the buyer's bank has decided", { money }),
+  sent: (money) => t("{money} sent back", { money }),
+  "sent to_wallet": (money) => t("{money} sent back into the buyer's wallet", { money }),
+  "sent elsewhere": (money) => t("{money} sent back at the payment provider's page", { money }),
+  "sent disputed": (money) => t("{money} taken back by the buyer's bank", { money }),
+  "sent by_hand": (money) => t("{money} settled by other means", { money }),
+  failed: (money) => t("{money} could not be sent back", { money }),
+  "failed came_back": (money) => t("{money} came back from the buyer's bank", { money }),
 };
+
+/** A sum that goes back and how it stands, for people of the house. @param {Pick<Refund, "money" | "stage" | "detail">} refund */
+export const refundText = (refund) => wordsFor(REFUNDS, refund)(moneyText(refund.money));

@@ -3,6 +3,7 @@
  * later, and whoever only loads it anew stays.
  */
 /** @import { Here } from "./following.js" */
+import { t } from "./language.js";
 import { at, failureText, grid, make, say, show } from "./page.js";
 import { device, store, stored } from "./storage.js";
 
@@ -48,7 +49,7 @@ export class Presence {
   async _set(isThere) {
     this.isThere = isThere;
     at("be-there").setAttribute("aria-pressed", String(isThere));
-    at("be-there").replaceChildren(make("span", { class: `badge ${isThere ? "good live" : "muted"}` }, isThere ? "You are there" : "You are away"));
+    at("be-there").replaceChildren(make("span", { class: `badge ${isThere ? "good live" : "muted"}` }, isThere ? t("You are there") : t("You are away")));
     show(at("away"), !isThere);
     await this._tell(isThere ? FOR_S : 0);
   }

@@ -6,6 +6,7 @@
  * listen at once, a new position once a minute.
  */
 /** @import { EventEvents, QueuePlace, QueueState, WaitingRoom as Room } from "./spacegrid.js" */
+import { locale, t } from "./language.js";
 import { checkDraw } from "./draw.js";
 import { isKnown } from "./identity.js";
 import { announce, answerOf, at, codeOf, Countdown, duration, failureText, grid, say, show, spokenDuration } from "./page.js";
@@ -23,20 +24,19 @@ const ALIVE = new Set(["gathering", "sealed", "waiting", "paused", "sold_out", "
 /** @type {Set<QueueState | undefined>} */
 const IN_LINE = new Set(["waiting", "paused"]);
 
-/** A span of time as people say it: "10 minutes". @param {number} seconds */
-function span(seconds) {
-  return seconds < 120 ? `${seconds} seconds` : `${Math.round(seconds / 60)} minutes`;
-}
+/** @param {number} count @param {"minute" | "hour"} unit */
+const inUnits = (count, unit) => count.toLocaleString(locale, { style: "unit", unit });
+
+/** @param {Room} room */
+const passText = (room) => t("Whoever is let in has {time} to choose seats.", { time: spokenDuration(room.pass_seconds * 1_000) });
 
 /** An estimate, no more exact than it is. @param {number} seconds */
 function about(seconds) {
   if (seconds < 60) {
-    return "under 1 min";
+    return t("under 1 min");
   }
-  return seconds < 5_400 ? `${Math.ceil(seconds / 60)} min` : `${Math.round(seconds / 3_600)} h`;
+  return seconds < 5_400 ? inUnits(Math.ceil(seconds / 60), "minute") : inUnits(Math.round(seconds / 3_600), "hour");
 }
-
-const people = (/** @type {number} */ count) => (count === 1 ? "1 person" : `${count.toLocaleString()} people`);
 
 /** @typedef {[kind: "info" | "good" | "bad", text: string, note: string]} Words */
 
@@ -47,18 +47,18 @@ const people = (/** @type {number} */ count) => (count === 1 ? "1 person" : `${c
 const STATES = {
   gathering: (room) => [
     "info",
-    `You are early. Everybody who is here at ${moment(room.opens_at, grid.serverNow())} takes part in a fair draw.`,
-    `Coming earlier gives no better place. Yours is kept if this page closes, but be back in time: whoever is let in has ${span(room.pass_seconds)} to choose seats.`,
+    t("You are early. Everybody who is here at {time} takes part in a fair draw.", { time: moment(room.opens_at, grid.serverNow()) }),
+    `${t("Coming earlier gives no better place. Yours is kept if this page closes, but be back in time.")} ${passText(room)}`,
   ],
-  sealed: () => ["info", "The list is closed. The draw follows as soon as the organiser reveals its secret.", "Your place is kept."],
-  waiting: (room) => ["info", "You are in line.", `Your place is kept if you reload or close this page. Whoever is let in has ${span(room.pass_seconds)} to choose seats.`],
-  paused: () => ["info", "Paused: nobody is let in just now. You keep your place.", "It goes on by itself; there is no need to reload."],
-  sold_out: () => ["bad", "Sold out. There is nothing left to wait for.", ""],
-  admitted: () => ["good", "✓ It is your turn. Choose your seats now.", "Hold them before your pass runs out. You can still pay for held seats after that."],
-  bought: () => ["good", "✓ You have your tickets. Your pass has served.", "For more seats, join again at the end of the line."],
-  expired: () => ["bad", "✕ Your pass ran out, and somebody else was let in.", "You can join again, at the end of the line."],
-  left: () => ["info", "You left the waiting room.", "You can join again, at the end of the line."],
-  given_back: () => ["info", "You gave your pass back.", "You can join again, at the end of the line."],
+  sealed: () => ["info", t("The list is closed. The draw follows as soon as the organiser reveals its secret."), t("Your place is kept.")],
+  waiting: (room) => ["info", t("You are in line."), `${t("Your place is kept if you reload or close this page.")} ${passText(room)}`],
+  paused: () => ["info", t("Paused: nobody is let in just now. You keep your place."), t("It continues by itself; there is no need to reload.")],
+  sold_out: () => ["bad", t("Sold out. There is nothing left to wait for."), ""],
+  admitted: () => ["good", t("✓ It is your turn. Choose your seats now."), t("Hold them before your pass runs out. You can still pay for held seats after that.")],
+  bought: () => ["good", t("✓ You have your tickets. Your pass has served."), t("For more seats, join again at the end of the line.")],
+  expired: () => ["bad", t("✕ Your pass ran out, and somebody else was let in."), t("You can join again, at the end of the line.")],
+  left: () => ["info", t("You left the waiting room."), t("You can join again, at the end of the line.")],
+  given_back: () => ["info", t("You returned your pass."), t("You can join again, at the end of the line.")],
 };
 
 /** What the room is to somebody who has not joined. @param {Room} room @returns {Words} */
@@ -67,11 +67,12 @@ function fromOutside(room) {
     return STATES.sold_out(room);
   }
   if (room.phase === "gathering") {
-    const joined = room.entries > 0 ? ` ${people(room.entries)} joined so far.` : "";
-    return ["info", `Everybody who has joined by ${moment(room.opens_at, grid.serverNow())} takes part in a fair draw.`, `Joining earlier gives no better place.${joined}`];
+    const joined = room.entries > 0 ? t("{count} people have joined so far.", { count: room.entries }) : "";
+    const time = moment(room.opens_at, grid.serverNow());
+    return ["info", t("Everybody who has joined by {time} takes part in a fair draw.", { time }), `${t("Joining earlier gives no better place.")} ${joined}`];
   }
-  const waiting = room.waiting > 0 ? `${people(room.waiting)} in line.` : "Nobody is in line.";
-  return ["info", "Seats are sold in turn. Join to get your place in line.", room.paused ? `${waiting} Paused just now: nobody is let in.` : waiting];
+  const waiting = room.waiting > 0 ? t("{count} people are in line.", { count: room.waiting }) : t("Nobody is in line.");
+  return ["info", t("Seats are sold in turn. Join to get your place in line."), room.paused ? `${waiting} ${t("Paused just now: nobody is let in.")}` : waiting];
 }
 
 export class WaitingRoom {
@@ -84,9 +85,16 @@ export class WaitingRoom {
     /** The visitor's. @type {QueuePlace | null} */
     this.place = null;
     this.spokenAt = -Infinity;
-    const speak = (/** @type {string} */ what) => (/** @type {number} */ leftMs) => announce(`${spokenDuration(leftMs)} ${what}`);
-    this.opening = new Countdown({ tick: (leftMs) => this.showOpening(leftMs), speak: speak("until the draw"), marksS: [300, 60] });
-    this.pass = new Countdown({ tick: (leftMs) => this.showPass(leftMs), speak: speak("left to hold your seats"), marksS: [120, 60, 30] });
+    this.opening = new Countdown({
+      tick: (leftMs) => this.showOpening(leftMs),
+      speak: (leftMs) => announce(t("{time} until the draw", { time: spokenDuration(leftMs) })),
+      marksS: [300, 60],
+    });
+    this.pass = new Countdown({
+      tick: (leftMs) => this.showPass(leftMs),
+      speak: (leftMs) => announce(t("{time} left to hold your seats", { time: spokenDuration(leftMs) })),
+      marksS: [120, 60, 30],
+    });
     at("queue-join").addEventListener("click", () => this.join());
     at("queue-leave").addEventListener("click", async () => (await answerOf(at("leave-dialog"))) === "leave" && this.leave());
     at("draw-check").addEventListener("click", () => this.check());
@@ -114,7 +122,7 @@ export class WaitingRoom {
   /** What a tab in the background should tell. */
   get titleMark() {
     const { state, ahead } = this.place ?? {};
-    return state === "admitted" ? "Your turn! " : IN_LINE.has(state) && ahead !== undefined ? `(${ahead} ahead) ` : "";
+    return state === "admitted" ? t("Your turn!") : IN_LINE.has(state) && ahead !== undefined ? t("({number} ahead)", { number: ahead.toLocaleString(locale) }) : "";
   }
 
   /** How the room and the visitor's place stand, also after a reload or a cut. */
@@ -223,9 +231,9 @@ export class WaitingRoom {
     show(at("pass"), place?.state === "admitted");
     this.showPosition();
     show(at("queue-join"), !this.isAlive && room.unsold > 0);
-    at("queue-join").textContent = place ? "Join again" : "Join the waiting room";
+    at("queue-join").textContent = place ? t("Join again") : t("Join the waiting room");
     show(at("queue-leave"), this.isAlive && place?.state !== "sold_out");
-    at("queue-leave").textContent = place?.state === "admitted" ? "Give my pass back" : "Leave the line";
+    at("queue-leave").textContent = place?.state === "admitted" ? t("Return my pass") : t("Leave the line");
     this.showProof(room);
     this.onChange();
   }
@@ -237,17 +245,18 @@ export class WaitingRoom {
     if (!isKnown) {
       return;
     }
-    at("position").textContent = position.toLocaleString();
-    at("ahead").textContent = ahead.toLocaleString();
+    at("position").textContent = position.toLocaleString(locale);
+    at("ahead").textContent = ahead.toLocaleString(locale);
     show(at("estimate-part"), estimate !== undefined);
     at("estimate").textContent = estimate === undefined ? "" : about(estimate);
-    const why = state === "paused" ? "" : "How long it takes cannot be said just now: there may be fewer seats left than people ahead of you.";
+    const why = state === "paused" ? "" : t("How long it takes cannot be said just now: there may be fewer seats left than people ahead of you.");
     at("estimate-note").textContent = estimate === undefined ? why : "";
     const first = Math.max(this.firstAhead(ahead), 1);
     at("queue-progress").value = 1 - ahead / first;
     if (performance.now() - this.spokenAt > SPEAK_INTERVAL_MS) {
       this.spokenAt = performance.now();
-      announce(`${people(ahead)} ahead of you${estimate === undefined ? "" : `, ${about(estimate)}`}`);
+      const wait = estimate === undefined ? "" : t("Expected wait: {time}", { time: about(estimate) });
+      announce(`${t("{count} people are ahead of you.", { count: ahead })} ${wait}`);
     }
   }
 
@@ -261,7 +270,7 @@ export class WaitingRoom {
 
   /** @param {number} leftMs */
   showOpening(leftMs) {
-    at("opening").textContent = leftMs > 0 ? duration(leftMs) : "now";
+    at("opening").textContent = leftMs > 0 ? duration(leftMs) : t("now");
   }
 
   /** @param {number} leftMs */
@@ -300,8 +309,8 @@ export class WaitingRoom {
     at("secret").textContent = room.secret ?? "";
     at("seed").textContent = room.seed ?? "";
     show(at("draw-check"), isDrawn);
-    const afterwards = this.sealBefore ? "The seal is the one that this browser saw before the draw." : "This browser did not see the seal before the draw.";
-    at("proof-note").textContent = isDrawn ? afterwards : "This browser remembers the seal. After the draw you can check here that it was kept.";
+    const afterwards = this.sealBefore ? t("The seal is the one that this browser saw before the draw.") : t("This browser did not see the seal before the draw.");
+    at("proof-note").textContent = isDrawn ? afterwards : t("This browser remembers the seal. After the draw you can check here that it was kept.");
     const path = `/v1/events/${this.eventId}/waiting-room`;
     at("draw-link").href = path;
     at("order-link").href = `${path}/order?limit=1000`;
@@ -312,15 +321,19 @@ export class WaitingRoom {
   async check() {
     const [button, result] = [at("draw-check"), at("draw-result")];
     button.disabled = true;
-    say(result, "info", "Checking…");
+    say(result, "info", t("Checking…"));
     try {
       const { people: count, wrong } = await checkDraw(this.eventId, {
         commitment: this.seal,
         own: this.listed,
-        onProgress: (count) => say(result, "info", `Checking ${people(count)}…`),
+        onProgress: (count) => say(result, "info", t("Checking {count} people…", { count })),
       });
-      const whole = `the order of ${people(count)} is the one that the sealed secret gives${this.listed ? ", and you are among them" : ""}.`;
-      wrong.length === 0 ? say(result, "good", `✓ The draw was fair: ${whole}`) : say(result, "error", `✕ This draw is not to be trusted: ${wrong.join("; ")}.`);
+      if (wrong.length > 0) {
+        say(result, "error", [t("✕ This draw is not to be trusted."), ...wrong].join(" "));
+      } else {
+        const fair = t("✓ The draw was fair: the order of {count} people is the one that the sealed secret gives.", { count });
+        say(result, "good", this.listed ? `${fair} ${t("You are among them.")}` : fair);
+      }
     } catch (error) {
       say(result, "error", failureText(error));
     } finally {

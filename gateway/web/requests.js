@@ -2,7 +2,8 @@
 /** @import { About, Own, OwnRequest, OwnRequestChanged, RequestStatus } from "./calls.js" */
 /** @import { Talk } from "./talks.js" */
 /** @import { Of, Said } from "./thread.js" */
-import { announce, answerOf, at, failureText, grid, say, show, startPage, watchOwn } from "./page.js";
+import { t } from "./language.js";
+import { announce, answerOf, at, failureText, grid, houseName, say, show, startPage, watchOwn } from "./page.js";
 import { aboutOf, aboutText, isOver, ownAddress } from "./about.js";
 import { Asking } from "./asking.js";
 import { Chat } from "./chat.js";
@@ -26,18 +27,18 @@ const READERS = 4;
 
 /** @type {Record<RequestStatus, [kind: string, text: string]>} */
 const STATUS = {
-  new: ["", "Sent"],
-  open: ["", "We are on it"],
-  waiting: ["bad", "Waits for you"],
-  solved: ["good", "Solved"],
-  closed: ["muted", "Over"],
-  cancelled: ["muted", "Settled"],
+  new: ["", t("Sent")],
+  open: ["", t("We are on it")],
+  waiting: ["bad", t("Waits for you")],
+  solved: ["good", t("Solved")],
+  closed: ["muted", t("Over")],
+  cancelled: ["muted", t("Settled")],
 };
 /** What follows from it for whoever would write. @type {Partial<Record<RequestStatus, string>>} */
 const ENDINGS = {
-  solved: "We think that this is solved. If it is not, write: then it is open again.",
-  closed: "This request is over.",
-  cancelled: "You needed no answer any more.",
+  solved: t("We think that this is solved. If it is not, write: then it is open again."),
+  closed: t("This request is over."),
+  cancelled: t("You needed no answer any more."),
 };
 
 /** @typedef {{request: OwnRequest, subject: string | null, messages: Said[]}} Kept */
@@ -67,7 +68,7 @@ const outbox = new Outbox(`${TEXTS}unsent`, device, threadOf, ({ request_id: id 
     chat.draw();
   }
 });
-const chat = new Chat({ side: "client", outbox, nameOf: (message) => (message.from === "client" ? "" : (message.name ?? "Spacegrid")) });
+const chat = new Chat({ side: "client", outbox, nameOf: (message) => (message.from === "client" ? "" : (message.name ?? houseName)) });
 const asking = new Asking(outbox, (request) => {
   requests.set(request.request_id, request);
   go(`/requests?request=${request.request_id}`, true);
@@ -89,12 +90,13 @@ function talkOf(request) {
   const { request_id: id, number, status, unread, written_at: writtenAt } = request;
   const { subject, messages } = threadOf(request);
   const last = messages.at(-1);
+  const text = last?.text.slice(0, 200) ?? "";
   return {
     href: `/requests?request=${id}`,
     isOpen: id === chosen,
-    subject: subject || `Request ${number}`,
+    subject: subject || t("Request {number}", { number: String(number) }),
     time: briefly(writtenAt, grid.serverNow()),
-    about: last ? `${last.from === "client" ? "You: " : ""}${last.text.slice(0, 200)}` : "",
+    about: last?.from === "client" ? t("You: {text}", { text }) : text,
     unread,
     badge: STATUS[status],
   };
@@ -106,7 +108,7 @@ function draw() {
   at("requests").setAttribute("aria-busy", String(!isRead));
   show(at("more"), all.length > shownMax);
   show(at("nothing"), isRead && all.length === 0);
-  at("as-of").textContent = asOf === null ? "" : `As it stood: ${momentHere(asOf, grid.serverNow())}`;
+  at("as-of").textContent = asOf === null ? "" : t("As it stood: {time}", { time: momentHere(asOf, grid.serverNow()) });
   show(at("as-of"), asOf !== null && all.length > 0);
   drawChosen();
 }
@@ -118,12 +120,12 @@ function drawChosen() {
   }
   const thread = threadOf(request);
   const [kind, text] = STATUS[request.status];
-  at("subject").textContent = thread.subject === null ? "…" : thread.subject || `Request ${request.number}`;
+  at("subject").textContent = thread.subject === null ? "…" : thread.subject || t("Request {number}", { number: String(request.number) });
   at("request-status").className = `badge ${kind}`;
   at("request-status").textContent = text;
   show(at("cancel"), !isOver(request.status) && request.status !== "solved");
   show(at("writing"), !isOver(request.status));
-  const ending = thread.subject === "" ? "What was said here is no longer kept." : (ENDINGS[request.status] ?? "");
+  const ending = thread.subject === "" ? t("What was said here is no longer kept.") : (ENDINGS[request.status] ?? "");
   at("ending").textContent = ending;
   show(at("ending"), ending !== "");
   show(at("again"), isOver(request.status));
@@ -270,7 +272,7 @@ function take(request) {
   const before = requests.get(request.request_id);
   requests.set(request.request_id, request);
   if (request.unread > (before?.unread ?? 0)) {
-    announce(request.request_id === chosen ? "A new answer." : "A new answer in another request.");
+    announce(request.request_id === chosen ? t("A new answer.") : t("A new answer in another request."));
   }
   draw();
   void readNews();

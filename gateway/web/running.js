@@ -1,6 +1,7 @@
 /** How a desk is run: its staff, times and weights, and the systems that are told of its requests. */
 /** @import { DeskSettings, DeskSignals, ReceiverNow, SignalKind, SignalNow, Staff } from "./calls.js" */
 /** @import { Here } from "./following.js" */
+import { t } from "./language.js";
 import { at, failureText, grid, make, say, sayForNow } from "./page.js";
 import { KINDS } from "./about.js";
 import { isNumber } from "./paying.js";
@@ -9,7 +10,12 @@ import { momentHere } from "./times.js";
 /** Signals of each system that are shown. */
 const SIGNALS_SHOWN_MAX = 10;
 /** @type {Record<SignalKind, string>} */
-const SIGNALS = { "request.solved": "solved", "request.closed": "closed", "request.cancelled": "settled by the client", "request.reopened": "opened again" };
+const SIGNALS = {
+  "request.solved": t("A request was solved"),
+  "request.closed": t("A request was closed"),
+  "request.cancelled": t("A request was settled by the client"),
+  "request.reopened": t("A request was opened again"),
+};
 
 export class Running {
   /** @param {Here} here @param {(user: string) => string} nameOf */
@@ -53,7 +59,7 @@ export class Running {
   _drawStaff() {
     const items = this.staff.map((one) => {
       const name = this.nameOf(one.user);
-      const role = make("select", { id: `role-${one.user}`, "aria-label": `${name}: role` }, make("option", { value: "agent" }, "answers"), make("option", { value: "lead" }, "leads"));
+      const role = make("select", { id: `role-${one.user}`, "aria-label": t("{name}: role", { name }) }, make("option", { value: "agent" }, t("answers requests")), make("option", { value: "lead" }, t("leads the desk")));
       role.value = one.role;
       role.addEventListener("change", () => (one.role = /** @type {Staff["role"]} */ (role.value)));
       const remove = () => {
@@ -61,7 +67,7 @@ export class Running {
         this._drawStaff();
         at("new-staff").focus();
       };
-      return make("li", { class: "row" }, make("label", { class: "who", for: role.id }, name), role, make("button", { type: "button", "aria-label": `Take ${name} off the staff`, class: "quiet", click: remove }, "✕"));
+      return make("li", { class: "row" }, make("label", { class: "who", for: role.id }, name), role, make("button", { type: "button", "aria-label": t("Take {name} off the staff", { name }), class: "quiet", click: remove }, "✕"));
     });
     at("staff").replaceChildren(...items);
   }
@@ -69,13 +75,13 @@ export class Running {
   _add() {
     const user = at("new-staff").value.trim().toLowerCase();
     if (!isNumber(user) || this.staff.some((one) => one.user === user)) {
-      say(at("set-said"), "error", isNumber(user) ? "They are in the list already." : "Write somebody's number, as it stands on their page of wallets.");
+      say(at("set-said"), "error", isNumber(user) ? t("They are in the list already.") : t("Write somebody's number, as it stands on their page of wallets."));
       at("new-staff").focus();
       return;
     }
     this.staff.push({ user, role: "agent" });
     at("new-staff").value = "";
-    say(at("set-said"), "info", "Save, and they answer here.");
+    say(at("set-said"), "info", t("Save, and they answer here."));
     this._drawStaff();
   }
 
@@ -84,7 +90,7 @@ export class Running {
     const settings = { name: at("called-desk").value.trim(), answer_within_minutes: Number(at("answer-within").value), close_after_hours: Number(at("close-after").value) };
     try {
       await grid.call("set_desk", { ...this.here, ...settings, staff: this.staff, weights });
-      sayForNow(at("set-said"), "good", "Saved.");
+      sayForNow(at("set-said"), "good", t("Saved."));
     } catch (error) {
       say(at("set-said"), "error", failureText(error));
     }
@@ -106,18 +112,18 @@ export class Running {
     const field = (/** @type {string} */ label, /** @type {string} */ name, /** @type {string} */ value, /** @type {string} */ type) =>
       make("label", { class: "grow" }, label, make("input", { name, type, value, autocomplete: "off", spellcheck: "false" }));
     const item = make("li", { class: "stack receiver" });
-    const remove = make("button", { type: "button", click: () => item.remove() }, "Remove");
+    const remove = make("button", { type: "button", click: () => item.remove() }, t("Remove"));
     const signals = (receiver?.signals ?? []).slice(0, SIGNALS_SHOWN_MAX).map((signal) => this._signalItem(/** @type {ReceiverNow} */ (receiver), signal));
     item.append(
-      make("div", { class: "row wrap" }, field("Name", "name", receiver?.name ?? "", "text"), field("Address", "url", receiver?.url ?? "", "url"), remove),
-      signals.length > 0 ? make("ol", { class: "signals" }, ...signals) : make("p", { class: "hint" }, receiver ? "It was told nothing yet." : ""),
+      make("div", { class: "row wrap" }, field(t("Name"), "name", receiver?.name ?? "", "text"), field(t("Web address"), "url", receiver?.url ?? "", "url"), remove),
+      signals.length > 0 ? make("ol", { class: "signals" }, ...signals) : make("p", { class: "hint" }, receiver ? t("It was told nothing yet.") : ""),
     );
     return item;
   }
 
   /** @param {ReceiverNow} receiver @param {SignalNow} signal */
   _signalItem({ receiver }, { number, at: time, kind, stage, status, reason }) {
-    const stages = { waiting: ["", "on its way"], taken: ["good", "taken"], given_up: ["bad", "not taken"] };
+    const stages = { waiting: ["", t("on its way")], taken: ["good", t("taken")], given_up: ["bad", t("not taken")] };
     const [badge, text] = stages[stage];
     const again = async () => {
       try {
@@ -127,13 +133,17 @@ export class Running {
         say(at("receivers-said"), "error", failureText(error));
       }
     };
-    const why = stage === "taken" ? "" : (reason ?? (status ? `it answers ${status}` : ""));
+    const answer = status ? t("it answers {status}", { status: String(status) }) : "";
+    // For whoever looks after the other system, as the network has said it.
+    const why = stage === "taken" ? "" : reason ? make("code", { lang: "en", translate: "no" }, reason) : answer;
     return make(
       "li",
       {},
       make("span", { class: `badge ${badge}` }, text),
-      ` ${number} · A request was ${SIGNALS[kind]} · ${momentHere(time, grid.serverNow())}${why ? ` · ${why}` : ""} `,
-      stage === "given_up" ? make("button", { type: "button", click: () => void again() }, "Send again") : null,
+      ` ${number} · ${SIGNALS[kind]} · ${momentHere(time, grid.serverNow())}${why ? " · " : ""}`,
+      why,
+      " ",
+      stage === "given_up" ? make("button", { type: "button", click: () => void again() }, t("Send again")) : null,
     );
   }
 
@@ -145,7 +155,7 @@ export class Running {
     try {
       // Only managers may, and their role is told with each request of its own.
       await grid.post("/v1/desk/receivers", { ...this.here, receivers: receivers.filter(({ name, url }) => name || url) });
-      sayForNow(at("receivers-said"), "good", "Saved.");
+      sayForNow(at("receivers-said"), "good", t("Saved."));
       await this.read();
     } catch (error) {
       say(at("receivers-said"), "error", failureText(error));

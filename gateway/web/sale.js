@@ -2,40 +2,47 @@
 /** @import { DisputeState, EventOrders, Order, Refund, ReturnStep, SaleRules, Stage } from "./calls.js" */
 /** @import { RefundWords } from "./paying.js" */
 /** @import { EventDescription } from "./spacegrid.js" */
+import { locale, t } from "./language.js";
 import { answerOf, at, failureText, grid, idInAddress, make, say, sayForNow, show, startPage } from "./page.js";
 import { actAs } from "./identity.js";
 import { show as money } from "./money.js";
-import { REFUNDS, seatName, shortOf, wordsFor } from "./paying.js";
+import { refundText, seatName, shortOf, wordsFor } from "./paying.js";
 import { forField, fromField, moment, when } from "./times.js";
 
 const LOOK_PERIOD_MS = 5_000;
 /** @type {Record<Stage, string>} */
 const STAGES = {
-  opening: "being prepared",
-  open: "not paid yet",
-  promised: "with the buyer's bank",
-  paid: "paid",
-  declined: "declined",
-  lapsed: "not paid",
-  too_late: "paid too late",
+  opening: t("being prepared"),
+  open: t("not paid yet"),
+  promised: t("with the buyer's bank"),
+  paid: t("paid"),
+  declined: t("declined"),
+  lapsed: t("not paid"),
+  too_late: t("paid too late"),
 };
 /** What somebody can do about it. @type {RefundWords} */
 const REMEDIES = {
-  under_way: "It takes unusually long. The payment provider's page says how it stands.",
-  "under_way with_bank": "Banks may take days. Nothing is left to do here.",
-  "under_way no_funds": "Pay money in there. It is tried again every hour by itself.",
-  "under_way disputed": "It is sent by itself if the bank leaves the money with you.",
+  under_way: t("It takes unusually long. The payment provider's page says how it stands."),
+  "under_way with_bank": t("Banks may take days. Nothing is left to do here."),
+  "under_way no_funds": t("Pay money in there. It is tried again every hour by itself."),
+  "under_way disputed": t("It is sent by itself if the bank leaves the money with you."),
   sent: "",
-  failed: "The payment provider refuses it, and its page says why. Send it again, or give the buyer the money by other means.",
-  "failed came_back": "The buyer's card or account may be closed. Ask them where the money is to go, and settle it by other means.",
+  failed: t("The payment provider refuses it, and its page says why. Send it again, or give the buyer the money by other means."),
+  "failed came_back": t("The buyer's card or account may be closed. Ask them where the money is to go, and settle it by other means."),
 };
-/** What becomes of a payment that the buyer's bank was asked to take back. @type {Record<DisputeState, string>} */
-const DISPUTES = { open: "disputed: the buyer's bank decides", won: "was disputed, and is yours", lost: "was disputed, and taken back by the buyer's bank" };
-const DISPUTE_REMEDY = "Answer at the payment provider's page before its time is up. Until the bank has decided, no door takes these tickets.";
+/** What becomes of a payment that the buyer's bank was asked to take back. @type {Record<DisputeState, (money: string) => string>} */
+const DISPUTES = {
+  open: (money) => t("{money} disputed: the buyer's bank decides", { money }),
+  won: (money) => t("{money} was disputed, and is yours", { money }),
+  lost: (money) => t("{money} was disputed, and taken back by the buyer's bank", { money }),
+};
+const DISPUTE_REMEDY = t("Answer at the payment provider's page before its time is up. Until the bank has decided, no door takes these tickets.");
 
 const eventId = idInAddress();
 /** Where older orders begin. @type {number | undefined} */
 let next;
+/** Older orders that are being read stay where they are; all else on the page goes on. */
+let isReadingOlder = false;
 /** The event as the page has it. @type {EventDescription | null} */
 let shown = null;
 /** What lists were made of: one that is the same stays, with whatever has the focus in it. @type {Map<Element, string>} */
@@ -43,9 +50,9 @@ const drawn = new Map();
 
 /** @param {Order} order @param {HTMLElement[]} more */
 function row({ order_id, seats, total, stage, ordered_at, from_wallet, refunds = [], disputes = [] }, ...more) {
-  const wallet = from_wallet ? `${money(from_wallet)} of it from the buyer's wallet` : "";
-  const back = refunds.map((refund) => `${money(refund.money)} ${wordsFor(REFUNDS, refund)}`);
-  const disputed = disputes.map((dispute) => `${money(dispute.money)} ${DISPUTES[dispute.state]}`);
+  const wallet = from_wallet ? t("{money} of it from the buyer's wallet", { money: money(from_wallet) }) : "";
+  const back = refunds.map(refundText);
+  const disputed = disputes.map((dispute) => DISPUTES[dispute.state](money(dispute.money)));
   const notes = [STAGES[stage], moment(ordered_at, grid.serverNow()), wallet, ...back, ...disputed, order_id.slice(0, 8)];
   return make(
     "li",
@@ -82,41 +89,41 @@ async function carryOut(deed, text) {
 
 /** Has money that was given by other means no longer sent, once that is sure. @param {string} orderId @param {Refund} refund */
 async function settle(orderId, { refund_id, money: sum }) {
-  at("settle-text").textContent = `The buyer has got ${money(sum)} from you, such as in cash or by a transfer of your own. It is not sent any more, and the buyer reads that they have it.`;
+  at("settle-text").textContent = t("The buyer has got {money} from you, such as in cash or by a transfer of your own. It is not sent any more, and the buyer reads that they have it.", { money: money(sum) });
   if ((await answerOf(at("settle-dialog"))) === "yes") {
-    await carryOut(() => grid.post("/v1/sales/settle-refund", { event_id: eventId, order_id: orderId, refund_id }), `${money(sum)} are settled.`);
+    await carryOut(() => grid.post("/v1/sales/settle-refund", { event_id: eventId, order_id: orderId, refund_id }), t("Settled: {money}.", { money: money(sum) }));
   }
 }
 
 /** Takes back tickets whose money went back without them, once that is sure. @param {string} orderId */
 async function end(orderId) {
   if ((await answerOf(at("end-dialog"))) === "yes") {
-    await carryOut(() => grid.post("/v1/orders/give-back", { event_id: eventId, order_id: orderId }), "The seats are free again.");
+    await carryOut(() => grid.post("/v1/orders/give-back", { event_id: eventId, order_id: orderId }), t("The seats are free again."));
   }
 }
 
 /** An order with what is wrong with its money, and what can be done. @param {Order} order */
 function needingRow(order) {
   const { order_id, refunds = [], disputes = [] } = order;
-  const retry = () => carryOut(() => grid.post("/v1/sales/retry-refunds", { event_id: eventId, order_id }), "It is being sent again.");
+  const retry = () => carryOut(() => grid.post("/v1/sales/retry-refunds", { event_id: eventId, order_id }), t("It is being sent again."));
   const open = disputes.filter((dispute) => dispute.state === "open");
   const failed = refunds.filter((refund) => refund.stage === "failed");
   const over = { ...order, refunds: refunds.filter((refund) => refund.stage === "sent"), disputes: disputes.filter((dispute) => dispute.state !== "open") };
   const reasons = [
-    ...open.map((dispute) => `${money(dispute.money)} ${DISPUTES.open}. ${DISPUTE_REMEDY}`),
-    ...refunds.filter((refund) => refund.stage !== "sent").map((refund) => `${money(refund.money)} ${wordsFor(REFUNDS, refund)}. ${wordsFor(REMEDIES, refund)}`),
+    ...open.map((dispute) => `${DISPUTES.open(money(dispute.money))}. ${DISPUTE_REMEDY}`),
+    ...refunds.filter((refund) => refund.stage !== "sent").map((refund) => `${refundText(refund)}. ${wordsFor(REMEDIES, refund)}`),
   ];
   const short = shortOf(order);
   if (short) {
-    reasons.push(`More money went back than for the tickets that were given back. ${short === "all" ? "No door takes the others." : "The others are still good."}`);
+    reasons.push(`${t("More money went back than for the tickets that were returned.")} ${short === "all" ? t("No door takes the others.") : t("The others are still good.")}`);
   }
   const settled = failed.map((refund) => {
-    const text = failed.length > 1 ? `${money(refund.money)}: settled by other means` : "Settled by other means";
+    const text = failed.length > 1 ? t("{money} settled by other means", { money: money(refund.money) }) : t("Settled by other means");
     return make("button", { type: "button", click: () => void settle(order_id, refund) }, text);
   });
-  const taken = short ? [make("button", { type: "button", click: () => void end(order_id) }, "Take the tickets back")] : [];
+  const taken = short ? [make("button", { type: "button", click: () => void end(order_id) }, t("Take the tickets back"))] : [];
   // What was sent at the provider's page is sent again there.
-  const again = failed.some((refund) => !refund.provider_reference) ? [make("button", { type: "button", class: "primary", click: () => void retry() }, "Send again")] : [];
+  const again = failed.some((refund) => !refund.provider_reference) ? [make("button", { type: "button", class: "primary", click: () => void retry() }, t("Send again"))] : [];
   return row(over, ...reasons.map((reason) => make("p", { class: "note" }, reason)), make("div", { class: "row wrap" }, ...again, ...settled, ...taken));
 }
 
@@ -125,7 +132,7 @@ function addStep({ hours_before: hours, percent }) {
   const number = at("steps").children.length;
   const field = (/** @type {string} */ name, /** @type {string} */ text, /** @type {number | undefined} */ value, /** @type {number} */ max) =>
     make("div", { class: "grow" }, make("label", { for: `${name}-${number}` }, text), make("input", { id: `${name}-${number}`, class: name, type: "number", min: 0, max, value: value ?? "" }));
-  at("steps").append(make("div", { class: "row" }, field("hours", "Hours before", hours, 10_000), field("percent", "Percent", percent, 100)));
+  at("steps").append(make("div", { class: "row" }, field("hours", t("Hours before"), hours, 10_000), field("percent", t("Percent"), percent, 100)));
 }
 
 async function saveReturns() {
@@ -134,12 +141,12 @@ async function saveReturns() {
     return { hours, percent };
   });
   if (steps.some(({ hours, percent }) => (hours === "") !== (percent === ""))) {
-    tell("error", "A step needs both numbers, or neither.");
+    tell("error", t("A step needs both numbers, or neither."));
     return;
   }
   const filled = steps.filter(({ hours, percent }) => hours !== "" || percent !== "");
   const returns = filled.map(({ hours, percent }) => ({ hours_before: Number(hours), percent: Number(percent) }));
-  await carryOut(() => grid.post("/v1/sales/returns", { event_id: eventId, steps: returns }), "Saved.");
+  await carryOut(() => grid.post("/v1/sales/returns", { event_id: eventId, steps: returns }), t("Saved."));
 }
 
 /** Moves the event if something else stands there than is so: everybody who has a ticket is written to. */
@@ -147,46 +154,47 @@ async function move() {
   const [typed, venue] = [at("new-start").value, at("new-venue").value.trim()];
   const starts = fromField(typed, shown?.time_zone);
   if (starts === undefined || shown === null) {
-    tell("error", "Say when the event begins.");
+    tell("error", t("Say when the event begins."));
     at("new-start").focus();
     return;
   }
   if (Date.parse(starts) <= grid.serverNow()) {
-    tell("error", "That time is over. Say when the event begins.");
+    tell("error", t("That time is over. Say when the event begins."));
     at("new-start").focus();
     return;
   }
   const { starts_at: before, venue: place, time_zone: zone } = shown;
   const [isLater, isElsewhere] = [typed !== forField(before, zone), venue !== place];
   if (!isLater && !isElsewhere) {
-    tell("info", "That is when and where it takes place already. Nobody was written to.");
+    tell("info", t("That is when and where it takes place already. Nobody was written to."));
     return;
   }
-  const changes = [isLater ? `It begins ${when(starts, zone)}, and not ${when(before, zone)}.` : "", isElsewhere ? `It takes place here: ${venue || "nowhere yet"}.` : ""];
+  const where = venue ? t("It takes place here: {venue}.", { venue }) : t("It has no place yet.");
+  const changes = [isLater ? t("It begins {time}, and not {before}.", { time: when(starts, zone), before: when(before, zone) }) : "", isElsewhere ? where : ""];
   at("move-text").textContent = changes.filter(Boolean).join(" ");
   if ((await answerOf(at("move-dialog"))) !== "yes") {
     return;
   }
   const wanted = { event_id: eventId, starts_at: isLater ? starts : before, ...(isElsewhere ? { venue } : {}) };
-  await carryOut(() => grid.post("/v1/sales/move", wanted), "The event is moved, and buyers are told.");
+  await carryOut(() => grid.post("/v1/sales/move", wanted), t("The event is moved, and buyers are told."));
 }
 
 /** Has all times told by other clocks; when the event begins stays as it is. */
 async function saveZone() {
   const zone = at("zone").value.trim();
   const wanted = { event_id: eventId, ...(zone ? { time_zone: zone } : {}) };
-  await carryOut(() => grid.post("/v1/sales/time-zone", wanted), "Saved. Pages, mails and tickets tell the time by these clocks.");
+  await carryOut(() => grid.post("/v1/sales/time-zone", wanted), t("Saved. Pages, mails and tickets tell the time by these clocks."));
   at("steps").replaceChildren();
 }
 
 async function savePayments() {
   const days = Number(at("bank-days").value);
   if (at("bank-days").value.trim() === "" || !Number.isInteger(days) || days < 0) {
-    tell("error", "Write for how many days seats may wait; 0 for none.");
+    tell("error", t("Write for how many days seats may wait; 0 for none."));
     at("bank-days").focus();
     return;
   }
-  await carryOut(() => grid.post("/v1/sales/payments", { event_id: eventId, bank_days: days }), "Saved. It holds for payments that begin from here on.");
+  await carryOut(() => grid.post("/v1/sales/payments", { event_id: eventId, bank_days: days }), t("Saved. It holds for payments that begin from here on."));
 }
 
 async function cancel() {
@@ -194,7 +202,7 @@ async function cancel() {
     return;
   }
   const reason = at("reason").value.trim();
-  await carryOut(() => grid.post("/v1/sales/cancel", { event_id: eventId, ...(reason ? { reason } : {}) }), "The event is cancelled. The money goes back.");
+  await carryOut(() => grid.post("/v1/sales/cancel", { event_id: eventId, ...(reason ? { reason } : {}) }), t("The event is cancelled. The money goes back."));
 }
 
 /** @param {string} more @returns {Promise<EventOrders>} */
@@ -213,16 +221,23 @@ async function look() {
   ]);
   shown = event;
   at("name").textContent = event.name;
-  at("about").textContent = `${when(event.starts_at, event.time_zone)} · ${event.venue}${rules.cancelled ? " · cancelled" : ""}`;
-  const count = (/** @type {"sold" | "held" | "available"} */ what) => event.sections.reduce((sum, section) => sum + section[what], 0).toLocaleString();
-  at("figures").replaceChildren(figure("Sold", count("sold")), figure("Being bought", count("held")), figure("Free", count("available")), figure("Let in", newest.let_in.toLocaleString()));
+  at("about").textContent = `${when(event.starts_at, event.time_zone)} · ${event.venue}${rules.cancelled ? ` · ${t("cancelled")}` : ""}`;
+  const ended = rules.cancelled ? [t("This event is cancelled."), rules.cancelled.reason].filter(Boolean).join(" ") : "";
+  // The same words again would be read aloud again.
+  if (at("cancelled").textContent !== ended) {
+    say(at("cancelled"), "error", ended);
+  }
+  const count = (/** @type {"sold" | "held" | "available"} */ what) => event.sections.reduce((sum, section) => sum + section[what], 0).toLocaleString(locale);
+  at("figures").replaceChildren(figure(t("Seats sold"), count("sold")), figure(t("Being bought"), count("held")), figure(t("Seats free"), count("available")), figure(t("People let in"), newest.let_in.toLocaleString(locale)));
   at("figures").setAttribute("aria-busy", "false");
   draw(at("needing"), needing.orders, needingRow);
   show(at("no-needing"), needing.orders.length === 0);
-  draw(at("orders"), newest.orders, (order) => row(order));
-  show(at("no-orders"), newest.orders.length === 0);
-  next = newest.next ?? undefined;
-  show(at("more"), next !== undefined);
+  if (!isReadingOlder) {
+    draw(at("orders"), newest.orders, (order) => row(order));
+    show(at("no-orders"), newest.orders.length === 0);
+    next = newest.next ?? undefined;
+    show(at("more"), next !== undefined);
+  }
   show(at("cancel-part"), !rules.cancelled);
   show(at("move-part"), !rules.cancelled);
   if (at("steps").children.length === 0) {
@@ -236,7 +251,7 @@ async function look() {
 
 async function older() {
   const page = await ask(`&before=${next}`);
-  drawn.delete(at("orders"));
+  isReadingOlder = true;
   at("orders").append(...page.orders.map((order) => row(order)));
   next = page.next ?? undefined;
   show(at("more"), next !== undefined);
@@ -273,8 +288,7 @@ function start() {
       (error) => say(at("problem"), "error", failureText(error)),
     );
   void lookOn();
-  // Older orders that are being read stay where they are.
-  setInterval(() => document.visibilityState === "visible" && at("orders").children.length <= 100 && void lookOn(), LOOK_PERIOD_MS);
+  setInterval(() => document.visibilityState === "visible" && void lookOn(), LOOK_PERIOD_MS);
 }
 
 start();

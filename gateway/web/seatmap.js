@@ -12,7 +12,9 @@
  * @typedef {SeatState | Mark} Kind
  * @typedef {Record<string, HTMLCanvasElement>} Sprites by kind
  */
+import { locale, t } from "./language.js";
 import { show as money } from "./money.js";
+import { contextOf, darkTheme, drawMark, priceColour, theme } from "./seatmarks.js";
 import { Venue } from "./venue.js";
 
 const SCALE_MAX = 46;
@@ -27,78 +29,6 @@ const MARGIN_PX = 24;
 const FLASH_MS = 900;
 /** @type {Kind[]} */
 const KINDS = ["available", "held", "sold", "picked", "mine", "ticket"];
-
-/** Colours by theme; the marks' shapes differ as well. */
-const THEMES = {
-  light: { available: "#0072b2", held: "#b45f00", sold: "#9a9ca8", picked: "#16171d", mine: "#b0125b", ticket: "#05603a", ink: "#16171d", dim: "#585b69", sold_block: "#ececf1", line: "#b9bccb", stage: "#2a2b38", on: "#ffffff", flash: "#e69f00", focus: "#d55e00" },
-  dark: { available: "#56b4e9", held: "#f0a33a", sold: "#5d6172", picked: "#f6f6fb", mine: "#ff8fc0", ticket: "#7ee2a8", ink: "#f1f1f6", dim: "#a9adbd", sold_block: "#23252f", line: "#4a4e60", stage: "#3a3d4e", on: "#14151c", flash: "#f5c542", focus: "#ffb37a" },
-};
-
-/** Sections by what they cost, the dearest first; those after the last share its colour. */
-const PRICES = {
-  light: ["#f9d3c0", "#fbe7a8", "#cfe9c4", "#c6e0f5", "#ddd2f3", "#e6e6ec"],
-  dark: ["#5c3324", "#54460f", "#274a26", "#1b4263", "#41346a", "#33353f"],
-};
-
-const darkTheme = matchMedia("(prefers-color-scheme: dark)");
-const theme = () => (darkTheme.matches ? THEMES.dark : THEMES.light);
-
-const contextOf = (/** @type {HTMLCanvasElement} */ canvas) => /** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d"));
-
-/** The colour of a price on the map. @param {number} rank */
-export function priceColour(rank) {
-  const colours = darkTheme.matches ? PRICES.dark : PRICES.light;
-  return colours[Math.min(rank, colours.length - 1)];
-}
-
-/**
- * One mark of `size` pixels: a disc, a ring, a cross, a disc with a tick, a square with a tick, a star.
- * @param {HTMLCanvasElement} canvas
- * @param {Kind} kind
- * @param {number} size
- */
-export function drawMark(canvas, kind, size) {
-  const context = contextOf(canvas);
-  const colours = theme();
-  const [middle, radius] = [size / 2, size * 0.4];
-  context.fillStyle = colours[kind];
-  context.strokeStyle = colours[kind];
-  context.lineWidth = Math.max(1, size * 0.13);
-  context.lineCap = "round";
-  context.beginPath();
-  if (kind === "held") {
-    context.arc(middle, middle, radius * 0.85, 0, 2 * Math.PI);
-    context.stroke();
-  } else if (kind === "sold") {
-    const arm = radius * 0.55;
-    context.moveTo(middle - arm, middle - arm);
-    context.lineTo(middle + arm, middle + arm);
-    context.moveTo(middle + arm, middle - arm);
-    context.lineTo(middle - arm, middle + arm);
-    context.stroke();
-  } else if (kind === "mine" || kind === "ticket") {
-    context.roundRect(middle - radius, middle - radius, 2 * radius, 2 * radius, size * 0.14);
-    context.fill();
-  } else {
-    context.arc(middle, middle, radius, 0, 2 * Math.PI);
-    context.fill();
-  }
-  if (size >= 9 && (kind === "picked" || kind === "mine" || kind === "ticket")) {
-    context.beginPath();
-    context.strokeStyle = colours.on;
-    if (kind === "ticket") {
-      context.moveTo(middle, middle - radius * 0.55);
-      context.lineTo(middle, middle + radius * 0.55);
-      context.moveTo(middle - radius * 0.55, middle);
-      context.lineTo(middle + radius * 0.55, middle);
-    } else {
-      context.moveTo(middle - radius * 0.5, middle);
-      context.lineTo(middle - radius * 0.1, middle + radius * 0.4);
-      context.lineTo(middle + radius * 0.55, middle - radius * 0.4);
-    }
-    context.stroke();
-  }
-}
 
 export class SeatMap {
 
@@ -305,7 +235,7 @@ export class SeatMap {
     context.roundRect(x - 8 * scale, y - 4 * scale, 16 * scale, 6 * scale, 1.5 * scale);
     context.fill();
     if (scale > 2.6) {
-      this.text("STAGE", x, y - scale, Math.min(20, 3.2 * scale), "#ffffff");
+      this.text(t("Stage").toLocaleUpperCase(locale), x, y - scale, Math.min(20, 3.2 * scale), "#ffffff");
     }
   }
 

@@ -1,4 +1,5 @@
 /** Lists of requests, drawn anew under the hands of whoever uses them, and the way from one page of them to the next. */
+import { t } from "./language.js";
 import { make } from "./page.js";
 
 /**
@@ -41,7 +42,7 @@ export function talkItem({ href, isOpen = false, subject, time, isLate = false, 
       make("strong", { dir: "auto" }, subject),
       make("time", { class: isLate ? "late" : "" }, time),
       make("span", { class: "preview", dir: "auto" }, about),
-      unread > 0 ? make("span", { class: "badge count-badge", "aria-label": `${unread} new` }, String(unread)) : make("span", { class: `badge ${kind}` }, text),
+      unread > 0 ? make("span", { class: "badge count-badge", "aria-label": t("{count} unread messages", { count: unread }) }, String(unread)) : make("span", { class: `badge ${kind}` }, text),
     ),
   );
 }

@@ -4,6 +4,7 @@
  */
 /** @import { OrderChanged, Own, Posted } from "./calls.js" */
 /** @import { Hold, Money } from "./spacegrid.js" */
+import { t } from "./language.js";
 import { at, failureText, grid, say, show, watchOwn } from "./page.js";
 import { isByLink } from "./identity.js";
 import { minorOf, digitsOf, show as money, sum } from "./money.js";
@@ -111,7 +112,7 @@ export class Till {
     const promised = holds.filter((hold) => this.isPromised(hold));
     const seats = promised.flatMap((hold) => hold.seats).map(this.seatText);
     const until = promised.map((hold) => this.endOf(hold)).sort()[0];
-    const text = until ? `${seats.join("; ")}: your bank takes its time. The seats wait for you until ${moment(until, grid.serverNow())}.` : "";
+    const text = until ? t("{seats}: your bank takes its time. The seats wait for you until {time}.", { seats: seats.join("; "), time: moment(until, grid.serverNow()) }) : "";
     say(at("promised"), "info", text);
     this.draw();
   }
@@ -125,12 +126,13 @@ export class Till {
     const rest = isShared ? without(total, share) : total;
     const isWhole = minor(rest) === 0n && minor(total) > 0n;
     show(at("wallet-part"), share !== null);
-    at("wallet-text").textContent = share ? `Use ${money(share)} from your wallet` : "";
+    at("wallet-text").textContent = share ? t("Use {money} from your wallet", { money: money(share) }) : "";
     show(at("rest-part"), isShared);
     at("rest").textContent = money(rest);
     const [kind, text] = this.hint();
-    const verb = kind === "error" ? "Try again:" : "Pay";
-    at("confirm").textContent = isWhole ? "Pay from your wallet" : `${verb} ${money(rest)}`;
+    const due = money(rest);
+    const button = kind === "error" ? t("Try again: order and pay {money}", { money: due }) : t("Order and pay {money}", { money: due });
+    at("confirm").textContent = isWhole ? t("Order and pay from your wallet") : button;
     say(at("paying"), kind, text);
   }
 
@@ -138,19 +140,20 @@ export class Till {
   hint() {
     const orders = this.holds.map((hold) => this.orderOf(hold)).filter((order) => order !== undefined);
     if (orders.some((order) => order.stage === "declined")) {
-      return ["error", "Your payment was declined, and nothing was taken. The seats are still yours: try again, or pay another way."];
+      return ["error", t("Your payment was declined, and nothing was taken. The seats are still yours: try again, or pay another way.")];
     }
     const open = orders.find((order) => order.stage === "open");
     if (!open) {
       return ["info", ""];
     }
     if (Date.parse(open.pay_until ?? "") <= grid.serverNow()) {
-      return ["info", "The time to pay is over. If you have paid, your tickets come by themselves in a moment."];
+      return ["info", t("The time to pay is over. If you have paid, your tickets come by themselves in a moment.")];
     }
-    const until = open.pay_until ? ` until ${moment(open.pay_until, grid.serverNow())}` : "";
-    return this.holds.length === 1
-      ? ["info", `A payment page is open for these seats${until}. “Pay” leads there.`]
-      : ["info", "A payment page is open for some of these seats. “Pay” closes it and opens one for all of them."];
+    if (this.holds.length > 1) {
+      return ["info", t("A payment page is open for some of these seats. The button below closes it and opens one for all of them.")];
+    }
+    const time = moment(this.endOf(this.holds[0]), grid.serverNow());
+    return ["info", t("A payment page is open for these seats until {time}. The button below leads there.", { time })];
   }
 
   /** Goes to the payment page. Returns whether it is for the sum that stands here. */
