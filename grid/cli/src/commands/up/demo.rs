@@ -1,11 +1,14 @@
 //! The sample sale and auctions of `grid up --demo`.
 
+use std::collections::BTreeMap;
+
 use anyhow::Context as _;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::api::Api;
 use crate::data_dir::DataDir;
+use crate::failure::Failure;
 use crate::sample;
 
 /// When the demo's auctions end, in minutes from now, and what they sell.
@@ -14,6 +17,25 @@ const AUCTIONS: &[(i64, &str, &str, &str)] = &[
     (10, "Signed tour poster", "memorabilia", "40.00"),
     (15, "Mechanical wristwatch, steel", "watches", "650.00"),
 ];
+
+/// By how much a bid must pass the price, from which price on.
+const BID_STEPS: [(&str, &str); 5] = [
+    ("0.00", "2.00"),
+    ("100.00", "10.00"),
+    ("500.00", "25.00"),
+    ("2000.00", "100.00"),
+    ("10000.00", "500.00"),
+];
+
+/// What a euro buys. They are made up, and their day is long past, so that any real list takes their place.
+const RATES: [(&str, &str); 5] = [
+    ("CHF", "0.94"),
+    ("GBP", "0.87"),
+    ("JPY", "170"),
+    ("PLN", "4.25"),
+    ("USD", "1.1"),
+];
+const RATES_DATE: &str = "2025-01-02";
 
 /// How much of a ticket's price comes back, in percent, up to so many hours before the beginning.
 const RETURNS: [(u32, u8); 3] = [(240, 100), (120, 50), (72, 30)];
@@ -46,7 +68,20 @@ struct CreatedAuction {
     auction_id: String,
 }
 
-/// Creates the sale and the auctions.
+/// Lets money be exchanged, unless the grid has rates already.
+async fn set_rates(api: &Api) -> anyhow::Result<()> {
+    let Err(error) = api.get::<Value>("/v1/rates").await else {
+        return Ok(());
+    };
+    if !matches!(error.downcast_ref(), Some(Failure::Refused { code, .. }) if code == "not_found") {
+        return Err(error);
+    }
+    let rates = json!({"base": "EUR", "date": RATES_DATE, "rates": BTreeMap::from(RATES)});
+    let _: Value = api.post("/v1/rates", &rates, None).await?;
+    Ok(())
+}
+
+/// Creates the sale, the auctions and the exchange rates.
 pub(crate) async fn create(api: &Api, data_dir: &DataDir, mails: String) -> anyhow::Result<Demo> {
     let login: Login = api.get("/v1/login").await?;
     let now = jiff::Timestamp::now();
@@ -65,11 +100,14 @@ pub(crate) async fn create(api: &Api, data_dir: &DataDir, mails: String) -> anyh
         .post("/v1/sales/returns", &returns, None)
         .await
         .context("what comes back for tickets of the demo's sale")?;
+    set_rates(api).await.context("the demo's exchange rates")?;
+    let steps = BID_STEPS.map(|(from, increment)| json!({"from": from, "increment": increment}));
     let mut auctions = Vec::new();
     for (minutes, title, category, price) in AUCTIONS {
         let body = json!({
             "item": {"name": title, "category": category},
             "title": title, "category": category, "currency": "EUR", "starting_price": price,
+            "increments": steps,
             "start_time": now.to_string(),
             "end_time": (now + jiff::SignedDuration::from_mins(*minutes)).to_string(),
             "soft_close": {"window_s": 60, "extend_s": 60},
