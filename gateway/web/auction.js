@@ -56,6 +56,12 @@ function isUrgent(leftMs) {
   return auction.status === "open" && leftMs <= (auction.soft_close?.window_s ?? 60) * 1_000;
 }
 
+/** A span of a rule, which is not to be rounded: "2 min", "90 sec". @param {number} seconds */
+function exactly(seconds) {
+  const [count, unit] = seconds % 60 === 0 ? [seconds / 60, "minute"] : [seconds, "second"];
+  return count.toLocaleString(locale, { style: "unit", unit });
+}
+
 /** @param {number} leftMs */
 function showClock(leftMs) {
   grid.isUrgent = leftMs <= URGENT_MS;
@@ -66,8 +72,8 @@ function showClock(leftMs) {
   show(at("soft-close"), Boolean(rule) && auction.status === "open");
   if (rule) {
     const text = isClosing
-      ? t("Closing: a bid now gives everybody {time} more.", { time: duration(rule.extend_s * 1_000) })
-      : t("A bid in the last {window} extends the end to {time} after it.", { window: duration(rule.window_s * 1_000), time: duration(rule.extend_s * 1_000) });
+      ? t("Closing: a bid now gives everybody {time} more.", { time: exactly(rule.extend_s) })
+      : t("A bid in the last {window} extends the end to {time} after it.", { window: exactly(rule.window_s), time: exactly(rule.extend_s) });
     at("soft-close").textContent = `${text} ${extendedText()}`;
   }
 }
@@ -191,14 +197,17 @@ function showBidding() {
   showQuickBids();
 }
 
+/** An amount as the visitor would type it. @param {string} amount */
+const inField = (amount) => amount.replace(".", (1.5).toLocaleString(locale).includes(",") ? "," : ".");
+
 /** Writes the least amount into the field, but never over what a person typed, nor while they are there. */
 function offerMinimum() {
   const field = at("amount");
   const { amount } = auction.minimum_next;
-  const isOurs = field.value === "" || field.value === offer.amount;
-  if (isOurs && document.activeElement !== field && field.value !== amount) {
+  const isOurs = field.value === "" || field.value === inField(offer.amount);
+  if (isOurs && document.activeElement !== field && field.value !== inField(amount)) {
     offer = { amount, before: isUnread() ? offer.before : offer.amount, at: performance.now() };
-    field.value = amount;
+    field.value = inField(amount);
   }
   showIntention();
 }
@@ -227,7 +236,7 @@ function showQuickBids() {
   while (at("quick").children.length < amounts.length) {
     const button = make("button", { type: "button", class: "quick-bid" });
     button.addEventListener("click", () => {
-      at("amount").value = button.dataset.amount ?? "";
+      at("amount").value = inField(button.dataset.amount ?? "");
       showIntention();
       at("place").focus();
     });
@@ -419,12 +428,12 @@ async function placeBid(submit) {
   const message = at("bid-message");
   const amount = intended();
   if (amount === null) {
-    say(message, "error", t("Please enter an amount such as {amount}.", { amount: auction.minimum_next.amount }));
+    say(message, "error", t("Please enter an amount such as {amount}.", { amount: inField(auction.minimum_next.amount) }));
     at("amount").focus();
     return;
   }
   // Whoever presses in the moment in which the page changes the amount means the one before.
-  const meant = at("amount").value === offer.amount && isUnread() && offer.before !== "" ? offer.before : amount;
+  const meant = at("amount").value === inField(offer.amount) && isUnread() && offer.before !== "" ? offer.before : amount;
   if (await isMeant(meant)) {
     await bid(meant);
   }
@@ -451,7 +460,7 @@ async function bid(amount) {
     doubtful = error instanceof SpacegridError && error.isRetryable ? doubtful : null;
     const minimum = error instanceof BidTooLow && error.minimum;
     say(message, "error", minimum ? t("Too low: at least {money}.", { money: money({ amount: minimum, currency: auction.currency }) }) : failureText(error));
-    if (at("amount").value === offer.amount) {
+    if (at("amount").value === inField(offer.amount)) {
       // Nobody has typed it: the field goes on with the least amount.
       at("amount").blur();
     }

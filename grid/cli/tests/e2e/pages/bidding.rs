@@ -4,6 +4,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::json;
 
+use super::buying::note_what_is_sent;
 use super::{PHONE, auction, auction_until, bidding_is_open, enter_at, lead, says, shows, stage};
 use crate::browser::Page;
 use crate::support::{Grid, person, wait_for};
@@ -44,6 +45,7 @@ async fn what_is_typed_is_what_is_bid_and_a_slip_is_asked_about() {
         .page(&format!("{}/auction/{id}", grid.gateway(0)), PHONE)
         .await;
     bidding_is_open(&mut page).await;
+    note_what_is_sent(&mut page).await;
     // Another bid comes between two keys, and passes what is there already.
     write_amount(&mut page, "15").await;
     bid_of_another(&grid, &id, "120.00").await;
@@ -54,6 +56,8 @@ async fn what_is_typed_is_what_is_bid_and_a_slip_is_asked_about() {
     page.press("Enter").await;
     page.until(&says("price", "150.00")).await;
     page.until(&says("standing", "You lead")).await;
+    let asked = "sent.map(one => one.type).filter(type => ['follow', 'place_bid'].includes(type))";
+    assert_eq!(page.eval(asked).await, json!(["follow", "place_bid"]));
     // Far above the least: Enter, pressed once more, changes it rather than bids.
     write_amount(&mut page, "15200").await;
     page.press("Enter").await;
@@ -89,6 +93,17 @@ async fn a_line_that_falls_silent_near_the_end_is_not_shown_as_live() {
     bidding_is_open(&mut page).await;
     lead(&mut page).await;
     page.until(&says("standing", "You lead")).await;
+    // After the cut the page gets the lot as it stands, and the bids that led there never come.
+    page.eval(
+        "globalThis.plainSend = WebSocket.prototype.send;
+         WebSocket.prototype.send = function (text) {
+           plainSend.call(this, JSON.stringify({...JSON.parse(text), from: undefined, epoch: undefined}));
+         }; 0",
+    )
+    .await;
+    page.call("Network.enable", json!({})).await;
+    page.call("Network.setBlockedURLs", json!({"urls": ["*/bids?*"]}))
+        .await;
     let node = Pid::from_raw(grid.node_pid(1));
     kill(node, Signal::SIGSTOP).expect("running");
     page.until(&says("standing", "Nothing has been heard since"))

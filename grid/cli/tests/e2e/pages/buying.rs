@@ -1,9 +1,13 @@
 //! What a buyer has chosen, held and bought, across pages and tabs.
 
+use serde_json::json;
+
+use super::tickets::click;
 use super::{
-    DESKTOP, arena, assert_usable, enter_at, go_back, pay, payment_is_asked, says, shows, stage,
-    the_sale_is_shown,
+    Browser, DESKTOP, Grid, PHONE, Page, arena, assert_usable, bidding_is_open, chromium, enter_at,
+    go_back, pay, payment_is_asked, says, shows, stage, the_sale_is_shown,
 };
+use crate::support::{person, text};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn chosen_seats_outlast_leaving_the_page_and_every_tab_knows_what_is_bought() {
@@ -34,17 +38,141 @@ async fn chosen_seats_outlast_leaving_the_page_and_every_tab_knows_what_is_bough
         .until("document.getElementById('held-part').hidden")
         .await;
     // From an address that there is not, people find back.
-    let nowhere = format!("{}/events", grid.gateway(0));
+    let nowhere = format!("{}/nowhere", grid.gateway(0));
     let mut home = browser.tab(&page, &nowhere).await;
     home.until(&says("missing-title", "nothing at this address"))
         .await;
     assert_usable(&mut home).await;
-    home.forgive("/events");
+    home.forgive("/nowhere");
     home.eval("document.querySelector('main a').click()").await;
     home.until(&says("mine", "2 tickets")).await;
     home.until(&says("mine", "The big night")).await;
     // The browser complains of the first tab's connection, which it cut when the visitor left the page.
     other.assert_clean();
     home.assert_clean();
+    grid.stop().await;
+}
+
+/// Has the page keep what it sends over its socket, in `globalThis.sent`.
+pub(super) async fn note_what_is_sent(page: &mut Page) {
+    page.eval(
+        "globalThis.sent = [];
+         globalThis.plainSend = WebSocket.prototype.send;
+         WebSocket.prototype.send = function (text) {
+           sent.push(JSON.parse(text));
+           plainSend.call(this, text);
+         }; 0",
+    )
+    .await;
+}
+
+/// Loads the page anew in a language, with its text twice as large.
+async fn enlarge_in(page: &mut Page, language: &str) {
+    page.speak(language).await;
+    page.eval("void setTimeout(() => location.reload())").await;
+    page.until(&format!("document.documentElement.lang === '{language}'"))
+        .await;
+    page.eval("document.documentElement.style.fontSize = '200%'")
+        .await;
+}
+
+/// Holds two seats, and has the bottom bar lead to the form and pay.
+async fn pay_by_the_bar(page: &mut Page) {
+    the_sale_is_shown(page).await;
+    note_what_is_sent(page).await;
+    click(page, "#best").await;
+    page.until(&shows("#held li", 2)).await;
+    page.until("sent.some(one => one.type === 'follow' && one.data.hold_id)")
+        .await;
+    page.eval("scrollTo(0, 0)").await;
+    page.until(&says("next", "Continue")).await;
+    click(page, "#next").await;
+    page.until(&says("next", "Order and pay")).await;
+    // The form's first field is in sight, and its own button is not.
+    page.eval(
+        "document.getElementById('buyer-name').scrollIntoView({block: 'end'}); scrollBy(0, 100)",
+    )
+    .await;
+    page.picture("bar-1-beside-the-form.png").await;
+    click(page, "#next").await;
+    page.until("location.pathname.startsWith('/pay/')").await;
+}
+
+/// The card is declined; the seats stay, and the way back to them is there.
+async fn be_declined(page: &mut Page) {
+    click(page, "button[value=decline]").await;
+    click(page, "a.button").await;
+    page.until("location.pathname === '/orders'").await;
+    click(page, "#waiting a[href^=\"/event/\"]").await;
+    page.until(&shows("#held li", 2)).await;
+    page.until(&says("paying", "The seats are still yours"))
+        .await;
+}
+
+/// The host's page: its list takes the keyboard, and a move to where the event is moves nothing.
+async fn look_after_the_sale(host: &mut Page) {
+    host.until(&shows("#orders li", 1)).await;
+    host.eval("document.getElementById('orders').style.maxHeight = '20px'")
+        .await;
+    host.tab_to("orders").await;
+    host.press("PageDown").await;
+    host.until("document.getElementById('orders').scrollTop > 0")
+        .await;
+    click(host, "#move button").await;
+    host.until(&says("said", "Nobody was written to")).await;
+    let is_asked = "document.getElementById('move-dialog').open";
+    assert_eq!(host.eval(is_asked).await, false);
+}
+
+/// The piano's bids rise by what suits a piano.
+async fn see_the_steps(page: &mut Page) {
+    bidding_is_open(page).await;
+    page.until(&says("quick", "€4,100.00")).await;
+    enlarge_in(page, "ru").await;
+    page.until(&says("place", "обязывающую ставку")).await;
+    assert_usable(page).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_bottom_bar_pays_and_open_pages_say_that_the_event_is_cancelled() {
+    let Some(program) = chromium() else {
+        return;
+    };
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let grid = Grid::up_with(&folder.path().join("data"), &["--no-database", "--demo"]);
+    let browser = Browser::start(&program);
+    let event = text(&grid.ready["demo"]["event_id"]).to_owned();
+    let piano = text(&grid.ready["demo"]["auctions"][0]).to_owned();
+    let address = |path: String| format!("{}/{path}", grid.gateway(0));
+    let rates = grid.get("/v1/rates", person(1)).await;
+    assert!(rates["rates"]["USD"].is_string(), "{rates}");
+    let mut bidder = browser
+        .page(&address(format!("auction/{piano}")), PHONE)
+        .await;
+    see_the_steps(&mut bidder).await;
+    bidder.close().await;
+
+    let mut buyer = browser
+        .page(&address(format!("event/{event}")), PHONE)
+        .await;
+    pay_by_the_bar(&mut buyer).await;
+    be_declined(&mut buyer).await;
+    enlarge_in(&mut buyer, "de").await;
+    buyer
+        .until(&says("confirm", "Zahlungspflichtig bestellen"))
+        .await;
+    buyer.until(&says("next-total", "2 Plätze")).await;
+    assert_usable(&mut buyer).await;
+
+    let mut host = browser.page(&address(format!("sale/{event}")), PHONE).await;
+    look_after_the_sale(&mut host).await;
+    let cancel = json!({"event_id": event, "reason": "No voice."}).to_string();
+    grid.run(&["call", "cancel_event", "--with", &cancel])
+        .done();
+    host.until(&says("cancelled", "This event is cancelled. No voice."))
+        .await;
+    buyer.until(&says("missing", "abgesagt. No voice.")).await;
+    let is_offered = "document.getElementById('confirm').checkVisibility()";
+    assert_eq!(buyer.eval(is_offered).await, false);
     grid.stop().await;
 }

@@ -57,7 +57,7 @@ async fn check_the_draw(page: &mut Page, event: &str, name: &str) {
     enter_at(page, "draw-check").await;
     let fair = "The draw was fair: the order of 2 people";
     page.until(&says("draw-result", fair)).await;
-    page.until(&says("draw-result", "you are among them")).await;
+    page.until(&says("draw-result", "You are among them")).await;
     page.until(&says("proof-note", "saw before the draw")).await;
     assert_usable(page).await;
     page.picture(&format!("queue-{name}-draw.png")).await;
