@@ -10,6 +10,7 @@
 
 mod edge;
 mod gateway_tls;
+mod house;
 mod identity;
 mod load;
 mod mail;
@@ -23,6 +24,7 @@ mod wallets;
 
 pub use edge::EdgeSettings;
 pub use gateway_tls::GatewayTlsSettings;
+pub use house::{Colour, HouseSettings};
 pub use identity::{
     DefaultRole, IdentityMode, IdentitySettings, LoginToken, Network, TENANT, TokenAlgorithm,
 };

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::edge::EdgeSettings;
 use crate::gateway_tls::GatewayTlsSettings;
+use crate::house::HouseSettings;
 use crate::identity::IdentitySettings;
 use crate::load::ConfigError;
 use crate::mail::MailSettings;
@@ -247,6 +248,8 @@ pub struct GatewaySettings {
     /// machine's zone.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<String>,
+    /// Its name, colours, logo and legal pages.
+    pub house: HouseSettings,
     /// A TrueType or OpenType font for printed tickets, where events are named in another script than Latin, Greek or
     /// Cyrillic. Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -292,6 +295,7 @@ impl Default for GatewaySettings {
             seat_update_interval_ms: 200,
             public_url: None,
             time_zone: None,
+            house: HouseSettings::default(),
             ticket_font_file: None,
             passes: PassSettings::default(),
             admin_token_file: None,
@@ -424,6 +428,7 @@ impl Settings {
         let mistake = mistake.or_else(|| gateway.objectives.mistake());
         let mistake = mistake.or_else(|| gateway.address_mistake());
         let mistake = mistake.or_else(|| gateway.time_zone_mistake());
+        let mistake = mistake.or_else(|| gateway.house.mistake());
         let mistake = mistake.or_else(|| self.payments.mistake());
         let mistake = mistake.or_else(|| self.mail.mistake());
         let mistake = mistake.or_else(|| self.signals.mistake());
