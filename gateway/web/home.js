@@ -1,6 +1,8 @@
-/** The front page: events and auctions, with search. */
+/** The front page, and those of events and of auctions alone: lists, with search. */
 /** @import { Auction, EventDescription, Page } from "./spacegrid.js" */
 import { at, codeOf, failureText, grid, make, say, show, startPage } from "./page.js";
+import { refill } from "./elements.js";
+import { t } from "./language.js";
 import { showMine } from "./mine.js";
 import { estimateText, show as money } from "./money.js";
 import { moment, when } from "./times.js";
@@ -11,6 +13,8 @@ const TYPING_PAUSE_MS = 250;
 const LOOK_INTERVAL_MS = 1_000;
 /** ... and how often at most the lists are read again for it. */
 const REFRESH_PAUSE_MS = 5_000;
+/** What nothing announces, such as an event that is cancelled or sold out, shows after so long at most. */
+const FRESH_MS = 30_000;
 const ROWS_MAX = 1_000;
 
 /** One of the two lists: its own pages, its own errors. @template Row */
@@ -59,9 +63,7 @@ class List {
       /** @type {Page<Row>} */
       const page = await grid.get(`${this.path}?${parameters}`, { signal: loading.signal });
       const cards = page.items.sort(this.order).map((item) => make("li", {}, this.card(item)));
-      const focused = this.list.querySelector("a:focus")?.getAttribute("href");
-      after ? this.list.append(...cards) : this.list.replaceChildren(...cards);
-      focused && /** @type {HTMLElement | null} */ (this.list.querySelector(`a[href="${focused}"]`))?.focus();
+      after ? this.list.append(...cards) : refill(this.list, cards);
       const changes = page.items.map((item) => Date.parse(this.changesAt(item) ?? "")).filter((time) => time > 0);
       this.nextChange = Math.min(after ? this.nextChange : Infinity, ...changes);
       this.next = page.next;
@@ -85,85 +87,99 @@ function badge(text, kind) {
   return make("span", { class: `badge ${kind}` }, text);
 }
 
+/** On a page of one list there is no heading between the page's and the cards'. */
+const HEADING = document.querySelector("main h2") ? "h3" : "h2";
+
 /** @param {EventDescription} event */
 function eventCard(event) {
   const available = event.sections.reduce((total, section) => total + section.available, 0);
   const isOpen = Date.parse(event.on_sale_at) <= grid.serverNow();
-  const onSale = available > 0 ? badge("On sale", "good") : badge("Sold out", "bad");
-  const state = event.cancelled ? badge("Cancelled", "muted") : isOpen ? onSale : badge("Coming", "");
+  const onSale = available > 0 ? badge(t("On sale"), "good") : badge(t("Sold out"), "bad");
+  const state = event.cancelled ? badge(t("Cancelled"), "muted") : isOpen ? onSale : badge(t("Coming"), "");
   const prices = event.sections.map((section) => section.price).sort((a, b) => Number(a.amount) - Number(b.amount));
-  const seats = event.cancelled ? "" : isOpen ? `${available.toLocaleString()} of ${event.seats.toLocaleString()} seats` : `On sale ${when(event.on_sale_at, event.time_zone)}`;
+  const seats = isOpen ? t("{count} seats free", { count: available }) : t("Sale begins: {time}", { time: when(event.on_sale_at, event.time_zone) });
   return make(
     "a",
     { class: "card", href: `/event/${event.event_id}` },
     make("p", { class: "kicker" }, state, " ", when(event.starts_at, event.time_zone)),
-    make("h3", {}, event.name),
-    make("p", { class: "hint" }, [event.artist, event.venue].filter(Boolean).join(" · ")),
-    make("p", { class: "card-foot" }, make("strong", {}, prices.length && !event.cancelled ? `from ${money(prices[0])}` : ""), make("span", { class: "hint" }, seats)),
+    make(HEADING, { dir: "auto" }, event.name),
+    make("p", { class: "hint", dir: "auto" }, [event.artist, event.venue].filter(Boolean).join(" · ")),
+    event.cancelled
+      ? null
+      : make("p", { class: "card-foot" }, make("strong", {}, prices.length ? t("from {money}", { money: money(prices[0]) }) : ""), make("span", { class: "hint" }, seats)),
   );
 }
 
-const STATUS = { open: ["Open", "good"], scheduled: ["Coming", ""], ended: ["Ended", "muted"], cancelled: ["Cancelled", "muted"] };
+const STATUS = { open: [t("Live"), "good"], scheduled: [t("Coming"), ""], ended: [t("Ended"), "muted"], cancelled: [t("Cancelled"), "muted"] };
 
 /** @param {Auction} auction */
 function auctionCard(auction) {
   const price = auction.current_price ?? auction.starting_price;
   const now = grid.serverNow();
-  const time = auction.status === "scheduled" ? `starts ${moment(auction.start_time, now)}` : `ends ${moment(auction.end_time, now)}`;
-  const [text, kind] = STATUS[auction.status] ?? [auction.status, ""];
+  const time = auction.status === "scheduled" ? t("Starts {time}", { time: moment(auction.start_time, now) }) : t("Ends {time}", { time: moment(auction.end_time, now) });
+  const [text, kind] = STATUS[auction.status];
   return make(
     "a",
     { class: "card", href: `/auction/${auction.auction_id}` },
-    make("p", { class: "kicker" }, badge(text, kind), " ", auction.status === "open" || auction.status === "scheduled" ? time : auction.category),
-    make("h3", {}, auction.title),
+    make("p", { class: "kicker" }, badge(text, kind), " ", auction.status === "open" || auction.status === "scheduled" ? time : make("bdi", {}, auction.category)),
+    make(HEADING, { dir: "auto" }, auction.title),
     auction.estimate ? make("p", { class: "hint" }, estimateText(auction.estimate)) : null,
     make(
       "p",
       { class: "card-foot" },
       make("strong", {}, money(price)),
-      make("span", { class: "hint" }, auction.bids === 1 ? "1 bid" : `${auction.bids} bids`),
+      make("span", { class: "hint" }, t("{count} bids", { count: auction.bids })),
     ),
   );
 }
 
 const RANK = { open: 0, scheduled: 1, ended: 2, cancelled: 3 };
 
-const events = new List(
-  "events",
-  eventCard,
-  (a, b) => a.starts_at.localeCompare(b.starts_at),
-  (event) => (!event.cancelled && Date.parse(event.on_sale_at) > grid.serverNow() ? event.on_sale_at : null),
-);
-const auctions = new List(
-  "auctions",
-  auctionCard,
-  (a, b) => RANK[a.status] - RANK[b.status] || a.end_time.localeCompare(b.end_time),
-  (auction) => ({ open: auction.end_time, scheduled: auction.start_time, ended: null, cancelled: null })[auction.status],
-  () => /** @type {Record<string, string>} */ (at("status").value ? { status: at("status").value } : {}),
-);
+const eventList = () =>
+  new List(
+    "events",
+    eventCard,
+    (a, b) => a.starts_at.localeCompare(b.starts_at),
+    (event) => (!event.cancelled && Date.parse(event.on_sale_at) > grid.serverNow() ? event.on_sale_at : null),
+  );
+
+function auctionList() {
+  const list = new List(
+    "auctions",
+    auctionCard,
+    (a, b) => RANK[a.status] - RANK[b.status] || a.end_time.localeCompare(b.end_time),
+    (auction) => ({ open: auction.end_time, scheduled: auction.start_time, ended: null, cancelled: null })[auction.status],
+    () => /** @type {Record<string, string>} */ (at("status").value ? { status: at("status").value } : {}),
+  );
+  at("status").addEventListener("change", () => list.load(at("query").value.trim()));
+  return list;
+}
+
+const lists = [...(at("events") ? [eventList()] : []), ...(at("auctions") ? [auctionList()] : [])];
 
 function search() {
   const query = at("query").value.trim();
-  history.replaceState(null, "", query ? `/?q=${encodeURIComponent(query)}` : "/");
-  void events.load(query);
-  void auctions.load(query);
+  history.replaceState(null, "", location.pathname + (query ? `?q=${encodeURIComponent(query)}` : ""));
+  lists.forEach((list) => void list.load(query));
 }
 
-let refreshedAt = 0;
+let refreshedAt = performance.now();
 /** When what is the visitor's may be otherwise. */
 let mineChanges = Infinity;
 
 /** Reads everything again, and what is the visitor's. */
 function refresh() {
   refreshedAt = performance.now();
-  void events.refresh();
-  void auctions.refresh();
+  lists.forEach((list) => void list.refresh());
   readMine();
 }
 
 function readMine() {
   mineChanges = Infinity;
-  showMine().then(
+  if (!at("mine-part")) {
+    return;
+  }
+  showMine(refresh).then(
     (end) => {
       mineChanges = end;
     },
@@ -178,8 +194,8 @@ function look() {
   if (document.hidden) {
     return;
   }
-  const isOver = Math.min(events.nextChange, auctions.nextChange) < grid.serverNow();
-  if (isOver && performance.now() - refreshedAt > REFRESH_PAUSE_MS) {
+  const isOver = lists.some((list) => list.nextChange < grid.serverNow());
+  if (performance.now() - refreshedAt > (isOver ? REFRESH_PAUSE_MS : FRESH_MS)) {
     refresh();
   } else if (mineChanges < grid.serverNow()) {
     readMine();
@@ -193,7 +209,6 @@ at("query").addEventListener("input", () => {
   clearTimeout(typing);
   typing = setTimeout(search, TYPING_PAUSE_MS);
 });
-at("status").addEventListener("change", () => auctions.load(at("query").value.trim()));
 at("search").addEventListener("submit", (submit) => {
   submit.preventDefault();
   clearTimeout(typing);

@@ -1,25 +1,20 @@
 /** What the visitor has going, on the front page: seats that are held for them, tickets, and the lots that they bid on. */
 /** @import { Order, OwnOrders } from "./calls.js" */
-/** @import { Auction, EventDescription, OwnBid, OwnHold, OwnTicket, Page } from "./spacegrid.js" */
+/** @import { EventDescription, OwnHold, OwnTicket, Page } from "./spacegrid.js" */
 import { isKnown } from "./identity.js";
-import { at, countAnswers, grid, make, show } from "./page.js";
-import { show as money } from "./money.js";
+import { refill } from "./elements.js";
+import { t } from "./language.js";
+import { at, countAnswers, grid, show, watchOwn } from "./page.js";
+import { OwnBids, row } from "./standings.js";
 import { moment, when } from "./times.js";
 
 /** Of each kind, the newest. */
 const SHOWN_MAX = 6;
 const LIST_LIMIT = 1_000;
-/** How often it is looked whether somebody else leads where the visitor has bid. */
-const BIDS_PERIOD_MS = 10_000;
+/** Changes that come within it are read together. */
+const TOGETHER_MS = 300;
 /** A ticket is of no use so long after the beginning. */
 const EVENT_MS_MAX = 12 * 3_600_000;
-
-/** @typedef {[kind: string, text: string]} Badge */
-
-/** @param {string} href @param {Badge} badge @param {string} title */
-function row(href, [kind, text], title, detail = "") {
-  return make("li", {}, make("a", { class: "card", href }, make("span", { class: `badge ${kind}` }, text), make("strong", {}, title), make("span", { class: "hint" }, detail)));
-}
 
 /** By what they belong to, in order. @template {{event_id: string}} Thing @param {Thing[]} things */
 function byEvent(things) {
@@ -29,10 +24,11 @@ function byEvent(things) {
   return [...groups].slice(0, SHOWN_MAX);
 }
 
-const count = (/** @type {number} */ number, /** @type {string} */ what) => `${number} ${what}${number === 1 ? "" : "s"}`;
-
 /** @param {string} id @returns {Promise<EventDescription>} */
 const eventOf = (id) => grid.get(`/v1/events/${id}?read=stale`);
+
+/** @param {EventDescription} event */
+const cancelledRow = (event) => row("/orders", ["bad", t("Cancelled")], event.name, when(event.starts_at, event.time_zone));
 
 /** @typedef {OwnHold & {order?: Order}} Held with the order that was begun for it */
 
@@ -43,11 +39,12 @@ const endOf = ({ order, expires_at }) => order?.pay_until ?? expires_at;
 function holdRows(holds, isPromised) {
   return byEvent(holds).map(async ([id, own]) => {
     const event = await eventOf(id);
-    const seats = count(own.flatMap((hold) => hold.seats).length, "seat");
-    const until = moment(own.map(endOf).sort()[0], grid.serverNow());
-    return isPromised
-      ? row("/orders", ["", "With your bank"], event.name, `${seats} held for you until ${until}`)
-      : row(`/event/${id}`, ["bad", "Buy now"], event.name, `${seats} held for you until ${until}`);
+    if (event.cancelled) {
+      return cancelledRow(event);
+    }
+    const count = own.flatMap((hold) => hold.seats).length;
+    const held = t("{count} seats held for you until {time}", { count, time: moment(own.map(endOf).sort()[0], grid.serverNow()) });
+    return isPromised ? row("/orders", ["", t("With your bank")], event.name, held) : row(`/event/${id}`, ["bad", t("Buy now")], event.name, held);
   });
 }
 
@@ -66,49 +63,57 @@ function ticketRows(tickets) {
   return byEvent(tickets).map(async ([id, own]) => {
     const event = await eventOf(id);
     const isOver = Date.parse(event.starts_at) + EVENT_MS_MAX < grid.serverNow();
-    return isOver ? null : row(`/event/${id}`, ["good", count(own.length, "ticket")], event.name, when(event.starts_at, event.time_zone));
+    if (isOver) {
+      return null;
+    }
+    return event.cancelled ? cancelledRow(event) : row("/orders", ["good", t("{count} tickets", { count: own.length })], event.name, when(event.starts_at, event.time_zone));
   });
 }
 
-/** @param {Auction} auction @param {boolean} leads @returns {Badge} */
-function standing({ status, outcome }, leads) {
-  if (status === "open") {
-    return leads ? ["good", "You lead"] : ["bad", "Outbid"];
-  }
-  const isWon = outcome?.sold && leads;
-  return isWon ? ["good", "Won"] : ["muted", outcome?.sold ? "Sold to another" : "Not sold"];
+const showPart = () => show(at("mine-part"), at("mine-part").querySelector("li") !== null);
+
+/** @type {OwnBids | null} */
+let bids = null;
+let isWatching = false;
+/** Answers may overtake each other: only the last reading is shown. */
+let readings = 0;
+
+/** @param {() => void} onChange */
+function watch(onChange) {
+  let timer = 0;
+  const soon = () => {
+    clearTimeout(timer);
+    timer = setTimeout(onChange, TOGETHER_MS);
+  };
+  isWatching = true;
+  // A snapshot too: something may have happened between reading and watching.
+  watchOwn({ onSnapshot: soon, onEvent: (type) => ["own_order_changed", "ticket_came"].includes(type) && soon() });
 }
 
-/** @param {OwnBid[]} bids newest first */
-function auctionRows(bids) {
-  const standingBids = bids.filter((bid) => !bid.withdrawn && bid.status !== "cancelled");
-  const ids = [...new Set(standingBids.map((bid) => bid.auction_id))].slice(0, SHOWN_MAX);
-  return ids.map(async (id) => {
-    /** @type {Auction} */
-    const auction = await grid.get(`/v1/auctions/${id}?read=stale`);
-    const leads = standingBids.some((bid) => bid.auction_id === id && bid.leads);
-    const price = auction.current_price ?? auction.starting_price;
-    const end = auction.status === "open" ? ` · ends ${moment(auction.end_time, grid.serverNow())}` : "";
-    return row(`/auction/${id}`, standing(auction, leads), auction.title, `${money(price)}${end}`);
-  });
-}
-
-/** Reads and shows it; who has nothing sees nothing. Returns when something of it may be otherwise, by the server's clock. */
-export async function showMine() {
+/**
+ * Reads and shows it; who has nothing sees nothing. Returns when something of it may be otherwise, by the server's clock.
+ * @param {() => void} onChange told when something has become of the visitor's seats
+ */
+export async function showMine(onChange) {
   if (!(await isKnown())) {
     return Infinity;
   }
+  const reading = ++readings;
   // Without it the rest is shown all the same.
   void grid.get("/v1/requests").then(({ requests }) => countAnswers(requests), () => {});
-  const lists = ["holds", "tickets", "bids"].map((what) => grid.get(`/v1/me/${what}?limit=${LIST_LIMIT}`));
-  const [holds, tickets, bids] = /** @type {[Page<OwnHold>, Page<OwnTicket>, Page<OwnBid>]} */ (await Promise.all(lists));
+  bids ??= new OwnBids(at("own-bids"), SHOWN_MAX, showPart);
+  const lists = ["holds", "tickets"].map((what) => grid.get(`/v1/me/${what}?limit=${LIST_LIMIT}`));
+  const [, holds, tickets] = /** @type {[void, Page<OwnHold>, Page<OwnTicket>]} */ (await Promise.all([bids.read(), ...lists]));
   const held = await withOrders(holds.items);
   const payable = held.filter(({ order }) => order?.stage !== "promised");
   const waiting = held.filter(({ order }) => order?.stage === "promised");
-  const rows = await Promise.all([...holdRows(payable, false), ...holdRows(waiting, true), ...auctionRows(bids.items), ...ticketRows(tickets.items)]);
-  const shown = rows.filter((one) => one !== null);
-  at("mine").replaceChildren(...shown);
-  show(at("mine-part"), shown.length > 0);
-  const bidsChange = bids.items.some((bid) => bid.status === "open") ? grid.serverNow() + BIDS_PERIOD_MS : Infinity;
-  return Math.min(bidsChange, ...payable.map((hold) => Date.parse(endOf(hold))).filter((end) => end > grid.serverNow()));
+  const rows = await Promise.all([...holdRows(payable, false), ...holdRows(waiting, true), ...ticketRows(tickets.items)]);
+  if (reading === readings) {
+    refill(at("mine"), rows.filter((one) => one !== null));
+    showPart();
+  }
+  if (rows.length > 0 && !isWatching) {
+    watch(onChange);
+  }
+  return Math.min(...payable.map((hold) => Date.parse(endOf(hold))).filter((end) => end > grid.serverNow()));
 }

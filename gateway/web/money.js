@@ -2,6 +2,7 @@
  * Money as decimal text, exactly: sums are made of whole minor units, never of floating-point numbers.
  */
 /** @import { Auction, Money } from "./spacegrid.js" */
+import { locale as visitorsLocale, t } from "./language.js";
 
 const MINOR = /^-?\d+(\.\d+)?$/;
 
@@ -54,7 +55,7 @@ const plainly = (text) =>
     .replace(/\uff0e/g, ".");
 
 /** What separates decimals and thousands in a language. @param {string} [locale] the visitor's by default */
-function signsOf(locale) {
+function signsOf(locale = visitorsLocale) {
   const parts = new Intl.NumberFormat(locale, { style: "currency", currency: "EUR" }).formatToParts(1234567.8);
   const sign = (/** @type {string} */ type) => parts.find((part) => part.type === type)?.value ?? "";
   return { decimal: sign("decimal"), group: sign("group") };
@@ -100,7 +101,7 @@ const formats = new Map();
  * @param {Money} money
  * @param {string} [locale] the visitor's by default
  */
-export function currencyFormat({ amount, currency }, locale) {
+export function currencyFormat({ amount, currency }, locale = visitorsLocale) {
   const digits = digitsOf(amount);
   const name = `${locale} ${currency} ${digits}`;
   const known = formats.get(name) ?? new Intl.NumberFormat(locale, { style: "currency", currency, minimumFractionDigits: digits });
@@ -115,13 +116,13 @@ export function currencyFormat({ amount, currency }, locale) {
  * @param {string} currency
  * @param {string} [locale] the visitor's by default
  */
-export function withoutSign(text, currency, locale) {
+export function withoutSign(text, currency, locale = visitorsLocale) {
   const signs = /** @type {const} */ (["symbol", "narrowSymbol", "code"]).map((currencyDisplay) => {
     const parts = new Intl.NumberFormat(locale, { style: "currency", currency, currencyDisplay }).formatToParts(0);
     return parts.find((part) => part.type === "currency")?.value ?? currency;
   });
-  const plain = text.trim();
-  const sign = signs.find((one) => plain.startsWith(one) || plain.endsWith(one));
+  const plain = text.trim().toUpperCase();
+  const sign = signs.map((one) => one.toUpperCase()).find((one) => plain.startsWith(one) || plain.endsWith(one));
   return sign ? plain.replace(sign, "") : plain;
 }
 
@@ -138,7 +139,7 @@ export function show(money) {
 
 /** What a lot is expected to bring, for people. @param {{low: Money, high: Money}} estimate */
 export function estimateText({ low, high }) {
-  return low.amount === high.amount ? `Estimate ${show(low)}` : `Estimate ${show(low)} to ${show(high)}`;
+  return low.amount === high.amount ? t("Estimate {money}", { money: show(low) }) : t("Estimate {low} to {high}", { low: show(low), high: show(high) });
 }
 
 /** The sum of amounts of one currency, or null of none. @param {Money[]} all */

@@ -3,6 +3,7 @@
  * clock shows another time gets that beside it. What the house's zone is stands in the page, which the gateway fills in.
  */
 /** @typedef {Intl.DateTimeFormatOptions} Fields */
+import { locale, t } from "./language.js";
 
 /** @type {Fields} */
 const DAY = { weekday: "short", day: "numeric", month: "short", year: "numeric" };
@@ -17,7 +18,7 @@ const formats = new Map();
 /** @param {Fields} fields @param {string} [timeZone] by default the visitor's */
 function format(fields, timeZone) {
   const name = JSON.stringify([fields, timeZone]);
-  const known = formats.get(name) ?? new Intl.DateTimeFormat(undefined, { ...fields, timeZone });
+  const known = formats.get(name) ?? new Intl.DateTimeFormat(locale, { ...fields, timeZone });
   formats.set(name, known);
   return known;
 }
@@ -42,7 +43,7 @@ function inBoth(date, fields, zone) {
     return here;
   }
   const isSameDay = day === format(DAY, zone).format(date);
-  return `${here} (${isSameDay ? time : format({ weekday: "short", ...TIME }).format(date)} your time)`;
+  return t("{there} ({here} your time)", { there: here, here: isSameDay ? time : format({ weekday: "short", ...TIME }).format(date) });
 }
 
 /** "Sat, Jun 1, 2030, 09:00 PM GMT+2 (03:00 PM your time)" @param {string} text @param {string} [timeZone] the hall's */
@@ -65,31 +66,33 @@ export function clockTime(time) {
 /** The time of day by the visitor's own clock, as messengers tell it. @param {string} text */
 export const timeHere = (text) => format(TIME).format(new Date(text));
 
+/** @param {string} text @param {number} nowMs */
+const isTodayHere = (text, nowMs) => format(DAY).format(new Date(text)) === format(DAY).format(nowMs);
+
 /** The day by the same clock. @param {string} text @param {number} nowMs */
-export function dayHere(text, nowMs) {
-  const day = format(DAY).format(new Date(text));
-  return day === format(DAY).format(nowMs) ? "Today" : day;
-}
+export const dayHere = (text, nowMs) => (isTodayHere(text, nowMs) ? t("Today") : format(DAY).format(new Date(text)));
 
 /** "Today, 04:11 PM" @param {string} text @param {number} nowMs */
 export const momentHere = (text, nowMs) => `${dayHere(text, nowMs)}, ${timeHere(text)}`;
 
 /** The time of something of today, and the day of anything else, as lists of messages have it. @param {string} text @param {number} nowMs */
 export function briefly(text, nowMs) {
-  const day = dayHere(text, nowMs);
-  return day === "Today" ? timeHere(text) : day;
+  return isTodayHere(text, nowMs) ? timeHere(text) : dayHere(text, nowMs);
 }
 
-/** How long something took, to one figure or two: "40 s", "12 min", "3 h", "2 days". @param {number} seconds */
+/** @param {number} count @param {string} unit */
+const inUnit = (count, unit) => new Intl.NumberFormat(locale, { style: "unit", unit, maximumFractionDigits: 0 }).format(count);
+
+/** How long something took, to one figure or two: "40 sec", "12 min", "3 hr", "2 days". @param {number} seconds */
 export function lasting(seconds) {
   const [minutes, hours] = [seconds / 60, seconds / 3_600];
   if (minutes < 1.5) {
-    return `${Math.round(seconds)} s`;
+    return inUnit(seconds, "second");
   }
   if (hours < 1.5) {
-    return `${Math.round(minutes)} min`;
+    return inUnit(minutes, "minute");
   }
-  return hours < 48 ? `${Math.round(hours)} h` : `${Math.round(hours / 24)} days`;
+  return hours < 48 ? inUnit(hours, "hour") : inUnit(hours / 24, "day");
 }
 
 /** By which fields of forms know a time: the hall's clock, in digits that every browser reads. @param {number} time @param {string} [timeZone] */

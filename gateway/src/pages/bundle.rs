@@ -1,24 +1,24 @@
 //! Joins a page's script with the modules that it imports, so that a browser asks once instead of a dozen times, one
 //! after the other. The modules stay as they are: each becomes a function that runs once, after those that it imports,
-//! and returns what it exports.
+//! and returns what it exports. It may wait, as a module may.
 //!
-//! It understands what the pages' modules use: imports of names in one line, exports of functions, classes and
+//! It understands what the pages' modules use: names imported or handed on in one line, exports of functions, classes and
 //! constants, and no circles. Tests see that they use nothing else.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
 /// The text of a module by its name, such as `money.js`.
-type Read = fn(&str) -> &'static str;
+type Read<'web> = &'web dyn Fn(&str) -> &'web str;
 
-struct Bundle {
-    read: Read,
-    joined: BTreeSet<&'static str>,
+struct Bundle<'web> {
+    read: Read<'web>,
+    joined: BTreeSet<&'web str>,
     text: String,
 }
 
 /// A module and all that it needs, as one module without imports.
-pub(super) fn bundle(entry: &'static str, read: Read) -> String {
+pub(super) fn bundle<'web>(entry: &'web str, read: Read<'web>) -> String {
     let mut bundle = Bundle {
         read,
         joined: BTreeSet::new(),
@@ -28,9 +28,11 @@ pub(super) fn bundle(entry: &'static str, read: Read) -> String {
     bundle.text
 }
 
-/// What a line imports, and of which module.
+/// What a line imports or hands on, and of which module.
 pub(super) fn import_of(line: &str) -> Option<(&str, &str)> {
-    let (names, module) = line.strip_prefix("import {")?.split_once("} from \"./")?;
+    let rest = line.strip_prefix("import {");
+    let rest = rest.or_else(|| line.strip_prefix("export {"))?;
+    let (names, module) = rest.split_once("} from \"./")?;
     Some((names, module.strip_suffix("\";")?))
 }
 
@@ -43,11 +45,11 @@ fn declared(declaration: &str) -> &str {
 
 /// Where a module's exports are kept.
 fn variable(module: &str) -> String {
-    format!("${}", module.trim_end_matches(".js"))
+    format!("${}", module.trim_end_matches(".js").replace('-', "_"))
 }
 
-impl Bundle {
-    fn join(&mut self, module: &'static str) {
+impl<'web> Bundle<'web> {
+    fn join(&mut self, module: &'web str) {
         if !self.joined.insert(module) {
             return;
         }
@@ -57,10 +59,16 @@ impl Bundle {
         for line in source.lines() {
             if let Some((names, from)) = import_of(line) {
                 self.join(from);
+                if line.starts_with("export ") {
+                    let names = names.split(',').map(str::trim);
+                    exports.extend(names.map(|name| format!("{name}: {}.{name}", variable(from))));
+                    body.push('\n');
+                    continue;
+                }
                 let names = names.replace(" as ", ": ");
                 let _ = write!(body, "const {{{names}}} = {};", variable(from));
             } else if let Some(declaration) = line.strip_prefix("export ") {
-                exports.push(declared(declaration));
+                exports.push(declared(declaration).to_owned());
                 body.push_str(declaration);
             } else {
                 body.push_str(line);
@@ -70,7 +78,7 @@ impl Bundle {
         let (variable, exports) = (variable(module), exports.join(", "));
         let _ = write!(
             self.text,
-            "const {variable} = (() => {{\n{body}return {{ {exports} }};\n}})();\n"
+            "const {variable} = await (async () => {{\n{body}return {{ {exports} }};\n}})();\n"
         );
     }
 }
@@ -81,20 +89,22 @@ mod tests {
 
     #[test]
     fn modules_run_once_after_what_they_import() {
-        let read: Read = |name| match name {
+        let read: Read = &|name| match name {
             "page.js" => {
                 "import { show as money } from \"./money.js\";\nimport { sum } from \"./sum.js\";\nmoney(sum);"
             }
-            "sum.js" => "import { show } from \"./money.js\";\nexport const sum = show(1);",
+            "sum.js" => {
+                "import { show } from \"./money.js\";\nexport { Money } from \"./money.js\";\nexport const sum = show(1);"
+            }
             "money.js" => "export async function show(money) {}\nexport class Money extends Map {}",
             _ => panic!("{name} is not there"),
         };
         assert_eq!(
             bundle("page.js", read),
-            "const $money = (() => {\nasync function show(money) {}\nclass Money extends Map {}\n\
+            "const $money = await (async () => {\nasync function show(money) {}\nclass Money extends Map {}\n\
              return { show, Money };\n})();\n\
-             const $sum = (() => {\nconst { show } = $money;\nconst sum = show(1);\nreturn { sum };\n})();\n\
-             const $page = (() => {\nconst { show: money } = $money;\nconst { sum } = $sum;\nmoney(sum);\n\
+             const $sum = await (async () => {\nconst { show } = $money;\n\nconst sum = show(1);\nreturn { Money: $money.Money, sum };\n})();\n\
+             const $page = await (async () => {\nconst { show: money } = $money;\nconst { sum } = $sum;\nmoney(sum);\n\
              return {  };\n})();\n"
         );
     }

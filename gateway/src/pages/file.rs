@@ -20,8 +20,7 @@ const ASK_EACH_TIME: HeaderValue = HeaderValue::from_static("no-cache");
 
 #[derive(Debug)]
 pub(super) struct File {
-    pub(super) name: &'static str,
-    pub(super) kind: &'static str,
+    kind: &'static str,
     pub(super) bytes: Bytes,
     /// Of the content, in hexadecimal digits.
     pub(super) tag: String,
@@ -50,11 +49,24 @@ pub(crate) fn takes_gzip(request: &HeaderMap) -> bool {
         })
 }
 
+fn kind_of(name: &str) -> &'static str {
+    match name.rsplit_once('.').map_or("", |(_, ending)| ending) {
+        "html" => "text/html; charset=utf-8",
+        "css" => "text/css; charset=utf-8",
+        "js" => "text/javascript; charset=utf-8",
+        "py" => "text/x-python; charset=utf-8",
+        "json" => "application/json",
+        "svg" => "image/svg+xml",
+        "png" => "image/png",
+        _ => "text/plain; charset=utf-8",
+    }
+}
+
 impl File {
-    pub(super) fn new(name: &'static str, kind: &'static str, bytes: Bytes) -> Self {
+    /// The name's ending says what kind it is.
+    pub(super) fn new(name: &str, bytes: Bytes) -> Self {
         Self {
-            name,
-            kind,
+            kind: kind_of(name),
             tag: format!("{:032x}", xxh3_128(&bytes)),
             bytes,
             packed: OnceLock::new(),
@@ -118,7 +130,7 @@ mod tests {
 
     #[test]
     fn a_browser_that_has_the_file_gets_its_tag_alone() {
-        let file = File::new("a.css", "text/css", Bytes::from_static(b"a { color: red }"));
+        let file = File::new("a.css", Bytes::from_static(b"a { color: red }"));
         let first = file.answer(&HeaderMap::new(), None);
         assert_eq!(first.status(), StatusCode::OK);
         let etag = first.headers()[header::ETAG].to_str().expect("text");
@@ -133,8 +145,8 @@ mod tests {
 
     #[test]
     fn who_takes_gzip_gets_it_where_it_is_shorter() {
-        let long = File::new("a.js", "text/javascript", "let a;\n".repeat(99).into());
-        let short = File::new("b.js", "text/javascript", "let b;\n".into());
+        let long = File::new("a.js", "let a;\n".repeat(99).into());
+        let short = File::new("b.js", "let b;\n".into());
         for (accepted, is_packed) in [
             ("gzip, deflate, br", true),
             ("br;q=1.0, GZIP;q=0.5", true),
@@ -152,7 +164,7 @@ mod tests {
 
     #[test]
     fn only_an_address_that_names_the_content_is_kept_for_ever() {
-        let file = File::new("a.js", "text/javascript", "let a;\n".into());
+        let file = File::new("a.js", "let a;\n".into());
         let kept = |version| {
             let response = file.answer(&HeaderMap::new(), version);
             response.headers()[header::CACHE_CONTROL].clone()

@@ -22,7 +22,11 @@ use crate::{admin, seats};
 
 pub(crate) fn router(shared: Arc<Shared>) -> Router {
     let provider_origin = shared.identity.login().provider_origin();
-    let pages = Pages::new(provider_origin, &time_zone(&shared.settings));
+    let pages = Pages::new(
+        provider_origin,
+        time_zone(&shared.settings),
+        &shared.settings.house,
+    );
     let observed = Router::new()
         .merge(probes::routes())
         .nest(admin::routes::PREFIX, admin::routes::routes())

@@ -1,0 +1,87 @@
+//! What the house puts around its pages: its name, colours, logo, links and clock.
+
+use std::fs;
+use std::io::{self, Read};
+use std::path::Path;
+
+use bytes::Bytes;
+use grid_config::HouseSettings;
+
+/// Every visitor loads it.
+const LOGO_BYTES_MAX: u64 = 256 << 10;
+
+#[derive(Debug)]
+pub(super) struct Frame {
+    time_zone: String,
+    house: HouseSettings,
+    /// With the name that it is served by.
+    pub(super) logo: Option<(&'static str, Bytes)>,
+}
+
+impl Frame {
+    /// A logo that cannot be used keeps no gateway from selling.
+    pub(super) fn new(time_zone: String, house: &HouseSettings) -> Self {
+        let logo = house.logo_file.as_deref().and_then(|path| {
+            let warn = |error: &io::Error| {
+                let file = path.display();
+                tracing::warn!(%file, %error, "the pages have no logo: correct gateway.house.logo_file and start again");
+            };
+            read_logo(path).inspect_err(warn).ok()
+        });
+        Self {
+            time_zone,
+            house: house.clone(),
+            logo,
+        }
+    }
+
+    /// What the shell's places are filled with, as HTML. A link that the house does not have is not among them.
+    pub(super) fn places(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let house = &self.house;
+        let places = [
+            ("time_zone", Some(self.time_zone.as_str())),
+            ("house", Some(house.name.trim())),
+            ("terms_url", house.terms_url.as_deref()),
+            ("privacy_url", house.privacy_url.as_deref()),
+            ("imprint_url", house.imprint_url.as_deref()),
+            ("help_url", house.help_url.as_deref()),
+        ];
+        let places = places.into_iter();
+        places.filter_map(|(name, text)| Some((name, escaped(text?))))
+    }
+
+    /// Rules to follow those of the pages.
+    pub(super) fn style(&self) -> String {
+        let colours = [
+            ("light", self.house.colour),
+            ("dark", self.house.dark_screens_colour()),
+        ];
+        let rules = colours.into_iter().filter_map(|(scheme, colour)| {
+            let rule = format!(":root {{ --accent: {}; }}", colour?);
+            Some(format!(
+                "@media (prefers-color-scheme: {scheme}) {{ {rule} }}\n"
+            ))
+        });
+        rules.collect()
+    }
+}
+
+fn read_logo(path: &Path) -> io::Result<(&'static str, Bytes)> {
+    let mut bytes = Vec::new();
+    let mut file = fs::File::open(path)?.take(LOGO_BYTES_MAX + 1);
+    if file.read_to_end(&mut bytes)? as u64 > LOGO_BYTES_MAX {
+        let text = format!("it may have {LOGO_BYTES_MAX} bytes at most");
+        return Err(io::Error::other(text));
+    }
+    let is_png = path.extension().is_some_and(|ending| ending == "png");
+    Ok((if is_png { "logo.png" } else { "logo.svg" }, bytes.into()))
+}
+
+/// Braces too, for they mark the shell's places.
+fn escaped(text: &str) -> String {
+    text.replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace('>', "&gt;")
+        .replace('"', "&quot;")
+        .replace('{', "&#123;")
+}

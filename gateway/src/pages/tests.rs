@@ -1,0 +1,294 @@
+//! What holds of all pages and files, and between the client and its descriptions.
+
+use processing_unit::domains::REFUSAL_CODES;
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use super::*;
+use crate::protocol::code::ErrorCode;
+
+static FOLDER: LazyLock<Folder> = LazyLock::new(Folder::built_in);
+static PAGES: LazyLock<Arc<Pages>> = LazyLock::new(|| pages_of(&HouseSettings::default()));
+
+fn named(name: &str) -> &'static str {
+    let text = FOLDER.text(name);
+    assert!(!text.is_empty(), "{name} is not in the folder");
+    text
+}
+
+fn pages_of(house: &HouseSettings) -> Arc<Pages> {
+    Pages::new(None, "Europe/Berlin".to_owned(), house)
+}
+
+fn served<'pages>(pages: &'pages Pages, name: &str) -> &'pages str {
+    std::str::from_utf8(&pages.site.files[name].bytes).expect("text")
+}
+
+/// Each page, whole.
+fn wholes() -> impl Iterator<Item = (&'static site::Page, &'static str)> {
+    let pages = PAGES.site.pages.iter();
+    pages.map(|page| (page, served(&PAGES, &page.main)))
+}
+
+/// Each amount as a language shows it, typed back.
+const TYPE_BACK: &str = r#"
+    const { default: { currencyFormat, typed, withoutSign } } = await import("data:text/javascript," + encodeURIComponent(process.argv[1]));
+    const wrong = [];
+    const expect = (text, digits, locale, right) => {
+      const read = typed(text, digits, locale);
+      if (read !== right) wrong.push([locale, text, read, right]);
+    };
+    const parts = ["integer", "group", "decimal", "fraction"];
+    for (const locale of "ar-EG bn de de-CH en en-IN es fa fr ja mr pt-PT ru".split(" ")) {
+      for (const [currency, digits, amounts] of [
+        ["EUR", 2, ["0.50", "35.20", "1250.00", "1234567.89"]],
+        ["HUF", 2, ["1250.50"]],
+        ["JPY", 0, ["5", "35200", "1234567"]],
+        ["KWD", 3, ["0.500", "35.200", "35200.000", "1250.500"]],
+      ]) {
+        for (const amount of amounts) {
+          const shown = currencyFormat({ amount, currency }, locale).formatToParts(amount);
+          const text = shown.filter(({ type }) => parts.includes(type)).map(({ value }) => value).join("");
+          expect(text, digits, locale, amount);
+          expect(amount, digits, locale, amount);
+        }
+      }
+    }
+    for (const [text, digits, locale, right, currency] of [
+      ["35,200", 3, "en", null], ["35,200", 3, "de", "35.200"], ["12,50", 0, "de", null],
+      ["1.250", 2, "en", null], ["1.250", 2, "de", "1250.00"], ["1,250", 2, "en", "1250.00"],
+      ["１，２００", 0, "ja", "1200"], ["1,2,3", 2, "en", null], ["$5", 2, "en", null], ["-5", 2, "en", null],
+      ["€4100", 2, "en", "4100.00", "EUR"], ["4.100,50 €", 2, "de", "4100.50", "EUR"], ["eur 4100", 2, "fr", "4100.00", "EUR"],
+      ["4 100 ₽", 2, "ru", "4100.00", "RUB"], ["$5", 2, "en", null, "EUR"], ["€", 2, "en", null, "EUR"],
+      ["5.", 2, "en", null], ["", 2, "en", null],
+    ]) expect(currency ? withoutSign(text, currency, locale) : text, digits, locale, right);
+    console.log(JSON.stringify(wrong));
+"#;
+
+#[test]
+fn an_amount_that_is_typed_as_it_is_shown_stays_that_amount() {
+    let source = bundle::bundle("money.js", &|name| match name {
+        "language.js" => "export const locale = 'en';\nexport const t = String;",
+        _ => named(name),
+    }) + "export default $money;";
+    let node = std::process::Command::new("node")
+        .args(["--input-type=module", "--eval", TYPE_BACK, &source])
+        .output();
+    let Ok(output) = node else {
+        println!("NOT TESTED: what the pages read as amounts, for there is no Node.js");
+        return;
+    };
+    let wrong = String::from_utf8_lossy(&output.stdout);
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(wrong.trim(), "[]", "{errors}");
+}
+
+#[test]
+fn only_the_files_of_the_folder_are_served() {
+    for name in [
+        "",
+        "..",
+        "../Cargo.toml",
+        "STYLE.CSS",
+        "style.css ",
+        "shell.html",
+        "languages",
+    ] {
+        let response = PAGES.file(name, &HeaderMap::new(), None);
+        assert_eq!(response.status(), StatusCode::NOT_FOUND, "{name}");
+    }
+}
+
+#[test]
+fn the_descriptions_and_the_client_know_every_code() {
+    let codes = ErrorCode::ALL.map(|(_, name, _)| name);
+    // Those of domains that are declared once come last, and are nothing that the client treats by itself.
+    let described_codes = [&codes[..], &REFUSAL_CODES].concat();
+    for name in ["openapi.json", "asyncapi.json"] {
+        let document: serde_json::Value = serde_json::from_str(named(name)).expect("JSON");
+        let described = &document["components"]["schemas"]["Code"]["enum"];
+        assert_eq!(described, &serde_json::json!(described_codes), "{name}");
+    }
+    // The client's own ones come after the gateway's.
+    let script = between(named("spacegrid.js"), "const CLASSES = {\n", "};");
+    let classes = script
+        .lines()
+        .filter_map(|line| line.trim().split_once(": "));
+    let known: Vec<&str> = classes.map(|(code, _)| code).collect();
+    assert_eq!(
+        known,
+        [&codes[..], &["deadline_exceeded", "aborted"]].concat()
+    );
+    let types = between(named("spacegrid.d.ts"), "export type Code =\n", ";");
+    let typed: Vec<&str> = types.split('"').skip(1).step_by(2).collect();
+    let own = ["deadline_exceeded", "too_many_requests", "aborted"];
+    assert_eq!(typed, [&codes[..], &own].concat());
+}
+
+#[test]
+fn the_types_name_what_the_client_exports() {
+    let exports = |name: &str| -> BTreeSet<&'static str> {
+        let lines = named(name).lines();
+        lines
+            .filter_map(|line| line.strip_prefix("export "))
+            .filter(|line| !line.starts_with("interface ") && !line.starts_with("type "))
+            .map(|line| {
+                line.split([' ', '(', '{', ':', '='])
+                    .filter(|word| !word.is_empty())
+            })
+            .map(|mut words| words.nth(1).expect("a name"))
+            .collect()
+    };
+    let exported = exports("spacegrid.js");
+    assert!(exported.contains("Spacegrid") && exported.contains("errorOf"));
+    assert_eq!(exports("spacegrid.d.ts"), exported);
+    let script = between(named("spacegrid.js"), "const CLASSES = {\n", "};");
+    for (code, class) in script
+        .lines()
+        .filter_map(|line| line.trim().split_once(": "))
+    {
+        assert!(
+            exported.contains(class.trim_end_matches(',')),
+            "{code}: {class}"
+        );
+    }
+}
+
+fn between<'text>(text: &'text str, from: &str, to: &str) -> &'text str {
+    let (_, rest) = text.split_once(from).expect("its beginning");
+    rest.split_once(to).expect("its end").0
+}
+
+#[test]
+fn every_page_is_in_the_table() {
+    let there = FOLDER.names().filter(|name| name.ends_with(".html"));
+    let listed = wholes().map(|(page, _)| page.main.as_str());
+    assert_eq!(
+        there.collect::<BTreeSet<_>>(),
+        listed.chain(["shell.html"]).collect()
+    );
+}
+
+#[test]
+fn a_page_is_the_shell_around_its_own_part() {
+    for (page, whole) in wholes() {
+        let name = &page.main;
+        assert!(!whole.contains("{{"), "{name} has a place not filled");
+        for once in [
+            "<!doctype html>\n<html lang=\"en\" data-time-zone=\"Europe/Berlin\"",
+            &format!("<title>{} · Spacegrid</title>\n", page.title),
+            &format!("src=\"/web/{}?v=", page.script),
+            "<p id=\"connection\" class=\"banner\" role=\"status\" hidden></p>\n",
+            "<main id=\"main\"",
+            "</main>\n<footer",
+        ] {
+            assert_eq!(whole.matches(once).count(), 1, "{name}: {once}");
+        }
+        let script = served(&PAGES, &page.script);
+        assert_eq!(script.matches("\nconst $page = ").count(), 1, "{name}");
+        assert!(!script.contains("\nimport ") && !script.contains("\nexport "));
+    }
+}
+
+#[test]
+fn the_house_stands_around_every_page_as_text() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let logo_file = folder.path().join("mask.svg");
+    let house = HouseSettings {
+        name: "<Tom> & \"{{main}}\"".to_owned(),
+        colour: Some("#8a1538".to_owned().try_into().expect("a colour")),
+        logo_file: Some(logo_file.clone()),
+        terms_url: Some("https://house.example/terms?a&b".to_owned()),
+        ..HouseSettings::default()
+    };
+    assert!(!served(&pages_of(&house), "index.html").contains("<img class=\"logo\""));
+    std::fs::write(logo_file, "<svg/>").expect("written");
+    let pages = pages_of(&house);
+    let page = served(&pages, "index.html");
+    for there in [
+        " · &lt;Tom&gt; &amp; &quot;&#123;&#123;main}}&quot;</title>",
+        "href=\"https://house.example/terms?a&amp;b\">Terms<",
+        "<img class=\"logo\" src=\"/web/logo.svg?v=",
+        "rel=\"icon\" href=\"/web/logo.svg?v=",
+    ] {
+        assert!(page.contains(there), "{there}");
+    }
+    assert!(!page.contains("Imprint") && !page.contains("Spacegrid"));
+    assert_eq!(served(&pages, "logo.svg"), "<svg/>");
+    let style = served(&pages, "style.css");
+    assert!(style.contains("--accent: #8a1538") && style.contains("--accent: #d196a8"));
+}
+
+#[test]
+fn pages_keep_to_their_own_policy() {
+    for (page, text) in wholes() {
+        let name = &page.main;
+        for forbidden in [
+            " style=",
+            " onclick=",
+            "<style",
+            "javascript:",
+            "src=\"http",
+        ] {
+            assert!(!text.contains(forbidden), "{name} has {forbidden}");
+        }
+        for script in text.split("<script").skip(1) {
+            assert!(script.starts_with(" type=\"module\" src=\"/web/"), "{name}");
+            assert!(script.contains("></script>"), "{name} has a script inside");
+        }
+    }
+}
+
+#[test]
+fn what_a_page_links_is_served_and_kept_for_ever() {
+    for (page, text) in wholes() {
+        let mut count = 0;
+        for rest in text.split("/web/").skip(1) {
+            let address = rest.split(['"', ' ', '<']).next().unwrap_or_default();
+            let (name, version) = address.split_once("?v=").unwrap_or((address, ""));
+            let response = PAGES.file(name, &HeaderMap::new(), Some(version));
+            assert_eq!(
+                response.status(),
+                StatusCode::OK,
+                "{} wants {name}",
+                page.main
+            );
+            let caching = response.headers()[header::CACHE_CONTROL].to_str();
+            let is_kept = caching.expect("text").contains("immutable");
+            assert_eq!(is_kept, !version.is_empty(), "{address}");
+            count += usize::from(is_kept);
+        }
+        assert!(count >= 3, "{}: script, style and icon", page.main);
+    }
+}
+
+/// [`bundle`] understands nothing else.
+#[test]
+fn modules_import_and_export_as_they_can_be_joined() {
+    for module in FOLDER.names().filter(|name| name.ends_with(".js")) {
+        for line in named(module).lines() {
+            if line.starts_with("import") || line.starts_with("export {") {
+                let (_, from) =
+                    bundle::import_of(line).unwrap_or_else(|| panic!("{module}: {line}"));
+                assert!(
+                    !imports(from, module, 0),
+                    "{module} and {from} import each other"
+                );
+            }
+            let declaration = line.strip_prefix("export ");
+            let is_plain = declaration.is_none_or(|declaration| {
+                ["function ", "async function ", "class ", "const ", "{"]
+                    .iter()
+                    .any(|kind| declaration.starts_with(kind))
+            });
+            assert!(is_plain, "{module}: {line}");
+        }
+    }
+}
+
+/// Whether a module needs another, by whatever way.
+fn imports(module: &str, other: &str, depth: usize) -> bool {
+    assert!(depth < FOLDER.names().count(), "{module} is in a circle");
+    let mut imported = named(module).lines().filter_map(bundle::import_of);
+    imported.any(|(_, from)| from == other || imports(from, other, depth + 1))
+}

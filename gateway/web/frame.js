@@ -1,0 +1,83 @@
+/** What stands around every page, but for the visitor: the title, the menu, signs of what is unread, and the choice of a language. */
+/** @import { OwnRequest, OwnRequestChanged } from "./calls.js" */
+import { startBell } from "./bell.js";
+import { grid, overhearOwn, watchOwn } from "./client.js";
+import { at, make, show } from "./elements.js";
+import { hasAccount, isKnown } from "./identity.js";
+import { chooseLanguage, language, languages, t } from "./language.js";
+
+/** The page does not wait longer for the grid to take note of a language. */
+const NOTE_LANGUAGE_MS = 2_000;
+
+export const houseName = document.documentElement.dataset.house ?? "";
+
+let title = document.title;
+/** Answers that the visitor has not read, by request. @type {Map<string, number>} */
+const unread = new Map();
+const unreadCount = () => [...unread.values()].reduce((sum, one) => sum + one, 0);
+
+function showTitle() {
+  document.title = unreadCount() > 0 ? `(${unreadCount()}) ${title}` : title;
+}
+
+/** Names the page; the house's name follows. @param {string} text */
+export function setTitle(text) {
+  title = `${text} · ${houseName}`;
+  showTitle();
+}
+
+/** Shows in the header how many answers wait to be read. @param {OwnRequest[]} requests those that may stand otherwise */
+export function countAnswers(requests) {
+  const before = unreadCount();
+  requests.forEach((request) => unread.set(request.request_id, request.unread));
+  const count = unreadCount();
+  at("help-count").textContent = String(count);
+  at("help").ariaLabel = t("{count} new answers", { count });
+  show(at("help"), count > 0);
+  if (count !== before) {
+    showTitle();
+  }
+}
+
+/** @param {number} count */
+function countNews(count) {
+  at("bell-count").textContent = String(count);
+  at("bell").ariaLabel = count > 0 ? t("News: {count} unread", { count }) : t("News");
+  show(at("bell-count"), count > 0);
+}
+
+/** Mails follow where the grid can be told; the pages follow in any case. @param {string} tag */
+async function speak(tag) {
+  chooseLanguage(tag);
+  if (await isKnown().catch(() => false)) {
+    await grid.post("/v1/person/set", { language: tag }, { deadlineMs: NOTE_LANGUAGE_MS }).catch(() => {});
+  }
+  location.reload();
+}
+
+/** Each language by its own name, so that it is found by those who cannot read the page. @param {string} tag */
+function languageButton(tag) {
+  const name = new Intl.DisplayNames(tag, { type: "language" }).of(tag) ?? tag;
+  const attributes = { type: "button", lang: tag, "aria-pressed": String(tag === language), click: () => void speak(tag) };
+  return make("button", attributes, name.charAt(0).toLocaleUpperCase(tag) + name.slice(1));
+}
+
+function markWay() {
+  const path = location.pathname;
+  const list = path.replace(/^\/(event|auction)\/.*/, "/$1s");
+  const link = [...at("frame-ways").querySelectorAll("a")].find((one) => one.pathname === list);
+  link?.setAttribute("aria-current", list === path ? "page" : "true");
+}
+
+export function startFrame() {
+  markWay();
+  at("frame-languages").append(...languages.map(languageButton));
+  overhearOwn({
+    onSnapshot: (own) => countAnswers(own.requests ?? []),
+    onEvent: (type, data) => type === "own_request_changed" && countAnswers([/** @type {OwnRequestChanged} */ (data).request]),
+  });
+  if (hasAccount()) {
+    show(at("bell"), true);
+    watchOwn(startBell(grid, countNews));
+  }
+}

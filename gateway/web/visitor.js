@@ -1,0 +1,164 @@
+/** The visitor in the header: their name, the ways in and out, and what happens where a page must know who they are. */
+import { grid } from "./client.js";
+import { at, say, show } from "./elements.js";
+import { description, forget, goToLogin, hasAccount, hasLogin, isByLink, isKnown, isPassing, isStillLoggedIn, leave, logOut, offersAccounts, onSession, rename, rise, visitorName } from "./identity.js";
+import { t } from "./language.js";
+import { codeOf, failureText } from "./refusals.js";
+import { forgetTexts } from "./storage.js";
+
+/** Whether all that the header has to offer the visitor is to log in. */
+async function isStranger() {
+  return !(await isKnown()) || (!hasLogin() && (await offersAccounts()) && (await visitorName()) === "");
+}
+
+async function showVisitor() {
+  const [name, isNobody, couldLogIn] = [await visitorName(), await isStranger(), await offersAccounts()];
+  const button = at("visitor");
+  button.textContent = isNobody ? t("Log in") : name || (hasLogin() ? t("Account") : t("Your name"));
+  button.ariaLabel = !isNobody && name ? t("Account: {name}", { name }) : null;
+  button.ariaHasPopup = isNobody || hasAccount() ? null : "dialog";
+  show(button, true);
+  show(at("frame-login"), couldLogIn && !isNobody && (!hasLogin() || isPassing()));
+  at("account-title").textContent = name ? t("You are logged in as {name}", { name }) : t("You are logged in");
+  if (isPassing()) {
+    at("account-hint").textContent = t("You have no account. The links in our mails still lead to your tickets after you log out. Logging out everywhere ends those links, too.");
+  }
+  show(at("log-out-everywhere"), isPassing());
+}
+
+async function openVisitor() {
+  if (await isStranger()) {
+    goToLogin();
+  } else if (hasAccount()) {
+    location.assign("/account");
+  } else if (hasLogin()) {
+    at("account-dialog").showModal();
+  } else {
+    at("visitor-name").value = await visitorName();
+    at("visitor-dialog").showModal();
+  }
+}
+
+function startButtons() {
+  const everywhere = () => void logOut().catch(() => say(at("account-message"), "error", t("You could not be logged out. Please try again.")));
+  at("visitor").addEventListener("click", openVisitor);
+  at("visitor-form").addEventListener("submit", () => rename(at("visitor-name").value));
+  at("log-out-everywhere").addEventListener("click", everywhere);
+  at("log-out").addEventListener("click", () => (isPassing() ? leave() : everywhere()));
+  at("frame-login").addEventListener("click", goToLogin);
+  at("session-login").addEventListener("click", goToLogin);
+}
+
+/** @param {string} text */
+function askToLogIn(text) {
+  at("session-text").textContent = text;
+  show(at("session"), true);
+}
+
+/** Has whoever came by a link type a code, which goes to the address of their mails. Returns whether they did. */
+async function letFurther() {
+  const [dialog, message] = [at("access-dialog"), at("access-message")];
+  at("access-code").value = "";
+  say(message, "info", "");
+  await grid.post("/v1/guests/code", {});
+  dialog.returnValue = "";
+  dialog.showModal();
+  return new Promise((/** @type {(isLet: boolean) => void} */ done) => {
+    at("access-cancel").onclick = () => dialog.close("no");
+    dialog.onclose = () => done(dialog.returnValue === "yes");
+    at("access-form").onsubmit = async (submit) => {
+      submit.preventDefault();
+      try {
+        const login = await grid.post("/v1/guests/login", { code: at("access-code").value });
+        await grid.authenticate(rise(login)).catch(() => {});
+        dialog.close("yes");
+      } catch (error) {
+        say(message, "error", failureText(error));
+        at("access-code").select();
+      }
+    };
+  });
+}
+
+/** Whoever came by a link looks; where a page needs to know that it is they (`data-person`), they show a code first. */
+function askLinksForCode() {
+  for (const kind of ["click", "submit"]) {
+    const ask = (/** @type {Event} */ event) => {
+      const wanted = event.target instanceof Element && event.target.closest(`[data-person="${kind}"]`);
+      if (!wanted || !isByLink()) {
+        return;
+      }
+      event.preventDefault();
+      event.stopImmediatePropagation();
+      const goOn = (/** @type {boolean} */ isLet) => {
+        if (isLet && wanted instanceof HTMLFormElement) {
+          wanted.requestSubmit();
+        } else if (isLet && wanted instanceof HTMLElement) {
+          wanted.click();
+        }
+      };
+      letFurther().then(goOn, (error) => askToLogIn(failureText(error)));
+    };
+    document.addEventListener(kind, ask, { capture: true });
+  }
+}
+
+/** Guests look; where a page needs to know who they are (`data-person`), they log in first and come back. */
+function sendGuestsToLogin() {
+  document.querySelectorAll(".for-guests").forEach((hint) => show(hint, true));
+  for (const kind of ["click", "submit"]) {
+    const leave = (/** @type {Event} */ event) => {
+      if (event.target instanceof Element && event.target.closest(`[data-person="${kind}"]`)) {
+        event.preventDefault();
+        event.stopImmediatePropagation();
+        goToLogin();
+      }
+    };
+    document.addEventListener(kind, leave, { capture: true });
+  }
+}
+
+/** A login that ends, or was taken back, is said where it can be renewed. */
+function startSession() {
+  const ended = () => {
+    forget();
+    askToLogIn(t("You are not logged in any more."));
+    void showVisitor();
+  };
+  onSession((what, token) => {
+    if (what === "renewed") {
+      // Where it comes too late the next connection shows the fresh token.
+      grid.authenticate(token).catch(() => {});
+    } else if (what === "named") {
+      void showVisitor();
+    } else if (what === "ending") {
+      askToLogIn(t("Your login ends in a minute."));
+    } else {
+      ended();
+    }
+  });
+  grid.on("goodbye", async ({ reason }) => {
+    const isInDoubt = reason === "session_revoked" || (reason === "session_expired" && hasAccount());
+    if (isInDoubt && !(await isStillLoggedIn())) {
+      forgetTexts();
+      ended();
+    }
+  });
+  grid.on("error", async (error) => codeOf(error) === "unauthenticated" && !(await isStillLoggedIn()) && ended());
+}
+
+export async function startVisitor() {
+  startSession();
+  startButtons();
+  const { guests_may_watch: isPublic } = await description();
+  const isGuest = !(await isKnown());
+  // A transfer is seen by whoever has its link.
+  if (isGuest && !isPublic && !["/login", "/gift"].includes(location.pathname)) {
+    goToLogin();
+  } else if (isGuest) {
+    sendGuestsToLogin();
+  } else if (isByLink()) {
+    askLinksForCode();
+  }
+  await showVisitor();
+}
