@@ -1,0 +1,58 @@
+/** Finds what the pages say: the sentences of their HTML, of their titles, and of each `t("…")` of their scripts. */
+import { readdirSync, readFileSync } from "node:fs";
+import { parse } from "parse5";
+import ts from "typescript";
+
+export const FOLDER = "gateway/web/";
+/** Those that language.js translates. */
+const SPOKEN_ATTRIBUTES = ["aria-label", "placeholder", "title", "alt"];
+
+export const read = (name) => readFileSync(FOLDER + name, "utf8");
+
+/** The names in braces, in order. */
+export const placesOf = (text) => [...new Set([...text.matchAll(/\{(\w+)\}/g)].map(([, name]) => name))].sort();
+
+function* ofHtml(node) {
+  if (node.attrs?.some(({ name, value }) => name === "translate" && value === "no")) {
+    return;
+  }
+  const spoken = (node.attrs ?? []).filter(({ name }) => SPOKEN_ATTRIBUTES.includes(name));
+  for (const { value } of node.nodeName === "#text" ? [node] : spoken) {
+    if (/\p{L}/u.test(value.replace(/\{\{\w+\}\}/g, ""))) {
+      yield { sentence: value.trim().replace(/\s+/g, " "), given: [] };
+    }
+  }
+  for (const child of (node.content ?? node).childNodes ?? []) {
+    yield* ofHtml(child);
+  }
+}
+
+/** `sentence` is null where it is no literal; `given` where the values are not written out. */
+function ofScript(name) {
+  const found = [];
+  const visit = (node) => {
+    if (ts.isCallExpression(node) && ts.isIdentifier(node.expression) && node.expression.text === "t") {
+      const [sentence, values] = node.arguments;
+      const names = values === undefined ? [] : values.properties?.map((property) => property.name?.text);
+      found.push({ sentence: ts.isStringLiteralLike(sentence) ? sentence.text : null, given: names?.every(Boolean) ? names : null });
+    }
+    ts.forEachChild(node, visit);
+  };
+  visit(ts.createSourceFile(name, read(name), ts.ScriptTarget.Latest));
+  return found;
+}
+
+/** Each use of a sentence: `{file, sentence, given}`, the last being the names of its values. */
+export function uses() {
+  return readdirSync(FOLDER).flatMap((file) => {
+    let found = [];
+    if (file === "pages.json") {
+      found = JSON.parse(read(file)).map(({ title }) => ({ sentence: title, given: [] }));
+    } else if (file.endsWith(".html")) {
+      found = [...ofHtml(parse(read(file), { scriptingEnabled: false }))];
+    } else if (file.endsWith(".js") && file !== "language.js") {
+      found = ofScript(file);
+    }
+    return found.map((use) => ({ file, ...use }));
+  });
+}
