@@ -4,26 +4,32 @@
  * `trusted`: the gateway believes an id; it is made here at the first visit and kept in the browser.
  * `token`: the visitor is a guest until they log in. The login is kept for this tab only, renewed before it runs out
  * where the provider gives refresh tokens, and ended at the gateway and the provider by logging out.
+ * In both modes people may have an account of the house. Its login is kept on the device, for all tabs.
  */
 /**
  * @import { Identity, Login } from "./spacegrid.js"
  * @import { Tokens } from "./openid.js"
+ * @import { Entered } from "./calls.js"
  * @typedef {{token: string, startsAt: number, endsAt: number, refreshToken: string | null, isOfProvider: boolean,
- *   name: string}} Session times by the own clock
- * @typedef {(what: "renewed" | "ending" | "ended", token: string) => void} SessionListener
+ *   name: string, isOfAccount?: boolean}} Session times by the own clock
+ * @typedef {(what: "renewed" | "ending" | "ended" | "named", token: string) => void} SessionListener
  */
-import { bearer, trusted } from "./spacegrid.js";
+import { bearer, Spacegrid, SpacegridError, trusted } from "./spacegrid.js";
 import { claimsOf, LoginFailed, OpenId } from "./openid.js";
+import { emptyPocket } from "./pocket.js";
 import { leaveNothing, successor } from "./renewal.js";
 import { device, forgetTexts, store, stored, tab } from "./storage.js";
 
 const VISITOR_AS = "spacegrid.visitor";
 const SESSION_AS = "spacegrid.session";
+const ACCOUNT_AS = "spacegrid.account";
 const RETURN_AS = "spacegrid.return";
 const NAME_CHARS_MAX = 40;
 /** A token is renewed this long before its end, or at half its life where that is later. */
 const RENEW_BEFORE_MS = 60_000;
 const RENEW_AGAIN_MS = 5_000;
+/** Requests wait for a renewal, so it gives up sooner than they do. */
+const RENEW_MS_MAX = 8_000;
 
 function randomUuid() {
   const bytes = crypto.getRandomValues(new Uint8Array(16));
@@ -49,16 +55,16 @@ export function actAs(name) {
   role = name;
 }
 
-/** @param {string} name */
-export function rename(name) {
-  visitor.name = name.trim().slice(0, NAME_CHARS_MAX);
-  store(device, VISITOR_AS, visitor);
+/** For when the id has become an account's: nobody else at this device may go on with it. */
+export function becomeStranger() {
+  visitor = { id: randomUuid(), name: "" };
+  store(device, VISITOR_AS, null);
 }
 
-// ---- mode `token`
+// ---- logins
 
 /** Null for a guest. @type {Session | null} */
-let session = stored(tab, SESSION_AS);
+let session = stored(tab, SESSION_AS) ?? stored(device, ACCOUNT_AS);
 /** @type {Promise<void> | null} */
 let renewing = null;
 let timer = 0;
@@ -66,7 +72,7 @@ let timer = 0;
 const listeners = new Set();
 
 /**
- * Tells `renewed` with the fresh token, `ending` when the visitor must log in again soon, and `ended`.
+ * Tells `renewed` with the fresh token, `ending` when the visitor must log in again soon, `ended`, and `named`.
  * @param {SessionListener} listener
  */
 export function onSession(listener) {
@@ -98,7 +104,10 @@ function sessionOf(tokens, before) {
 /** @param {Session} next */
 function enter(next) {
   session = next;
-  store(tab, SESSION_AS, session);
+  store(tab, SESSION_AS, next.isOfAccount ? null : next);
+  if (next.isOfAccount) {
+    store(device, ACCOUNT_AS, next);
+  }
   watchEnd(session);
 }
 
@@ -107,9 +116,49 @@ export function start(tokens) {
   enter(sessionOf(tokens, null));
 }
 
+/** Takes the login of an account. @param {Entered} entered @param {{name?: string, isOfProvider?: boolean}} [more] */
+export function startAccount(entered, more = {}) {
+  const before = hasAccount() && userOf(session) === entered.user ? session : null;
+  enter({ ...sessionOf(entered, before), name: before?.name ?? "", ...more, isOfAccount: true });
+  tell("renewed");
+}
+
+/** @param {Session | null} one */
+const userOf = (one) => claimsOf(one?.token ?? "")?.sub;
+
+export const hasAccount = () => session?.isOfAccount ?? false;
+
+/** Whether the visitor has logged in, in whichever way. */
+export const hasLogin = () => session !== null;
+
+/** Whether the login names a role. It is for what pages offer: the gateway decides. @param {string} name */
+export const hasRole = (name) => claimsOf(session?.token ?? "")?.roles?.includes(name) ?? false;
+
+/** Whether a token is of the same person as the visitor's account. @param {string} other */
+export const isOwnToken = (other) => hasAccount() && claimsOf(other)?.sub === userOf(session);
+
+/** Has the visitor called so on this device. @param {string} name */
+export function rename(name) {
+  const short = name.trim().slice(0, NAME_CHARS_MAX);
+  if (session === null) {
+    visitor.name = short;
+    store(device, VISITOR_AS, visitor);
+  } else {
+    enter({ ...session, name: short });
+  }
+  tell("named");
+}
+
 /** The visitor is a guest again. */
 export function forget() {
   clearTimeout(timer);
+  if (session !== null) {
+    emptyPocket();
+  }
+  if (hasAccount()) {
+    forgetTexts();
+    store(device, ACCOUNT_AS, null);
+  }
   session = null;
   store(tab, SESSION_AS, null);
 }
@@ -150,10 +199,47 @@ function renewNoMore() {
   }
 }
 
+/** For what is asked with no token. */
+const nobody = new Spacegrid({ deadlineMs: RENEW_MS_MAX });
+
+/** A fresh token of the account, or of a number that has moved into it. @param {string} [user] @returns {Promise<Entered>} */
+export function accountToken(user) {
+  return nobody.post("/v1/accounts/renew", { refresh_token: session?.refreshToken, user });
+}
+
+async function renewAccount() {
+  /** Another tab may have logged in anew while this one slept. @type {Session | null} */
+  const kept = stored(device, ACCOUNT_AS);
+  if (kept !== null && userOf(kept) === userOf(session)) {
+    session = kept;
+  }
+  const asked = session?.refreshToken;
+  // They may have logged out or in meanwhile.
+  const isSame = () => session?.refreshToken === asked;
+  try {
+    const entered = await accountToken();
+    if (isSame()) {
+      startAccount(entered);
+    }
+  } catch (error) {
+    if (!(error instanceof SpacegridError && error.code === "unauthenticated")) {
+      throw error;
+    }
+    if (isSame()) {
+      forget();
+      tell("ended");
+    }
+  }
+}
+
 /** Gets a fresh token, once for all who ask at the same time, in this tab and in others. */
 function renew() {
   renewing ??= (async () => {
     try {
+      if (hasAccount()) {
+        await renewAccount();
+        return;
+      }
       const { provider } = await description();
       if (!provider || !session?.refreshToken) {
         // Since the login this site has given up its provider.
@@ -189,6 +275,59 @@ async function token() {
   return session?.token ?? "";
 }
 
+/** For when a token was refused: an account's also ends when its roles change, and the login goes on. */
+export async function isStillLoggedIn() {
+  if (hasAccount()) {
+    await renew();
+  }
+  return hasAccount();
+}
+
+/** As `fetch`; where an account's token is refused, it asks once more with a fresh one. @type {typeof fetch} */
+export async function renewingFetch(address, request) {
+  const response = await fetch(address, request);
+  if (response.status !== 401 || !hasAccount()) {
+    return response;
+  }
+  const refusal = await response.clone().json().catch(() => null);
+  if (refusal?.code !== "unauthenticated" || !(await isStillLoggedIn())) {
+    return response;
+  }
+  const headers = new Headers(request?.headers);
+  headers.set("Authorization", `Bearer ${await token()}`);
+  return fetch(address, { ...request, headers });
+}
+
+/** Goes along with what another tab did to the account's login. */
+function followOtherTabs() {
+  /** @type {Session | null} */
+  const kept = stored(device, ACCOUNT_AS);
+  if (kept === null) {
+    if (hasAccount()) {
+      forget();
+      tell("ended");
+    }
+  } else if (hasAccount() && userOf(kept) === userOf(session)) {
+    session = kept;
+    watchEnd(kept);
+    tell("renewed");
+    tell("named");
+  } else if (location.pathname === "/login") {
+    store(tab, SESSION_AS, null);
+    goBack();
+  } else if (session === null || hasAccount()) {
+    location.reload();
+  }
+}
+
+addEventListener("storage", ({ key }) => key === ACCOUNT_AS && followOtherTabs());
+// A page that the browser kept for its back button has heard nothing meanwhile.
+addEventListener("pageshow", ({ persisted }) => {
+  if (persisted && stored(tab, SESSION_AS) === null && userOf(stored(device, ACCOUNT_AS)) !== userOf(session)) {
+    location.reload();
+  }
+});
+
 if (session !== null) {
   watchEnd(session);
 }
@@ -209,6 +348,9 @@ export function description() {
   return asked;
 }
 
+/** Whether people can have accounts here. */
+export const offersAccounts = async () => Boolean((await description()).accounts);
+
 /** Whether the gateway knows the visitor; guests may only look. */
 export async function isKnown() {
   return (await description()).mode === "trusted" || session !== null;
@@ -216,17 +358,17 @@ export async function isKnown() {
 
 /** What is the same for one person and for nobody else, so that this device mixes nobody's things up; nothing for guests. */
 export async function ownName() {
-  if ((await description()).mode === "trusted") {
-    return visitor.id;
+  if (session === null) {
+    return (await description()).mode === "trusted" ? visitor.id : "";
   }
-  const { iss, sub } = claimsOf(session?.token ?? "") ?? {};
+  const { iss, sub } = claimsOf(session.token) ?? {};
   return sub ? `${iss} ${sub}` : "";
 }
 
 /** What the visitor is who has no account; nothing for whoever has. */
 function guestsRole() {
   const claims = claimsOf(session?.token ?? "");
-  const role = claims?.iss === "spacegrid" ? claims.roles?.join() : "";
+  const role = claims?.iss === "spacegrid" && !hasAccount() ? claims.roles?.join() : "";
   return ["buyer", "holder"].includes(role ?? "") ? role : "";
 }
 
@@ -242,18 +384,22 @@ export function rise(tokens) {
   return tokens.access_token;
 }
 
-/** What the visitor is called, on this device only: others see an alias. */
+/** What the visitor is called, on this device only: others see an alias. Nothing where they have not said it. */
 export async function visitorName() {
-  return (await description()).mode === "trusted" ? visitor.name || "Guest" : (session?.name ?? "Guest");
+  if (session === null) {
+    return (await description()).mode === "trusted" ? visitor.name : "";
+  }
+  // A guest's token has a number for a name.
+  return isPassing() && userOf(session)?.startsWith(session.name) ? "" : session.name;
 }
 
 /** For the client: how requests and the connection say who asks. @returns {Identity} */
 export function identity() {
   /** @type {Identity} */
   const guest = { headers: async () => ({}), query: async () => ({}) };
-  const known = bearer(token);
+  const known = bearer(token, renewingFetch);
   const now = async () => {
-    if ((await description()).mode === "trusted") {
+    if (session === null && (await description()).mode === "trusted") {
       store(device, VISITOR_AS, visitor);
       const named = trusted(visitor.id);
       return role === "" ? named : { ...named, headers: async () => ({ ...(await named.headers()), "X-Roles": role }) };
@@ -267,11 +413,23 @@ export function identity() {
 
 /** Leaves for the page where people log in; they come back to where they are now. */
 export function goToLogin() {
-  const isThere = location.pathname === "/login";
-  const path = isThere ? (stored(tab, RETURN_AS)?.path ?? "/") : location.pathname + location.search;
-  store(tab, RETURN_AS, { path, isAsked: true });
-  location.assign("/login");
+  leaveFor("/login");
 }
+
+/** The same for those who probably have no account yet. */
+export function goToRegister() {
+  leaveFor("/login?register");
+}
+
+/** @param {string} address */
+function leaveFor(address) {
+  const path = location.pathname === "/login" ? wayBack() : location.pathname + location.search + location.hash;
+  store(tab, RETURN_AS, { path, isAsked: true });
+  location.assign(address);
+}
+
+/** Where `goBack` leads. @returns {string} */
+export const wayBack = () => stored(tab, RETURN_AS)?.path ?? "/";
 
 /** Has `goBack` lead there. @param {string} path */
 export function comeBackTo(path) {
@@ -289,9 +447,9 @@ export function takeWish() {
 
 /** Goes back to where the visitor was before they logged in. */
 export function goBack() {
-  const path = stored(tab, RETURN_AS)?.path ?? "/";
+  const address = new URL(wayBack(), location.origin);
   store(tab, RETURN_AS, null);
-  location.replace(new URL(path, location.origin));
+  location.replace(address.origin === location.origin ? address : "/");
 }
 
 /** Ends the login of this tab alone. Links in mails go on leading to the visitor's tickets. */
@@ -302,13 +460,19 @@ export function leave() {
   location.assign("/");
 }
 
-/** Ends the login here, at every gateway, and at the provider. */
-export async function logOut() {
+/** Ends the login on all devices, and at the provider. */
+export const logOut = () => endLogin("/v1/logout");
+
+/** Ends an account's login on this device alone. @param {string} sessionId */
+export const logOutHere = (sessionId) => endLogin("/v1/account/end-session", { session_id: sessionId });
+
+/** @param {string} path @param {object} [body] */
+async function endLogin(path, body) {
   const { provider } = await description();
-  const headers = { Authorization: `Bearer ${await token()}` };
+  const headers = { Authorization: `Bearer ${await token()}`, "Content-Type": "application/json" };
   // Asked now: the connection may say that the login has ended before the answer comes.
   const isOfProvider = session?.isOfProvider;
-  const response = await fetch("/v1/logout", { method: "POST", headers });
+  const response = await renewingFetch(path, { method: "POST", headers, body: body && JSON.stringify(body) });
   // What does not count any more is out already.
   if (!response.ok && response.status !== 401) {
     throw new Error("the gateway did not end the login");

@@ -1,17 +1,20 @@
 /**
- * Where people log in: at the identity provider, which sends them back here, or with a token that they were given.
+ * Where people log in: to an account, at the identity provider, which sends them back here, as a guest, or with a token that
+ * they were given.
  */
 /** @import { Tokens } from "./openid.js" */
-import { at, failureText, say, show, startPage } from "./page.js";
-import { comeBackTo, description, goBack, start, takeWish } from "./identity.js";
+/** @import { Login } from "./spacegrid.js" */
+import { logInLinked } from "./accounts.js";
+import { offerAccounts } from "./entrance.js";
+import { attempt, filled, onSubmit } from "./forms.js";
+import { comeBackTo, description, goBack, isOwnToken, start, takeWish } from "./identity.js";
+import { t } from "./language.js";
 import { LoginFailed, OpenId } from "./openid.js";
-import { bearer, Spacegrid, SpacegridError } from "./spacegrid.js";
+import { at, codeOf, say, show, startPage } from "./page.js";
+import { bearer, Spacegrid } from "./spacegrid.js";
 
-/** @param {unknown} error */
-function failed(error) {
-  const text = error instanceof LoginFailed ? error.message : "You could not be logged in. Please try again.";
-  say(at("login-message"), "error", text);
-}
+const message = at("login-message");
+const nobody = new Spacegrid();
 
 /** Sends the visitor back with a login, once the gateway has taken its token. @param {Tokens} tokens */
 async function enter(tokens) {
@@ -19,8 +22,7 @@ async function enter(tokens) {
   try {
     await tried.get("/v1/me/holds?limit=1");
   } catch (error) {
-    const isRefused = error instanceof SpacegridError && error.code === "unauthenticated";
-    throw new LoginFailed(isRefused ? `This login does not count here: ${error.message}.` : failureText(error));
+    throw codeOf(error) === "unauthenticated" ? new LoginFailed(t("This login does not count here. It may have run out, or be for another site.")) : error;
   } finally {
     tried.close();
   }
@@ -28,111 +30,98 @@ async function enter(tokens) {
   goBack();
 }
 
-/** @param {Event} submit */
-async function useToken(submit) {
-  submit.preventDefault();
-  const token = at("token").value.trim();
-  if (token === "") {
-    say(at("login-message"), "error", "Please paste a token.");
-    at("token").focus();
-    return;
-  }
-  at("use-token").disabled = true;
-  try {
-    await enter({ access_token: token });
-  } catch (error) {
-    failed(error);
-  } finally {
-    at("use-token").disabled = false;
-  }
-}
-
-/** Enters with a login that is good for this tab and a day. @param {string} address @param {object} shown */
-async function enterBy(address, shown) {
-  const answer = await fetch(address, { method: "POST", body: JSON.stringify(shown) });
-  const told = await answer.json();
-  if (!answer.ok) {
-    throw new LoginFailed(`You could not be let in: ${told.detail}.`);
-  }
-  await enter(told);
-}
-
-async function enterAsGuest() {
-  at("guest").disabled = true;
-  try {
-    await enterBy("/v1/guests", {});
-  } catch (error) {
-    failed(error);
-    at("guest").disabled = false;
-  }
-}
-
-/** Lets in who has bought without an account and comes from a mail. Returns whether somebody did. */
-async function enterFromMail() {
-  const shown = new URLSearchParams(location.hash.slice(1));
-  const page = ["orders", "person"].find((name) => shown.has(name));
-  if (page === undefined) {
-    return false;
-  }
+/** Lets in who has bought without an account and comes from a mail. @param {string} page @param {string | null} link */
+async function enterFromMail(page, link) {
   history.replaceState(null, "", location.pathname);
   comeBackTo(`/${page}`);
-  try {
-    await enterBy("/v1/guests/return", { link: shown.get(page) });
-    return true;
-  } catch (error) {
-    failed(error);
-    return false;
+  /** @type {Tokens} */
+  const tokens = await nobody.post("/v1/guests/return", { link }).catch((error) => {
+    const isRefused = ["unauthenticated", "forbidden", "bad_request"].includes(codeOf(error));
+    throw isRefused ? new LoginFailed(t("This link is not whole, or counts no more. Please open the one in our newest mail.")) : error;
+  });
+  // Their account may do more than the link.
+  if (isOwnToken(tokens.access_token)) {
+    goBack();
+  } else {
+    await enter(tokens);
   }
 }
 
-/** @param {OpenId} provider */
-async function begin(provider) {
-  at("provider").disabled = true;
-  try {
-    await provider.begin();
-  } catch (error) {
-    failed(error);
-    at("provider").disabled = false;
+/** @param {Login} login @param {OpenId} provider @param {URLSearchParams} parameters */
+async function enterFromProvider(login, provider, parameters) {
+  // A code is good once: a reload must not show it again.
+  history.replaceState(null, "", location.pathname);
+  const tokens = await provider.finish(parameters);
+  if (login.accounts && (await logInLinked(tokens.access_token))) {
+    goBack();
+  } else {
+    await enter(tokens);
   }
 }
 
-async function main() {
-  const login = await description();
+/** What is to be done for whoever arrives so, before anything is offered. @param {Login} login @param {OpenId} [provider] */
+function arrival(login, provider) {
   const parameters = new URLSearchParams(location.search);
-  const provider = login.provider && new OpenId(login.provider);
-  if (await enterFromMail()) {
-    return;
+  const shown = new URLSearchParams(location.hash.slice(1));
+  const page = ["orders", "person"].find((name) => shown.has(name));
+  if (page !== undefined) {
+    return () => enterFromMail(page, shown.get(page));
   }
   if (provider && parameters.has("state") && (parameters.has("code") || parameters.has("error"))) {
-    // A code is good once: a reload must not show it again.
-    history.replaceState(null, "", location.pathname);
-    try {
-      await enter(await provider.finish(parameters));
-      return;
-    } catch (error) {
-      failed(error);
-    }
-  } else if (provider && takeWish() && !login.guests_may_buy) {
-    await begin(provider);
+    return () => enterFromProvider(login, provider, parameters);
   }
+  const isOnlyWay = !login.guests_may_buy && !login.accounts;
+  return provider && takeWish() && isOnlyWay ? () => provider.begin() : null;
+}
+
+/** @param {Login} login */
+function welcome({ mode, accounts, guests_may_watch: isPublic }) {
+  if (mode !== "trusted" && !isPublic) {
+    return t("This site is for people who are logged in.");
+  }
+  if (accounts) {
+    return t("With an account you have your tickets on every device, and hear when you are outbid.");
+  }
+  return mode === "trusted" ? t("There is nothing to log in to: this site takes visitors at their word.") : t("To bid and to buy. Looking around needs no login.");
+}
+
+/** @param {Login} login @param {OpenId} [provider] */
+function offer(login, provider) {
   if (provider) {
-    at("provider").textContent = `Continue to ${new URL(provider.address).host}`;
-    at("provider").addEventListener("click", () => begin(provider));
+    at("provider").textContent = t("Continue to {host}", { host: new URL(provider.address).host });
+    at("provider").classList.toggle("primary", !login.accounts);
+    at("provider").addEventListener("click", () => attempt(message, () => provider.begin()));
   }
-  at("guest").addEventListener("click", enterAsGuest);
-  show(at("guest-part"), login.guests_may_buy ?? false);
-  at("token-form").addEventListener("submit", useToken);
   show(at("provider-part"), Boolean(provider));
-  const isOpen = login.mode === "trusted";
-  // Where there is a provider, those who work here may still have one, such as people at a door.
-  show(at("token-part"), !isOpen);
-  at("token-part").toggleAttribute("open", !provider);
-  at("login-text").textContent = isOpen ? "There is nothing to log in to: this site takes visitors at their word." : "To bid and to buy. Looking around needs no login.";
-  if (!isOpen && !login.guests_may_watch) {
-    at("login-text").textContent = "This site is for people who are logged in.";
+  at("guest").addEventListener("click", () => attempt(message, async () => enter(await nobody.post("/v1/guests", {}))));
+  show(at("guest-part"), login.guests_may_buy ?? false);
+  onSubmit(at("token-form"), message, () => enter({ access_token: filled(at("token"), t("Please paste a token.")) }));
+  // Beside other ways those who work here may still have one, such as people at a door.
+  show(at("token-part"), login.mode !== "trusted");
+  at("token-part").toggleAttribute("open", !provider && !login.accounts);
+  at("login-text").textContent = welcome(login);
+  if (login.accounts) {
+    offerAccounts(login.accounts, welcome(login));
   }
   at("main").setAttribute("aria-busy", "false");
 }
 
+async function main() {
+  const login = await description();
+  const provider = login.provider && new OpenId(login.provider);
+  const deed = arrival(login, provider);
+  if (deed) {
+    await attempt(message, deed);
+    if (message.hidden) {
+      // The browser may keep this page for its back button.
+      addEventListener("pageshow", ({ persisted }) => persisted && location.reload());
+      return;
+    }
+  }
+  const failure = message.textContent ?? "";
+  offer(login, provider);
+  say(message, "error", failure);
+}
+
 startPage();
-main().catch(() => say(at("login-message"), "error", "The service is interrupted for a moment. Please load this page again."));
+main().catch(() => say(message, "error", t("The service is interrupted for a moment. Please load this page again.")));

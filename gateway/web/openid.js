@@ -13,6 +13,7 @@
  *   name?: string, preferred_username?: string, roles?: string[]}} Claims
  */
 
+import { t } from "./language.js";
 import { store, stored, tab } from "./storage.js";
 
 /** Between leaving for the provider and coming back, in this tab only. */
@@ -26,20 +27,23 @@ const FINAL = [400, 401, 403];
 export class LoginFailed extends Error {
   /** Whether the provider has said no: asking again is of no use. */
   isFinal = false;
+  isSaid = true;
 }
 
 /** @param {ArrayBuffer | Uint8Array<ArrayBuffer>} bytes */
-function base64Url(bytes) {
+export function base64Url(bytes) {
   return btoa(String.fromCharCode(...new Uint8Array(bytes))).replace(/\+/g, "-").replace(/\//g, "_").replace(/=+$/, "");
 }
+
+/** The bytes of a text in base64url. @param {string} text */
+export const bytesOf = (text) => Uint8Array.from(atob(text.replace(/-/g, "+").replace(/_/g, "/")), (letter) => letter.charCodeAt(0));
 
 const random = () => base64Url(crypto.getRandomValues(new Uint8Array(32)));
 
 /** What a JWT says, or null where it is none. @param {string} token @returns {Claims | null} */
 export function claimsOf(token) {
   try {
-    const text = atob(token.split(".")[1].replace(/-/g, "+").replace(/_/g, "/"));
-    return JSON.parse(new TextDecoder().decode(Uint8Array.from(text, (letter) => letter.charCodeAt(0))));
+    return JSON.parse(new TextDecoder().decode(bytesOf(token.split(".")[1])));
   } catch {
     return null;
   }
@@ -68,7 +72,7 @@ export class OpenId {
     const document = await this.ask(`${this.address.replace(/\/$/, "")}/.well-known/openid-configuration`);
     // Whoever set another address than the issuer's name knows that they differ.
     if (!this.provider.url && document.issuer !== this.provider.issuer) {
-      throw new LoginFailed("The login service calls itself by another name than this site expects.");
+      throw new LoginFailed(t("The login service calls itself by another name than this site expects."));
     }
     return document;
   }
@@ -79,11 +83,11 @@ export class OpenId {
     try {
       response = await fetch(address, { ...request, signal: AbortSignal.timeout(ANSWER_MS_MAX) });
     } catch {
-      throw new LoginFailed("The login service cannot be reached. Please try again.");
+      throw new LoginFailed(t("The login service cannot be reached. Please try again."));
     }
     const answer = await response.json().catch(() => null);
     if (!response.ok || answer === null) {
-      const failure = new LoginFailed("The login service refused. Please log in again.");
+      const failure = new LoginFailed(t("The login service refused. Please log in again."));
       failure.isFinal = FINAL.includes(response.status);
       throw failure;
     }
@@ -107,7 +111,7 @@ export class OpenId {
     }
     const claims = claimsOf(tokens.id_token ?? "");
     if (!tokens.id_token || !claims) {
-      const failure = new LoginFailed("The login service does not say who you are. Please log in again.");
+      const failure = new LoginFailed(t("The login service does not say who you are. Please log in again."));
       failure.isFinal = true;
       throw failure;
     }
@@ -117,7 +121,7 @@ export class OpenId {
   /** Leaves for the provider. */
   async begin() {
     if (!crypto.subtle) {
-      throw new LoginFailed("Logging in needs an encrypted connection: open this site by https://.");
+      throw new LoginFailed(t("Logging in needs an encrypted connection: open this site by https://."));
     }
     const { authorization_endpoint: endpoint } = await this.discover();
     const attempt = { state: random(), nonce: random(), verifier: random() };
@@ -144,17 +148,17 @@ export class OpenId {
     const attempt = stored(tab, ATTEMPT_AS);
     store(tab, ATTEMPT_AS, null);
     if (attempt === null || parameters.get("state") !== attempt.state) {
-      throw new LoginFailed("This login was not begun here, or is over. Please begin anew.");
+      throw new LoginFailed(t("This login was not begun here, or is over. Please begin anew."));
     }
     const code = parameters.get("code");
     if (code === null) {
       const isDenied = parameters.get("error") === "access_denied";
-      throw new LoginFailed(isDenied ? "You did not log in." : "The login service could not log you in. Please try again.");
+      throw new LoginFailed(isDenied ? t("You did not log in.") : t("The login service could not log you in. Please try again."));
     }
     const { issuer, token_endpoint: endpoint } = await this.discover();
     const sender = parameters.get("iss");
     if (sender !== null && !isNameOf(issuer, sender)) {
-      throw new LoginFailed("Another login service answered than this site asked. Please begin anew.");
+      throw new LoginFailed(t("Another login service answered than this site asked. Please begin anew."));
     }
     const tokens = await this.redeem(endpoint, {
       grant_type: "authorization_code",
@@ -165,7 +169,7 @@ export class OpenId {
     const claims = claimsOf(tokens.id_token ?? "");
     const isForUs = [claims?.aud].flat().includes(this.provider.client_id);
     if (!isNameOf(issuer, claims?.iss) || !isForUs || claims?.nonce !== attempt.nonce) {
-      throw new LoginFailed("The login service answered for another login. Please begin anew.");
+      throw new LoginFailed(t("The login service answered for another login. Please begin anew."));
     }
     return tokens;
   }

@@ -1,7 +1,10 @@
 /** What a person says of themselves, what they agree to, and what they want mails about. */
 /** @import { Person, Subject } from "./calls.js" */
-import { answerOf, at, failureText, grid, make, say, sayForNow, startPage } from "./page.js";
-import { isByLink, isKnown } from "./identity.js";
+import { answerOf, at, failureText, grid, make, say, sayForNow, show, startPage } from "./page.js";
+import { hasAccount, isByLink, isKnown, rename } from "./identity.js";
+import { language, t } from "./language.js";
+import { earlierNumbers } from "./numbers.js";
+import { emptyPocket } from "./pocket.js";
 import { keepBuyer, offerCode, readPerson, showBuyer } from "./buyer.js";
 import { forgetTexts } from "./storage.js";
 import { Thread } from "./thread.js";
@@ -25,7 +28,7 @@ const showCode = offerCode(() => void look());
 
 /** Has the language chosen that is nearest to one, such as "de" for "de-AT". @param {string} wanted */
 function chooseLanguage(wanted) {
-  const select = at("language");
+  const select = at("mail-language");
   const names = [...select.options].map((option) => option.value);
   const known = [wanted, wanted.split("-")[0]].find((name) => names.includes(name));
   if (!known && person.language) {
@@ -39,12 +42,13 @@ async function look() {
     person = await readPerson();
     showBuyer(person);
     showCode(isByLink() ? {} : person);
-    say(at("mail-unknown"), "error", person.mail_unknown ? `Nobody gets our mails at ${person.mail ?? person.new_mail}: there is no such address. Is it written right?` : "");
-    chooseLanguage(person.language ?? navigator.language);
+    const mail = person.mail ?? person.new_mail ?? "";
+    say(at("mail-unknown"), "error", person.mail_unknown ? t("Nobody gets our mails at {mail}: there is no such address. Is it written right?", { mail }) : "");
+    chooseLanguage(person.language ?? language);
     SUBJECTS.forEach(([subject, box]) => (box.checked = !person.muted?.includes(subject)));
     const consent = person.consents?.find(({ purpose }) => purpose === NEWS);
-    at("news").checked = consent?.is_given ?? false;
-    at("news-since").textContent = consent ? `You said ${consent.is_given ? "yes" : "no"} on ${when(consent.at)}.` : "";
+    at("consent").checked = consent?.is_given ?? false;
+    at("news-since").textContent = consent ? t("Your choice of {time}.", { time: when(consent.at) }) : "";
   } catch (error) {
     say(at("problem"), "error", failureText(error));
   }
@@ -56,18 +60,33 @@ async function save(submit) {
   at("save").disabled = true;
   try {
     await keepBuyer(person);
-    const muted = SUBJECTS.filter(([, box]) => !box.checked).map(([subject]) => subject);
-    await grid.call("set_person", { language: at("language").value, muted });
+    const others = person.muted?.filter((muted) => !SUBJECTS.some(([subject]) => subject === muted)) ?? [];
+    const muted = [...others, ...SUBJECTS.filter(([, box]) => !box.checked).map(([subject]) => subject)];
+    await grid.call("set_person", { language: at("mail-language").value, muted });
     const before = person.consents?.find(({ purpose }) => purpose === NEWS)?.is_given ?? false;
-    if (at("news").checked !== before) {
-      await grid.call("give_consent", { purpose: NEWS, is_given: at("news").checked });
+    if (at("consent").checked !== before) {
+      await grid.call("give_consent", { purpose: NEWS, is_given: at("consent").checked });
     }
-    sayForNow(at("said"), "good", "Saved.");
+    sayForNow(at("said"), "good", t("Saved."));
     await look();
   } catch (error) {
     say(at("said"), "error", failureText(error));
   }
   at("save").disabled = false;
+}
+
+/** What the grid has of the visitor's transfers and account, and under the numbers that moved into it. */
+async function ofAccount() {
+  const gifts = await grid.get("/v1/gifts");
+  if (!hasAccount()) {
+    return gifts;
+  }
+  const paths = ["person", "wallets", "orders", "gifts", `me/tickets?limit=${LIST_LIMIT}`, `me/bids?limit=${LIST_LIMIT}`];
+  const earlier = (await earlierNumbers()).map(async (client) => {
+    const parts = paths.map(async (path) => [path.replace(/^me\/|\?.*/g, ""), await client.get(`/v1/${path}`)]);
+    return Object.fromEntries(await Promise.all(parts));
+  });
+  return { ...gifts, account: await grid.get("/v1/account"), ...(await grid.get("/v1/news")), earlier_numbers: await Promise.all(earlier) };
 }
 
 /** Saves everything that the grid has of the visitor as a file. */
@@ -87,7 +106,7 @@ async function download() {
       return [what, list.items ?? list.orders];
     });
     const archived = await Promise.all(earlier).then(Object.fromEntries, failureText);
-    const text = JSON.stringify({ person: about, ...wallets, ...orders, tickets, holds, bids, requests, archived }, null, 2);
+    const text = JSON.stringify({ person: about, ...wallets, ...orders, tickets, holds, bids, requests, archived, ...(await ofAccount()) }, null, 2);
     const link = make("a", { href: URL.createObjectURL(new Blob([text], { type: "application/json" })), download: "about me.json" });
     link.click();
     setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
@@ -97,16 +116,22 @@ async function download() {
 }
 
 async function forget() {
+  if (hasAccount()) {
+    location.assign("/account#erase-part");
+    return;
+  }
   if ((await answerOf(at("forget-dialog"))) !== "yes") {
     return;
   }
   try {
     await grid.call("forget_person", {});
     forgetTexts();
+    emptyPocket();
+    rename("");
     at("buyer-name").value = "";
     at("buyer-mail").value = "";
     await look();
-    sayForNow(at("said"), "good", "Forgotten.");
+    sayForNow(at("said"), "good", t("Forgotten."));
   } catch (error) {
     say(at("said"), "error", failureText(error));
   }
@@ -114,6 +139,9 @@ async function forget() {
 
 async function start() {
   startPage();
+  at("buyer-mail").readOnly = hasAccount();
+  show(at("subjects"), !hasAccount());
+  [at("mail-of-account"), at("subjects-of-account")].forEach((part) => show(part, hasAccount()));
   at("person").addEventListener("submit", save);
   at("download").addEventListener("click", download);
   at("forget").addEventListener("click", forget);

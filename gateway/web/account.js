@@ -1,0 +1,173 @@
+/** The visitor's account: who they are, how they log in, where they are logged in, and erasing it. */
+/** @import { OwnAccount } from "./calls.js" */
+import { askCode, deviceLabel } from "./accounts.js";
+import { withFreshLogin } from "./again.js";
+import { onNews } from "./bell.js";
+import { attempt, filled, Mistake, offerToShowPasswords, onSubmit, typedCode, typedMail } from "./forms.js";
+import { description, goToLogin, hasAccount, leave, logOutHere, offersAccounts, onSession, rename } from "./identity.js";
+import { t } from "./language.js";
+import { answerOf, at, failureText, grid, make, say, sayForNow, show, startPage } from "./page.js";
+import { hasPasskeys, makePasskey } from "./passkeys.js";
+import { dropPush } from "./push.js";
+import { moment } from "./times.js";
+
+/** @type {OwnAccount} */
+let account;
+let name = "";
+
+/** @param {string} title @param {string} detail @param {HTMLElement} last */
+const row = (title, detail, last) => make("li", { class: "entry" }, make("div", {}, make("strong", {}, title), make("p", { class: "hint" }, detail)), last);
+
+/** @param {OwnAccount["passkeys"][number]} passkey */
+function passkeyRow({ id, label, since }) {
+  const remove = () => void attempt(at("passkeys-said"), () => change({ remove_passkey: id }, at("passkeys-said")));
+  return row(label, t("Added: {time}", { time: moment(since, grid.serverNow()) }), make("button", { type: "button", click: remove }, t("Remove")));
+}
+
+/** @param {OwnAccount["sessions"][number]} session */
+function sessionRow({ session_id, label, since, seen_at, is_this }) {
+  const [first, last] = [since, seen_at].map((time) => moment(time, grid.serverNow()));
+  const button = make("button", { type: "button", click: () => endSession({ session_id }) }, t("Log out"));
+  const detail = t("Logged in: {first}. Last used: {last}", { first, last });
+  return row(label || t("Unknown device"), detail, is_this ? make("span", { class: "badge good" }, t("This device")) : button);
+}
+
+/** @param {OwnAccount} fresh */
+function draw(fresh) {
+  account = fresh;
+  at("name-now").textContent = name || t("Not set");
+  at("mail-now").textContent = account.mail;
+  at("phone-now").textContent = account.phone ?? t("Not set");
+  at("handle-now").textContent = account.login ?? t("Not set");
+  at("password-now").textContent = account.has_password ? "••••••••" : t("Not set");
+  at("password-who").defaultValue = account.mail;
+  show(at("old-password-part"), account.has_password);
+  at("passkeys").replaceChildren(...account.passkeys.map(passkeyRow));
+  show(at("add-passkey"), hasPasskeys());
+  show(at("passkeys-part"), hasPasskeys() || account.passkeys.length > 0);
+  at("sessions").replaceChildren(...account.sessions.toSorted((a, b) => Number(b.is_this) - Number(a.is_this)).map(sessionRow));
+  show(at("end-others"), account.sessions.length > 1);
+  show(at("to-staff"), account.roles.includes("manager"));
+}
+
+/** @param {object} wanted @param {HTMLElement} message */
+async function change(wanted, message) {
+  draw(await withFreshLogin(account, () => grid.post("/v1/account/change", wanted)));
+  sayForNow(message, "good", t("Saved."));
+}
+
+/** @param {{session_id: string} | {others: true}} which */
+function endSession(which) {
+  void attempt(at("sessions-said"), async () => {
+    draw(await withFreshLogin(account, () => grid.post("/v1/account/end-session", which)));
+    sayForNow(at("sessions-said"), "good", t("Logged out there."));
+  });
+}
+
+/** The number in the field, without what people write between its digits; nothing where it is empty. */
+function typedPhone() {
+  const phone = at("own-phone").value.replace(/[\s()./\p{Pd}\p{Cf}]/gu, "").replace(/^00/, "+");
+  if (!/^(\+\d{6,15})?$/.test(phone)) {
+    throw new Mistake(at("own-phone"), t("Please type the number with your country's code, such as +49."));
+  }
+  return phone;
+}
+
+/** A new address or number counts once the code that went there is typed. @param {"mail" | "phone"} kind @param {() => string} typed */
+function offerChange(kind, typed) {
+  const [form, message, code, codePart] = [at(`${kind}-form`), at(`${kind}-said`), at(`own-${kind}-code`), at(`own-${kind}-code-part`)];
+  at(`own-${kind}`).addEventListener("input", () => show(codePart, false));
+  onSubmit(form, message, async () => {
+    const who = typed();
+    if (who !== "" && (codePart.hidden || code.value === "")) {
+      await askCode(who);
+      show(codePart, true);
+      say(message, "info", t("We have sent a code to {who}.", { who }));
+      code.focus();
+      return;
+    }
+    await change(who === "" ? { [kind]: "" } : { [kind]: who, code: typedCode(code) }, message);
+    code.value = "";
+    show(codePart, false);
+  });
+}
+
+async function saveName() {
+  const wanted = at("own-name").value.trim();
+  await grid.call("set_person", { name: wanted });
+  name = wanted;
+  rename(name);
+  draw(account);
+  sayForNow(at("name-said"), "good", t("Saved."));
+}
+
+async function savePassword() {
+  const old = account.has_password ? filled(at("old-password"), t("Please type your password.")) : undefined;
+  await change({ password: filled(at("next-password"), t("Please type a new password.")), old_password: old }, at("password-said"));
+  at("password-form").reset();
+}
+
+async function addPasskey() {
+  await change({ add_passkey: await makePasskey(account, name, deviceLabel() || t("Passkey")) }, at("passkeys-said"));
+}
+
+async function logOut() {
+  await dropPush();
+  await logOutHere(account.sessions.find((session) => session.is_this)?.session_id ?? "");
+}
+
+async function erase() {
+  if ((await answerOf(at("erase-dialog"))) === "yes") {
+    await withFreshLogin(account, () => grid.post("/v1/person/forget", {}));
+    await dropPush();
+    leave();
+  }
+}
+
+function listen() {
+  offerToShowPasswords();
+  onSubmit(at("name-form"), at("name-said"), saveName);
+  offerChange("mail", () => typedMail(at("own-mail")));
+  offerChange("phone", typedPhone);
+  onSubmit(at("handle-form"), at("handle-said"), () => change({ login: at("own-handle").value.trim() }, at("handle-said")));
+  onSubmit(at("password-form"), at("password-said"), savePassword);
+  at("add-passkey").addEventListener("click", () => attempt(at("passkeys-said"), addPasskey));
+  at("end-others").addEventListener("click", () => endSession({ others: true }));
+  at("leave").addEventListener("click", () => attempt(at("problem"), logOut));
+  at("erase").addEventListener("click", () => attempt(at("erase-said"), erase));
+  // It may have been changed on another device. Without an answer it stays as it is shown.
+  onNews(({ kind }) => kind === "account_changed" && void grid.get("/v1/account").then(draw, () => {}));
+}
+
+async function showNone() {
+  show(at("account-parts"), false);
+  show(at("to-login"), await offersAccounts());
+  show(at("no-account"), true);
+}
+
+async function start() {
+  at("to-login").addEventListener("click", goToLogin);
+  onSession((what) => what === "ended" && void showNone());
+  if (!hasAccount()) {
+    await showNone();
+    return;
+  }
+  const [own, person, login] = await Promise.all([grid.get("/v1/account"), grid.get("/v1/person"), description()]);
+  name = person.name ?? "";
+  rename(name);
+  draw(own);
+  at("own-name").value = name;
+  at("own-phone").value = account.phone ?? "";
+  at("own-handle").value = account.login ?? "";
+  show(at("phone-part"), Boolean(login.accounts?.phone || account.phone));
+  listen();
+  show(at("account-parts"), true);
+  if (location.hash === "#erase-part") {
+    at("erase").focus();
+  }
+}
+
+startPage();
+void start()
+  .catch((error) => say(at("problem"), "error", failureText(error)))
+  .finally(() => at("main").setAttribute("aria-busy", "false"));

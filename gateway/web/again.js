@@ -1,0 +1,64 @@
+/** Changes that could take an account away from its owner want a fresh login: the dialog that asks for one. */
+/** @import { OwnAccount } from "./calls.js" */
+import { askCode, logIn } from "./accounts.js";
+import { attempt, filled, typedCode } from "./forms.js";
+import { t } from "./language.js";
+import { answerOf, at, codeOf, Said, say, show } from "./page.js";
+import { hasPasskeys, provePasskey } from "./passkeys.js";
+
+/** Returns whether they logged in. @param {OwnAccount} account */
+async function logInAgain({ mail: who, has_password: hasPassword, passkeys }) {
+  const [dialog, message] = [at("again-dialog"), at("again-message")];
+  const enter = async (/** @type {object} */ proof) => {
+    await logIn(proof);
+    dialog.close("yes");
+  };
+  const ask = (/** @type {"password" | "code" | ""} */ what) => {
+    show(at("again-password-part"), what === "password");
+    show(at("again-code-part"), what === "code");
+    show(at("again-continue"), what !== "");
+  };
+  at("again-form").reset();
+  at("again-who").value = who;
+  at("again-text").textContent = t("For this change, please log in once more.");
+  say(message, "info", "");
+  ask(hasPassword ? "password" : "");
+  show(at("again-passkey"), passkeys.length > 0 && hasPasskeys());
+  const sendCode = async () => {
+    await askCode(who);
+    at("again-text").textContent = t("We have sent a code to {who}.", { who });
+    ask("code");
+    at("again-code").focus();
+  };
+  const typed = () => (at("again-code-part").hidden ? { password: filled(at("again-password"), t("Please type your password.")) } : { code: typedCode(at("again-code")) });
+  at("again-send").onclick = () => attempt(message, sendCode);
+  at("again-passkey").onclick = () => attempt(message, async () => enter(await provePasskey(passkeys.map(({ id }) => id))));
+  at("again-cancel").onclick = () => dialog.close();
+  at("again-form").onsubmit = (submit) => {
+    submit.preventDefault();
+    void attempt(message, () => enter({ who, ...typed() }));
+  };
+  const answer = await answerOf(dialog);
+  at("again-form").reset();
+  return answer === "yes";
+}
+
+/**
+ * Does something; where the login is too old for it, once more after a new one.
+ * @template Answer
+ * @param {OwnAccount} account
+ * @param {() => Promise<Answer>} deed
+ */
+export async function withFreshLogin(account, deed) {
+  try {
+    return await deed();
+  } catch (error) {
+    if (codeOf(error) !== "login_needed") {
+      throw error;
+    }
+  }
+  if (!(await logInAgain(account))) {
+    throw new Said(t("Nothing was changed."));
+  }
+  return deed();
+}

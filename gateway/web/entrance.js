@@ -1,0 +1,150 @@
+/** The part of the login page that is for accounts: logging in, registering, a forgotten password, and the link of a mail. */
+/** @typedef {"log_in" | "register" | "forgotten"} Purpose */
+/** @typedef {{who: string, purpose: Purpose, name?: string, path: string, until: number}} Asked a code, and what for */
+import { askCode, logIn, logInAfresh } from "./accounts.js";
+import { attempt, filled, offerToShowPasswords, onSubmit, typedCode, typedMail } from "./forms.js";
+import { comeBackTo, goBack, wayBack } from "./identity.js";
+import { t } from "./language.js";
+import { at, say, show } from "./page.js";
+import { hasPasskeys, provePasskey } from "./passkeys.js";
+import { device, store, stored } from "./storage.js";
+
+/** On the device: the link opens another tab, and a phone may drop this one while the mail is read. */
+const ASKED_AS = "spacegrid.code-asked";
+
+/** @type {Asked | null} */
+let asked = null;
+let link = "";
+/** What the page says while it asks for no code. */
+let welcome = "";
+
+/** @param {Asked | null} next */
+function remember(next) {
+  asked = next;
+  store(device, ASKED_AS, next);
+}
+
+/** @param {"in-form" | "new-form" | "proof-form"} shown */
+function showForm(shown) {
+  for (const id of /** @type {const} */ (["in-form", "new-form", "proof-form"])) {
+    show(at(id), id === shown);
+  }
+  show(at("ways"), shown !== "proof-form");
+  show(at("other-ways"), shown !== "proof-form");
+  at("way-in").ariaPressed = String(shown === "in-form");
+  at("way-new").ariaPressed = String(shown === "new-form");
+  const isNew = shown === "new-form" || (shown === "proof-form" && asked?.purpose === "register");
+  at("login-title").textContent = isNew ? t("Register") : t("Log in");
+  at("login-text").textContent = welcome;
+  say(at("login-message"), "info", "");
+}
+
+function showProof() {
+  showForm("proof-form");
+  const who = asked?.who ?? "";
+  const sent = who.includes("@")
+    ? t("We have sent a code to {who}. Type it here, or open the link in the mail.", { who })
+    : t("If {who} has an account, a code is on its way. Type it here.", { who });
+  at("login-text").textContent = link ? t("Log in on this device? Continue only if you asked for this mail yourself.") : sent;
+  at("proof-who").value = who;
+  show(at("login-code-part"), !link);
+  show(at("another-code"), !link);
+  show(at("first-password-part"), asked?.purpose !== "log_in");
+  at("first-password-label").textContent = asked?.purpose === "forgotten" ? t("New password") : t("New password (optional)");
+  at(link ? "prove" : "login-code").focus();
+}
+
+/** @param {string} who @param {Purpose} purpose @param {string} [name] */
+async function sendCode(who, purpose, name) {
+  const { good_for_s: goodForS } = await askCode(who);
+  remember({ who, purpose, name, path: wayBack(), until: Date.now() + goodForS * 1_000 });
+  at("login-code").value = "";
+  showProof();
+}
+
+function done() {
+  remember(null);
+  goBack();
+}
+
+const typedWho = () => filled(at("who"), t("Please type your mail address or login name."));
+
+async function enter() {
+  const [who, password] = [typedWho(), at("password").value];
+  if (password === "") {
+    await sendCode(who, "log_in");
+    return;
+  }
+  await logIn({ who, password });
+  done();
+}
+
+async function prove() {
+  const proof = link ? { link } : { who: asked?.who, code: typedCode(at("login-code")) };
+  const field = at("first-password");
+  const password = asked?.purpose === "forgotten" ? filled(field, t("Please type a new password.")) : field.value;
+  const more = { name: asked?.name, new_password: asked?.purpose === "log_in" ? undefined : password || undefined };
+  await (asked ? logIn : logInAfresh)({ ...proof, ...more });
+  done();
+}
+
+function listen() {
+  const message = at("login-message");
+  const onClick = (/** @type {HTMLElement} */ button, /** @type {() => Promise<void>} */ deed) => button.addEventListener("click", () => attempt(message, deed));
+  at("way-in").addEventListener("click", () => showForm("in-form"));
+  at("way-new").addEventListener("click", () => showForm("new-form"));
+  at("password").addEventListener("input", () => (at("log-in").textContent = at("password").value ? t("Log in") : t("Send me a code")));
+  onSubmit(at("in-form"), message, enter);
+  onSubmit(at("new-form"), message, () => sendCode(typedMail(at("new-mail")), "register", at("new-name").value.trim() || undefined));
+  onSubmit(at("proof-form"), message, prove);
+  onClick(at("forgotten"), () => sendCode(typedWho(), "forgotten"));
+  onClick(at("use-passkey"), async () => {
+    await logIn(await provePasskey());
+    done();
+  });
+  onClick(at("another-code"), async () => {
+    if (asked) {
+      await sendCode(asked.who, asked.purpose, asked.name);
+      say(message, "good", t("A new code is on its way."));
+    }
+  });
+  at("start-over").addEventListener("click", () => {
+    const wasNew = asked?.purpose === "register";
+    link = "";
+    remember(null);
+    showForm(wasNew ? "new-form" : "in-form");
+    at(wasNew ? "new-mail" : "who").focus();
+  });
+}
+
+/** Takes the link of a mail out of the address, and asks for a click: programs that check mails open links, too. */
+function takeLink() {
+  const shown = new URLSearchParams(location.hash.slice(1)).get("link");
+  if (shown) {
+    link = shown;
+    history.replaceState(null, "", location.pathname);
+    showProof();
+  }
+}
+
+/** @param {{phone: boolean}} accounts what people log in by here @param {string} text what the page says at first */
+export function offerAccounts({ phone }, text) {
+  welcome = text;
+  if (phone) {
+    at("who-label").textContent = t("Mail address, phone number or login name");
+  }
+  offerToShowPasswords();
+  show(at("use-passkey"), hasPasskeys());
+  listen();
+  /** @type {Asked | null} */
+  const before = stored(device, ASKED_AS);
+  remember(before && before.until > Date.now() ? before : null);
+  if (asked) {
+    comeBackTo(wayBack() === "/" ? asked.path : wayBack());
+    showProof();
+  } else {
+    showForm(new URLSearchParams(location.search).has("register") ? "new-form" : "in-form");
+  }
+  takeLink();
+  addEventListener("hashchange", takeLink);
+}
