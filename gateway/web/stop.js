@@ -1,5 +1,7 @@
 /** Stops mails by the link in one of them, also for somebody who is not logged in. */
-import { at, failureText, say, show, startPage } from "./page.js";
+import { t } from "./language.js";
+import { errorOf } from "./spacegrid.js";
+import { at, codeOf, failureText, say, show, startPage } from "./page.js";
 
 async function stop() {
   at("stop").disabled = true;
@@ -7,12 +9,14 @@ async function stop() {
     // The address is signed: it says whose mails, and which.
     const answer = await fetch(location.href, { method: "POST" });
     if (!answer.ok) {
-      throw new Error((await answer.json()).detail);
+      const { code, detail } = await answer.json();
+      throw errorOf(code, detail);
     }
-    say(at("said"), "good", "Done. You get no more of them.");
+    say(at("said"), "good", t("Done. You get no more of it."));
     show(at("stop"), false);
   } catch (error) {
-    say(at("said"), "error", failureText(error));
+    const isWrong = ["bad_request", "forbidden"].includes(codeOf(error));
+    say(at("said"), "error", isWrong ? t("This link is not whole, or counts no more. Please open the one in our newest mail.") : failureText(error));
     at("stop").disabled = false;
   }
 }

@@ -1,0 +1,129 @@
+/** The visitor's news, and the one place where they choose what comes by mail and what by push. */
+/** @import { News, Person, Subject } from "./calls.js" */
+import { haveRead, onNews } from "./bell.js";
+import { attempt } from "./forms.js";
+import { headline } from "./headlines.js";
+import { description, goToLogin, hasAccount, offersAccounts, onSession } from "./identity.js";
+import { t } from "./language.js";
+import { at, failureText, grid, make, onOld, say, sayForNow, show, startPage } from "./page.js";
+import { hasPush, isPushOn, startWorker, turnPushOff, turnPushOn } from "./push.js";
+import { moment } from "./times.js";
+
+/** @type {[Subject, string][]} */
+const SUBJECTS = [
+  ["tickets", t("Tickets that you get")],
+  ["payments", t("Payments and refunds")],
+  ["events", t("Events that are moved or cancelled")],
+  ["outbid", t("You have been outbid")],
+  ["results", t("Auctions that you won or lost")],
+  ["lots", t("Lots that end soon")],
+  ["holds", t("Held seats that run out")],
+  ["requests", t("Answers to your requests")],
+];
+
+/** What was unread when this page showed it first stays marked while it is open. @type {Set<number>} */
+const fresh = new Set();
+/** Choices are saved one after the other: each says all of them. */
+let saving = Promise.resolve();
+
+/** @param {News} entry */
+async function row(entry) {
+  const { text, detail, address } = await headline(grid, entry);
+  const badge = fresh.has(entry.number) ? make("span", { class: "badge count-badge" }, t("New")) : null;
+  const note = [detail, moment(entry.at, grid.serverNow())].filter(Boolean).join(" · ");
+  return make("li", { "data-kind": entry.kind }, make("a", { class: "card", href: address }, badge, make("strong", {}, text), make("span", { class: "hint note" }, note)));
+}
+
+async function look() {
+  /** @type {{news: News[]}} */
+  const { news } = await grid.get("/v1/news");
+  news.filter((entry) => !entry.is_read).forEach((entry) => fresh.add(entry.number));
+  at("news-list").replaceChildren(...(await Promise.all(news.map(row))));
+  show(at("news-list"), news.length > 0);
+  show(at("no-news"), news.length === 0);
+  if (news.some((entry) => !entry.is_read) && !document.hidden) {
+    await grid.post("/v1/news/read", { up_to: news[0].number });
+    haveRead(news[0].number);
+  }
+}
+
+const lookAgain = () => void look().catch((error) => say(at("problem"), "error", failureText(error)));
+
+/** @param {"muted" | "muted_push"} way @param {HTMLInputElement} box the one that was changed */
+async function save(way, box) {
+  const boxes = /** @type {NodeListOf<HTMLInputElement>} */ (at("choices").querySelectorAll(`input[name=${way}]:not(:checked)`));
+  try {
+    await grid.call("set_person", { [way]: [...boxes].map(({ value }) => value) });
+    sayForNow(at("choices-said"), "good", t("Saved."));
+  } catch (error) {
+    box.checked = !box.checked;
+    say(at("choices-said"), "error", failureText(error));
+  }
+}
+
+/** @param {Person} person @param {boolean} isPushOffered */
+function showChoices(person, isPushOffered) {
+  const cell = (/** @type {"muted" | "muted_push"} */ way, /** @type {Subject} */ subject, /** @type {string} */ label) => {
+    const change = () => void (saving = saving.then(() => save(way, box)));
+    /** @type {HTMLInputElement} */
+    const box = make("input", { type: "checkbox", name: way, value: subject, checked: !person[way]?.includes(subject), change });
+    return make("td", {}, make("label", { class: "choice" }, box, make("span", { class: "unseen" }, label)));
+  };
+  const rows = SUBJECTS.map(([subject, text]) => {
+    const byPush = isPushOffered ? cell("muted_push", subject, t("By push: {subject}", { subject: text })) : null;
+    return make("tr", {}, make("th", { scope: "row" }, text), cell("muted", subject, t("By mail: {subject}", { subject: text })), byPush);
+  });
+  at("choices").replaceChildren(...rows);
+  show(at("push-column"), isPushOffered);
+}
+
+/** @param {boolean} isOn */
+function showPush(isOn) {
+  at("push-state").textContent = isOn ? t("Push is on: you hear of news here also while no page is open.") : t("Push is off on this device.");
+  show(at("push-on"), !isOn);
+  show(at("push-off"), isOn);
+}
+
+/** @param {string} key */
+async function offerPush(key) {
+  show(at("push-part"), true);
+  if (!hasPush()) {
+    at("push-state").textContent = t("This browser has no push. On an iPhone, add this site to the home screen first.");
+    return;
+  }
+  showPush(false);
+  at("push-on").addEventListener("click", () => attempt(at("push-said"), () => turnPushOn(key).then(() => showPush(true))));
+  at("push-off").addEventListener("click", () => attempt(at("push-said"), () => turnPushOff().then(() => showPush(false))));
+  // So that it has the visitor's present language. Turning push on says it where it fails.
+  await startWorker().catch(() => {});
+  await attempt(at("push-said"), async () => showPush(await isPushOn(key)));
+}
+
+async function showNone() {
+  show(at("news-parts"), false);
+  show(at("to-choices"), false);
+  show(at("to-login"), await offersAccounts());
+  show(at("no-account"), true);
+}
+
+async function start() {
+  at("to-login").addEventListener("click", goToLogin);
+  onSession((what) => what === "ended" && void showNone());
+  if (!hasAccount()) {
+    await showNone();
+    return;
+  }
+  onNews(lookAgain);
+  onOld((isOld) => isOld || lookAgain());
+  document.addEventListener("visibilitychange", () => document.hidden || lookAgain());
+  const [{ push_key: key }, person] = await Promise.all([description(), grid.get("/v1/person"), look()]);
+  showChoices(person, Boolean(key));
+  show(at("news-parts"), true);
+  show(at("to-choices"), true);
+  key && (await offerPush(key));
+}
+
+startPage();
+void start()
+  .catch((error) => say(at("problem"), "error", failureText(error)))
+  .finally(() => at("main").setAttribute("aria-busy", "false"));

@@ -1,0 +1,80 @@
+/** Push on this device: turning it on and off. What arrives is shown by notify.js. */
+import { t } from "./language.js";
+import { base64Url, bytesOf } from "./openid.js";
+import { codeOf, grid, Said } from "./page.js";
+
+/** No page lies there: the worker serves none. */
+const SCOPE = "/web/";
+
+export const hasPush = () => "serviceWorker" in navigator && "PushManager" in globalThis && "Notification" in globalThis;
+
+/** The worker has no sentences of its own, so its address brings the one that it needs. */
+export async function startWorker() {
+  const registration = await navigator.serviceWorker.register(`/web/notify.js?${new URLSearchParams({ stop: t("Turn these off") })}`, { scope: SCOPE });
+  const coming = registration.active ? null : (registration.installing ?? registration.waiting);
+  if (coming) {
+    await new Promise((done) => coming.addEventListener("statechange", () => ["activated", "redundant"].includes(coming.state) && done(null)));
+  }
+  return registration;
+}
+
+async function subscription() {
+  const registration = hasPush() ? await navigator.serviceWorker.getRegistration(SCOPE) : undefined;
+  return (await registration?.pushManager.getSubscription()) ?? null;
+}
+
+/** @param {PushSubscription} own */
+async function tellGateway(own) {
+  const [p256dh, auth] = [own.getKey("p256dh"), own.getKey("auth")].map((key) => base64Url(key ?? new Uint8Array()));
+  try {
+    await grid.post("/v1/news/push", { endpoint: own.endpoint, p256dh, auth });
+  } catch (error) {
+    if (codeOf(error) !== "bad_request") {
+      throw error;
+    }
+    await own.unsubscribe();
+    throw new Said(t("This site does not send to the push service of your browser. You can get news by mail."));
+  }
+}
+
+/** Whether pushes come here. The gateway is told again: it forgets the address when a login ends. @param {string} key the gateway's */
+export async function isPushOn(key) {
+  const own = await subscription();
+  if (own && base64Url(own.options.applicationServerKey ?? new Uint8Array()) !== key) {
+    await own.unsubscribe();
+    return false;
+  }
+  own && (await tellGateway(own));
+  return own !== null;
+}
+
+/** @param {string} key the gateway's */
+export async function turnPushOn(key) {
+  if ((await Notification.requestPermission()) !== "granted") {
+    throw new Said(t("Your browser blocks notifications of this site. You can allow them in its settings."));
+  }
+  const { pushManager } = await startWorker();
+  const own = await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: bytesOf(key) }).catch(() => {
+    throw new Said(t("Your browser could not turn push on. Please try again later."));
+  });
+  await tellGateway(own);
+}
+
+export async function turnPushOff() {
+  const own = await subscription();
+  if (own) {
+    await grid.post("/v1/news/push", { endpoint: own.endpoint, stop: true });
+    await own.unsubscribe();
+  }
+}
+
+/** For the end of a login, with which the gateway forgets the address by itself: nothing is left to be read on the device. */
+export async function dropPush() {
+  try {
+    const registration = await navigator.serviceWorker.getRegistration(SCOPE);
+    (await registration?.getNotifications())?.forEach((shown) => shown.close());
+    await registration?.unregister();
+  } catch {
+    // A browser without workers has none, and nothing may keep people from logging out.
+  }
+}
