@@ -1,13 +1,19 @@
-/** A person's wallets: what is there, what moved, and paying in, sending, exchanging and paying out. */
+/** A person's wallets: what is there, what moved, and paying in, transferring, exchanging and paying out. */
 /** @import { Entry, Movement, Payment, PaymentChanged, Posted, Quoted, Rates, Wallets } from "./calls.js" */
-/** @import { Login, Money } from "./spacegrid.js" */
+/** @import { Login, Money, Spacegrid } from "./spacegrid.js" */
 import { at, announce, answerOf, failureText, grid, make, say, sayForNow, show, startPage, watchOwn } from "./page.js";
 import { askAddress } from "./about.js";
-import { digitsOf, show as money, typed } from "./money.js";
+import { digitsOf, show as money, typed, withoutSign } from "./money.js";
 import { description, isByLink, isKnown, isPassing } from "./identity.js";
 import { readPerson } from "./buyer.js";
-import { isNumber, offerNumber, payAt } from "./paying.js";
+import { offerNumber, payAt } from "./paying.js";
 import { moment } from "./times.js";
+import { onNews } from "./bell.js";
+import { attempt } from "./forms.js";
+import { t } from "./language.js";
+import { earlierNumbers } from "./numbers.js";
+import { offersOf, showOffers } from "./offers.js";
+import { transfer } from "./transfer.js";
 
 /** Where the house says no rates yet. */
 const CURRENCIES = ["EUR", "USD", "GBP", "JPY"];
@@ -17,25 +23,27 @@ const SHOWN_MAX = 20;
 /** @typedef {"top_up" | "send" | "exchange" | "withdraw"} Deed */
 /** @type {Record<Deed, {button: "do-top-up" | "do-send" | "do-exchange" | "do-withdraw", verb: string}>} */
 const DEEDS = {
-  top_up: { button: "do-top-up", verb: "Top up" },
-  send: { button: "do-send", verb: "Send" },
-  exchange: { button: "do-exchange", verb: "See what you get" },
-  withdraw: { button: "do-withdraw", verb: "Withdraw" },
+  top_up: { button: "do-top-up", verb: t("Top up") },
+  send: { button: "do-send", verb: t("Continue") },
+  exchange: { button: "do-exchange", verb: t("See what you get") },
+  withdraw: { button: "do-withdraw", verb: t("Pay out") },
 };
 /** @type {Record<Movement, string>} */
 const REASONS = {
-  sent: "Sent",
-  received: "Received",
-  returned: "Came back",
-  topped_up: "Topped up",
-  withdrawal_held: "Set aside",
-  withdrawn: "Withdrawn",
-  withdrawal_returned: "Came back",
-  exchanged: "Exchanged",
-  tickets_held: "Set aside for tickets",
-  tickets_released: "Not needed for tickets",
-  tickets_bought: "Tickets",
-  tickets_refunded: "Back for tickets",
+  sent: t("Transferred"),
+  received: t("Received"),
+  returned: t("Came back"),
+  topped_up: t("Topped up"),
+  withdrawal_held: t("Set aside"),
+  withdrawn: t("Paid out"),
+  withdrawal_returned: t("Came back"),
+  exchanged: t("Exchanged"),
+  gift_held: t("Set aside for a transfer"),
+  gift_released: t("Transfer not accepted"),
+  tickets_held: t("Set aside for tickets"),
+  tickets_released: t("Not needed for tickets"),
+  tickets_bought: t("Tickets bought"),
+  tickets_refunded: t("Back for tickets"),
 };
 /** What the house may not offer, and where it stands. @type {[NonNullable<Login["not_offered"]>[number], HTMLElement[]][]} */
 const PARTS = [
@@ -92,18 +100,19 @@ async function offerCurrencies() {
 }
 
 /** A movement of a payment has its number. @param {string} id */
-const askAbout = (id) => make("a", { class: "ask", href: askAddress({ kind: "payment", id }) }, "Ask about this");
+const askAbout = (id) => make("a", { class: "ask", href: askAddress({ kind: "payment", id }) }, t("Ask about this"));
 
 /** @param {Entry} entry */
 function row({ movement_id, movement, change, with: other, note, at: time }) {
   const isLoss = change.amount.startsWith("-");
-  const who = other ? ` ${isLoss ? "to" : "from"} ${other.slice(0, 8)}…` : "";
+  const number = `${other?.slice(0, 8)}…`;
+  const who = other && (isLoss ? t("to {number}", { number }) : t("from {number}", { number }));
   return make(
     "li",
     {},
-    make("span", { class: "who" }, `${REASONS[movement]}${who}`),
+    make("span", { class: "who" }, REASONS[movement]),
     make("span", { class: `amount ${isLoss ? "" : "gain"}` }, `${isLoss ? "" : "+"}${money(change)}`),
-    make("span", { class: "hint note" }, [note, moment(time, grid.serverNow())].filter(Boolean).join(" · ")),
+    make("span", { class: "hint note" }, [who, note, moment(time, grid.serverNow())].filter(Boolean).join(" · ")),
     askAbout(movement_id),
   );
 }
@@ -124,14 +133,14 @@ async function end({ payment_id }) {
 function paymentRow(payment) {
   const { money: sum, stage, url, detail } = payment;
   if (stage === "paying_out" || detail === "promised") {
-    const text = detail ? "is on its way: your bank takes its time" : "is on its way to you";
+    const text = detail ? t("With your bank") : t("On its way to you");
     return make("li", {}, make("span", { class: "card" }, make("strong", {}, money(sum)), make("span", { class: "hint" }, text), askAbout(payment.payment_id)));
   }
   const page = url
-    ? make("a", { class: "card grow", href: payAt(url, location.href) }, make("span", { class: "badge bad" }, "Not paid"), make("strong", {}, money(sum)), make("span", { class: "hint" }, "Go to the payment page"))
-    : make("span", { class: "card grow" }, make("strong", {}, money(sum)), make("span", { class: "hint" }, "is being prepared"));
-  const button = make("button", { type: "button", "aria-label": `End the payment of ${money(sum)}`, click: () => void end(payment) }, "End");
-  return make("li", { class: "row" }, page, button);
+    ? make("a", { class: "card grow", href: payAt(url, location.href) }, make("span", { class: "badge bad" }, t("Not paid")), make("strong", {}, money(sum)), make("span", { class: "hint" }, t("To the payment page")))
+    : make("span", { class: "card grow" }, make("strong", {}, money(sum)), make("span", { class: "hint" }, t("Being prepared")));
+  const button = make("button", { type: "button", "aria-label": t("Cancel the payment of {money}", { money: money(sum) }), click: () => void end(payment) }, t("Cancel the payment"));
+  return make("li", { class: "row wrap" }, page, button);
 }
 
 function draw() {
@@ -140,7 +149,7 @@ function draw() {
   }
   const cards = mine.wallets.map(({ balance }) => {
     const isHeld = /[1-9]/.test(balance.held.amount);
-    const held = isHeld ? make("span", { class: "hint" }, `${money(balance.held)} more is set aside`) : null;
+    const held = isHeld ? make("span", { class: "hint" }, t("{money} more is set aside", { money: money(balance.held) })) : null;
     const sum = make("strong", { class: "price" }, money(balance.available));
     return make("li", { class: "card" }, make("span", { class: "label" }, balance.available.currency), sum, held);
   });
@@ -174,8 +183,9 @@ function take(posted, timeMs) {
     wallet.newest = [{ movement_id, movement, change, with: other, note, at: new Date(timeMs).toISOString() }, ...wallet.newest];
   }
   draw();
+  void readOffers();
   if (posted.movement === "received" || posted.movement === "topped_up") {
-    const text = `${REASONS[posted.movement]}: ${money(posted.change)}`;
+    const text = t("{money} is in your wallet", { money: money(posted.change) });
     sayForNow(at("said"), "good", text);
     announce(text);
   }
@@ -196,8 +206,9 @@ function follow(payment) {
     location.assign(payAt(payment.url, location.href));
   }
   if ((payment.stage === "declined" || payment.stage === "lapsed") && !isGivenUp(before)) {
-    const why = payment.stage === "declined" ? "was declined" : "was not paid in time";
-    say(at("said"), "error", `The payment of ${money(payment.money)} ${why}. Nothing was taken.`);
+    const sum = { money: money(payment.money) };
+    const text = payment.stage === "declined" ? t("The payment of {money} was declined. Nothing was taken.", sum) : t("The payment of {money} was not made in time. Nothing was taken.", sum);
+    say(at("said"), "error", text);
   }
 }
 
@@ -207,8 +218,6 @@ function choose(chosen) {
   for (const [name, { button }] of Object.entries(DEEDS)) {
     at(button).setAttribute("aria-pressed", String(name === chosen));
   }
-  show(at("to-part"), chosen === "send");
-  show(at("note-part"), chosen === "send");
   show(at("buy-part"), chosen === "exchange");
   at("go").textContent = DEEDS[chosen].verb;
   say(at("said"), "info", "");
@@ -217,13 +226,13 @@ function choose(chosen) {
 /** @returns {Money | null} */
 function sum() {
   const currency = at("currency").value;
-  const amount = typed(at("sum").value, digits(currency));
+  const amount = typed(withoutSign(at("sum").value, currency), digits(currency));
   return amount === null ? null : { amount, currency };
 }
 
 /** Asks before money is exchanged: the quote is what counts. @param {Quoted} quote */
 async function confirmed(quote) {
-  at("quote-text").textContent = `${money(quote.sell)} for ${money(quote.buy)}`;
+  at("quote-text").textContent = t("Exchange {sold} for {bought}?", { sold: money(quote.sell), bought: money(quote.buy) });
   return (await answerOf(at("quote-dialog"))) === "yes";
 }
 
@@ -238,6 +247,50 @@ async function canComeBack() {
   return false;
 }
 
+async function readOffers() {
+  // The wallet is shown without them.
+  const offers = await offersOf(grid).catch(() => null);
+  offers && showOffers(offers.filter(({ gift }) => gift.money), readOffers);
+}
+
+/** @param {Money} wanted */
+function transferMoney(wanted) {
+  transfer({
+    client: grid,
+    name: money(wanted),
+    gift: { money: wanted },
+    send: (to, note, key) => grid.call("transfer", { to, money: wanted, ...(note ? { note } : {}) }, { key }),
+    onDone: (text) => {
+      at("sum").value = "";
+      say(at("said"), "good", text);
+      void readOffers();
+    },
+  });
+}
+
+/** @param {Spacegrid} client @param {Money} sum @param {string} to */
+function earlierRow(client, sum, to) {
+  const move = async () => {
+    await client.call("transfer", { to, money: sum });
+    await showEarlierMoney(to);
+  };
+  const button = make("button", { type: "button", class: "primary", click: () => void attempt(at("problem"), move) }, t("Move it into this wallet"));
+  return make("li", { class: "card" }, make("strong", {}, money(sum)), make("span", { class: "hint note" }, t("From before you had an account")), button);
+}
+
+/** Shows what lies under numbers that have moved into the account. @param {string} user the account's own */
+async function showEarlierMoney(user) {
+  const found = (await earlierNumbers()).map(async (client) => {
+    /** @type {Wallets} */
+    const { wallets } = await client.get("/v1/wallets");
+    const sums = wallets.map(({ balance }) => balance.available).filter(({ amount }) => /[1-9]/.test(amount));
+    return sums.map((sum) => earlierRow(client, sum, user));
+  });
+  const rows = (await Promise.all(found)).flat();
+  at("earlier-money").replaceChildren(...rows);
+  show(at("earlier-money"), rows.length > 0);
+}
+
 /** @param {Money} wanted */
 async function carryOut(wanted) {
   if (deed === "top_up") {
@@ -246,7 +299,7 @@ async function carryOut(wanted) {
     }
     const payment = await grid.call("top_up", { money: wanted });
     begun = payment.payment_id;
-    say(at("said"), "info", "You are taken to the payment page…");
+    say(at("said"), "info", t("You are taken to the payment page…"));
     // It may be ready before the answer is read.
     const known = mine?.payments.find(({ payment_id }) => payment_id === begun);
     follow(known ?? payment);
@@ -254,19 +307,17 @@ async function carryOut(wanted) {
   }
   if (deed === "withdraw") {
     await grid.call("withdraw", { money: wanted });
-    say(at("said"), "good", `${money(wanted)} is on its way to you.`);
+    say(at("said"), "good", t("{money} is on its way to you.", { money: money(wanted) }));
   } else if (deed === "send") {
-    const note = at("note").value.trim();
-    await grid.call("transfer", { to: at("to").value.trim(), money: wanted, ...(note ? { note } : {}) });
-    at("note").value = "";
-    say(at("said"), "good", `You sent ${money(wanted)}.`);
+    transferMoney(wanted);
+    return;
   } else {
     const quote = await grid.call("quote", { sell: wanted, buy: at("buy").value });
     if (!(await confirmed(quote))) {
       return;
     }
     await grid.call("exchange", { quote_id: quote.quote_id });
-    say(at("said"), "good", `You have ${money(quote.buy)} more.`);
+    say(at("said"), "good", t("{money} is in your wallet", { money: money(quote.buy) }));
   }
   at("sum").value = "";
 }
@@ -274,13 +325,8 @@ async function carryOut(wanted) {
 async function order() {
   const wanted = sum();
   if (wanted === null) {
-    say(at("said"), "error", "Write an amount, such as 25.00.");
+    say(at("said"), "error", t("Please type an amount, such as 25."));
     at("sum").focus();
-    return;
-  }
-  if (deed === "send" && !isNumber(at("to").value.trim())) {
-    say(at("said"), "error", "Write the other person's wallet number, as it stands on their page.");
-    at("to").focus();
     return;
   }
   at("go").disabled = true;
@@ -325,13 +371,16 @@ async function start() {
     at("balances").setAttribute("aria-busy", "false");
     return;
   }
+  onNews(() => void readOffers());
   watchOwn({
     onSnapshot: (data) => {
       const isFirst = mine === null;
       mine = data;
       draw();
+      void readOffers();
       if (isFirst) {
         void offerCurrencies();
+        void attempt(at("problem"), () => showEarlierMoney(data.user));
       }
     },
     onEvent: (type, data, { timestamp }) => {

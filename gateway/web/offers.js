@@ -1,0 +1,79 @@
+/** What the visitor has offered to others: how each offer stands, when it ends, and withdrawing it. */
+/** @import { OwnGift } from "./calls.js" */
+/** @import { Spacegrid } from "./spacegrid.js" */
+/** @typedef {{client: Spacegrid, gift: OwnGift}} Offer */
+import { attempt } from "./forms.js";
+import { t } from "./language.js";
+import { show as money } from "./money.js";
+import { at, make, sayForNow, show } from "./page.js";
+import { seatName } from "./paying.js";
+import { when } from "./times.js";
+import { showLink } from "./transfer.js";
+
+/** Of those that have ended, the newest. */
+const ENDED_SHOWN_MAX = 5;
+
+/** @type {Record<OwnGift["state"], [kind: string, text: string]>} */
+const STATES = {
+  offered: ["", t("Not accepted yet")],
+  taking: ["", t("Being transferred")],
+  accepted: ["good", t("Accepted")],
+  declined: ["muted", t("Not wanted")],
+  withdrawn: ["muted", t("Offer withdrawn")],
+  lapsed: ["muted", t("Not accepted in time")],
+  failed: ["bad", t("Could not be transferred")],
+};
+
+/** @param {OwnGift} gift */
+export const isOpen = ({ state }) => state === "offered" || state === "taking";
+
+/** @param {Pick<OwnGift, "ticket" | "money">} gift */
+export const giftName = (gift) => (gift.ticket ? seatName(gift.ticket.seat) : gift.money ? money(gift.money) : "");
+
+/** @param {Spacegrid} client @returns {Promise<Offer[]>} */
+export async function offersOf(client) {
+  /** @type {{gifts: OwnGift[]}} */
+  const { gifts } = await client.get("/v1/gifts");
+  return gifts.map((gift) => ({ client, gift }));
+}
+
+/** @param {Offer} offer @param {() => Promise<void>} onChange */
+function row({ client, gift }, onChange) {
+  const [kind, text] = STATES[gift.state];
+  const withdraw = async () => {
+    // Where it is refused, somebody has just accepted: the list is to say so.
+    await client.post("/v1/gifts/withdraw", { gift_id: gift.gift_id }).finally(onChange);
+    sayForNow(at("offers-said"), "good", t("Withdrawn. It is yours again."));
+  };
+  const buttons = make(
+    "div",
+    { class: "row wrap note" },
+    gift.link ? make("button", { type: "button", click: () => void showLink(gift, giftName(gift)) }, t("Show the link")) : null,
+    make("button", { type: "button", class: "withdraw", "data-person": "click", click: () => void attempt(at("offers-said"), withdraw) }, t("Withdraw the offer")),
+  );
+  const isOffered = gift.state === "offered";
+  return make(
+    "li",
+    { "data-state": gift.state },
+    make("strong", {}, giftName(gift)),
+    make("span", { class: `badge ${kind}` }, text),
+    make("span", { class: "hint note" }, gift.to_mail ?? (isOffered ? t("By link") : "")),
+    isOffered ? make("span", { class: "hint note" }, t("Can be accepted until {time}", { time: when(gift.until) })) : null,
+    isOffered ? buttons : null,
+  );
+}
+
+let shownAs = "";
+
+/** @param {Offer[]} offers @param {() => Promise<void>} onChange one was withdrawn */
+export function showOffers(offers, onChange) {
+  const ended = offers.filter(({ gift }) => !isOpen(gift)).slice(0, ENDED_SHOWN_MAX);
+  const shown = [...offers.filter(({ gift }) => isOpen(gift)), ...ended];
+  const now = JSON.stringify(shown.map(({ gift }) => gift));
+  // Buttons keep the focus while nothing changes.
+  if (now !== shownAs) {
+    shownAs = now;
+    at("offers").replaceChildren(...shown.map((offer) => row(offer, onChange)));
+    show(at("offers-part"), shown.length > 0);
+  }
+}

@@ -1,0 +1,143 @@
+/** The dialog by which a ticket or money goes to somebody else: to an address, by a link or a code to scan, or to a number. */
+/** @import { OwnGift, Money } from "./calls.js" */
+/** @import { Spacegrid } from "./spacegrid.js" */
+/**
+ * @typedef {object} Thing
+ * @property {Spacegrid} client of whom it is
+ * @property {string} name what people call it
+ * @property {{ticket: {event_id: string, ticket_id: string}} | {money: Money}} gift
+ * @property {(user: string, note: string, key: string) => Promise<unknown>} send to a number, at once
+ * @property {(text: string) => void} onDone
+ */
+import { attempt, filled, isMail, Mistake, onSubmit } from "./forms.js";
+import { language, t } from "./language.js";
+import { announce, grid, make } from "./page.js";
+import { isNumber } from "./paying.js";
+import { newKey } from "./spacegrid.js";
+import { when } from "./times.js";
+
+const NOTE_CHARS_MAX = 100;
+
+const dialog = make("dialog", { id: "transfer-dialog", class: "account", "aria-labelledby": "transfer-title" });
+document.body.append(dialog);
+
+/** @param {string} id @param {string} text @param {() => void} click */
+const button = (id, text, click) => make("button", { id, type: "button", click }, text);
+const hint = (/** @type {string} */ text) => make("p", { class: "hint" }, text);
+const messagePlace = () => make("p", { id: "transfer-message", class: "message", role: "alert", hidden: true });
+
+/** Has the dialog show a step. @param {string} title @param {(Node | null)[]} parts */
+function showStep(title, ...parts) {
+  const heading = make("h2", { id: "transfer-title", tabindex: -1 }, title);
+  const form = make("form", { class: "stack", novalidate: true }, heading, ...parts);
+  dialog.replaceChildren(form);
+  if (!dialog.open) {
+    dialog.showModal();
+  }
+  // Not on the button that sends: Enter, pressed twice, is not to confirm what nobody has read.
+  heading.focus();
+  return form;
+}
+
+/** Shows the link of an offer, and its code to scan. @param {OwnGift} gift @param {string} name of what is offered */
+export async function showLink({ link = "", until }, name) {
+  const page = `${location.origin}/gift`;
+  const url = `${page}#${link}`;
+  const field = make("input", { id: "transfer-link", readonly: true, value: url, dir: "ltr" });
+  field.addEventListener("focus", () => field.select());
+  const picture = make("img", { id: "transfer-code", class: "code-picture", alt: t("Code to scan"), width: 220, height: 220, hidden: true });
+  const copy = button("transfer-copy", t("Copy"), async () => {
+    field.select();
+    // Without a clipboard the link is marked, to be copied by hand.
+    await navigator.clipboard?.writeText(url).then(() => announce((copy.textContent = t("Copied"))), () => {});
+  });
+  // It fails when people change their mind.
+  const share = "share" in navigator ? button("transfer-share", t("Share"), () => void navigator.share({ url }).catch(() => {})) : null;
+  showStep(
+    name,
+    hint(t("Whoever has this link or scans this code can accept, until {time}.", { time: when(until) })),
+    picture,
+    make("div", {}, make("label", { for: "transfer-link" }, t("Link")), field),
+    make("div", { class: "row wrap end" }, share, copy, button("transfer-close", t("Close"), () => dialog.close())),
+  ).addEventListener("submit", (submit) => submit.preventDefault());
+  // The link does without it.
+  const { qr } = await grid.get(`/v1/gift?${new URLSearchParams({ link, page })}`).catch(() => ({}));
+  if (qr) {
+    picture.src = `data:image/svg+xml,${encodeURIComponent(qr)}`;
+    picture.hidden = false;
+  }
+}
+
+/** Whom it would reach, and how. @param {string} to @param {{is_known: boolean, name?: string}} whom @returns {[string, string]} */
+function reach(to, { is_known: isKnown, name }) {
+  const who = name ? `${name} (${to})` : to;
+  if (isMail(to)) {
+    const text = isKnown ? t("To {who}.", { who }) : t("To {who}. There is no account with this address yet: is it written right?", { who });
+    return [text, t("They get a mail, and have 7 days to accept. Until then you can withdraw it; after that it is yours again.")];
+  }
+  const text = isKnown ? t("To {who}.", { who }) : t("Nobody with the number {who} is known here. If it is mistyped, what you transfer is lost.", { who });
+  return [text, t("It goes at once, and you cannot take it back.")];
+}
+
+/** @param {Thing} thing @param {string} to an address or a number */
+async function confirm(thing, to) {
+  const isOffer = isMail(to);
+  const whom = await thing.client.get(`/v1/whom?${new URLSearchParams({ [isOffer ? "mail" : "user"]: to })}`);
+  const isRisky = !isOffer && !whom.is_known;
+  const [text, then] = reach(to, whom);
+  const note = make("input", { id: "transfer-note", maxlength: NOTE_CHARS_MAX, autocomplete: "off" });
+  const message = messagePlace();
+  const form = showStep(
+    thing.name,
+    make("p", { id: "transfer-whom", class: `message ${isRisky ? "error" : "info"}` }, text),
+    hint(then),
+    !isOffer && "money" in thing.gift ? make("div", {}, make("label", { for: note.id }, t("What for (optional)")), note) : null,
+    message,
+    make(
+      "div",
+      { class: "row wrap end" },
+      button("transfer-back", t("Back"), () => transfer(thing, to)),
+      make("button", { id: "transfer-confirm", class: isRisky ? "" : "primary" }, isRisky ? t("Transfer anyway") : t("Transfer")),
+    ),
+  );
+  let key = newKey();
+  onSubmit(form, message, async () => {
+    const deed = isOffer ? thing.client.post("/v1/gifts/offer", { ...thing.gift, mail: to, language }, { key }) : thing.send(to, note.value.trim(), key);
+    await deed.catch((error) => {
+      // Where nobody knows what came of it, the next try must not count a second time.
+      key = error.isRetryable ? key : newKey();
+      throw error;
+    });
+    dialog.close();
+    thing.onDone(isOffer ? t("Offered to {who}: {what}.", { who: to, what: thing.name }) : t("Transferred: {what}.", { what: thing.name }));
+  });
+}
+
+/** Asks where something is to go, and sends it there. @param {Thing} thing @param {string} typed what was typed before */
+export function transfer(thing, typed = "") {
+  const field = make("input", { id: "transfer-to", value: typed, inputmode: "email", autocomplete: "off", autocapitalize: "off", spellcheck: "false", dir: "ltr" });
+  const message = messagePlace();
+  const byLink = async () => {
+    const gift = await thing.client.post("/v1/gifts/offer", { ...thing.gift, language });
+    thing.onDone("");
+    await showLink(gift, thing.name);
+  };
+  const form = showStep(
+    "money" in thing.gift ? t("Transfer {money}", { money: thing.name }) : t("Transfer this ticket"),
+    "money" in thing.gift ? null : hint(t("{seat}. Your own code stops working once the other person has the ticket.", { seat: thing.name })),
+    make("div", {}, make("label", { for: field.id }, t("Their mail address or number")), field),
+    message,
+    make("button", { id: "transfer-next", class: "primary" }, t("Continue")),
+    button("transfer-by-link", t("Make a link or a code to scan"), () => void attempt(message, byLink)),
+    button("transfer-cancel", t("Not now"), () => dialog.close()),
+  );
+  field.focus();
+  onSubmit(form, message, async () => {
+    const wanted = t("Please type a mail address, or the number that stands on their page.");
+    const to = filled(field, wanted);
+    if (!isMail(to) && !isNumber(to)) {
+      throw new Mistake(field, wanted);
+    }
+    await confirm(thing, to);
+  });
+}
