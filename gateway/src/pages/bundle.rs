@@ -1,6 +1,6 @@
 //! Joins a page's script with the modules that it imports, so that a browser asks once instead of a dozen times, one
-//! after the other. The modules stay as they are: each becomes a function that runs once, after those that it imports,
-//! and returns what it exports. It may wait, as a module may.
+//! after the other. Each module becomes a function that runs once, after those that it imports, and returns what it
+//! exports; it may wait, as a module may. Comments that begin a line are left out.
 //!
 //! It understands what the pages' modules use: names imported or handed on in one line, exports of functions, classes and
 //! constants, and no circles. Tests see that they use nothing else.
@@ -43,6 +43,17 @@ fn declared(declaration: &str) -> &str {
     words.find(|word| !is_keyword(word)).unwrap_or_default()
 }
 
+/// A line without the comment that it begins with, which may have begun before it and go on after it.
+fn uncommented<'line>(line: &'line str, is_in_comment: &mut bool) -> &'line str {
+    let start = line.trim_start();
+    if *is_in_comment || start.starts_with("/**") {
+        let end = start.split_once("*/");
+        *is_in_comment = end.is_none();
+        return end.map_or("", |(_, rest)| rest);
+    }
+    if start.starts_with("//") { "" } else { line }
+}
+
 /// Where a module's exports are kept.
 fn variable(module: &str) -> String {
     format!("${}", module.trim_end_matches(".js").replace('-', "_"))
@@ -56,7 +67,9 @@ impl<'web> Bundle<'web> {
         let source = (self.read)(module);
         let mut body = String::with_capacity(source.len());
         let mut exports = Vec::new();
+        let mut is_in_comment = false;
         for line in source.lines() {
+            let line = uncommented(line, &mut is_in_comment);
             if let Some((names, from)) = import_of(line) {
                 self.join(from);
                 if line.starts_with("export ") {
@@ -86,6 +99,14 @@ impl<'web> Bundle<'web> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn comments_go_and_what_stands_beside_them_stays() {
+        let source = "/**\n * a\n */\n  // b\n/** @type {A} */ (a).b();\nc(\"//d\")\n  * 2;";
+        let joined = bundle("a.js", &|_| source);
+        let kept = "{\n\n\n\n\n (a).b();\nc(\"//d\")\n  * 2;\nreturn";
+        assert!(joined.contains(kept), "{joined}");
+    }
 
     #[test]
     fn modules_run_once_after_what_they_import() {
