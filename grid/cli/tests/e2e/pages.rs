@@ -5,6 +5,7 @@ mod bidding;
 mod buying;
 mod desk;
 mod guest;
+mod languages;
 mod login;
 mod provider;
 mod tickets;
