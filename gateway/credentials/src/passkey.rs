@@ -1,0 +1,223 @@
+//! Passkeys, by sections 7.1 and 7.2 of Web Authentication Level 3, without attestation.
+//!
+//! The caller checks that the challenge is its own, fresh and used once, and that the origin is one of its pages.
+//! Counters are not compared: passkeys that are shared between devices do not count.
+
+use std::ops::RangeInclusive;
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use p256::pkcs8::DecodePublicKey;
+use ring::digest::{SHA256, digest};
+use ring::signature::{RSA_PKCS1_2048_8192_SHA256, UnparsedPublicKey};
+use serde::Deserialize;
+use spki::{ObjectIdentifier, SubjectPublicKeyInfoRef};
+use url::Url;
+
+// The numbers that COSE has for algorithms.
+pub(crate) const ES256: i32 = -7;
+const EDDSA: i32 = -8;
+const RS256: i32 = -257;
+const ED25519_OID: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.101.112");
+const RSA_OID: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.1");
+
+// The flags of authenticator data.
+pub(crate) const PRESENT: u8 = 0x01;
+pub(crate) const VERIFIED: u8 = 0x04;
+const MAY_BE_BACKED_UP: u8 = 0x08;
+const BACKED_UP: u8 = 0x10;
+pub(crate) const HAS_CREDENTIAL: u8 = 0x40;
+
+/// Of each part of an answer.
+const PART_BYTES_MAX: usize = 4096;
+const ID_BYTES: RangeInclusive<usize> = 1..=1023;
+/// 2,048 to 4,096 bits.
+const MODULUS_BYTES: RangeInclusive<usize> = 256..=512;
+/// The number of the authenticator's make, before the credential's id.
+pub(crate) const MAKE_BYTES: usize = 16;
+
+/// What a browser's answer was given to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Ceremony {
+    /// What the page was challenged with.
+    pub challenge: Vec<u8>,
+    /// The page's, such as `https://tickets.example`.
+    pub origin: String,
+}
+
+/// Why an answer is not taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum PasskeyError {
+    /// A part is too large, cut off, or not what it should be.
+    #[error("the passkey's answer cannot be read: send its parts as the browser gave them")]
+    Malformed,
+    /// A registration was sent for a login, or the other way round.
+    #[error("the passkey's answer is to another question: ask it again")]
+    OtherCeremony,
+    /// The page was in a frame of another site.
+    #[error("passkeys are not taken in a frame: open the page by itself")]
+    Framed,
+    /// The passkey is of another host than the page.
+    #[error("the passkey is of another site: ask for one of the page's own host")]
+    OtherSite,
+    /// Nobody touched or unlocked the device.
+    #[error("the passkey was not unlocked: ask for it with user verification")]
+    Unverified,
+    /// The key is damaged, weak, or of another algorithm.
+    #[error(
+        "this key is not taken: use ES256, EdDSA with Ed25519, or RS256 of 2,048 to 4,096 bits"
+    )]
+    Key,
+    /// It was not signed with this key.
+    #[error("the passkey's signature is wrong: try again, or log in another way")]
+    Signature,
+}
+
+/// Checks the answer of `navigator.credentials.create`. Without attestation nothing in it is signed, so the key is
+/// taken as the browser gives it out, and its copy in the authenticator data is not read.
+///
+/// # Errors
+/// See [`PasskeyError`].
+pub fn register(
+    client_data: &[u8],
+    authenticator_data: &[u8],
+    id: &[u8],
+    (public_key_spki, algorithm): (&[u8], i32),
+) -> Result<Ceremony, PasskeyError> {
+    let (ceremony, credential) = read("webauthn.create", client_data, authenticator_data)?;
+    if !ID_BYTES.contains(&id.len()) || credential.and_then(id_of) != Some(id) {
+        return Err(PasskeyError::Malformed);
+    }
+    Key::read(public_key_spki, algorithm).ok_or(PasskeyError::Key)?;
+    Ok(ceremony)
+}
+
+/// Checks the answer of `navigator.credentials.get` with the key that was registered.
+///
+/// # Errors
+/// See [`PasskeyError`].
+pub fn verify(
+    client_data: &[u8],
+    authenticator_data: &[u8],
+    signature: &[u8],
+    (public_key_spki, algorithm): (&[u8], i32),
+) -> Result<Ceremony, PasskeyError> {
+    let (ceremony, _) = read("webauthn.get", client_data, authenticator_data)?;
+    let key = Key::read(public_key_spki, algorithm).ok_or(PasskeyError::Key)?;
+    let signed = [authenticator_data, digest(&SHA256, client_data).as_ref()].concat();
+    if !key.has_signed(&signed, signature) {
+        return Err(PasskeyError::Signature);
+    }
+    Ok(ceremony)
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct ClientData {
+    r#type: String,
+    challenge: String,
+    origin: String,
+    cross_origin: Option<bool>,
+    top_origin: Option<String>,
+}
+
+/// What both ceremonies check. Gives the data of a new credential too, where there is one.
+fn read<'a>(
+    kind: &str,
+    client_data: &[u8],
+    authenticator_data: &'a [u8],
+) -> Result<(Ceremony, Option<&'a [u8]>), PasskeyError> {
+    use PasskeyError::Malformed;
+    if client_data.len().max(authenticator_data.len()) > PART_BYTES_MAX {
+        return Err(Malformed);
+    }
+    let client: ClientData = serde_json::from_slice(client_data).map_err(|_| Malformed)?;
+    if client.r#type != kind {
+        return Err(PasskeyError::OtherCeremony);
+    }
+    if client.cross_origin == Some(true) || client.top_origin.is_some() {
+        return Err(PasskeyError::Framed);
+    }
+    let challenge = URL_SAFE_NO_PAD.decode(&client.challenge);
+    let challenge = challenge.map_err(|_| Malformed)?;
+    let page = Url::parse(&client.origin).map_err(|_| Malformed)?;
+    if page.origin().ascii_serialization() != client.origin {
+        return Err(Malformed);
+    }
+    let host = page.host_str().ok_or(Malformed)?;
+    let (site, rest) = authenticator_data
+        .split_first_chunk::<32>()
+        .ok_or(Malformed)?;
+    let ([flags, _counter @ ..], rest) = rest.split_first_chunk::<5>().ok_or(Malformed)?;
+    if site != digest(&SHA256, host.as_bytes()).as_ref() {
+        return Err(PasskeyError::OtherSite);
+    }
+    let has = |flag: u8| flags & flag != 0;
+    if !has(PRESENT) || !has(VERIFIED) {
+        return Err(PasskeyError::Unverified);
+    }
+    if has(BACKED_UP) && !has(MAY_BE_BACKED_UP) {
+        return Err(Malformed);
+    }
+    let origin = client.origin;
+    let credential = has(HAS_CREDENTIAL).then_some(rest);
+    Ok((Ceremony { challenge, origin }, credential))
+}
+
+fn id_of(credential: &[u8]) -> Option<&[u8]> {
+    let (length, rest) = credential.get(MAKE_BYTES..)?.split_first_chunk()?;
+    let (id, key) = rest.split_at_checked(u16::from_be_bytes(*length).into())?;
+    (!key.is_empty()).then_some(id)
+}
+
+enum Key<'a> {
+    /// The point, as SEC 1 writes it.
+    P256(Box<[u8]>),
+    Ed25519(ed25519_dalek::VerifyingKey),
+    /// As PKCS #1 writes it.
+    Rsa(&'a [u8]),
+}
+
+impl<'a> Key<'a> {
+    fn read(spki: &'a [u8], algorithm: i32) -> Option<Self> {
+        if spki.len() > PART_BYTES_MAX {
+            return None;
+        }
+        let info = SubjectPublicKeyInfoRef::try_from(spki).ok()?;
+        let bytes = info.subject_public_key.as_bytes()?;
+        match algorithm {
+            ES256 => {
+                let key = p256::PublicKey::from_public_key_der(spki).ok()?;
+                Some(Self::P256(key.to_sec1_bytes()))
+            }
+            EDDSA if info.algorithm.oid == ED25519_OID => {
+                let key = ed25519_dalek::VerifyingKey::try_from(bytes).ok()?;
+                (!key.is_weak()).then_some(Self::Ed25519(key))
+            }
+            RS256 if info.algorithm.oid == RSA_OID => {
+                let key = pkcs1::RsaPublicKey::try_from(bytes).ok()?;
+                let is_strong = MODULUS_BYTES.contains(&key.modulus.as_bytes().len());
+                is_strong.then_some(Self::Rsa(bytes))
+            }
+            _ => None,
+        }
+    }
+
+    fn has_signed(&self, text: &[u8], signature: &[u8]) -> bool {
+        match self {
+            Self::P256(point) => {
+                let key = UnparsedPublicKey::new(&ring::signature::ECDSA_P256_SHA256_ASN1, point);
+                key.verify(text, signature).is_ok()
+            }
+            Self::Ed25519(key) => ed25519_dalek::Signature::from_slice(signature)
+                .is_ok_and(|signature| key.verify_strict(text, &signature).is_ok()),
+            Self::Rsa(key) => {
+                let key = UnparsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, key);
+                key.verify(text, signature).is_ok()
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,161 @@
+use super::*;
+use crate::testing::{Authenticator, Created};
+
+const ORIGIN: &str = "https://tickets.example:8443";
+const CHALLENGE: &[u8] = b"\xfb\xff a challenge";
+const FLAGS_AT: usize = 32;
+
+fn registered(made: &Created) -> Result<Ceremony, PasskeyError> {
+    let key = (&made.public_key[..], made.algorithm);
+    register(&made.client_data, &made.authenticator_data, &made.id, key)
+}
+
+fn ceremony() -> Ceremony {
+    Ceremony {
+        challenge: CHALLENGE.to_vec(),
+        origin: ORIGIN.to_owned(),
+    }
+}
+
+#[test]
+fn a_passkey_logs_in_with_its_own_key_and_what_it_signed() {
+    let device = Authenticator::new();
+    let made = device.create(CHALLENGE, ORIGIN);
+    assert_eq!(registered(&made), Ok(ceremony()));
+    let key = (&made.public_key[..], made.algorithm);
+    let got = device.get(CHALLENGE, ORIGIN);
+    let (client, data) = (&got.client_data, &got.authenticator_data);
+    assert_eq!(verify(client, data, &got.signature, key), Ok(ceremony()));
+
+    let wrong = Err(PasskeyError::Signature);
+    let stranger = Authenticator::new().get(CHALLENGE, ORIGIN);
+    assert_eq!(verify(client, data, &stranger.signature, key), wrong);
+    assert_eq!(verify(client, data, &[], key), wrong);
+    let later = device.get(b"another challenge", ORIGIN);
+    assert_eq!(verify(&later.client_data, data, &got.signature, key), wrong);
+    let counted = [&data[..data.len() - 1], &[1]].concat();
+    assert_eq!(verify(client, &counted, &got.signature, key), wrong);
+    assert_eq!(
+        verify(&made.client_data, data, &got.signature, key),
+        Err(PasskeyError::OtherCeremony)
+    );
+}
+
+#[test]
+fn each_fault_of_the_client_data_is_named() {
+    let good = Authenticator::new().create(CHALLENGE, ORIGIN);
+    let text = String::from_utf8(good.client_data.clone()).expect("JSON");
+    let padded = format!("false{}", " ".repeat(PART_BYTES_MAX));
+    for (from, to, wanted) in [
+        (".create", ".get", PasskeyError::OtherCeremony),
+        ("false", "true", PasskeyError::Framed),
+        (
+            "false",
+            r#"false,"topOrigin":"https://a.example""#,
+            PasskeyError::Framed,
+        ),
+        ("//tickets", "//www.tickets", PasskeyError::OtherSite),
+        ("//tickets", "//ann@tickets", PasskeyError::Malformed),
+        (":8443", ":8443/page", PasskeyError::Malformed),
+        (
+            r#"challenge":""#,
+            r#"challenge":"?"#,
+            PasskeyError::Malformed,
+        ),
+        (
+            "false",
+            r#"false,"origin":"https://a.example""#,
+            PasskeyError::Malformed,
+        ),
+        ("false", &padded, PasskeyError::Malformed),
+    ] {
+        let mut made = good.clone();
+        made.client_data = text.replace(from, to).into_bytes();
+        assert_eq!(registered(&made), Err(wanted), "{to}");
+    }
+    let mut made = good;
+    made.client_data = text.replace("crossOrigin", "later").into_bytes();
+    assert_eq!(registered(&made), Ok(ceremony()));
+}
+
+#[test]
+fn each_fault_of_the_authenticator_data_is_named() {
+    let good = Authenticator::new().create(CHALLENGE, ORIGIN);
+    for (turned, wanted) in [
+        (PRESENT, Err(PasskeyError::Unverified)),
+        (VERIFIED, Err(PasskeyError::Unverified)),
+        (HAS_CREDENTIAL, Err(PasskeyError::Malformed)),
+        (BACKED_UP, Err(PasskeyError::Malformed)),
+        (BACKED_UP | MAY_BE_BACKED_UP, Ok(ceremony())),
+    ] {
+        let mut made = good.clone();
+        made.authenticator_data[FLAGS_AT] ^= turned;
+        assert_eq!(registered(&made), wanted, "{turned:#x}");
+    }
+    for length in 0..=FLAGS_AT + 5 + MAKE_BYTES + 2 + good.id.len() {
+        let mut made = good.clone();
+        made.authenticator_data.truncate(length);
+        assert_eq!(registered(&made), Err(PasskeyError::Malformed), "{length}");
+    }
+    let mut made = good;
+    made.id[0] ^= 1;
+    assert_eq!(registered(&made), Err(PasskeyError::Malformed));
+}
+
+/// Keys of OpenSSL's making, with what it signed.
+#[derive(Deserialize)]
+struct Samples {
+    client_data: String,
+    authenticator_data: String,
+    good: Vec<(i32, String, String)>,
+    refused: Vec<(i32, String, String)>,
+}
+
+fn samples() -> Samples {
+    serde_json::from_str(include_str!("samples.json")).expect("JSON")
+}
+
+fn bytes(text: &str) -> Vec<u8> {
+    URL_SAFE_NO_PAD.decode(text).expect("base64url")
+}
+
+#[test]
+fn each_algorithm_takes_its_own_keys_and_signatures_of_another_implementation() {
+    let samples = samples();
+    let (client, data) = (
+        samples.client_data.as_bytes(),
+        bytes(&samples.authenticator_data),
+    );
+    let algorithms: Vec<i32> = samples.good.iter().map(|sample| sample.0).collect();
+    assert_eq!(algorithms, [ES256, EDDSA, RS256]);
+    for (algorithm, key, signature) in &samples.good {
+        let (key, mut signature) = (bytes(key), bytes(signature));
+        assert_eq!(
+            verify(client, &data, &signature, (&key, *algorithm)),
+            Ok(ceremony())
+        );
+        for other in [ES256, EDDSA, RS256, 0]
+            .into_iter()
+            .filter(|other| other != algorithm)
+        {
+            assert_eq!(
+                verify(client, &data, &signature, (&key, other)),
+                Err(PasskeyError::Key)
+            );
+        }
+        signature[20] ^= 1;
+        assert_eq!(
+            verify(client, &data, &signature, (&key, *algorithm)),
+            Err(PasskeyError::Signature)
+        );
+    }
+}
+
+#[test]
+fn weak_and_damaged_keys_are_not_registered() {
+    let mut made = Authenticator::new().create(CHALLENGE, ORIGIN);
+    for (algorithm, key, what) in samples().refused {
+        (made.public_key, made.algorithm) = (bytes(&key), algorithm);
+        assert_eq!(registered(&made), Err(PasskeyError::Key), "{what}");
+    }
+}

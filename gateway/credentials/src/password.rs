@@ -1,0 +1,191 @@
+//! Which passwords are taken, and what is kept of them.
+
+use std::cmp::Reverse;
+
+use argon2::password_hash::phc::PasswordHash;
+use argon2::password_hash::{PasswordHasher, PasswordVerifier};
+use argon2::{Algorithm, Argon2, Params, Version};
+use passwords::analyzer::is_common_password;
+use unicode_normalization::UnicodeNormalization;
+
+const CHARS_MIN: usize = 10;
+const CHARS_MAX: usize = 256;
+/// Shorter parts of an address or a name turn up in any sentence.
+const WORD_CHARS_MIN: usize = 3;
+/// What has to be left of a password without the words that others know.
+const OWN_CHARS_MIN: usize = 6;
+
+// What OWASP's Password Storage Cheat Sheet asks of Argon2id. A hash names its own, so these may be raised.
+const MEMORY_KIB: u32 = 19 * 1024;
+const PASSES: u32 = 2;
+const LANES: u32 = 1;
+
+/// Why a password is not taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Weak {
+    /// It has too few characters.
+    #[error("choose a password of at least {CHARS_MIN} characters")]
+    Short,
+    /// It has too many.
+    #[error("choose a password of at most {CHARS_MAX} characters")]
+    Long,
+    /// Many have it, or it is made of what is known of its owner.
+    #[error("this password is easy to guess: choose another")]
+    Common,
+}
+
+impl Weak {
+    /// The word that clients are told.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Short => "short",
+            Self::Long => "long",
+            Self::Common => "common",
+        }
+    }
+}
+
+/// Whether a new password is taken. `context` is what a stranger would try first: the address, the name, the house.
+///
+/// # Errors
+/// See [`Weak`].
+pub fn check(password: &str, context: &[&str]) -> Result<(), Weak> {
+    match password.chars().take(CHARS_MAX + 1).count() {
+        chars if chars < CHARS_MIN => return Err(Weak::Short),
+        chars if chars > CHARS_MAX => return Err(Weak::Long),
+        _ => {}
+    }
+    let plain = plain(password);
+    if is_common_password(password) || is_common_password(&plain) || is_made_of(&plain, context) {
+        return Err(Weak::Common);
+    }
+    Ok(())
+}
+
+fn plain(text: &str) -> String {
+    text.trim().nfkc().flat_map(char::to_lowercase).collect()
+}
+
+fn is_made_of(password: &str, context: &[&str]) -> bool {
+    let context: Vec<String> = context.iter().map(|text| plain(text)).collect();
+    let mut words: Vec<String> = Vec::new();
+    for text in &context {
+        let parts = || text.split(|sign: char| !sign.is_alphanumeric());
+        words.push(parts().collect());
+        words.extend(parts().map(str::to_owned));
+    }
+    words.retain(|word| word.chars().count() >= WORD_CHARS_MIN);
+    // Else a short word tears up a longer one that it is part of.
+    words.sort_by_key(|word| Reverse(word.len()));
+    let whole = password.replace(|sign: char| !sign.is_alphanumeric(), "");
+    let mut own = whole.clone();
+    for word in &words {
+        own = own.replace(word, "");
+    }
+    own != whole && (own.chars().count() < OWN_CHARS_MIN || is_common_password(&own))
+}
+
+/// What is kept of a password, as PHC text. The salt has to be random. It takes a core for some tens of
+/// milliseconds and 19 MiB, and gives nothing where that memory is not to be had.
+pub fn hash(password: &str, salt: [u8; 16]) -> Option<String> {
+    let params = Params::new(MEMORY_KIB, PASSES, LANES, None).ok()?;
+    let hasher = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
+    let hash = hasher.hash_password_with_salt(password.as_bytes(), &salt);
+    Some(hash.ok()?.to_string())
+}
+
+/// Whether it is the password, exactly as it was given. Without a hash it takes as long, so that the time does not
+/// tell who has an account.
+pub fn verify(password: &str, hash: Option<&str>) -> bool {
+    let Some(kept) = hash.and_then(|text| PasswordHash::new(text).ok()) else {
+        std::hint::black_box(self::hash(password, [0; 16]));
+        return false;
+    };
+    let checked = Argon2::default().verify_password(password.as_bytes(), &kept);
+    checked.is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn length_is_counted_in_characters_and_any_will_do() {
+        assert_eq!(check("жёлтыйслон", &[]), Ok(()));
+        assert_eq!(check("жёлтыйкот", &[]), Err(Weak::Short));
+        assert_eq!(check("", &[]), Err(Weak::Short));
+        assert_eq!(check(&"яж".repeat(128), &[]), Ok(()));
+        assert_eq!(check(&("яж".repeat(128) + "a"), &[]), Err(Weak::Long));
+        for password in ["8305172946", "two owls on a tram", "🎻🚋🦉🌧🧀🎈🪁🍋🧦🐌"]
+        {
+            assert_eq!(check(password, &[]), Ok(()), "{password}");
+        }
+    }
+
+    #[test]
+    fn what_many_have_is_refused_however_it_is_written() {
+        for password in [
+            "1234567890",
+            "qwertyuiop",
+            "PassWord123",
+            "ｐａｓｓｗｏｒｄ１２３",
+            " basketball ",
+            "!@#$%^&*()",
+            "morrowind1",
+        ] {
+            assert_eq!(check(password, &[]), Err(Weak::Common), "{password}");
+        }
+    }
+
+    #[test]
+    fn what_is_made_of_address_and_name_is_refused() {
+        let context = [
+            "ann.lee@seaside.example",
+            "Jo Лебедева",
+            "",
+            "+491715550123",
+        ];
+        for password in [
+            "Ann.Lee@seaside.example",
+            "annlee2026!",
+            "LeeAnnLeeAnn",
+            "ЛЕБЕДЕВА1987",
+            "seaside-password",
+            "+49 171 5550123",
+        ] {
+            assert_eq!(check(password, &context), Err(Weak::Common), "{password}");
+            assert_eq!(check(password, &[]), Ok(()), "{password}");
+        }
+        assert_eq!(check("ann's banner sleeps in Jo's tram", &context), Ok(()));
+    }
+
+    #[test]
+    fn only_the_very_password_fits_its_hash() {
+        let password = "x".repeat(200) + "Owl ";
+        let kept = hash(&password, [7; 16]).expect("hashed");
+        assert!(
+            kept.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"),
+            "{kept}"
+        );
+        assert_ne!(Some(&kept), hash(&password, [8; 16]).as_ref());
+        assert!(verify(&password, Some(&kept)));
+        assert!(!verify(password.trim(), Some(&kept)));
+        assert!(!verify(&password.to_lowercase(), Some(&kept)));
+    }
+
+    #[test]
+    fn a_hash_of_other_parameters_is_checked_by_its_own() {
+        // Made by the reference implementation.
+        let kept = "$argon2id$v=19$m=64,t=3,p=2$WZhdbrOA1GCUIAGr7bPMog$hxqcynhofGLYgUF3SuhOps/Epn9sls3T+Bq9OYdNqHo";
+        assert!(verify("two owls on a tram", Some(kept)));
+        assert!(!verify("two owls on a bus", Some(kept)));
+    }
+
+    #[test]
+    fn nothing_fits_a_hash_that_is_missing_or_damaged() {
+        let cut = "$argon2id$v=19$m=19456,t=2,p=1$BwcHBwcHBwcHBwcHBwcHBw";
+        for kept in [None, Some(""), Some("owl"), Some(cut)] {
+            assert!(!verify("owl", kept) && !verify("", kept), "{kept:?}");
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! The other side, for tests of this crate and of gateways: a device with a passkey, and a browser that gets pushes.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use p256::ecdsa::signature::Signer;
+use p256::ecdsa::{Signature, SigningKey};
+use p256::pkcs8::EncodePublicKey;
+use p256::{PublicKey, SecretKey};
+use ring::aead::Aad;
+use ring::digest::{SHA256, digest};
+use serde_json::{Value, json};
+use url::Url;
+
+use crate::passkey::{ES256, HAS_CREDENTIAL, MAKE_BYTES, PRESENT, VERIFIED};
+use crate::push::message::{AUTH_BYTES, END, SALT_BYTES, cipher, point, random, random_key};
+
+const ID_BYTES: u8 = 16;
+
+/// A device with one passkey, of ES256.
+#[derive(Clone, Debug)]
+pub struct Authenticator {
+    id: [u8; ID_BYTES as usize],
+    key: SecretKey,
+}
+
+/// What `navigator.credentials.create` gives.
+#[derive(Clone, Debug)]
+pub struct Created {
+    pub id: Vec<u8>,
+    pub client_data: Vec<u8>,
+    pub authenticator_data: Vec<u8>,
+    pub public_key: Vec<u8>,
+    pub algorithm: i32,
+}
+
+/// What `navigator.credentials.get` gives.
+#[derive(Clone, Debug)]
+pub struct Asserted {
+    pub id: Vec<u8>,
+    pub client_data: Vec<u8>,
+    pub authenticator_data: Vec<u8>,
+    pub signature: Vec<u8>,
+}
+
+impl Default for Authenticator {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl Authenticator {
+    pub fn new() -> Self {
+        Self {
+            id: random().expect("random numbers"),
+            key: random_key().expect("random numbers"),
+        }
+    }
+
+    pub fn create(&self, challenge: &[u8], origin: &str) -> Created {
+        let public = self.key.public_key();
+        let point = point(&public);
+        let (x, y) = point[1..].split_at(32);
+        // A COSE key in CBOR: of the type EC2, for ES256, on P-256, and its coordinates.
+        let key = [
+            b"\xa5\x01\x02\x03\x26\x20\x01\x21\x58\x20",
+            x,
+            b"\x22\x58\x20",
+            y,
+        ]
+        .concat();
+        let head = authenticator_data(origin, HAS_CREDENTIAL);
+        Created {
+            id: self.id.to_vec(),
+            client_data: client_data("webauthn.create", challenge, origin),
+            authenticator_data: [&head[..], &[0; MAKE_BYTES], &[0, ID_BYTES], &self.id, &key]
+                .concat(),
+            public_key: public.to_public_key_der().expect("a key").into_vec(),
+            algorithm: ES256,
+        }
+    }
+
+    pub fn get(&self, challenge: &[u8], origin: &str) -> Asserted {
+        let client_data = client_data("webauthn.get", challenge, origin);
+        let authenticator_data = authenticator_data(origin, 0);
+        let signed = [&authenticator_data, digest(&SHA256, &client_data).as_ref()].concat();
+        let signature: Signature = SigningKey::from(&self.key).sign(&signed);
+        Asserted {
+            id: self.id.to_vec(),
+            client_data,
+            authenticator_data,
+            signature: signature.to_der().as_bytes().to_vec(),
+        }
+    }
+}
+
+impl Created {
+    /// As pages send it, without the label.
+    pub fn to_json(&self) -> Value {
+        json!({
+            "id": URL_SAFE_NO_PAD.encode(&self.id),
+            "client_data": URL_SAFE_NO_PAD.encode(&self.client_data),
+            "authenticator_data": URL_SAFE_NO_PAD.encode(&self.authenticator_data),
+            "public_key": URL_SAFE_NO_PAD.encode(&self.public_key),
+            "algorithm": self.algorithm,
+        })
+    }
+}
+
+impl Asserted {
+    /// As pages send it, without the user's handle.
+    pub fn to_json(&self) -> Value {
+        json!({
+            "id": URL_SAFE_NO_PAD.encode(&self.id),
+            "client_data": URL_SAFE_NO_PAD.encode(&self.client_data),
+            "authenticator_data": URL_SAFE_NO_PAD.encode(&self.authenticator_data),
+            "signature": URL_SAFE_NO_PAD.encode(&self.signature),
+        })
+    }
+}
+
+fn client_data(kind: &str, challenge: &[u8], origin: &str) -> Vec<u8> {
+    let challenge = URL_SAFE_NO_PAD.encode(challenge);
+    let data =
+        json!({"type": kind, "challenge": challenge, "origin": origin, "crossOrigin": false});
+    data.to_string().into_bytes()
+}
+
+fn authenticator_data(origin: &str, flags: u8) -> Vec<u8> {
+    let page = Url::parse(origin).expect("an origin");
+    let site = digest(&SHA256, page.host_str().expect("a host").as_bytes());
+    [site.as_ref(), &[PRESENT | VERIFIED | flags], &[0; 4]].concat()
+}
+
+/// A browser with one subscription.
+#[derive(Clone, Debug)]
+pub struct Browser {
+    key: SecretKey,
+    auth: [u8; AUTH_BYTES],
+}
+
+impl Default for Browser {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl Browser {
+    pub fn new() -> Self {
+        Self {
+            key: random_key().expect("random numbers"),
+            auth: random().expect("random numbers"),
+        }
+    }
+
+    pub fn p256dh(&self) -> Vec<u8> {
+        point(&self.key.public_key())
+    }
+
+    pub fn auth(&self) -> Vec<u8> {
+        self.auth.to_vec()
+    }
+
+    /// The text of a message that was sealed for this browser.
+    pub fn open(&self, body: &[u8]) -> Option<Vec<u8>> {
+        let (salt, rest) = body.split_at_checked(SALT_BYTES)?;
+        let ([_record_size @ .., key_bytes], rest) = rest.split_first_chunk::<5>()?;
+        let (sender, record) = rest.split_at_checked(usize::from(*key_bytes))?;
+        let points = [&self.p256dh(), sender].concat();
+        let sender = PublicKey::from_sec1_bytes(sender).ok()?;
+        let (key, nonce) = cipher(&self.key, &sender, &points, &self.auth, salt).ok()?;
+        let mut record = record.to_vec();
+        let padded = key.open_in_place(nonce, Aad::empty(), &mut record).ok()?;
+        let end = padded.iter().rposition(|byte| *byte != 0)?;
+        (padded[end] == END).then(|| padded[..end].to_vec())
+    }
+}
