@@ -16,6 +16,7 @@
 //! What it deliberately does not do: judge. Business refusals are counted, not errors. People are who it says they
 //! are, so it measures grids whose gateways trust their callers.
 
+mod accounts;
 mod bidding;
 mod check;
 mod commands;

@@ -181,6 +181,11 @@ impl Goal {
 
 /// What a script saw.
 pub(crate) trait Story: Serialize {
+    /// Whether what the script itself asked of the grid succeeded.
+    fn is_ok(&self) -> bool {
+        true
+    }
+
     /// For people.
     fn text(&self) -> String;
 }

@@ -1,5 +1,6 @@
 //! What `grid load` can measure: the command line, and which script each command plays.
 
+mod accounts;
 mod desk;
 mod neighbours;
 mod payments;
@@ -33,6 +34,7 @@ use crate::seat_map::SeatMap;
 use crate::venue::{EventView, create};
 use crate::view::NodeId;
 use crate::{bidding, idle, onsale};
+use accounts::AccountsArgs;
 use desk::DeskArgs;
 use neighbours::NeighboursArgs;
 use payments::PaymentsArgs;
@@ -59,6 +61,9 @@ pub(crate) enum LoadCommand {
     Bidding(BiddingArgs),
     /// Bidders by themselves, and beside others who ask for what costs the grid most: lists and the past
     Neighbours(NeighboursArgs),
+    /// Buyers of seats by themselves and while people register, by turns: what that costs the sale (needs
+    /// `mail.server_url`, see --mail-port)
+    Accounts(AccountsArgs),
     /// Twelve months of a busy house, each archived at its end: whether memory grows, whether all can still be read
     Year(YearArgs),
     /// Money between many wallets: two accounts by chance, a few far more often than others
@@ -241,6 +246,7 @@ impl LoadCommand {
             Self::Onsale(args) => args.common.threads,
             Self::Bidding(args) => args.common.threads,
             Self::Overload(args) => args.threads,
+            Self::Accounts(args) => args.common.threads,
             Self::Faults(args) => args.common.threads,
             Self::Restart(args) => args.common.threads,
             Self::Scale(args) => args.common.threads,
@@ -301,6 +307,7 @@ pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Resu
         LoadCommand::Year(args) => year::run(context, args).await,
         LoadCommand::Rush(args) => rush::run(context, args).await,
         LoadCommand::Neighbours(args) => neighbours::run(context, args).await,
+        LoadCommand::Accounts(args) => accounts::run(context, args).await,
         LoadCommand::Transfers(args) => transfers::run(context, args).await,
         LoadCommand::Payments(args) => payments::run(context, args).await,
         LoadCommand::Desk(args) => desk::run(context, args).await,

@@ -278,6 +278,7 @@ async fn finish<T: Story>(
     mut played: Played<T>,
 ) -> anyhow::Result<()> {
     self::check(context, api, check, &mut played).await?;
+    played.ok &= played.story.is_ok();
     played.print(context.output)?;
     Failure::reported_unless(played.ok)
 }

@@ -1,0 +1,316 @@
+//! `grid load accounts`: what it costs a sale that people register meanwhile.
+//!
+//! ```text
+//!   buyers      ──────────────────────────────────────────────────────►
+//!   newcomers   warm-up │ nobody │ they come │ calm │ nobody │ they come │ …      medians are compared
+//! ```
+//!
+//! By turns, so that whatever else the machine does falls on both. A span with newcomers lasts until the last of them
+//! is logged in; what the grid does for them after that falls into the calm, which does not count.
+
+mod mailbox;
+mod newcomers;
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use serde::Serialize;
+use tokio::task::JoinSet;
+
+use crate::api::{Api, random_uuid};
+use crate::failure::Failure;
+use crate::output::{grouped, table};
+use crate::recorder::{Recorder, Window};
+use crate::report::median;
+use crate::scenario::{Scene, Story};
+use mailbox::Mailbox;
+use newcomers::{Newcomers, Tally};
+
+/// The sale's median beside newcomers, as a multiple of that without them.
+const P50_TIMES_GOAL: f64 = 1.1;
+/// People who are registering at a time. Whoever is due beyond waits, and the rate shows it.
+const REGISTERING_MAX: usize = 512;
+
+/// What to do.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct AccountsPlan {
+    /// How many register.
+    pub(crate) people: u32,
+    /// How many of them come in a second, while they do.
+    pub(crate) people_per_s: u32,
+    /// The length of a span, at most.
+    pub(crate) span: Duration,
+    /// How long the sale goes on before the first.
+    pub(crate) warm_up: Duration,
+}
+
+impl AccountsPlan {
+    /// About how long it all takes, for the sale's tempo.
+    pub(crate) fn expected(&self, calm: Duration) -> Duration {
+        let pauses = calm.saturating_mul(self.rounds());
+        (self.time_of(self.people) * 2)
+            .saturating_add(pauses)
+            .saturating_add(self.warm_up)
+    }
+
+    fn time_of(&self, people: u32) -> Duration {
+        Duration::from_secs(people.into()) / self.people_per_s
+    }
+
+    fn rounds(&self) -> u32 {
+        let rounds = self.time_of(self.people).div_duration_f64(self.span).ceil();
+        (rounds as u32).clamp(1, self.people)
+    }
+
+    /// Who comes in each round: as many in all, so that they weigh the same. Numbers begin with 1.
+    fn groups(&self) -> impl Iterator<Item = Range<u32>> {
+        let (people, rounds) = (u64::from(self.people), u64::from(self.rounds()));
+        let first = move |round: u64| (people * round / rounds) as u32 + 1;
+        (0..rounds).map(move |round| first(round)..first(round + 1))
+    }
+}
+
+/// People who are known to get their mail.
+#[derive(Debug)]
+pub(crate) struct Ready(Arc<Newcomers>);
+
+impl Ready {
+    /// Starts the mail server, and has one more person register than is counted: a grid that is not set up for it
+    /// is found out before the sale begins.
+    pub(crate) async fn try_out(api: &Api, mail_port: u16) -> anyhow::Result<Self> {
+        let mailbox = Mailbox::start(mail_port).await.map_err(|error| {
+            Failure::Usage(format!(
+                "port {mail_port}: {error}; choose another with --mail-port"
+            ))
+        })?;
+        let address = mailbox.address();
+        let newcomers = Newcomers::new(api.gateways(), mailbox, random_uuid()?)?;
+        if let Err(why) = newcomers.register(0).await {
+            anyhow::bail!(
+                "nobody can register ({why}); the grid needs accounts, the built-in texts and \
+                 mail.server_url = \"smtp://{address}\": see scripts/measure-accounts"
+            );
+        }
+        Ok(Self(Arc::new(newcomers)))
+    }
+}
+
+/// A span without newcomers and one with them.
+#[derive(Debug, Serialize)]
+struct Round {
+    without: Window,
+    with: Window,
+}
+
+/// A figure of the sale: its medians over the rounds.
+#[derive(Debug, PartialEq, Serialize)]
+struct Compared {
+    without_ms: f64,
+    with_ms: f64,
+    times: f64,
+}
+
+impl Compared {
+    fn of(rounds: &[Round], figure: impl Fn(&Window) -> f64) -> Self {
+        let without_ms = median(rounds.iter().map(|round| figure(&round.without)));
+        let with_ms = median(rounds.iter().map(|round| figure(&round.with)));
+        Self {
+            without_ms,
+            with_ms,
+            times: with_ms / without_ms,
+        }
+    }
+}
+
+/// What came of it.
+#[derive(Debug, Serialize)]
+pub(crate) struct Registrations {
+    people: u32,
+    wanted_per_s: u32,
+    /// In the spans with newcomers.
+    registered_per_s: f64,
+    #[serde(flatten)]
+    tally: Tally,
+    /// Of a whole registration, with its mail.
+    took_p50_ms: f64,
+    took_p99_ms: f64,
+    rounds: Vec<Round>,
+    sale_p50: Compared,
+    sale_p99: Compared,
+    /// Whether the sale's median stayed within a tenth. It depends on the machine, and is no failure of the run.
+    goal_met: bool,
+}
+
+/// Lets people come on a schedule fixed in advance, and waits for the last.
+async fn come(
+    newcomers: &Arc<Newcomers>,
+    plan: &AccountsPlan,
+    group: Range<u32>,
+) -> anyhow::Result<()> {
+    let start = Instant::now();
+    let mut registering = JoinSet::new();
+    for (place, number) in (0..).zip(group) {
+        let due = start + plan.time_of(place);
+        tokio::time::sleep_until(due.into()).await;
+        if registering.len() >= REGISTERING_MAX {
+            registering.join_next().await.transpose()?;
+        }
+        registering.spawn(Arc::clone(newcomers).come(number, due));
+    }
+    while registering.join_next().await.transpose()?.is_some() {}
+    Ok(())
+}
+
+/// Measures. It ends early after a round in which nobody could register.
+pub(crate) async fn script(
+    scene: Scene<'_>,
+    plan: &AccountsPlan,
+    Ready(newcomers): Ready,
+    recorder: &Recorder,
+) -> anyhow::Result<Registrations> {
+    let bar = scene.output.bar(plan.people.into(), "people who register");
+    let mut rounds = Vec::new();
+    let mut pause = plan.warm_up;
+    for group in plan.groups() {
+        let people = group.end - group.start;
+        tokio::time::sleep(std::mem::replace(&mut pause, scene.calm)).await;
+        recorder.take_window()?;
+        tokio::time::sleep(plan.time_of(people)).await;
+        let without = recorder.take_window()?;
+        let before = newcomers.tally().registered;
+        come(&newcomers, plan, group).await?;
+        let with = recorder.take_window()?;
+        rounds.push(Round { without, with });
+        bar.inc(people.into());
+        if newcomers.tally().registered == before {
+            break;
+        }
+    }
+    bar.finish_and_clear();
+    let tally = std::mem::take(&mut *newcomers.tally());
+    Ok(Registrations::new(plan, tally, rounds))
+}
+
+impl Registrations {
+    fn new(plan: &AccountsPlan, mut tally: Tally, rounds: Vec<Round>) -> Self {
+        tally.took.sort_unstable();
+        let took_ms = |percent: usize| {
+            let took = tally.took.get(tally.took.len() * percent / 100);
+            took.map_or(0.0, |took| took.as_secs_f64() * 1e3)
+        };
+        let seconds: f64 = rounds.iter().map(|round| round.with.seconds).sum();
+        let sale_p50 = Compared::of(&rounds, |window| window.latency.p50_ms);
+        // A span in which no buyer was answered has a median of nothing, which would look like the best.
+        let is_measured =
+            |round: &Round| round.with.latency.count.min(round.without.latency.count) > 0;
+        Self {
+            people: plan.people,
+            wanted_per_s: plan.people_per_s,
+            registered_per_s: tally.registered as f64 / seconds.max(1e-3),
+            took_p50_ms: took_ms(50),
+            took_p99_ms: took_ms(99),
+            goal_met: tally.registered == u64::from(plan.people)
+                && rounds.iter().all(is_measured)
+                && sale_p50.times <= P50_TIMES_GOAL,
+            sale_p50,
+            sale_p99: Compared::of(&rounds, |window| window.latency.p99_ms),
+            tally,
+            rounds,
+        }
+    }
+}
+
+fn listed(counts: &BTreeMap<String, u64>) -> String {
+    let each = counts
+        .iter()
+        .map(|(why, count)| format!("{} ({why})", grouped(*count)));
+    match counts.is_empty() {
+        true => "none".to_owned(),
+        false => each.collect::<Vec<_>>().join(", "),
+    }
+}
+
+impl Story for Registrations {
+    fn is_ok(&self) -> bool {
+        self.tally.registered == u64::from(self.people)
+    }
+
+    fn text(&self) -> String {
+        let mut rows = table(["the sale", "alone, ms", "beside registrations, ms", "times"]);
+        for (name, compared) in [("p50", &self.sale_p50), ("p99", &self.sale_p99)] {
+            rows.add_row([
+                name.to_owned(),
+                format!("{:.2}", compared.without_ms),
+                format!("{:.2}", compared.with_ms),
+                format!("{:.2}", compared.times),
+            ]);
+        }
+        format!(
+            "{} of {} people registered, {} with a password: {:.0}/s, {}/s wanted; each took p50 {:.0} ms, \
+             p99 {:.0} ms\nfailed: {}\nsent again: {}\n\n{rows}\nmedians of {} rounds; the sale's p50 at most \
+             {P50_TIMES_GOAL} times as long while all register: {}\n",
+            grouped(self.tally.registered),
+            grouped(self.people.into()),
+            grouped(self.tally.with_password),
+            self.registered_per_s,
+            self.wanted_per_s,
+            self.took_p50_ms,
+            self.took_p99_ms,
+            listed(&self.tally.failed),
+            listed(&self.tally.sent_again),
+            self.rounds.len(),
+            if self.goal_met { "reached" } else { "MISSED" },
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PLAN: AccountsPlan = AccountsPlan {
+        people: 10,
+        people_per_s: 2,
+        span: Duration::from_secs(2),
+        warm_up: Duration::ZERO,
+    };
+
+    #[test]
+    fn everybody_comes_once_in_rounds_of_one_size() {
+        assert_eq!(PLAN.groups().collect::<Vec<_>>(), [1..4, 4..7, 7..11]);
+        let span = Duration::from_millis(1);
+        assert!(
+            AccountsPlan { span, ..PLAN }
+                .groups()
+                .all(|group| group.len() == 1)
+        );
+    }
+
+    #[test]
+    fn the_goal_is_met_within_a_tenth_if_all_registered_and_buyers_were_answered() {
+        let window = |p50_ms: f64| {
+            let mut window = Window::default();
+            window.latency.p50_ms = p50_ms;
+            window.latency.count = u64::from(p50_ms > 0.0);
+            window
+        };
+        let outcome = |registered, with: [f64; 3]| {
+            let rounds = with.map(|with| Round {
+                without: window(2.0),
+                with: window(with),
+            });
+            let tally = Tally {
+                registered,
+                ..Tally::default()
+            };
+            let seen = Registrations::new(&PLAN, tally, rounds.into());
+            (seen.is_ok(), seen.goal_met)
+        };
+        assert_eq!(outcome(10, [2.1, 9.0, 2.0]), (true, true));
+        assert_eq!(outcome(10, [2.3, 9.0, 2.0]), (true, false));
+        assert_eq!(outcome(10, [2.1, 0.0, 2.0]), (true, false));
+        assert_eq!(outcome(9, [2.0; 3]), (false, false));
+    }
+}

@@ -1,0 +1,58 @@
+//! `grid load accounts`.
+
+use clap::{Args, value_parser};
+use jiff::SignedDuration;
+
+use super::positive;
+use super::scenarios::{self, ScenarioArgs};
+use crate::accounts::{self, AccountsPlan, Ready};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::scenario::SCRIPT_TIME_MAX;
+
+/// `grid load accounts`
+#[derive(Debug, Args)]
+pub(crate) struct AccountsArgs {
+    #[command(flatten)]
+    pub(super) common: ScenarioArgs,
+    /// People who register by code; one in a hundred chooses a password
+    #[arg(long, value_name = "N", default_value_t = 100_000, value_parser = value_parser!(u32).range(1..=10_000_000))]
+    people: u32,
+    /// How many of them come in a second, while they do
+    #[arg(long, value_name = "N", default_value_t = 500, value_parser = value_parser!(u32).range(1..))]
+    people_rate: u32,
+    /// How long is measured without them, and then with them, in each round
+    #[arg(long, default_value = "10s")]
+    span: SignedDuration,
+    /// How long the sale goes on before the first round
+    #[arg(long, default_value = "10s")]
+    warm_up: SignedDuration,
+    /// Where their mails are taken: the grid's `mail.server_url` is smtp://127.0.0.1:PORT
+    #[arg(long, value_name = "PORT", default_value_t = 2525, value_parser = value_parser!(u16).range(1..))]
+    mail_port: u16,
+}
+
+pub(super) async fn run(context: &Context, args: &AccountsArgs) -> anyhow::Result<()> {
+    let plan = AccountsPlan {
+        people: args.people,
+        people_per_s: args.people_rate,
+        span: positive(args.span, "--span")?,
+        warm_up: positive(args.warm_up, "--warm-up")?,
+    };
+    let expected = plan.expected(positive(args.common.calm, "--calm")?);
+    if expected > SCRIPT_TIME_MAX {
+        let text =
+            "that takes longer than the sale lasts: take fewer --people, or a higher --people-rate";
+        return Err(Failure::Usage(text.to_owned()).into());
+    }
+    // Its mails can only come here from this machine.
+    context.grid_file()?;
+    let ready = Ready::try_out(&context.api()?, args.mail_port).await?;
+    scenarios::run(
+        context,
+        &args.common,
+        expected,
+        async |scene, recorder, _| accounts::script(scene, &plan, ready, recorder).await,
+    )
+    .await
+}
