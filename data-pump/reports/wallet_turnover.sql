@@ -13,7 +13,7 @@ COMMENT ON VIEW report_wallet_turnover IS
     'What moved in wallets, by day and reason; latest first.';
 COMMENT ON COLUMN report_wallet_turnover.day IS 'the day, UTC';
 COMMENT ON COLUMN report_wallet_turnover.movement IS
-    'why money moved: sent, received, returned, topped_up, withdrawal_held, withdrawn, withdrawal_returned, exchanged, tickets_held, tickets_released, tickets_bought, tickets_refunded';
+    'why money moved: sent, received, returned, topped_up, withdrawal_held, withdrawn, withdrawal_returned, exchanged, tickets_held, tickets_released, tickets_bought, tickets_refunded, gift_held, gift_released';
 COMMENT ON COLUMN report_wallet_turnover.movements IS 'how often';
 COMMENT ON COLUMN report_wallet_turnover.people IS 'in how many people''s wallets';
 COMMENT ON COLUMN report_wallet_turnover.amount IS 'how much in all';

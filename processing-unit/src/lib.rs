@@ -2,8 +2,8 @@
 //!
 //! One folder a domain: [`auction`] (timed English auctions), [`box_office`] (reserved seats) and
 //! [`waiting_room`] (who may hold seats, and when), then those of the table in `domain/table.rs`: [`wallet`], [`rates`],
-//! [`order`], [`person`], [`mailbox`], [`passes`], [`desk`] and [`ended`]. The [`Unit`] composes them into the one [`grid_core::Space`] that a
-//! partition holds.
+//! [`order`], [`person`], [`mailbox`], [`passes`], [`desk`], [`ended`], [`handle`], [`gift`] and [`follow`]. The [`Unit`]
+//! composes them into the one [`grid_core::Space`] that a partition holds.
 //!
 //! ```text
 //!   rules, ids, money ◄── a domain's messages ◄── messages (of all) ◄── a domain's space ◄── domains ◄── unit
@@ -28,6 +28,7 @@ mod named;
 mod part;
 mod signatures;
 mod slots;
+mod timed;
 
 mod domain;
 mod messages;
@@ -38,6 +39,9 @@ pub mod auction;
 pub mod box_office;
 pub mod desk;
 pub mod ended;
+pub mod follow;
+pub mod gift;
+pub mod handle;
 pub mod mailbox;
 pub mod order;
 pub mod passes;

@@ -27,6 +27,8 @@ pub const RULES_DESK: u16 = 10;
 pub const RULES_DETAILS: u16 = 11;
 /// Events and auctions that have ended can leave memory, and come back.
 pub const RULES_ENDED: u16 = 12;
+/// People have accounts, offer gifts, and get news.
+pub const RULES_PEOPLE: u16 = 13;
 
 /// The newest that this build knows.
-pub(crate) const RULES_NEWEST: u16 = RULES_ENDED;
+pub(crate) const RULES_NEWEST: u16 = RULES_PEOPLE;

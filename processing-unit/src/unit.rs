@@ -215,7 +215,10 @@ impl Space for Unit {
         }
         let domains = &mut self.domains;
         match command {
-            Command::Auction(command) => Reply::Auction(domains.auctions.apply(context, command)),
+            Command::Auction(command) => {
+                let auctions = &mut domains.auctions;
+                Reply::Auction(domains.follows.watch(context, auctions, command))
+            }
             Command::BoxOffice(command) => Reply::BoxOffice(domains.sell(context, command)),
             Command::WaitingRoom(command) => {
                 let sales = &mut domains.sales;

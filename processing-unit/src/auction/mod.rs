@@ -27,6 +27,7 @@ mod lifecycle;
 mod packing;
 mod query;
 mod space;
+mod standing;
 mod state;
 mod terms;
 
@@ -35,3 +36,4 @@ pub use details::Details;
 pub use messages::*;
 pub(crate) use packing::Packed;
 pub use space::AuctionSpace;
+pub(crate) use standing::Standing;

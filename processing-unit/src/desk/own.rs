@@ -11,7 +11,8 @@ use super::space::DeskSpace;
 use super::state::OwnRequests;
 use crate::ids::UserId;
 use crate::messages::{Context, write};
-use crate::rules::RULES_DESK;
+use crate::person::messages::{self as person, Mail, MailKind};
+use crate::rules::{RULES_DESK, RULES_PEOPLE};
 
 /// The newest requests that a person is told; all of them are in SQL.
 const REQUESTS_TOLD_MAX: usize = 100;
@@ -22,7 +23,10 @@ impl DeskSpace {
         let person = self.person(user);
         let requests = &mut person.requests;
         let mut known = requests.iter_mut().rev();
-        match known.find(|known| known.request_id == own.request_id) {
+        let known = known.find(|known| known.request_id == own.request_id);
+        // Of further answers they are told once they have read this one.
+        let is_answered = own.unread > 0 && known.as_ref().is_none_or(|known| known.unread == 0);
+        match known {
             Some(known) => *known = own,
             None => {
                 if requests.len() >= REQUESTS_TOLD_MAX {
@@ -36,6 +40,13 @@ impl DeskSpace {
         let is_late = person.forgotten_at.is_some_and(|at| own.filed_at.0 <= at);
         if person.desks.insert(own.desk_id) && is_late {
             write(context, (user.0, own.desk_id), Notice::Forget {});
+        }
+        if is_answered && context.rules() >= RULES_PEOPLE && context.may_request() {
+            let mail = Mail {
+                about: Some(own.request_id),
+                ..Mail::of(MailKind::RequestAnswered)
+            };
+            write(context, (user.0, user.0), person::Notice::Tell(mail));
         }
         let request = own;
         context.emit(Fact::OwnChanged(OwnRequestChanged { user, request }));

@@ -271,7 +271,7 @@ errand_kinds! {
     Payout "payout",
     /// Somebody is written to.
     Mail "mail",
-    /// Phones are told of an event whose tickets they keep.
+    /// Phones are told of an event whose tickets they keep, or a browser has news pushed.
     Phone "phone",
     /// Another system is told something.
     Signal "signal",

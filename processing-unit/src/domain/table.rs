@@ -34,16 +34,19 @@ macro_rules! domains {
                 letter Order(order::Notice) => deliver(people),
                 letter Sale(order::WalletNotice) => hear_wallet(sales),
                 letter AskedRefund(asked::AskedRefund) => give_back_for_desk(sales),
+                letter HandOver(gift::HandOver) => hand_over(sales),
                 errand Order(payment::Task) => finish_payment(sales),
                 record Order(order::Order),
                 record SaleRules(order::RulesSet),
                 due next_deadline => fire_next(sales),
             }
             people: PersonSpace = Person {
-                command person::Command => apply(desks) -> person::PersonSaved | person::Refusal,
-                question person::Question => query() -> person::Answer,
+                command person::Command => apply(desks, gifts) -> person::PersonSaved | person::Refusal,
+                question person::Question => query(handles, gifts) -> person::Answer,
                 fact person::Fact,
+                letter Person(person::Notice) => deliver(desks, gifts),
                 errand Mail(person::Mail) => finish_mail(),
+                errand Push(person::Push) => finish_push(),
             }
             mailboxes: MailboxSpace = Mailbox {
                 command mailbox::CountCode => count() -> mailbox::Counted,
@@ -68,6 +71,23 @@ macro_rules! domains {
                 fact ended::Archived,
                 record Archived(ended::Archived),
                 due next_deadline => fire_next(orders),
+            }
+            handles: HandleSpace = Handle {
+                command handle::Command => apply() -> handle::Owned | handle::Refusal,
+                question handle::Question => query() -> handle::Answer,
+                letter Release(handle::Release) => deliver(),
+                due next_deadline => fire_next(),
+            }
+            gifts: GiftSpace = Gift {
+                command gift::Command => apply(wallets) -> gift::Gift | gift::Refusal,
+                question gift::Question => query() -> gift::Answer,
+                fact gift::GiftChanged,
+                letter HandedOver(gift::HandedOver) => deliver(),
+                due next_deadline => fire_next(wallets),
+            }
+            follows: FollowSpace = Follow {
+                command follow::Follow => apply(auctions, sales) -> follow::Followed | follow::Refusal,
+                due next_deadline => fire_next(auctions, sales),
             }
         }
     };

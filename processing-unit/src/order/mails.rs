@@ -12,11 +12,11 @@ type News = std::collections::BTreeMap<MailKind, (Vec<String>, Money)>;
 /// The mails about what is new in an order, if anything is worth one.
 pub(super) fn about(before: Option<&Order>, order: &Order) -> Vec<Mail> {
     let mail = |kind, seats, money| Mail {
-        kind,
         event_id: Some(order.event_id),
         order_id: Some(order.order_id),
         seats,
         money: Some(money),
+        ..Mail::of(kind)
     };
     if before.is_none_or(|before| before.stage != order.stage) {
         let kind = of_stage(order);
@@ -112,11 +112,9 @@ fn of_disputes(before: &[Dispute], disputes: &[Dispute]) -> Option<(MailKind, Mo
 /// The mail to whoever got a ticket from somebody else.
 pub(super) fn about_ticket(came: &TicketCame) -> Mail {
     Mail {
-        kind: MailKind::TicketCame,
         event_id: Some(came.event_id),
-        order_id: None,
         seats: vec![came.seat.clone()],
-        money: None,
+        ..Mail::of(MailKind::TicketCame)
     }
 }
 

@@ -420,7 +420,9 @@ impl message::Fact for Fact {
             Self::TicketCame(came) => FactKind::personal("ticket_came", came.user),
             Self::LetIn(let_in) => FactKind::logged("let_in", let_in.event_id.0),
             Self::LetInUndone(let_in) => FactKind::logged("let_in_undone", let_in.event_id.0),
-            Self::RulesSet(set) => FactKind::logged("sale_rules_set", set.event_id.0),
+            Self::RulesSet(set) => {
+                FactKind::public("sale_rules_set", (RULES_TOPIC, set.event_id.0))
+            }
         }
     }
 }
@@ -489,6 +491,9 @@ pub struct SomebodyLetIn {
     /// How.
     pub admission: Admission,
 }
+
+/// The topic by which people hear that an event is moved or cancelled.
+pub const RULES_TOPIC: &str = "sale_rules";
 
 /// What holds for all orders of an event has changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

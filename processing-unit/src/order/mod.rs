@@ -29,6 +29,7 @@ mod basket;
 mod cancelling;
 mod doors;
 mod for_desks;
+mod for_gifts;
 mod mails;
 mod mending;
 pub(crate) mod messages;

@@ -7,12 +7,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::domain::message::{self, ErrandKind, FactKind, commands, refusals};
+pub use super::account::*;
+pub use super::mails::*;
+use crate::domain::message::{self, FactKind, commands, refusals};
 use crate::ids::{Actor, EventId, HoldId, UserId};
 use crate::moment::Moment;
-use crate::money::Money;
 use crate::named::is_default;
-use crate::rules::{RULES_ORDERS, RULES_TICKETS};
+use crate::rules::{RULES_ORDERS, RULES_PEOPLE, RULES_TICKETS};
 
 /// The longest name, in bytes.
 pub const NAME_BYTES_MAX: usize = 200;
@@ -48,6 +49,9 @@ pub struct SetPerson {
     /// What one does not want mails about.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub muted: Option<BTreeSet<Subject>>,
+    /// What one does not want pushes about.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub muted_push: Option<BTreeSet<Subject>>,
     /// Whether the login says that the address is theirs. The gateway decides that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub is_proven: Option<bool>,
@@ -89,6 +93,29 @@ pub struct Mute {
     pub user: UserId,
     /// About what.
     pub subject: Subject,
+    /// Whether it is pushes that stop.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_of_push: bool,
+}
+
+/// Says how far one has read one's news.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ReadNews {
+    /// The `number` of the newest piece that was seen.
+    pub up_to: u64,
+}
+
+/// Has a browser get pushes, or no more. The gateway has seen that its service is allowed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SetPush {
+    /// Which.
+    pub subscription: Subscription,
+    /// The session with which it ends.
+    pub session_id: Option<Uuid>,
+    /// Whether it gets no more.
+    pub stop: bool,
 }
 
 /// Takes back the links of all mails that a person got so far.
@@ -119,6 +146,9 @@ commands! {
         /// Has a code sent to the address that mails go to.
         AskAccessCode {},
         ShowAccessCode(ShowAccessCode),
+        ReadNews(ReadNews),
+        SetPush(SetPush),
+        Account(AccountCommand),
     }
 }
 
@@ -143,35 +173,17 @@ impl message::Command for Command {
     }
 
     fn since(&self) -> u16 {
+        let is_new = |subject: &Subject| *subject > Subject::Events;
         match self {
+            Self::ReadNews(_) | Self::SetPush(_) | Self::Account(_) => RULES_PEOPLE,
+            Self::Mute(mute) if mute.is_of_push || is_new(&mute.subject) => RULES_PEOPLE,
+            Self::Set(set)
+                if set.muted_push.is_some() || set.muted.iter().flatten().any(is_new) =>
+            {
+                RULES_PEOPLE
+            }
             Self::EndLinks(_) | Self::AskAccessCode {} | Self::ShowAccessCode(_) => RULES_TICKETS,
             _ => RULES_ORDERS,
-        }
-    }
-}
-
-/// What mails are about: each can be stopped by itself.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(rename_all = "snake_case")]
-pub enum Subject {
-    /// Tickets that one got.
-    Tickets,
-    /// Payments that failed, and money that comes back.
-    Payments,
-    /// Events that are moved or cancelled.
-    Events,
-}
-
-impl Subject {
-    /// As it is written.
-    #[must_use]
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Tickets => "tickets",
-            Self::Payments => "payments",
-            Self::Events => "events",
         }
     }
 }
@@ -199,6 +211,24 @@ refusals! {
     /// Too many codes were sent.
     #[error("many codes were sent already: try again in an hour")]
     TooManyCodes {} => "too_many_codes",
+    /// There is no account.
+    #[error("there is no such account")]
+    NoAccount {} => shared "not_found",
+    /// What was shown does not open an account.
+    #[error("this address, login or password is wrong: try again, or log in by a code")]
+    WrongLogin {} => "wrong_login",
+    /// The session has ended, or its login is too long ago for this.
+    #[error("this needs a fresh login: log in again, and repeat it")]
+    LoginNeeded {} => "login_needed",
+    /// The address, number or login is another account's.
+    #[error("another account has this: choose something else, or log in there")]
+    Taken {} => "taken",
+    /// The password is easy to guess.
+    #[error("this password will not do, since it is too {why}: choose another")]
+    WeakPassword {
+        /// `short`, `long` or `common`.
+        why: String,
+    } => "weak_password",
     /// Too much is on its way; nothing was done.
     #[error("too much is under way just now: try again in a moment")]
     Busy {} => shared "overloaded",
@@ -225,12 +255,85 @@ pub struct Person {
     /// What they want no mails about.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub muted: BTreeSet<Subject>,
+    /// What they want no pushes about.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub muted_push: BTreeSet<Subject>,
+    /// The orders that were bought for another name than today's: their tickets keep it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ticket_names: Vec<TicketName>,
     /// What they have said yes or no to.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub consents: Vec<Consent>,
     /// What their login says, for those who have not said it here. The gateway knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<LoginSays>,
+}
+
+impl Person {
+    /// What stands on their ticket for a seat.
+    #[must_use]
+    pub fn name_at(&self, event_id: EventId, seat: &str) -> Option<&String> {
+        let has_it = |one: &&TicketName| {
+            one.event_id == event_id && one.seats.iter().any(|known| known == seat)
+        };
+        let bought = self.ticket_names.iter().rfind(has_it);
+        bought.map(|one| &one.name).or(self.name.as_ref())
+    }
+}
+
+/// The name that an order was bought for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct TicketName {
+    /// Which order.
+    pub order_id: HoldId,
+    /// Of which event.
+    pub event_id: EventId,
+    /// Its seats.
+    pub seats: Vec<String>,
+    /// What stands on its tickets.
+    pub name: String,
+}
+
+/// Somebody's news.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct OwnNews {
+    /// The newest first, at most 50. Only people with an account have any.
+    pub news: Vec<News>,
+}
+
+/// Somebody with an account has news.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct NewsCame {
+    /// Who.
+    pub user: UserId,
+    /// What.
+    pub news: News,
+}
+
+/// Somebody has other roles.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RolesSet {
+    /// Who.
+    pub user: UserId,
+    /// Those that they have from here on.
+    pub roles: BTreeSet<StaffRole>,
+    /// Who said so.
+    pub by: UserId,
+}
+
+/// What other entities write to a person.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Notice {
+    /// They are to be told something.
+    Tell(Mail),
+    /// The account that their number has moved into is forgotten, and so are they.
+    Forget {},
+}
+
+impl message::Notice for Notice {
+    fn since(&self) -> u16 {
+        RULES_PEOPLE
+    }
 }
 
 /// What the identity provider says of a person.
@@ -255,133 +358,6 @@ pub struct Consent {
     pub at: Moment,
 }
 
-/// A mail that a person is to get. It has ids only: name and address are asked for when it is written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Mail {
-    /// What it says.
-    pub kind: MailKind,
-    /// Of which event.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub event_id: Option<EventId>,
-    /// Of which order.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub order_id: Option<HoldId>,
-    /// Which seats.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub seats: Vec<String>,
-    /// What was paid, or comes back.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub money: Option<Money>,
-}
-
-impl message::Task for Mail {
-    fn kind(&self) -> ErrandKind {
-        ErrandKind::Mail
-    }
-}
-
-/// What a mail says.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(rename_all = "snake_case")]
-pub enum MailKind {
-    /// The code for a new address.
-    Code,
-    /// An order is paid.
-    TicketsReady,
-    /// Somebody else passed a ticket on.
-    TicketCame,
-    /// A payment was declined.
-    PaymentFailed,
-    /// A payment came when the seats were gone.
-    PaidTooLate,
-    /// Money went back.
-    MoneyBack,
-    /// An event takes place at another time, or elsewhere.
-    EventMoved,
-    /// An event does not take place.
-    EventCancelled,
-    /// A payment is made, and the buyer's bank takes its time.
-    PaymentPromised,
-    /// Money that went back by a slow bank is there.
-    MoneyArrived,
-    /// The buyer's bank sent back what was sent to it.
-    MoneyCameBack,
-    /// Money went into the buyer's wallet.
-    MoneyInWallet,
-    /// The buyer's bank was asked to take a payment back: no door takes its tickets.
-    PaymentDisputed,
-    /// The bank has left the payment as it was, and the tickets are good again.
-    DisputeOver,
-    /// The code for whoever came by a link and wants to do more than to look.
-    AccessCode,
-}
-
-impl MailKind {
-    /// All of them.
-    pub const ALL: [Self; 15] = [
-        Self::Code,
-        Self::TicketsReady,
-        Self::TicketCame,
-        Self::PaymentFailed,
-        Self::PaidTooLate,
-        Self::MoneyBack,
-        Self::EventMoved,
-        Self::EventCancelled,
-        Self::PaymentPromised,
-        Self::MoneyArrived,
-        Self::MoneyCameBack,
-        Self::MoneyInWallet,
-        Self::PaymentDisputed,
-        Self::DisputeOver,
-        Self::AccessCode,
-    ];
-
-    /// Whether it is about something that the person bought. Then it does not wait until they have confirmed their
-    /// address: whoever closed the page has no other way to their tickets.
-    #[must_use]
-    pub const fn follows_purchase(self) -> bool {
-        !matches!(
-            self,
-            Self::Code | Self::AccessCode | Self::TicketCame | Self::PaymentFailed
-        )
-    }
-
-    /// What it is about; nobody can do without the codes.
-    #[must_use]
-    pub const fn subject(self) -> Option<Subject> {
-        match self {
-            Self::Code | Self::AccessCode => None,
-            Self::TicketsReady | Self::TicketCame => Some(Subject::Tickets),
-            Self::PaymentFailed
-            | Self::PaidTooLate
-            | Self::MoneyBack
-            | Self::PaymentPromised
-            | Self::MoneyArrived
-            | Self::MoneyCameBack
-            | Self::MoneyInWallet
-            | Self::PaymentDisputed
-            | Self::DisputeOver => Some(Subject::Payments),
-            Self::EventMoved | Self::EventCancelled => Some(Subject::Events),
-        }
-    }
-}
-
-/// What became of a mail.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum MailOutcome {
-    /// The mail server has it.
-    Sent,
-    /// The mail server does not take it.
-    Refused,
-    /// There is no address, or no mail server.
-    Nowhere,
-    /// The mail server says that there is no such address.
-    Unknown,
-}
-
 /// A fact: what the log and SQL are told. No name or address is in any of them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[expect(missing_docs, reason = "each is what it holds")]
@@ -390,6 +366,8 @@ pub enum Fact {
     Consented(Consented),
     Forgotten(PersonForgotten),
     Mailed(Mailed),
+    NewsCame(NewsCame),
+    RolesSet(RolesSet),
 }
 
 /// A person has said something else of themselves.
@@ -397,7 +375,7 @@ pub enum Fact {
 pub struct PersonChanged {
     /// Who.
     pub user: UserId,
-    /// Of what: `name`, `mail`, `language`, `muted`.
+    /// Of what: `name`, `mail`, `language`, `muted`; `account` where one was made, and what of it.
     pub fields: Vec<String>,
 }
 
@@ -436,7 +414,7 @@ pub struct Mailed {
     pub outcome: MailOutcome,
 }
 
-// Nobody hears of them at once: whoever they are about asks for their page.
+// Only news is heard at once: for the rest, whoever it is about asks for their page.
 impl message::Fact for Fact {
     fn kind(&self) -> FactKind {
         let (name, user) = match self {
@@ -444,6 +422,8 @@ impl message::Fact for Fact {
             Self::Consented(fact) => ("consented", fact.user),
             Self::Forgotten(fact) => ("person_forgotten", fact.user),
             Self::Mailed(fact) => ("mailed", fact.user),
+            Self::RolesSet(fact) => ("roles_set", fact.user),
+            Self::NewsCame(fact) => return FactKind::personal("news_came", fact.user),
         };
         FactKind::logged(name, user.0)
     }
@@ -465,6 +445,26 @@ pub enum Question {
         user: UserId,
         /// For which mail.
         kind: MailKind,
+        /// See [`Mail::about`].
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        about: Option<Uuid>,
+    },
+    /// Their account, with its secrets, for gateways.
+    Account {
+        /// Whose.
+        user: UserId,
+    },
+    /// Their news.
+    News {
+        /// Whose.
+        user: UserId,
+    },
+    /// Where a push goes, for whoever sends it.
+    Browser {
+        /// Whose.
+        user: UserId,
+        /// See [`Push::browser`].
+        browser: Uuid,
     },
     /// Where the receipt of a payment goes: an address that was typed, and not proven, counts too.
     Payer {
@@ -485,6 +485,9 @@ impl message::Question for Question {
             Self::Person { user, .. }
             | Self::Addressee { user, .. }
             | Self::Payer { user }
+            | Self::Account { user }
+            | Self::News { user }
+            | Self::Browser { user, .. }
             | Self::LinksEnded { user } => user.0,
         }
     }
@@ -516,25 +519,10 @@ pub enum Answer {
     Addressee(Option<Addressee>),
     Forbidden {},
     LinksEnded(u32),
-}
-
-/// Whom a mail is for.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Addressee {
-    /// What they call themselves.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub name: Option<String>,
-    /// Where it goes.
-    pub mail: String,
-    /// What it is written in.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub language: Option<String>,
-    /// Of mails that have one: the code.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub code: Option<String>,
-    /// Whether nobody has confirmed the address: what its owner may not have written is kept out of mails there.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub is_unproven: bool,
+    Account(Option<Box<Account>>),
+    News(OwnNews),
+    /// With the person's language.
+    Browser(Option<(Subscription, Option<String>)>),
 }
 
 impl message::Sent for AskPerson {

@@ -2,30 +2,25 @@
 
 use std::sync::Arc;
 
-use grid_core::courier::errands::Errand;
-use grid_core::{ApplyContext, CodecError, Slot, SlotMap};
+use grid_core::{ApplyContext, CodecError, Letter, Slot, SlotMap};
 
 use super::address::read_address;
 use super::messages::{
-    Addressee, Answer, CODE_MS, CODE_TRIES, CONSENTS_MAX, Command, Consent, Consented, EndLinks,
-    Fact, ForgetPerson, GiveConsent, LANGUAGE_BYTES_MAX, Mail, MailKind, MailOutcome, Mailed,
-    NAME_BYTES_MAX, PURPOSE_BYTES_MAX, Person, PersonChanged, PersonForgotten, PersonSaved,
-    Question, Refusal, SetPerson, UNPROVEN_MAILS_MAX,
+    AccountPart, Addressee, Answer, CODE_MS, CODE_TRIES, CONSENTS_MAX, Command, Consent, Consented,
+    EndLinks, Fact, GiveConsent, LANGUAGE_BYTES_MAX, Mail, MailKind, NAME_BYTES_MAX, Notice,
+    OwnNews, PURPOSE_BYTES_MAX, Person, PersonChanged, PersonForgotten, PersonSaved, Question,
+    Refusal, SetPerson,
 };
 use super::state::{AccessCode, Kept, NewMail};
 use crate::desk::DeskSpace;
 use crate::domain::Domain;
-use crate::ids::{Actor, EventId, UserId};
+use crate::gift::GiftSpace;
+use crate::handle::HandleSpace;
+use crate::ids::{Actor, UserId};
 use crate::messages::{Change, Context, Task, entrust};
-use crate::moment::Moment;
 use crate::named::Named;
 use crate::rules::RULES_TICKETS;
 use crate::slots::{Entities, SlotsView, restore_slot};
-
-/// Changes of events that are remembered, so that nobody is told twice who bought twice.
-const TOLD_MAX: usize = 16;
-/// Mails that wait for an address to be confirmed.
-const WAITING_MAX: usize = 16;
 
 /// All people of a partition.
 #[derive(Debug, Default)]
@@ -34,16 +29,16 @@ pub struct PersonSpace {
 }
 
 /// Whether mails about what was bought wait for nobody's code yet, and their links can be taken back.
-fn reaches_buyers(context: &ApplyContext<'_, Change>) -> bool {
+pub(super) fn reaches_buyers(context: &ApplyContext<'_, Change>) -> bool {
     context.rules() >= RULES_TICKETS
 }
 
-fn invalid(rule: impl Into<String>) -> Refusal {
+pub(super) fn invalid(rule: impl Into<String>) -> Refusal {
     Refusal::Invalid(rule.into())
 }
 
 /// Text of one line, without spaces around it.
-fn line(field: &str, text: &str, bytes_max: usize) -> Result<Option<String>, Refusal> {
+pub(super) fn line(field: &str, text: &str, bytes_max: usize) -> Result<Option<String>, Refusal> {
     let text = text.trim();
     if text.len() > bytes_max {
         return Err(invalid(format!("{field}: at most {bytes_max} bytes")));
@@ -71,7 +66,7 @@ pub fn check(command: &SetPerson) -> Result<(), Refusal> {
     }
 }
 
-fn read_language(text: &str) -> Result<Option<String>, Refusal> {
+pub(super) fn read_language(text: &str) -> Result<Option<String>, Refusal> {
     let language = line("language", text, LANGUAGE_BYTES_MAX)?;
     match language.as_deref().is_none_or(is_language) {
         true => Ok(language),
@@ -105,12 +100,14 @@ impl PersonSpace {
         by: Actor,
         command: Command,
         desks: &mut DeskSpace,
+        gifts: &mut GiftSpace,
     ) -> Result<PersonSaved, Refusal> {
         let reached = self.person(by.user).and_then(Kept::reached).cloned();
         let forgotten = command.forgets(by.user);
         let done = self.carry_out(context, by, command)?;
         if let Some(user) = forgotten {
             desks.forget(context, user);
+            gifts.forget(user);
         }
         let kept = self.person(by.user);
         let is_elsewhere = reached.is_some() && kept.and_then(Kept::reached) != reached.as_ref();
@@ -120,6 +117,28 @@ impl PersonSpace {
             self.person_mut(by.user).links_ended += 1;
         }
         Ok(done)
+    }
+
+    /// Takes what another entity writes.
+    pub(crate) fn deliver(
+        &mut self,
+        context: Context,
+        letter: &Letter,
+        notice: Notice,
+        desks: &mut DeskSpace,
+        gifts: &mut GiftSpace,
+    ) {
+        let user = UserId(letter.to);
+        match notice {
+            Notice::Tell(mail) => self.tell(context, user, mail),
+            // Who has made an account of their own since is somebody else.
+            Notice::Forget {} if self.account(user).is_some() => {}
+            Notice::Forget {} => {
+                self.erase(context, user, UserId(letter.from));
+                desks.forget(context, user);
+                gifts.forget(user);
+            }
+        }
     }
 
     fn carry_out(
@@ -141,11 +160,18 @@ impl PersonSpace {
                 Ok(PersonSaved::default())
             }
             Command::Consent(command) => self.consent(context, by.user, command),
-            Command::Forget(ForgetPerson { user }) => self.forget(context, by, user),
+            Command::Forget(command) => self.forget(context, by, command.user),
+            Command::Account(command) => self.act_on_account(context, by.user, command),
+            Command::ReadNews(read) => Ok(self.read_news(by.user, read.up_to)),
+            Command::SetPush(set) => Ok(self.set_push(context, by.user, set)),
             Command::Mute(command) if command.user != by.user => Err(Refusal::Forbidden {}),
             Command::Mute(command) => {
                 if self.person(command.user).is_some() {
-                    self.person_mut(command.user).muted.insert(command.subject);
+                    let kept = self.person_mut(command.user);
+                    match command.is_of_push {
+                        true => kept.muted_push.insert(command.subject),
+                        false => kept.muted.insert(command.subject),
+                    };
                     changed(context, command.user, vec!["muted".to_owned()]);
                 }
                 Ok(PersonSaved::default())
@@ -170,10 +196,26 @@ impl PersonSpace {
         if let Some(muted) = command.muted {
             kept.muted = muted;
         }
+        if let Some(muted) = command.muted_push {
+            kept.muted_push = muted;
+        }
+        if kept.name.is_none() {
+            kept.ticket_names.clear();
+        }
+        let is_renamed =
+            kept.account.is_some() && before.name.is_some() && kept.name != before.name;
         let mut needs_code = false;
         let mut again = Vec::new();
         match command.mail.as_deref().map(str::trim) {
             None => {}
+            Some(text) if kept.account.is_some() => {
+                let lower = |mail: &String| mail.to_lowercase();
+                if read_address(text).as_ref().map(lower) != kept.mail.as_ref().map(lower) {
+                    return Err(invalid(
+                        "mail: that of an account is changed by change_account",
+                    ));
+                }
+            }
             Some("") => {
                 kept.mail = None;
                 kept.new_mail = None;
@@ -185,7 +227,7 @@ impl PersonSpace {
                     let waiting = kept.new_mail.take().map(|new| new.waiting);
                     self.keep(user, kept.clone());
                     for mail in waiting.into_iter().flatten() {
-                        self.tell(context, user, mail);
+                        self.write_to(context, user, mail);
                     }
                 } else {
                     needs_code = true;
@@ -202,7 +244,10 @@ impl PersonSpace {
             ("name", kept.name != before.name),
             ("mail", kept.mail != before.mail),
             ("language", kept.language != before.language),
-            ("muted", kept.muted != before.muted),
+            (
+                "muted",
+                kept.muted != before.muted || kept.muted_push != before.muted_push,
+            ),
         ];
         let fields: Vec<String> = fields
             .into_iter()
@@ -214,7 +259,10 @@ impl PersonSpace {
             changed(context, user, fields);
         }
         for mail in again {
-            self.tell(context, user, mail);
+            self.write_to(context, user, mail);
+        }
+        if is_renamed {
+            self.tell_of_change(context, user, AccountPart::Name);
         }
         Ok(PersonSaved { needs_code })
     }
@@ -252,13 +300,16 @@ impl PersonSpace {
             waiting,
             sent,
         });
-        send(context, user, code_mail(MailKind::Code));
+        send(context, user, Mail::of(MailKind::Code));
         Ok(again)
     }
 
     /// Has whoever came by a link show that the mails are theirs.
     fn send_access_code(&mut self, context: Context, user: UserId) -> Result<PersonSaved, Refusal> {
-        let kept = self.person(user).filter(|kept| kept.address().is_some());
+        // An account is opened by its own ways alone.
+        let kept = self
+            .person(user)
+            .filter(|kept| kept.address().is_some() && kept.account.is_none());
         let mut kept = kept.cloned().ok_or(Refusal::NoAddress {})?;
         if !context.may_open_errand() {
             return Err(Refusal::Busy {});
@@ -272,7 +323,7 @@ impl PersonSpace {
             tries_left: CODE_TRIES,
         });
         self.keep(user, kept);
-        send(context, user, code_mail(MailKind::AccessCode));
+        send(context, user, Mail::of(MailKind::AccessCode));
         Ok(PersonSaved { needs_code: true })
     }
 
@@ -307,7 +358,7 @@ impl PersonSpace {
         self.person_mut(user).mail = Some(new.mail);
         changed(context, user, vec!["mail".to_owned()]);
         for mail in new.waiting {
-            self.tell(context, user, mail);
+            self.write_to(context, user, mail);
         }
     }
 
@@ -387,6 +438,15 @@ impl PersonSpace {
         if user != by.user && !by.is_manager {
             return Err(Refusal::Forbidden {});
         }
+        if self.account(user).is_some() && !context.may_request() {
+            return Err(Refusal::Busy {});
+        }
+        self.close_account(context, user);
+        self.erase(context, user, by.user);
+        Ok(PersonSaved::default())
+    }
+
+    fn erase(&mut self, context: Context, user: UserId, by: UserId) {
         let leaves_trace = reaches_buyers(context);
         let kept = self.person(user);
         if let Some(kept) = kept.filter(|kept| !leaves_trace || !kept.is_forgotten()) {
@@ -397,125 +457,33 @@ impl PersonSpace {
             if let Some(left) = left {
                 self.keep(user, left);
             }
-            let forgotten = PersonForgotten { user, by: by.user };
-            context.emit(Fact::Forgotten(forgotten));
-        }
-        Ok(PersonSaved::default())
-    }
-
-    /// Has a person told something by mail, if they can be, and want to.
-    pub(crate) fn tell(&mut self, context: Context, user: UserId, mail: Mail) {
-        let Some(kept) = self.person(user) else {
-            return;
-        };
-        let is_muted = |subject| kept.muted.contains(&subject);
-        if mail.kind.subject().is_some_and(is_muted) {
-            return;
-        }
-        let may_send = context.may_open_minor_errand();
-        let (may_reach, is_unknown) = (reaches_buyers(context), kept.mail_unknown);
-        if kept.mail.is_some() {
-            // What cannot be sent now is left out: the same stands on their page.
-            if may_send && !is_unknown {
-                send(context, user, mail);
-            }
-            return;
-        }
-        let Some(new) = &kept.new_mail else {
-            return;
-        };
-        let goes_at_once = may_reach
-            && may_send
-            && mail.kind.follows_purchase()
-            && new.sent.len() < UNPROVEN_MAILS_MAX;
-        if !goes_at_once && new.waiting.len() >= WAITING_MAX {
-            return;
-        }
-        let Some(new) = &mut self.person_mut(user).new_mail else {
-            return;
-        };
-        if !goes_at_once {
-            new.waiting.push(mail);
-            return;
-        }
-        new.sent.push(mail.clone());
-        if !is_unknown {
-            send(context, user, mail);
+            context.emit(Fact::Forgotten(PersonForgotten { user, by }));
         }
     }
 
-    /// The same of what happened to an event: once, however often they have bought.
-    pub(crate) fn tell_of_event(
-        &mut self,
-        context: Context,
-        user: UserId,
-        (event_id, at): (EventId, Moment),
-        kind: MailKind,
-    ) {
-        let is_told = |kept: &Kept| kept.told.contains(&(event_id, at));
-        if self.person(user).is_none_or(is_told) {
-            return;
-        }
-        let kept = self.person_mut(user);
-        if kept.told.len() >= TOLD_MAX {
-            kept.told.pop_front();
-        }
-        kept.told.push_back((event_id, at));
-        let mail = Mail {
-            kind,
-            event_id: Some(event_id),
-            order_id: None,
-            seats: Vec::new(),
-            money: None,
-        };
-        self.tell(context, user, mail);
-    }
-
-    /// Notes what became of a mail.
-    pub(crate) fn finish_mail(
-        &mut self,
-        context: Context,
-        errand: &Errand,
-        mail: &Mail,
-        outcome: Option<&MailOutcome>,
-    ) {
-        let user = UserId(errand.entity);
-        let outcome = match outcome {
-            Some(MailOutcome::Unknown) if !reaches_buyers(context) => MailOutcome::Refused,
-            outcome => *outcome.unwrap_or(&MailOutcome::Refused),
-        };
-        let is_of_address = |kept: &Kept| kept.mail_since.is_none_or(|since| since <= errand.at);
-        if outcome == MailOutcome::Unknown && self.person(user).is_some_and(is_of_address) {
-            self.person_mut(user).mail_unknown = true;
-        }
-        let mailed = Mailed {
-            user,
-            kind: mail.kind,
-            event_id: mail.event_id,
-            order_id: mail.order_id,
-            outcome,
-        };
-        context.emit(Fact::Mailed(mailed));
-    }
-
-    fn person(&self, user: UserId) -> Option<&Kept> {
+    pub(super) fn person(&self, user: UserId) -> Option<&Kept> {
         let slot = self.slots.get(Slot::of(user.0))?;
         slot.get(&user).map(|kept| &kept.0)
     }
 
     /// A person for writing, made if need be.
-    fn person_mut(&mut self, user: UserId) -> &mut Kept {
+    pub(super) fn person_mut(&mut self, user: UserId) -> &mut Kept {
         let slot = self.slots.get_mut(Slot::of(user.0));
         &mut Arc::make_mut(slot.entry(user).or_default()).0
     }
 
-    fn keep(&mut self, user: UserId, kept: Kept) {
+    pub(super) fn keep(&mut self, user: UserId, kept: Kept) {
         *self.person_mut(user) = kept;
     }
 
     /// Answers a question.
     #[must_use]
-    pub(crate) fn query(&self, question: &Question) -> Answer {
+    pub(crate) fn query(
+        &self,
+        question: &Question,
+        handles: &HandleSpace,
+        gifts: &GiftSpace,
+    ) -> Answer {
         match question {
             Question::Person { user, by } if *user != by.user && !by.is_manager => {
                 Answer::Forbidden {}
@@ -524,7 +492,20 @@ impl PersonSpace {
                 let shown = self.person(*user).map(Kept::shown);
                 Answer::Person(shown.unwrap_or_default())
             }
-            Question::Addressee { user, kind } => Answer::Addressee(self.addressee(*user, *kind)),
+            Question::Addressee { user, kind, about } => Answer::Addressee(match (kind, about) {
+                (MailKind::LoginCode | MailKind::PhoneCode, _) => handles.addressee(user.0),
+                (MailKind::GiftOffered, Some(gift_id)) => gifts.addressee(*user, *gift_id),
+                _ => self.addressee(*user, *kind, *about),
+            }),
+            Question::Account { user } => {
+                Answer::Account(self.account(*user).cloned().map(Box::new))
+            }
+            Question::News { user } => {
+                let all = self.person(*user).into_iter().flat_map(|kept| &kept.news);
+                let news = all.rev().cloned().collect();
+                Answer::News(OwnNews { news })
+            }
+            Question::Browser { user, browser } => Answer::Browser(self.browser(*user, *browser)),
             Question::Payer { user } => Answer::Addressee(self.payer(*user)),
             Question::LinksEnded { user } => {
                 let kept = self.person(*user);
@@ -537,29 +518,6 @@ impl PersonSpace {
     #[must_use]
     pub fn shown(&self, user: UserId) -> Person {
         self.person(user).map(Kept::shown).unwrap_or_default()
-    }
-
-    fn addressee(&self, user: UserId, kind: MailKind) -> Option<Addressee> {
-        let kept = self.person(user)?;
-        let (mail, code) = match kind {
-            MailKind::Code => {
-                let new = kept.new_mail.as_ref()?;
-                (&new.mail, Some(new.code.clone()))
-            }
-            MailKind::AccessCode => {
-                let access = kept.access.as_ref()?;
-                (kept.address()?, Some(access.code.clone()))
-            }
-            _ if kind.follows_purchase() => (kept.address()?, None),
-            _ => (kept.mail.as_ref()?, None),
-        };
-        Some(Addressee {
-            name: kept.name.clone(),
-            mail: mail.clone(),
-            language: kept.language.clone(),
-            code,
-            is_unproven: kept.mail.as_ref() != Some(mail),
-        })
     }
 
     fn payer(&self, user: UserId) -> Option<Addressee> {
@@ -584,18 +542,8 @@ impl Domain for PersonSpace {
     }
 }
 
-fn changed(context: Context, user: UserId, fields: Vec<String>) {
+pub(super) fn changed(context: Context, user: UserId, fields: Vec<String>) {
     context.emit(Fact::Changed(PersonChanged { user, fields }));
-}
-
-fn code_mail(kind: MailKind) -> Mail {
-    Mail {
-        kind,
-        event_id: None,
-        order_id: None,
-        seats: Vec::new(),
-        money: None,
-    }
 }
 
 fn draw_code(context: Context) -> String {
@@ -608,6 +556,6 @@ fn digits(code: &str) -> String {
 }
 
 /// Has a mail written and sent.
-fn send(context: Context, user: UserId, mail: Mail) {
+pub(super) fn send(context: Context, user: UserId, mail: Mail) {
     entrust(context, user.0, &Task::Mail(mail));
 }

@@ -4,8 +4,11 @@ use std::collections::{BTreeSet, VecDeque};
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
-use super::messages::{CODE_MS, CODES_MAX, Consent, Mail, Person, Subject};
+use super::messages::{
+    Account, CODE_MS, CODES_MAX, Consent, Mail, News, Person, Subject, Subscription, TicketName,
+};
 use crate::ids::EventId;
 use crate::moment::Moment;
 use crate::named::is_default;
@@ -40,6 +43,33 @@ pub(super) struct Kept {
     pub(super) mail_since: Option<Timestamp>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) mail_unknown: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) account: Option<Box<Account>>,
+    /// Addresses that the account had, until the mail about the change has gone there; by that mail's `about`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) former: Vec<(Uuid, String)>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) muted_push: BTreeSet<Subject>,
+    /// The oldest first.
+    #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
+    pub(super) news: VecDeque<News>,
+    /// When news that passes has left lately.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) disturbed: Vec<Timestamp>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) browsers: Vec<Browser>,
+    /// The oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) ticket_names: Vec<TicketName>,
+}
+
+/// A browser that gets pushes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Browser {
+    pub(super) id: Uuid,
+    /// It ends with this session.
+    pub(super) session_id: Option<Uuid>,
+    pub(super) subscription: Subscription,
 }
 
 /// A code for whoever came by a link.
@@ -75,6 +105,7 @@ pub(super) struct Codes {
 impl Kept {
     /// As it is shown.
     pub(super) fn shown(&self) -> Person {
+        let is_other = |one: &&TicketName| Some(&one.name) != self.name.as_ref();
         Person {
             name: self.name.clone(),
             mail: self.mail.clone(),
@@ -82,6 +113,8 @@ impl Kept {
             mail_unknown: self.mail_unknown,
             language: self.language.clone(),
             muted: self.muted.clone(),
+            muted_push: self.muted_push.clone(),
+            ticket_names: self.ticket_names.iter().filter(is_other).cloned().collect(),
             consents: self.consents.clone(),
             login: None,
         }

@@ -264,6 +264,10 @@ pub enum Movement {
     TicketsBought,
     /// For tickets that were given back, or an event that was cancelled.
     TicketsRefunded,
+    /// Set aside for a gift that waits to be accepted.
+    GiftHeld,
+    /// The gift was not accepted.
+    GiftReleased,
 }
 
 /// A fact: what the log, SQL and whoever is connected are told.

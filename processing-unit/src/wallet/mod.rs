@@ -20,6 +20,7 @@
 
 mod books;
 pub(crate) mod exchange;
+mod gifts;
 pub(crate) mod messages;
 mod payments;
 mod quotes;

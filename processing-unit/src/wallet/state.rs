@@ -35,6 +35,9 @@ pub(super) struct Person {
     /// What is set aside for tickets.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) reserved: Vec<Reserved>,
+    /// What is set aside for gifts, by their ids.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) offered: BTreeMap<Uuid, Money>,
 }
 
 /// Money that an event has had set aside.
@@ -98,6 +101,7 @@ impl Person {
         let paid_out = paid_out.filter(|payment| payment.stage == PaymentStage::PayingOut);
         let all = paid_out.map(|payment| payment.money);
         let all = all.chain(self.reserved.iter().map(|reserved| reserved.money));
+        let all = all.chain(self.offered.values().copied());
         let of_currency = all.filter(|money| money.currency == currency);
         of_currency.map(|money| money.minor).sum()
     }

@@ -1,5 +1,6 @@
 //! The domains that are declared once, in several partitions, with what leaders would do between them.
 
+mod accounts;
 mod addresses;
 mod any_order;
 mod desk;
@@ -7,8 +8,10 @@ mod desk_balance;
 mod desk_outside;
 mod desk_overview;
 mod ended;
+mod gifts;
 mod house;
 mod money_after;
+mod news;
 mod orders;
 mod paying_in;
 mod people;

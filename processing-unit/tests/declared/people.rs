@@ -52,7 +52,11 @@ pub(crate) fn kinds(house: &mut House, to: UserId) -> Vec<MailKind> {
 }
 
 pub(crate) fn addressee(house: &mut House, of: UserId, kind: MailKind) -> Option<Addressee> {
-    let question = Question::Person(person::Question::Addressee { user: of, kind });
+    let question = Question::Person(person::Question::Addressee {
+        user: of,
+        kind,
+        about: None,
+    });
     match house.ask(of, question) {
         Answer::Person(person::Answer::Addressee(addressee)) => addressee,
         other => panic!("{other:?}"),
@@ -210,6 +214,7 @@ fn whoever_is_forgotten_is_in_no_state_fact_or_letter() {
         Command::Person(person::Command::Mute(Mute {
             user: ann,
             subject: Subject::Events,
+            is_of_push: false,
         })),
         ForgetPerson { user: None }.into(),
     ];

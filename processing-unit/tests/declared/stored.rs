@@ -118,7 +118,11 @@ impl Life {
             }
             5 => {
                 let subject = Subject::Events;
-                Command::Person(person::Command::Mute(Mute { user: of, subject }))
+                Command::Person(person::Command::Mute(Mute {
+                    user: of,
+                    subject,
+                    is_of_push: false,
+                }))
             }
             6 => GiveConsent {
                 purpose: "news".to_owned(),
@@ -130,6 +134,7 @@ impl Life {
                 mail: Some(format!("ann{}@example.com", dice.roll(3))),
                 language: dice.toss().then(|| "de".to_owned()),
                 muted: (dice.roll(4) == 0).then(|| [Subject::Payments].into()),
+                muted_push: None,
                 is_proven: dice.toss().then_some(true),
             }
             .into(),
@@ -463,6 +468,7 @@ impl Life {
             Question::Person(person::Question::Addressee {
                 user: ann,
                 kind: MailKind::Code,
+                about: None,
             }),
             Question::Person(person::Question::Payer { user: ann }),
             Question::Person(person::Question::LinksEnded { user: ann }),

@@ -1,0 +1,45 @@
+//! How an auction stands for one person, for whoever tells them of it.
+
+use grid_core::Timestamp;
+
+use super::messages::{Outcome, Status};
+use super::space::AuctionSpace;
+use crate::ids::{AuctionId, UserId};
+use crate::money::Money;
+
+/// See the module.
+#[derive(Clone, Debug)]
+pub(crate) struct Standing {
+    pub(crate) title: String,
+    pub(crate) price: Option<Money>,
+    pub(crate) status: Status,
+    pub(crate) end_time: Timestamp,
+    pub(crate) has_bid: bool,
+    /// Whether somebody else's bid is the highest.
+    pub(crate) is_behind: bool,
+    pub(crate) has_won: bool,
+}
+
+impl AuctionSpace {
+    /// Whose bid is the highest.
+    pub(crate) fn leader(&self, auction_id: AuctionId) -> Option<UserId> {
+        let auction = self.auction(auction_id)?;
+        auction.bidder(auction.leading_bid()?.alias)
+    }
+
+    /// `None` where there is no such auction.
+    pub(crate) fn standing(&self, auction_id: AuctionId, user: UserId) -> Option<Standing> {
+        let auction = self.auction(auction_id)?;
+        let currency = auction.terms.currency;
+        let price = auction.current_price();
+        Some(Standing {
+            title: auction.terms.title.clone(),
+            price: price.map(|minor| Money { minor, currency }),
+            status: auction.status,
+            end_time: auction.end_time,
+            has_bid: self.index.aliases.get(&(auction_id, user)).is_some(),
+            is_behind: self.leader(auction_id).is_some_and(|leader| leader != user),
+            has_won: matches!(auction.outcome, Some(Outcome::Sold { winner, .. }) if winner == user),
+        })
+    }
+}

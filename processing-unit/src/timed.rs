@@ -1,0 +1,130 @@
+//! Entities that each have at most one deadline, and go when nothing is left of them.
+
+use std::collections::BTreeSet;
+use std::fmt::Debug;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use grid_core::{CodecError, Slot, SlotMap, Timestamp};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use uuid::Uuid;
+
+use crate::domain::Domain;
+use crate::named::Named;
+use crate::slots::{Entities, SlotsView, restore_slot};
+
+/// The entity in whose slot something lies, and which one of its own it is.
+pub(crate) type Key = (Uuid, Uuid);
+
+/// What [`Timed`] keeps.
+pub(crate) trait Due:
+    Clone + Debug + Serialize + DeserializeOwned + Send + Sync + 'static
+{
+    /// When it next needs a turn.
+    fn due(&self) -> Option<Timestamp>;
+}
+
+/// Invariant: `due` has the deadline of everything in `slots`, and nothing else.
+#[derive(Debug)]
+pub(crate) struct Timed<T> {
+    slots: SlotMap<Entities<Key, Named<T>>>,
+    due: BTreeSet<(Timestamp, Key)>,
+}
+
+impl<T: Due> Default for Timed<T> {
+    fn default() -> Self {
+        Self {
+            slots: SlotMap::default(),
+            due: BTreeSet::new(),
+        }
+    }
+}
+
+fn all_of(entity: Uuid) -> RangeInclusive<Key> {
+    (entity, Uuid::nil())..=(entity, Uuid::max())
+}
+
+impl<T: Due> Timed<T> {
+    pub(crate) fn get(&self, key: Key) -> Option<&T> {
+        let slot = self.slots.get(Slot::of(key.0))?;
+        slot.get(&key).map(|kept| &kept.0)
+    }
+
+    /// All of an entity.
+    pub(crate) fn of(&self, entity: Uuid) -> impl Iterator<Item = (Key, &T)> {
+        let slot = self.slots.get(Slot::of(entity)).into_iter();
+        let all = slot.flat_map(move |slot| slot.range(all_of(entity)));
+        all.map(|(key, kept)| (*key, &kept.0))
+    }
+
+    /// Keeps one in the place of what was there.
+    pub(crate) fn put(&mut self, key: Key, value: T) {
+        self.remove(key);
+        self.due.extend(value.due().map(|at| (at, key)));
+        let slot = self.slots.get_mut(Slot::of(key.0));
+        slot.insert(key, Arc::new(Named(value)));
+    }
+
+    pub(crate) fn remove(&mut self, key: Key) {
+        let Some(due) = self.get(key).map(T::due) else {
+            return;
+        };
+        if let Some(at) = due {
+            self.due.remove(&(at, key));
+        }
+        self.slots.get_mut(Slot::of(key.0)).remove(&key);
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
+        self.due.first().map(|(at, _)| *at)
+    }
+
+    /// The one whose deadline is the first. Whoever takes it must put it back with a later one, or remove it.
+    pub(crate) fn first_due(&self) -> Option<(Key, T)> {
+        let (_, key) = self.due.first()?;
+        Some((*key, self.get(*key)?.clone()))
+    }
+}
+
+impl<T: Due> Domain for Timed<T> {
+    fn view(&self) -> Box<dyn SlotsView> {
+        Box::new(self.slots.clone())
+    }
+
+    fn restore_slot<'a>(&mut self, slot: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
+        let rest = restore_slot(&mut self.slots, slot, bytes)?;
+        let all = self.slots.get(slot).into_iter().flatten();
+        let due = all.filter_map(|(key, kept)| Some((kept.0.due()?, *key)));
+        self.due.extend(due);
+        Ok(rest)
+    }
+}
+
+/// Makes a space a domain whose state is the [`Timed`] in one field.
+macro_rules! timed_domain {
+    ($Space:ident.$field:ident) => {
+        impl $Space {
+            /// When something happens by itself.
+            pub(crate) fn next_deadline(&self) -> Option<grid_core::Timestamp> {
+                self.$field.next_deadline()
+            }
+        }
+
+        impl $crate::domain::Domain for $Space {
+            fn view(&self) -> Box<dyn $crate::slots::SlotsView> {
+                self.$field.view()
+            }
+
+            fn restore_slot<'a>(
+                &mut self,
+                slot: grid_core::Slot,
+                bytes: &'a [u8],
+            ) -> Result<&'a [u8], grid_core::CodecError> {
+                self.$field.restore_slot(slot, bytes)
+            }
+        }
+    };
+}
+
+pub(crate) use timed_domain;

@@ -1,0 +1,65 @@
+//! Money that is offered to somebody: held until they accept it, or until it comes back.
+
+use uuid::Uuid;
+
+use super::books::Account;
+use super::messages::{Movement, Notice, Refusal};
+use super::space::{Booking, WalletSpace, check_amount};
+use crate::ids::UserId;
+use crate::messages::{Context, write};
+use crate::money::Money;
+
+impl WalletSpace {
+    /// Sets money aside for a gift.
+    ///
+    /// # Errors
+    /// A refusal: nothing was done.
+    pub(crate) fn hold_gift(
+        &mut self,
+        context: Context,
+        from: UserId,
+        gift_id: Uuid,
+        money: Money,
+    ) -> Result<(), Refusal> {
+        check_amount("money", money)?;
+        self.check_funds(from, money)?;
+        self.person(from).offered.insert(gift_id, money);
+        let accounts = (Account::Available, Account::Held);
+        let booking = Booking::new(Movement::GiftHeld, gift_id, money, accounts);
+        self.book(context, from, booking);
+        Ok(())
+    }
+
+    /// Makes what is held for a gift available again, if anything is.
+    pub(crate) fn release_gift(&mut self, context: Context, from: UserId, gift_id: Uuid) {
+        if let Some(money) = self.take_offered(from, gift_id) {
+            let accounts = (Account::Held, Account::Available);
+            let booking = Booking::new(Movement::GiftReleased, gift_id, money, accounts);
+            self.book(context, from, booking);
+        }
+    }
+
+    /// Sends what is held for a gift, as a transfer is sent.
+    pub(crate) fn send_gift(&mut self, context: Context, (from, to): (UserId, UserId), id: Uuid) {
+        let Some(money) = self.take_offered(from, id) else {
+            return;
+        };
+        let accounts = (Account::Held, Account::Clearing);
+        let booking = Booking {
+            with: Some(to),
+            ..Booking::new(Movement::Sent, id, money, accounts)
+        };
+        self.book(context, from, booking);
+        let credit = Notice::Credit {
+            movement_id: id,
+            money,
+            note: None,
+        };
+        write(context, (from.0, to.0), credit);
+    }
+
+    fn take_offered(&mut self, from: UserId, gift_id: Uuid) -> Option<Money> {
+        self.known(from)?;
+        self.person(from).offered.remove(&gift_id)
+    }
+}
