@@ -6,6 +6,15 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+/// What stands for the number in `phone_mail`.
+const PHONE: &str = "{phone}";
+/// Those of Chrome, Firefox, Safari and Edge.
+const PUSH_SERVICES: [&str; 4] = [
+    "https://fcm.googleapis.com",
+    "https://updates.push.services.mozilla.com",
+    "https://*.push.apple.com",
+    "https://*.notify.windows.com",
+];
 /// The longest that a revocation may have to be remembered.
 const TOKEN_LIFE_S_MAX: u64 = 30 * 24 * 3_600;
 /// Clocks further apart are wrong and must be set.
@@ -137,6 +146,17 @@ pub struct IdentitySettings {
     /// Whether people may buy seats without an account, in mode `token`: they get a login for this one browser, with the
     /// role `buyer`. Whoever wants more seats than one buyer may have can then come as several. Default false.
     pub guests_may_buy: bool,
+    /// Whether people register and log in here, by mail, password or passkey; whoever has an account bids and buys. It needs
+    /// `mail.server_url`. Default: true in mode `trusted`, false in mode `token`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub accounts: Option<bool>,
+    /// The mail address at which a service takes texts for a phone, such as `{phone}@sms.example`; `{phone}` is the number's
+    /// digits, the country's first. Default none: accounts have no phone numbers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub phone_mail: Option<String>,
+    /// The services by which news is pushed to browsers, as origins; `*.` stands for any name before a domain. Default those
+    /// of Chrome, Firefox, Safari and Edge; none turns pushes off.
+    pub push_services: Vec<String>,
     /// Whether a buyer's own word that a hold is paid for is taken in mode `token`: anybody who may buy then gets
     /// tickets without paying. Default false: that word is for the role `cashier`.
     pub buyers_may_confirm: bool,
@@ -178,6 +198,9 @@ impl Default for IdentitySettings {
             ticket_life_s: 30,
             guests_may_watch: true,
             guests_may_buy: false,
+            accounts: None,
+            phone_mail: None,
+            push_services: PUSH_SERVICES.map(str::to_owned).into(),
             buyers_may_confirm: false,
             allowed_origins: Vec::new(),
             trusted_proxies: Vec::new(),
@@ -277,6 +300,7 @@ impl IdentitySettings {
         if let Some(mistake) = self
             .mistake_of_tenants()
             .or_else(|| self.mistake_of_login())
+            .or_else(|| self.mistake_of_accounts())
         {
             return Some(mistake);
         }
@@ -317,6 +341,30 @@ impl IdentitySettings {
             return Some(("gateway.identity.allowed_origins", rule));
         }
         None
+    }
+
+    /// Where a text for a phone is mailed to, by its number with a `+`.
+    #[must_use]
+    pub fn address_of_phone(&self, number: &str) -> Option<String> {
+        let pattern = self.phone_mail.as_ref()?;
+        Some(pattern.replace(PHONE, number.trim_start_matches('+')))
+    }
+
+    fn mistake_of_accounts(&self) -> Option<(&'static str, String)> {
+        let is_pattern = |text: &String| text.contains(PHONE) && text.contains('@');
+        if !self.phone_mail.iter().all(is_pattern) {
+            let rule = format!("a mail address with {PHONE} in it");
+            return Some(("gateway.identity.phone_mail", rule));
+        }
+        let is_origin = |text: &String| {
+            let host = text
+                .strip_prefix("https://")
+                .or(text.strip_prefix("http://"));
+            host.is_some_and(|host| !host.is_empty() && !host.contains(['/', '@', '?', '#']))
+        };
+        let rule = "origins such as https://fcm.googleapis.com";
+        (!self.push_services.iter().all(is_origin))
+            .then(|| ("gateway.identity.push_services", rule.to_owned()))
     }
 
     fn mistake_of_tenants(&self) -> Option<(&'static str, String)> {

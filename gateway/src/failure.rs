@@ -129,6 +129,11 @@ impl Failure {
         if self.code != ErrorCode::Internal {
             return self;
         }
+        Self::needs_upgrade(what)
+    }
+
+    /// See [`Self::too_new`].
+    pub(crate) fn needs_upgrade(what: &str) -> Self {
         let text =
             format!("the grid follows rules without {what}: end its upgrade (grid upgrade finish)");
         Self::new(ErrorCode::Unavailable, text)

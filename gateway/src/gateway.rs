@@ -26,7 +26,7 @@ use crate::edge::Edge;
 use crate::failure::Failure;
 use crate::grid::{CommandKeys, Grid};
 use crate::observe::{Metrics, MetricsText, PurchaseNote, Purchases, ServedRequests};
-use crate::people::{Identity, KeysError, Mailboxes, Mode};
+use crate::people::{Hashing, Identity, KeysError, Mailboxes, Mode};
 use crate::shared::{Shared, time_zone};
 use crate::tasks::Tasks;
 use crate::tickets::google::{GoogleWallet, IntroducesEvents};
@@ -193,6 +193,8 @@ impl Gateway {
             readiness: Readiness::default(),
             signer: TicketSigner::new(&ticket_key),
             mailboxes: Mailboxes::new(&ticket_key),
+            naming: tokio::sync::OnceCell::new(),
+            hashing: Hashing::default(),
             google: GoogleWallet::default(),
             payments: OnceLock::new(),
             errands: OnceLock::new(),

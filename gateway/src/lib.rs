@@ -16,6 +16,7 @@
 //! What it deliberately does not do: decide anything about bids or seats, or keep state that matters (a
 //! gateway can be lost at any time).
 
+mod accounts;
 mod admin;
 mod archived;
 mod auctions;
@@ -28,6 +29,7 @@ mod failure;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
 mod gateway;
+mod gifts;
 mod grid;
 mod observe;
 mod pages;
@@ -49,6 +51,7 @@ pub use gateway::{Gateway, GatewayError, GatewayOptions, Home};
 pub use observe::{PurchaseNote, ServedRequests};
 pub use people::{
     AUDIT_LOG, IdentityKey, IdentityPublicKey, IdentityPublicKeyError, KeysError, Mode, TokenOrder,
+    push_key,
 };
 pub use protocol::SUBPROTOCOL;
 pub use tickets::google::IntroducesEvents;

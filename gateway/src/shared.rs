@@ -15,7 +15,7 @@ use crate::edge::Edge;
 use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::observe::{Metrics, MetricsText, Purchases};
-use crate::people::{Identity, Mailboxes};
+use crate::people::{Hashing, Identity, Mailboxes, Naming};
 use crate::tasks::Tasks;
 use crate::tickets::google::GoogleWallet;
 use crate::tickets::payments::TakesPayments;
@@ -58,6 +58,10 @@ pub(crate) struct Shared {
     pub(crate) signer: TicketSigner,
     /// Names mail addresses without having them.
     pub(crate) mailboxes: Mailboxes,
+    /// Names what people log in by, once the grid has told its key.
+    pub(crate) naming: tokio::sync::OnceCell<Naming>,
+    /// Where passwords wait for their turn.
+    pub(crate) hashing: Hashing,
 }
 
 impl Shared {

@@ -1,6 +1,6 @@
 /** Types of spacegrid.js. The protocol: docs/protocol.md; the schemas: /openapi.json and /asyncapi.json. */
 
-import type { Admission, Calls, DeskNow, DeskRequest, DeskSettings, OrderChanged, Own, OwnRequestChanged, PaymentChanged, Posted, RefusalCode, TicketCame } from "./calls.js";
+import type { Admission, Calls, DeskNow, DeskRequest, DeskSettings, NewsCame, OrderChanged, Own, OwnRequestChanged, PaymentChanged, Posted, RefusalCode, SaleRules, TicketCame } from "./calls.js";
 
 export const SUBPROTOCOL: "grid.v1.json";
 
@@ -399,6 +399,10 @@ export interface Login {
   /** What nobody can do with their wallet here. */
   not_offered?: ("transfers" | "exchange" | "withdrawals")[];
   provider?: Provider;
+  /** Absent where people have no accounts here. `phone`: whether codes are sent to phones. */
+  accounts?: { phone: boolean };
+  /** What browsers subscribe to pushes with, in base64url; absent where there are none. */
+  push_key?: string;
 }
 /** An OpenID Connect provider. */
 export interface Provider {
@@ -421,6 +425,7 @@ export interface OwnEvents {
   own_order_changed: OrderChanged;
   ticket_came: TicketCame;
   own_request_changed: OwnRequestChanged;
+  news_came: NewsCame;
 }
 /** See `watchOwn`. */
 export type OwnHandlers = Handlers<Own, OwnEvents>;
@@ -433,6 +438,12 @@ export interface DeskEvents {
 }
 /** See `watchDesk`. */
 export type DeskHandlers = Handlers<DeskNow, DeskEvents>;
+
+export interface RulesEvents {
+  sale_rules_set: { event_id: string; rules: SaleRules };
+}
+/** See `watchRules`. */
+export type RulesHandlers = Handlers<SaleRules | null, RulesEvents>;
 
 export class Spacegrid {
   constructor(options?: SpacegridOptions);
@@ -455,6 +466,8 @@ export class Spacegrid {
   watchOwn(handlers: OwnHandlers): Subscription;
   /** What there is to do at a desk, for its staff; the house's, unless it is said which. */
   watchDesk(handlers: DeskHandlers, deskId?: string): Subscription;
+  /** What holds for the orders of an event: whether it is moved or cancelled, and what comes back for tickets. */
+  watchRules(eventId: string, handlers: RulesHandlers): Subscription;
   /** Does one of the things that calls.d.ts lists. */
   call<Name extends keyof Calls>(name: Name, data: Calls[Name]["sent"], options?: CommandOptions): Promise<Calls[Name]["answer"]>;
   placeBid(auctionId: string, amount: string | Money, options?: CommandOptions): Promise<BidReply>;

@@ -453,6 +453,11 @@ export class Spacegrid {
     return this._subscribe({ topic: "desk", topic_id: deskId }, handlers);
   }
 
+  /** Hears when an event is moved or cancelled; see `RulesHandlers`. @type {Declared["watchRules"]} */
+  watchRules(eventId, handlers) {
+    return this._subscribe({ topic: "sale_rules", topic_id: eventId }, handlers);
+  }
+
   /** Does one of the things that `calls.d.ts` lists. @type {Declared["call"]} */
   call(name, data, options) {
     return this._command({ type: name, data }, options);

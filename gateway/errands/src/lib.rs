@@ -40,9 +40,10 @@ mod tasks;
 mod troubles;
 mod trust;
 mod web;
+mod writing;
 mod yookassa;
 
-pub use mail::Mailer;
+pub use mail::{Mailer, Pushes};
 pub use phones::{Phones, SavedPasses};
 pub use progress::Progress;
 pub use providers::{Providers, Unusable, Whose};

@@ -21,16 +21,18 @@ pub struct Progress {
     pub(crate) refunds: Arc<Mutex<Schedule>>,
     pub(crate) mails: Arc<Mutex<Schedule>>,
     pub(crate) signals: Arc<Mutex<Schedule>>,
+    pub(crate) pushes: Arc<Mutex<Schedule>>,
 }
 
 impl Progress {
-    fn schedules(&self) -> [&Mutex<Schedule>; 5] {
+    fn schedules(&self) -> [&Mutex<Schedule>; 6] {
         [
             &self.pages,
             &self.watches,
             &self.refunds,
             &self.mails,
             &self.signals,
+            &self.pushes,
         ]
     }
 

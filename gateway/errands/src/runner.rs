@@ -6,18 +6,17 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use grid::{GridClient, OpenErrands, Read};
+use grid::{GridClient, OpenErrands};
 use grid_core::courier::errands::{Errand, ErrandNews};
 use grid_core::{PartitionId, Timestamp};
 use parking_lot::Mutex;
-use processing_unit::domains::{self, ErrandKind, Question, Task, read_task};
+use processing_unit::domains::{self, ErrandKind, Task, read_task};
 use processing_unit::payment::{self, TaskResult};
-use processing_unit::person::{self, Addressee, Mail, MailOutcome};
+use processing_unit::person::{self, MailOutcome};
 use processing_unit::signal::{Signal, SignalOutcome};
-use processing_unit::{Answer, Named, Query, RULES_MONEY, Unit, UserId};
+use processing_unit::{RULES_MONEY, Unit, UserId};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 use crate::daily;
 use crate::mail::Mailer;
@@ -28,6 +27,7 @@ use crate::schedule::{BANKS, Course, ErrandId, Next, PEOPLE, Schedule, Word};
 use crate::signals::{Sent, Signals};
 use crate::tasks::Waited;
 use crate::troubles::OutsideServices;
+use crate::writing;
 
 /// Errands that are under way at a time. How often providers are asked, their budgets say; these are bounds of memory.
 /// Buyers who wait for a page, or are back from one: ...
@@ -40,6 +40,8 @@ const REFUNDS_AT_A_TIME: usize = 256;
 const MAILS_AT_A_TIME: usize = 8;
 /// Signals too, and a thread while a name is looked up. Whoever hangs is tried less and less.
 const SIGNALS_AT_A_TIME: usize = 128;
+/// Pushes wait for no mail server.
+const PUSHES_AT_A_TIME: usize = 64;
 /// Attempts after which an operator is asked, where the other side says no or a mail cannot be handed over: with their
 /// pauses, an hour.
 const FAILURES_MAX: u32 = 64;
@@ -160,6 +162,7 @@ struct Queues {
     refunds: Queue,
     mails: Queue,
     signals: Queue,
+    pushes: Queue,
 }
 
 impl Queues {
@@ -170,18 +173,20 @@ impl Queues {
             refunds: Queue::new(REFUNDS_AT_A_TIME, &progress.refunds),
             mails: Queue::new(MAILS_AT_A_TIME, &progress.mails),
             signals: Queue::new(SIGNALS_AT_A_TIME, &progress.signals),
+            pushes: Queue::new(PUSHES_AT_A_TIME, &progress.pushes),
         }
     }
 
-    fn all(&mut self) -> [&mut Queue; 5] {
+    fn all(&mut self) -> [&mut Queue; 6] {
         let Self {
             pages,
             watches,
             refunds,
             mails,
             signals,
+            pushes,
         } = self;
-        [pages, watches, refunds, mails, signals]
+        [pages, watches, refunds, mails, signals, pushes]
     }
 
     fn add(&mut self, place: ErrandId, errand: &Errand, now: Instant) {
@@ -194,6 +199,7 @@ impl Queues {
         }
         let queue = match read_task(&errand.body) {
             Some(Task::Mail(_)) => &mut self.mails,
+            Some(Task::Push(_)) => &mut self.pushes,
             Some(Task::Signal(_)) => &mut self.signals,
             Some(Task::Wallet(task) | Task::Order(task)) => match task {
                 payment::Task::Watch { .. } => &mut self.watches,
@@ -217,6 +223,7 @@ impl Queues {
             refunds,
             mails,
             signals,
+            pushes,
         } = self;
         tokio::select! {
             () = pages.settle() => {}
@@ -224,6 +231,7 @@ impl Queues {
             () = refunds.settle() => {}
             () = mails.settle() => {}
             () = signals.settle() => {}
+            () = pushes.settle() => {}
         }
     }
 }
@@ -362,18 +370,19 @@ async fn attempt(
         now: Timestamp::from_millis(now_ms),
     };
     let owner = UserId(errand.entity);
+    let writer = (client, outside.mailer.as_ref());
     let step = match read_task(&errand.body) {
         None => Step::Refused("this build does not know what it is".to_owned()),
         Some(Task::Wallet(task)) => {
             pay(client, outside, (this, errand.at), (&task, Some(owner))).await
         }
         Some(Task::Order(task)) => pay(client, outside, (this, errand.at), (&task, None)).await,
-        Some(Task::Mail(mail)) => match write(client, outside, this, &mail).await.written() {
-            Attempt::Done(result) => Step::Done(result),
-            Attempt::NotYet | Attempt::Busy => Step::Busy,
-            Attempt::Failed(reason) | Attempt::Refused(reason) => Step::Refused(reason),
-            Attempt::Tomorrow(reason) => Step::Tomorrow(reason),
-        },
+        Some(Task::Mail(mail)) => {
+            after_writing(writing::mail(writer, (owner, this.key), &mail).await)
+        }
+        Some(Task::Push(push)) => {
+            after_writing(writing::push(writer, (owner, this.key), &push).await)
+        }
         Some(Task::Signal(signal)) => tell_receiver(outside, (this, errand.at), &signal).await,
         Some(Task::Passes(event_id)) => match &outside.phones {
             None => Step::Done(Vec::new()),
@@ -467,13 +476,10 @@ async fn pay(
     }
     let address = match providers.addressee(task, owner) {
         None => None,
-        Some(user) => {
-            let question = Question::Person(person::Question::Payer { user });
-            match ask_for(client, question).await {
-                Ok(addressee) => addressee.map(|addressee| addressee.mail),
-                Err(why) => return Step::Away(None, why),
-            }
-        }
+        Some(user) => match writing::addressee(client, person::Question::Payer { user }).await {
+            Ok(addressee) => addressee.map(|addressee| addressee.mail),
+            Err(why) => return Step::Away(None, why),
+        },
     };
     let attempted = providers.attempt_for(this, task, address.as_deref()).await;
     let attempted = match attempted {
@@ -504,42 +510,12 @@ fn as_before(result: TaskResult) -> Attempt {
     }
 }
 
-/// Asks for a person's name and address, which only their own partition knows.
-async fn ask_for(
-    client: &GridClient<Unit>,
-    question: Question,
-) -> Result<Option<Addressee>, String> {
-    let partition = client
-        .layout()
-        .partition_of(question.entity(UserId(Uuid::nil())));
-    let query = Query::Domain(Named(question));
-    let deadline = Instant::now() + TELL_TIMEOUT;
-    let asking = client.query(partition, query, Read::Linearizable, deadline);
-    match asking.await.map(|answered| answered.answer) {
-        Ok(Answer::Domain(Named(domains::Answer::Person(person::Answer::Addressee(
-            addressee,
-        ))))) => Ok(addressee),
-        Ok(_) => Err("an addressee was asked for".to_owned()),
-        Err(error) => Err(error.to_string()),
-    }
-}
-
-/// Writes to a person.
-async fn write(
-    client: &GridClient<Unit>,
-    outside: &Outside,
-    this: Try,
-    mail: &Mail,
-) -> Attempt<MailOutcome> {
-    let user = UserId(this.entity);
-    let Some(mailer) = &outside.mailer else {
-        return Attempt::Done(MailOutcome::Nowhere);
-    };
-    let kind = mail.kind;
-    let question = Question::Person(person::Question::Addressee { user, kind });
-    match ask_for(client, question).await {
-        Ok(addressee) => mailer.attempt((user, this.key), addressee, mail).await,
-        Err(why) => Attempt::Failed(why),
+fn after_writing(attempt: Attempt<MailOutcome>) -> Step {
+    match attempt.written() {
+        Attempt::Done(result) => Step::Done(result),
+        Attempt::NotYet | Attempt::Busy => Step::Busy,
+        Attempt::Failed(reason) | Attempt::Refused(reason) => Step::Refused(reason),
+        Attempt::Tomorrow(reason) => Step::Tomorrow(reason),
     }
 }
 
@@ -572,6 +548,7 @@ async fn tell(client: &GridClient<Unit>, partition: PartitionId, news: ErrandNew
 #[cfg(test)]
 mod tests {
     use processing_unit::Moment;
+    use uuid::Uuid;
 
     use super::*;
 

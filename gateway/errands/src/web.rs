@@ -265,9 +265,9 @@ impl Service {
     pub(crate) async fn send(
         &self,
         request: Builder,
-        body: String,
+        body: impl Into<Bytes>,
     ) -> Result<(StatusCode, Bytes), String> {
-        let request = request.body(Full::from(body));
+        let request = request.body(Full::new(body.into()));
         let request = request.map_err(|error| error.to_string())?;
         let answered = self.carry(request).await?;
         Ok((answered.status(), answered.into_body()))

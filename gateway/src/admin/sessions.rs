@@ -8,8 +8,9 @@ use processing_unit::UserId;
 use serde::Serialize;
 use uuid::Uuid;
 
+use crate::accounts::store;
 use crate::connection::http::{self, Known, Problem, ok};
-use crate::people::returning;
+use crate::people::sessions;
 use crate::shared::Shared;
 
 #[derive(Serialize)]
@@ -24,9 +25,11 @@ pub(super) async fn revoke(
 ) -> Result<Response, Problem> {
     known.must_manage("only a manager takes sessions back")?;
     let user_id = http::id(&user)?;
-    let revoking = shared.identity.revoke(&shared.grid, UserId(user_id), 0);
-    revoking.await?;
-    returning::end_links(&shared, UserId(user_id)).await?;
+    let user = UserId(user_id);
+    if shared.identity.is_trusted() && store::account(&shared.grid, user).await?.is_none() {
+        shared.identity.check_session(&known.caller)?;
+    }
+    sessions::end_everywhere(&shared, user, 0).await?;
     if let Some(audit) = shared.identity.audit() {
         audit.revoked(user_id, known.caller.address);
     }

@@ -61,7 +61,27 @@ where
     A: JsonSchema + 'static,
     F: for<'a> Serve<'a, (), S, Told<A>> + Send + Sync + 'static,
 {
+    order(name, path, who, serve)
+}
+
+/// A command that a function of the gateway carries out.
+pub(crate) fn order<S, A, F>(name: &'static str, path: &'static str, who: Who, serve: F) -> Call
+where
+    S: DeserializeOwned + JsonSchema + 'static,
+    A: asked::Answer + 'static,
+    F: for<'a> Serve<'a, (), S, A> + Send + Sync + 'static,
+{
     Call::new(name, (Method::POST, path), who, serve).at_most(COMMAND_BYTES_MAX)
+}
+
+/// A question that one answers.
+pub(crate) fn ask<S, A, F>(name: &'static str, path: &'static str, who: Who, serve: F) -> Call
+where
+    S: DeserializeOwned + JsonSchema + 'static,
+    A: asked::Answer + 'static,
+    F: for<'a> Serve<'a, (), S, A> + Send + Sync + 'static,
+{
+    Call::new(name, (Method::GET, path), who, serve)
 }
 
 /// What came of a command or a question.

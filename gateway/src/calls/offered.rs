@@ -2,18 +2,24 @@
 
 use grid_config::WalletSettings;
 use processing_unit::domains::Command;
-use processing_unit::wallet;
+use processing_unit::{gift, wallet};
 
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
 /// Refuses what the house does not offer.
-pub(super) fn check(offered: WalletSettings, command: &Command) -> Result<(), Failure> {
-    let Command::Wallet(command) = command else {
-        return Ok(());
+pub(crate) fn check(offered: WalletSettings, command: &Command) -> Result<(), Failure> {
+    let transfers = (offered.transfers, "sending money to others");
+    let command = match command {
+        Command::Wallet(command) => command,
+        Command::Gift(gift::Command::Offer(gift::Offer {
+            given: gift::Given::Money(_),
+            ..
+        })) => return allow(transfers),
+        _ => return Ok(()),
     };
-    let (is_offered, what) = match command {
-        wallet::Command::Transfer(_) => (offered.transfers, "sending money to others"),
+    allow(match command {
+        wallet::Command::Transfer(_) => transfers,
         wallet::Command::Quote(_) | wallet::Command::Exchange(_) => {
             (offered.exchange, "exchanging money")
         }
@@ -22,7 +28,10 @@ pub(super) fn check(offered: WalletSettings, command: &Command) -> Result<(), Fa
         }
         wallet::Command::Withdraw(_) => (offered.withdrawals, "paying money out of wallets"),
         wallet::Command::TopUp(_) | wallet::Command::EndPayment(_) => return Ok(()),
-    };
+    })
+}
+
+fn allow((is_offered, what): (bool, &str)) -> Result<(), Failure> {
     match is_offered {
         true => Ok(()),
         false => Err(Failure::new(

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use grid::Read;
 use processing_unit::domains::{self, Answer, Command, Question};
 use processing_unit::order::{self, Admission, LetIn, MoveEvent, SaleRules, SetTimeZone};
-use processing_unit::person::{self, PersonSaved, Subject};
+use processing_unit::person::{self, ForgetPerson, PersonSaved, Subject};
 use processing_unit::wallet::{self, Quoted};
 use processing_unit::{Money, RULES_TICKETS, TicketId, rates};
 use schemars::JsonSchema;
@@ -16,8 +16,9 @@ use super::asked::Asked;
 use super::declared::{Done, Told, as_caller, execute, said};
 use super::domains::{answer, refused};
 use super::offered;
+use crate::accounts::{sessions, store};
 use crate::failure::Failure;
-use crate::people::{Role, profile};
+use crate::people::{Role, SetPush, profile};
 use crate::seats::zones;
 
 /// Asks what one gets for money of another currency.
@@ -61,6 +62,8 @@ pub(super) struct SetPerson {
     language: Option<String>,
     /// What one does not want mails about.
     muted: Option<BTreeSet<Subject>>,
+    /// What one does not want pushes about.
+    muted_push: Option<BTreeSet<Subject>>,
 }
 
 /// With whether their login vouches for the address.
@@ -70,11 +73,37 @@ pub(super) async fn set_person(asked: Asked<'_>, (): (), sent: SetPerson) -> Don
         mail: sent.mail,
         language: sent.language,
         muted: sent.muted,
+        muted_push: sent.muted_push,
         is_proven: None,
     };
     let said = said(&set.clone().into());
     let set = profile::complete(asked.shared, asked.by, set).await?;
     as_caller(asked, &said, set.into()).await
+}
+
+/// An account is forgotten after a fresh login, or by a manager, and its tokens end with it.
+pub(super) async fn forget_person(
+    asked: Asked<'_>,
+    (): (),
+    sent: ForgetPerson,
+) -> Done<PersonSaved> {
+    let caller = asked.by.caller;
+    let user = sent.user.unwrap_or(caller.user);
+    let account = store::account(asked.grid(), user).await?;
+    if let Some(account) = account.as_ref().filter(|_| user == caller.user) {
+        sessions::fresh_session(&caller, account)?;
+    }
+    let command = sent.into();
+    let done = as_caller(asked, &said(&command), command).await?;
+    sessions::end_tokens(asked.shared, account.as_deref(), None).await?;
+    Ok(done)
+}
+
+/// With the session that it ends with.
+pub(super) async fn set_push(asked: Asked<'_>, (): (), sent: SetPush) -> Done<PersonSaved> {
+    let services = &asked.shared.settings.identity.push_services;
+    let command = sent.checked(services, asked.by.caller.session)?.into();
+    as_caller(asked, &said(&command), command).await
 }
 
 /// With the ticket that a code is.

@@ -3,13 +3,13 @@
 use std::sync::LazyLock;
 
 use processing_unit::domains::Question;
-use processing_unit::{UserId, desk, order, rates, wallet};
+use processing_unit::{UserId, desk, order, person, rates, wallet};
 
 use super::call::Call;
 use super::declared::{Usual, command, inquiry, prepared, question};
 use super::prepared;
 use crate::people::authorisation::Who;
-use crate::{archived, auctions, seats, waiting};
+use crate::{accounts, archived, auctions, gifts, seats, waiting};
 
 /// Everything that clients do.
 pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
@@ -25,6 +25,9 @@ pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
         people(),
         desks(),
         archived::calls(),
+        accounts::calls(),
+        gifts::calls(),
+        news(),
     ];
     let mut calls: Vec<Call> = tables.into_iter().flatten().collect();
     for (number, call) in calls.iter_mut().enumerate() {
@@ -124,9 +127,7 @@ impl Usual for order::OwnOrders {
 }
 
 fn people() -> Vec<Call> {
-    use processing_unit::person::{
-        AskPerson, ConfirmMail, ForgetPerson, GiveConsent, Person, PersonSaved,
-    };
+    use processing_unit::person::{AskPerson, ConfirmMail, GiveConsent, Person, PersonSaved};
 
     vec![
         inquiry::<AskPerson, Person>("person", "/v1/person", Who::Owner),
@@ -138,8 +139,31 @@ fn people() -> Vec<Call> {
         ),
         command::<ConfirmMail, PersonSaved>("confirm_mail", "/v1/person/confirm-mail", Who::Known),
         command::<GiveConsent, PersonSaved>("give_consent", "/v1/person/consent", Who::Known),
-        command::<ForgetPerson, PersonSaved>("forget_person", "/v1/person/forget", Who::Known),
+        prepared(
+            "forget_person",
+            "/v1/person/forget",
+            Who::Known,
+            prepared::forget_person,
+        ),
     ]
+}
+
+fn news() -> Vec<Call> {
+    use processing_unit::follow::{Follow, Followed};
+    use processing_unit::person::{OwnNews, PersonSaved, ReadNews};
+
+    vec![
+        command::<Follow, Followed>("follow", "/v1/news/follow", Who::Known),
+        question::<OwnNews>("news", "/v1/news", Who::Known),
+        command::<ReadNews, PersonSaved>("read_news", "/v1/news/read", Who::Known),
+        prepared("set_push", "/v1/news/push", Who::Known, prepared::set_push),
+    ]
+}
+
+impl Usual for person::OwnNews {
+    fn asked_by(user: UserId) -> Question {
+        person::Question::News { user }.into()
+    }
 }
 
 /// Whoever is of a desk's staff is so by that desk, not by their login.

@@ -49,6 +49,7 @@ pub(super) static WATCHED: &[Watched] = &[
             ("own_order_changed", describe::<order::OrderChanged>),
             ("ticket_came", describe::<order::TicketCame>),
             ("own_request_changed", describe::<desk::OwnRequestChanged>),
+            ("news_came", describe::<processing_unit::person::NewsCame>),
         ],
     },
     Watched {
@@ -69,6 +70,17 @@ pub(super) static WATCHED: &[Watched] = &[
             ("presence_changed", describe::<desk::PresenceChanged>),
             ("desk_set", describe::<desk::DeskSet>),
         ],
+    },
+    Watched {
+        name: order::RULES_TOPIC,
+        who: Who::Watcher,
+        usual: Uuid::nil(),
+        begins: |event| {
+            let event_id = processing_unit::EventId(event);
+            order::AskRules { event_id }.into()
+        },
+        snapshot: describe::<Option<order::SaleRules>>,
+        events: &[("sale_rules_set", describe::<order::RulesSet>)],
     },
     Watched {
         name: rates::TOPIC,

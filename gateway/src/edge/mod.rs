@@ -53,6 +53,8 @@ const ADDRESS_REPLAY_PAUSE: Duration = Duration::from_secs(2);
 const LOGOUTS: RateLimit = RateLimit::burst(1_000, Duration::from_secs(60));
 /// Codes that one address has sent to mail addresses. A hall's wireless network is one.
 const CODES: RateLimit = RateLimit::burst(1_000, Duration::from_secs(1));
+/// Logins, changes of accounts, and questions whom an address reaches: each tells something to whoever guesses.
+const GUESSES: RateLimit = RateLimit::burst(500, Duration::from_secs(1));
 const ADDRESS_REPLAYS: RateLimit = RateLimit::burst(ADDRESS_REPLAYS_MAX, ADDRESS_REPLAY_PAUSE);
 
 /// What is too much.
@@ -64,6 +66,7 @@ enum Excess {
     AddressLogouts,
     /// Of codes for mail addresses.
     AddressCodes,
+    AddressGuesses,
     AddressReplays,
     UserSockets,
     UserRequests,
@@ -71,7 +74,7 @@ enum Excess {
 
 impl Excess {
     /// Every one, in the enum's order, with the labels `by` and `what` of its metric and what a client is told.
-    const ALL: [(Self, &'static str, &'static str, &'static str); 8] = [
+    const ALL: [(Self, &'static str, &'static str, &'static str); 9] = [
         (
             Self::AddressConnections,
             "address",
@@ -101,6 +104,12 @@ impl Excess {
             "address",
             "codes",
             "your address has too many codes sent",
+        ),
+        (
+            Self::AddressGuesses,
+            "address",
+            "logins",
+            "too many logins of your address",
         ),
         (
             Self::AddressReplays,
@@ -296,6 +305,15 @@ impl Edge {
     pub(crate) fn code(&self, caller: &Caller) -> Result<(), Failure> {
         let excess = Excess::AddressCodes;
         self.draw(caller.address, |account| &account.codes, CODES, excess)
+    }
+
+    /// Tries a code or a password, or asks who has an address.
+    ///
+    /// # Errors
+    /// `rate_limited`, with a time to wait.
+    pub(crate) fn guess(&self, caller: &Caller) -> Result<(), Failure> {
+        let excess = Excess::AddressGuesses;
+        self.draw(caller.address, |account| &account.guesses, GUESSES, excess)
     }
 
     /// Has the log read for a client that comes back with an old cursor.

@@ -32,6 +32,7 @@ pub(crate) struct Account {
     pub(super) requests: Rate,
     pub(super) logouts: Rate,
     pub(super) codes: Rate,
+    pub(super) guesses: Rate,
     pub(super) replays: Rate,
 }
 
@@ -67,6 +68,7 @@ impl Account {
             &self.requests,
             &self.logouts,
             &self.codes,
+            &self.guesses,
             &self.replays,
         ];
         rates.iter().all(|rate| rate.is_full(now_ns))

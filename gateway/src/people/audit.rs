@@ -10,6 +10,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use processing_unit::UserId;
 use uuid::Uuid;
 
 use super::caller::Caller;
@@ -119,6 +120,19 @@ impl Audit {
     /// The user's own wish.
     pub(crate) fn logged_out(&self, caller: &Caller) {
         login("logged_out", caller);
+    }
+
+    /// Somebody has logged in to an account or changed it, or could not.
+    pub(crate) fn account(
+        &self,
+        caller: &Caller,
+        action: &'static str,
+        outcome: Result<UserId, &Failure>,
+    ) {
+        match outcome {
+            Ok(user) => login(action, &Caller { user, ..*caller }),
+            Err(failure) => self.refusal(Some(caller), caller.address, action, failure),
+        }
     }
 
     /// An operator's order.

@@ -29,6 +29,8 @@ pub(crate) struct Caller {
     /// When it ends, in the same seconds.
     pub(crate) expires_at_s: Option<u64>,
     pub(crate) address: IpAddr,
+    /// Of somebody who has logged in to an account: in which session.
+    pub(crate) session: Option<Uuid>,
 }
 
 /// What was found out about an HTTP request's sender before its handler runs.
@@ -48,14 +50,28 @@ impl Caller {
             None => query_user?,
         };
         let user = UserId(Uuid::try_parse(named.trim()).ok()?);
+        Some(Self::known(user, Roles::default(), 0, None, address).believed(headers))
+    }
+
+    /// With what everybody is in mode `trusted`, and what the headers say besides.
+    pub(super) fn believed(self, headers: &HeaderMap) -> Self {
         let named = headers
             .get(ROLES_HEADER)
             .and_then(|value| value.to_str().ok())
             .unwrap_or_default();
-        let mut roles = Roles::of(named.split(',').map(str::trim));
+        let mut roles = Roles::of(named.split(',').map(str::trim)).and(self.roles);
         roles.insert(Role::Bidder);
         roles.insert(Role::Host);
-        Some(Self::known(user, roles, 0, None, address))
+        Self {
+            session: self.session,
+            ..Self::known(
+                self.user,
+                roles,
+                self.issued_at_s,
+                self.expires_at_s,
+                self.address,
+            )
+        }
     }
 
     pub(super) fn known(
@@ -73,6 +89,7 @@ impl Caller {
             issued_at_s,
             expires_at_s,
             address,
+            session: None,
         }
     }
 

@@ -8,6 +8,7 @@ use processing_unit::UserId;
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use super::account_keys::AccountKeys;
 use super::address::{self, PeerAddress};
 use super::audit::Audit;
 use super::authorisation::{self, Action};
@@ -26,12 +27,13 @@ use crate::failure::{Detail, Failure};
 use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
 
+/// How far ahead of the clock a token may say to be issued, in seconds.
+const ISSUED_AHEAD_S_MAX: u64 = 5;
+
 /// Parts of mode `token`.
 #[derive(Debug)]
 struct Tokens {
     verifier: Verifier,
-    tickets: WsTickets,
-    revocations: RevocationList,
     /// The pages', where it has a secret.
     client: Option<ConfidentialClient>,
     /// Where people may buy without an account.
@@ -42,6 +44,10 @@ struct Tokens {
 pub(crate) struct Identity {
     /// `None` in mode `trusted`.
     tokens: Option<Tokens>,
+    keys: AccountKeys,
+    has_accounts: bool,
+    tickets: WsTickets,
+    revocations: RevocationList,
     login: Login,
     guests_may_watch: bool,
     buyers_may_confirm: bool,
@@ -67,16 +73,19 @@ impl Identity {
             Mode::Trusted => None,
             Mode::Token { own_key } => Some(Tokens {
                 verifier: Verifier::new(settings, own_key.as_ref(), guests.as_ref())?,
-                tickets: WsTickets::new(settings.ticket_life_s),
-                revocations: RevocationList::new(grid, settings),
                 client: ConfidentialClient::new(settings)?,
                 guests,
             }),
         };
         let proxies = settings.trusted_proxies.iter();
+        let has_accounts = settings.accounts.unwrap_or(tokens.is_none());
         Ok(Self {
             tokens,
-            login: Login::new(mode, settings),
+            keys: AccountKeys::new(ticket_key),
+            has_accounts,
+            tickets: WsTickets::new(settings.ticket_life_s),
+            revocations: RevocationList::new(grid, settings),
+            login: Login::new(mode, settings).with_own(settings, has_accounts, ticket_key),
             guests_may_watch: settings.guests_may_watch,
             buyers_may_confirm: settings.buyers_may_confirm,
             allowed_origins: settings.allowed_origins.clone(),
@@ -134,12 +143,34 @@ impl Identity {
         }
     }
 
-    /// Waits for revocations in mode `token`, for ever in mode `trusted`.
+    /// Waits for revocations.
     pub(crate) async fn revoked(&self) {
-        match &self.tokens {
-            Some(tokens) => tokens.revocations.changed().await,
-            None => std::future::pending().await,
-        }
+        self.revocations.changed().await;
+    }
+
+    /// What this grid signs with.
+    pub(crate) fn keys(&self) -> &AccountKeys {
+        &self.keys
+    }
+
+    /// The same, where people have accounts.
+    ///
+    /// # Errors
+    /// `forbidden` where they have none.
+    pub(crate) fn accounts(&self) -> Result<&AccountKeys, Failure> {
+        let text = "this house has no accounts of its own: see GET /v1/login";
+        let keys = self.has_accounts.then_some(&self.keys);
+        keys.ok_or_else(|| Failure::new(ErrorCode::Forbidden, text))
+    }
+
+    fn is_of_account(&self, token: &str) -> bool {
+        self.has_accounts && self.keys.is_meant(token)
+    }
+
+    /// Whether a request is taken at its word: in mode `trusted`, unless it shows an account's token.
+    fn believes(&self, headers: &HeaderMap) -> bool {
+        self.is_trusted()
+            && !matches!(Bearer::of(headers), Bearer::Token(token) if self.is_of_account(token))
     }
 
     /// Where a request comes from: the connection's address, or what trusted proxies say of it.
@@ -158,11 +189,7 @@ impl Identity {
 
     /// Whether a request may come from the web page that it says it comes from.
     pub(crate) fn admits_origin(&self, peer: Option<PeerAddress>, headers: &HeaderMap) -> bool {
-        let allowed = match self.tokens {
-            Some(_) => self.allowed_origins.as_slice(),
-            None => &[],
-        };
-        let is_allowed = origin::is_allowed(headers, allowed, self.is_loopback);
+        let is_allowed = origin::is_allowed(headers, self.origins(), self.is_loopback);
         if !is_allowed {
             let origin = headers.get(header::ORIGIN).map(|origin| origin.as_bytes());
             let origin = String::from_utf8_lossy(origin.unwrap_or_default());
@@ -170,6 +197,18 @@ impl Identity {
                 .refused_origin(self.address_of(peer, headers), &origin);
         }
         is_allowed
+    }
+
+    /// Whether a page there may use this gateway.
+    pub(crate) fn is_own_origin(&self, origin: &str) -> bool {
+        origin::is_listed(origin, self.origins(), self.is_loopback)
+    }
+
+    fn origins(&self) -> &[String] {
+        match self.tokens {
+            Some(_) => &self.allowed_origins,
+            None => &[],
+        }
     }
 
     /// Notes that somebody without the admin token wanted an operator's address.
@@ -192,12 +231,18 @@ impl Identity {
         headers: &HeaderMap,
         address: IpAddr,
     ) -> Result<Option<Caller>, Failure> {
-        if self.tokens.is_none() {
+        if self.believes(headers) {
             return Ok(Caller::from_trusted(headers, None, address));
         }
         match Bearer::of(headers) {
             Bearer::None => Ok(None),
-            Bearer::Token(token) => self.of_token(token, address).await.map(Some),
+            Bearer::Token(token) => {
+                let caller = self.of_token(token, address).await?;
+                Ok(Some(match self.is_trusted() {
+                    true => caller.believed(headers),
+                    false => caller,
+                }))
+            }
             Bearer::Unreadable => {
                 let error = TokenError::Malformed;
                 self.audit.refused_token(address, &error);
@@ -221,15 +266,18 @@ impl Identity {
             let mut values = pairs.filter_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
             values.next()
         };
-        let Some(tokens) = &self.tokens else {
-            let caller = Caller::from_trusted(headers, parameter("user_id"), address);
-            return caller.ok_or_else(|| self.unauthenticated());
-        };
-        let by_header = self.of_request(headers, address).await?;
+        let mut by_header = None;
+        if !self.believes(headers) {
+            by_header = self.of_request(headers, address).await?;
+        } else if let Some(caller) = Caller::from_trusted(headers, parameter("user_id"), address) {
+            return Ok(caller);
+        } else if parameter("ticket").is_none() {
+            return Err(self.unauthenticated());
+        }
         let caller = match parameter("ticket") {
             Some(ticket) => {
-                let caller = tokens.tickets.redeem(ticket, Instant::now());
-                let caller = caller.filter(|caller| !tokens.revocations.refuses(caller));
+                let caller = self.tickets.redeem(ticket, Instant::now());
+                let caller = caller.filter(|caller| !self.is_revoked(caller));
                 let is_of_other =
                     |caller: &Caller| by_header.is_some_and(|other| other.user != caller.user);
                 match caller.filter(|caller| !is_of_other(caller)) {
@@ -258,13 +306,16 @@ impl Identity {
     /// # Errors
     /// As for [`Self::of_request`].
     pub(crate) async fn of_token(&self, token: &str, address: IpAddr) -> Result<Caller, Failure> {
-        let Some(tokens) = &self.tokens else {
-            return Err(Failure::bad_request(
-                "this gateway takes callers at their word; there are no tokens",
-            ));
+        let verified = match &self.tokens {
+            _ if self.is_of_account(token) => self.keys.verify(token, address),
+            Some(tokens) => tokens.verifier.verify(token, now_s()).await,
+            None => {
+                let text = "this gateway takes callers at their word; there are no tokens";
+                return Err(Failure::bad_request(text));
+            }
         };
-        let verified = match tokens.verifier.verify(token, now_s()).await {
-            Ok(caller) if tokens.revocations.refuses(&caller) => Err(TokenError::Revoked),
+        let verified = match verified {
+            Ok(caller) if self.is_revoked(&caller) => Err(TokenError::Revoked),
             other => other,
         };
         verified
@@ -289,7 +340,10 @@ impl Identity {
             return Err(failure);
         }
         self.audit.session_renewed(&renewed);
-        Ok(renewed)
+        Ok(match self.is_trusted() {
+            true => renewed.believed(&HeaderMap::new()),
+            false => renewed,
+        })
     }
 
     /// Where people may buy without an account.
@@ -357,8 +411,31 @@ impl Identity {
 
     /// Whether what a caller is was taken back since.
     pub(crate) fn is_revoked(&self, caller: &Caller) -> bool {
-        let tokens = self.tokens.as_ref();
-        tokens.is_some_and(|tokens| tokens.revocations.refuses(caller))
+        self.has_token(caller) && self.revocations.refuses(caller)
+    }
+
+    fn has_token(&self, caller: &Caller) -> bool {
+        !self.is_trusted() || caller.session.is_some()
+    }
+
+    /// The second that a token for somebody says: this one, unless their tokens were taken back in it.
+    pub(crate) fn issuing_at_s(&self, user: UserId) -> u64 {
+        let now_s = now_s();
+        let is_good = |at_s: &u64| !self.revocations.refuses_from(user.0, *at_s);
+        (now_s..now_s + ISSUED_AHEAD_S_MAX)
+            .find(is_good)
+            .unwrap_or(now_s)
+    }
+
+    /// Refuses what only tokens have, to somebody who is taken at their word.
+    ///
+    /// # Errors
+    /// `bad_request`.
+    pub(crate) fn check_session(&self, caller: &Caller) -> Result<(), Failure> {
+        let text = "this gateway takes callers at their word; it has no sessions";
+        self.has_token(caller)
+            .then_some(())
+            .ok_or_else(|| Failure::bad_request(text))
     }
 
     /// Lets a caller do something, or not.
@@ -399,25 +476,35 @@ impl Identity {
     /// # Errors
     /// `bad_request` in mode `trusted`, `rate_limited` or `overloaded` when there are too many.
     pub(crate) fn issue_ticket(&self, caller: &Caller) -> Result<IssuedTicket, Failure> {
-        let tokens = self.tokens.as_ref().ok_or_else(no_sessions)?;
-        let issued = tokens.tickets.issue(caller, Instant::now())?;
+        self.check_session(caller)?;
+        let issued = self.tickets.issue(caller, Instant::now())?;
         self.audit.ticket_issued(caller);
         Ok(issued)
     }
 
-    /// Takes back every token of a user up to now, on every gateway; their sockets close.
+    /// Takes back every token of a user up to now, on every gateway; their sockets close. Returns the first second whose
+    /// tokens count.
     ///
     /// # Errors
-    /// `bad_request` in mode `trusted`, or what the grid says.
-    pub(crate) async fn revoke(
+    /// What the grid says.
+    pub(crate) async fn revoke_all(
         &self,
         grid: &Grid,
         user: UserId,
         newest_s: u64,
-    ) -> Result<(), Failure> {
-        let tokens = self.tokens.as_ref().ok_or_else(no_sessions)?;
-        let revoked = tokens.revocations.revoke(grid, user, (now_s(), newest_s));
-        Ok(revoked.await?)
+    ) -> Result<u64, Failure> {
+        // Only an account's tokens are issued ahead of the clock.
+        let ahead_s = self.has_accounts.then(|| self.issuing_at_s(user));
+        let times = (now_s(), newest_s.max(ahead_s.unwrap_or(0)));
+        Ok(self.revocations.revoke(grid, user, times).await?)
+    }
+
+    /// The same for one session of an account.
+    ///
+    /// # Errors
+    /// What the grid says.
+    pub(crate) async fn revoke_session(&self, grid: &Grid, id: Uuid) -> Result<(), Failure> {
+        Ok(self.revocations.revoke_session(grid, id, now_s()).await?)
     }
 
     /// The audit log; `None` in mode `trusted`, where nobody is known for sure.
@@ -437,16 +524,13 @@ impl Identity {
     }
 }
 
-fn no_sessions() -> Failure {
-    Failure::bad_request("this gateway takes callers at their word; it has no sessions")
-}
-
 /// The system's clock, in seconds since the Unix epoch.
 fn now_s() -> u64 {
     u64::try_from(jiff::Timestamp::now().as_second()).unwrap_or(0)
 }
 
-fn random() -> Result<u128, Failure> {
+/// Bits that nobody can guess.
+pub(crate) fn random() -> Result<u128, Failure> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes)
         .map_err(|_| Failure::new(ErrorCode::Internal, "the system has no random bytes"))?;

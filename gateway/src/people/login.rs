@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use grid_config::{IdentitySettings, LoginToken};
 use serde::Serialize;
 
+use super::account_keys::push_key;
 use super::tokens::own_key::IdentityPublicKey;
 
 /// Where the gateway gets tokens for pages that cannot.
@@ -36,6 +37,19 @@ pub(crate) struct Login {
     /// Where people get tokens; absent when there is no such place, or pages are not to use it.
     #[serde(skip_serializing_if = "Option::is_none")]
     provider: Option<LoginProvider>,
+    /// Absent where people have no accounts here.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    accounts: Option<Accounts>,
+    /// What browsers subscribe to pushes with; absent where there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    push_key: Option<String>,
+}
+
+/// What accounts have here.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+struct Accounts {
+    /// Whether codes are sent to phones.
+    phone: bool,
 }
 
 /// An OpenID Connect provider, for the authorization code flow with PKCE.
@@ -68,12 +82,16 @@ impl Login {
                 guests_may_watch: true,
                 guests_may_buy: false,
                 provider: None,
+                accounts: None,
+                push_key: None,
             };
         };
         let client_id = settings.login_client.clone();
         let place = settings.issuer.clone().zip(settings.login_origin());
         Self {
             mode: "token",
+            accounts: None,
+            push_key: None,
             guests_may_watch: settings.guests_may_watch,
             guests_may_buy: settings.guests_may_buy,
             provider: client_id
@@ -92,6 +110,22 @@ impl Login {
                         .map(|_| OWN_TOKEN_ENDPOINT),
                     origin,
                 }),
+        }
+    }
+
+    /// With what the grid has of its own. Pushes are news, and only accounts have news.
+    pub(super) fn with_own(
+        self,
+        settings: &IdentitySettings,
+        has_accounts: bool,
+        ticket_key: &[u8; 32],
+    ) -> Self {
+        let phone = settings.phone_mail.is_some();
+        let has_pushes = has_accounts && !settings.push_services.is_empty();
+        Self {
+            accounts: has_accounts.then_some(Accounts { phone }),
+            push_key: has_pushes.then(|| push_key(ticket_key).public()),
+            ..self
         }
     }
 

@@ -13,22 +13,26 @@
 //! Invariants: a token never stands in an address or a log; a ticket lets one connection in, once; every
 //! message and every address under `/v1/` has a row in one table, and what has none is refused.
 //!
-//! What it deliberately does not do: keep accounts or passwords (the provider does), or decide whose
-//! auction it is (the domain does).
+//! What it deliberately does not do: open accounts (`crate::accounts` does; their tokens count in both modes), or decide
+//! whose auction it is (the domain does).
 
+mod account_keys;
 mod address;
 mod audit;
 pub(crate) mod authorisation;
 mod bearer;
 mod caller;
 mod guests;
+mod hashing;
 mod here;
 mod identity;
 mod introductions;
 mod login;
 mod mailboxes;
+mod naming;
 mod origin;
 pub(crate) mod profile;
+mod pushes;
 pub(crate) mod returning;
 mod revocation;
 mod roles;
@@ -36,14 +40,19 @@ pub(crate) mod sessions;
 mod tokens;
 mod ws_tickets;
 
+pub use account_keys::push_key;
+pub(crate) use account_keys::{AccountKeys, Purpose, TOKEN_LIFE_S, ids};
 pub(crate) use address::PeerAddress;
 pub use audit::AUDIT_LOG;
 pub(crate) use bearer::Bearer;
 pub(crate) use caller::{Caller, Identified};
 pub(crate) use guests::WayBack;
-pub(crate) use identity::Identity;
+pub(crate) use hashing::Hashing;
+pub(crate) use identity::{Identity, random};
 pub use login::Mode;
 pub(crate) use mailboxes::Mailboxes;
+pub(crate) use naming::{Name, Naming};
+pub(crate) use pushes::SetPush;
 pub(crate) use roles::Role;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use tokens::confidential_client::Grant;

@@ -14,12 +14,17 @@ pub(super) fn is_allowed(headers: &HeaderMap, listed: &[String], is_loopback: bo
         return true;
     };
     origins.next().is_none()
-        && origin.to_str().is_ok_and(|origin| {
-            (is_loopback && is_loopback_origin(origin))
-                || listed
-                    .iter()
-                    .any(|listed| listed.eq_ignore_ascii_case(origin))
-        })
+        && origin
+            .to_str()
+            .is_ok_and(|origin| is_listed(origin, listed, is_loopback))
+}
+
+/// Whether an origin is one of those that are allowed.
+pub(super) fn is_listed(origin: &str, listed: &[String], is_loopback: bool) -> bool {
+    (is_loopback && is_loopback_origin(origin))
+        || listed
+            .iter()
+            .any(|listed| listed.eq_ignore_ascii_case(origin))
 }
 
 fn is_loopback_origin(origin: &str) -> bool {

@@ -23,7 +23,7 @@ pub(crate) async fn of(grid: &Grid, user: UserId) -> Result<Person, Failure> {
 }
 
 /// Counts a code that is about to go to an address.
-pub(super) async fn count_code(
+pub(crate) async fn count_code(
     shared: &Shared,
     (caller, key): (&Caller, CommandKey),
     address: &str,

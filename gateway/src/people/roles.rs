@@ -36,7 +36,7 @@ impl Role {
     ];
 
     /// Its name in a token.
-    pub(super) const fn as_str(self) -> &'static str {
+    pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Bidder => "bidder",
             Self::Buyer => "buyer",

@@ -6,14 +6,16 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::{get, post};
+use processing_unit::UserId;
 use serde::Serialize;
 
 use super::login::Login;
 use super::returning;
-use crate::calls;
 use crate::connection::http::{Body, Known, Problem, created, ok};
+use crate::failure::Failure;
 use crate::protocol::view::Empty;
 use crate::shared::Shared;
+use crate::{accounts, calls};
 
 /// The addresses of those who are about to have a session, or have one.
 pub(crate) fn routes() -> Router<Arc<Shared>> {
@@ -74,16 +76,27 @@ async fn ticket(State(shared): State<Arc<Shared>>, known: Known) -> Result<Respo
     created(&shared.identity.issue_ticket(&known.caller)?)
 }
 
+/// Ends all that lets somebody in without a new login. `newest_s` is when their newest token was issued, if that is known.
+pub(crate) async fn end_everywhere(
+    shared: &Shared,
+    user: UserId,
+    newest_s: u64,
+) -> Result<(), Failure> {
+    shared
+        .identity
+        .revoke_all(&shared.grid, user, newest_s)
+        .await?;
+    accounts::sessions::end_all(shared, user).await?;
+    returning::end_links(shared, user).await
+}
+
 /// Ends the caller's session everywhere: the tokens of up to now count no more, the sockets close, and links in mails lead
 /// nowhere.
 async fn logout(State(shared): State<Arc<Shared>>, known: Known) -> Result<Response, Problem> {
     let caller = known.caller;
     shared.edge.logout(&caller)?;
-    let revoking = shared
-        .identity
-        .revoke(&shared.grid, caller.user, caller.issued_at_s);
-    revoking.await?;
-    returning::end_links(&shared, caller.user).await?;
+    shared.identity.check_session(&caller)?;
+    end_everywhere(&shared, caller.user, caller.issued_at_s).await?;
     if let Some(audit) = shared.identity.audit() {
         audit.logged_out(&caller);
     }

@@ -42,7 +42,10 @@ async fn ticket(
     let own = tickets.find(|own| own.ticket.ticket_id == ticket_id);
     let own = own.ok_or_else(|| Failure::not_found("you have no such ticket"))?;
     let event = KnownEvent::of(&shared.grid, EventId(own.event_id)).await?;
-    let holder = profile::of(&shared.grid, known.caller.user).await?.name;
+    let person = profile::of(&shared.grid, known.caller.user).await?;
+    let holder = person
+        .name_at(EventId(own.event_id), &own.ticket.seat)
+        .cloned();
     let mut ticket = printing::printed(holder, own, &event);
     if format.name() == GOOGLE.name() {
         shared.google.introduce(&shared.house, &mut ticket).await;

@@ -12,8 +12,9 @@ use axum::routing::post;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use grid::Read;
+use jiff::tz::TimeZone;
 use processing_unit::domains::{self, Command};
-use processing_unit::person::{self, Mail, MailKind, Mute, Subject};
+use processing_unit::person::{self, AccountPart, Mail, MailKind, Mute, Subject};
 use processing_unit::{Moment, Money, Named, UserId, box_office};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -21,10 +22,12 @@ use tickets::{CALENDAR, House, PAGE, PrintedTicket, TicketSigner};
 use uuid::Uuid;
 
 use super::printing::{self, KnownEvent};
+use crate::accounts::store;
 use crate::calls::{self, Operation};
 use crate::connection::http::{Problem, ok};
 use crate::convert;
 use crate::failure::Failure;
+use crate::gifts;
 use crate::people::{WayBack, profile, returning};
 use crate::seats;
 use crate::shared::Shared;
@@ -51,27 +54,15 @@ pub(crate) async fn facts(
     user: UserId,
     mail: &Mail,
 ) -> Result<(Value, Vec<Attached>), Failure> {
-    // A mail with a code has nothing else that opens anything: it goes where nobody may read who has bought here.
-    if matches!(mail.kind, MailKind::Code | MailKind::AccessCode) {
-        return Ok((json!({}), Vec::new()));
-    }
-    // Somebody without an account has no other way to their tickets than this mail.
-    let way_back = match shared.identity.is_guest(user) {
-        true => shared.identity.way_back(WayBack {
-            user: user.0,
-            links_ended: returning::links_ended(&shared.grid, user).await?,
-        }),
-        false => None,
+    let mut facts = match mail.kind {
+        MailKind::LoginCode => return Ok((login_link(shared, user.0).await?, Vec::new())),
+        // A mail with a code has nothing else that opens anything: it goes where nobody may read who has bought here.
+        kind if kind.has_code() => return Ok((json!({}), Vec::new())),
+        MailKind::GiftOffered => gift_link(shared, user, mail.about.unwrap_or_default()).await?,
+        _ => json!({"pages": own_pages(shared, user, mail).await?}),
     };
-    let page = |name: &str| match &way_back {
-        Some(way) => format!("/login#{name}={way}"),
-        None => format!("/{name}"),
-    };
-    let mut pages = json!({"orders": page("orders"), "person": page("person")});
-    if let Some(subject) = mail.kind.subject() {
-        pages["stop"] = stop_address(&shared.signer, user, subject).into();
-    }
-    let mut facts = json!({"pages": pages});
+    facts["title"] = mail.title.clone().into();
+    facts["change"] = mail.change.map(AccountPart::as_str).into();
     let seats = mail.seats.iter().map(|seat| seats::seat_name(seat));
     facts["seats"] = seats.collect::<Vec<_>>().into();
     facts["money"] = mail.money.map(money).into();
@@ -92,6 +83,63 @@ pub(crate) async fn facts(
     Ok((facts, files))
 }
 
+/// The link that does what the code of a handle does, if it has one.
+async fn login_link(shared: &Shared, handle: Uuid) -> Result<Value, Failure> {
+    let code = store::handle(&shared.grid, handle).await?.code;
+    let secret = code.map(|code| code.link).filter(|secret| !secret.is_nil());
+    let link = |secret: Uuid| format!("/login#link={}.{}", handle.simple(), secret.simple());
+    Ok(json!({"pages": {"login": secret.map(link)}}))
+}
+
+/// The way to a gift, and to nothing else of its sender's.
+async fn gift_link(shared: &Shared, from: UserId, gift_id: Uuid) -> Result<Value, Failure> {
+    let gift = gifts::one(&shared.grid, from, gift_id).await?;
+    let until = gift.map(|gift| zoned(gift.until, &shared.house.time_zone()));
+    let page = format!("/gift#{}", gifts::link(shared, from, gift_id));
+    Ok(json!({"pages": {"gift": page}, "until": until}))
+}
+
+/// The pages that a mail to somebody about their own things leads to.
+async fn own_pages(shared: &Shared, user: UserId, mail: &Mail) -> Result<Value, Failure> {
+    // Somebody without an account has no other way to their tickets than this mail.
+    let is_guest =
+        shared.identity.is_guest(user) && store::account(&shared.grid, user).await?.is_none();
+    let way_back = match is_guest {
+        true => shared.identity.way_back(WayBack {
+            user: user.0,
+            links_ended: returning::links_ended(&shared.grid, user).await?,
+        }),
+        false => None,
+    };
+    let page = |name: &str| match &way_back {
+        Some(way) => format!("/login#{name}={way}"),
+        None => format!("/{name}"),
+    };
+    let about = match (mail.kind, mail.about, mail.event_id) {
+        (MailKind::AccountChanged, ..) => "/account".to_owned(),
+        (MailKind::RequestAnswered, ..) => "/requests".to_owned(),
+        (MailKind::GiftAccepted | MailKind::GiftReturned, _, None) => "/wallets".to_owned(),
+        (MailKind::HoldEnding, _, Some(event_id)) => format!("/event/{event_id}"),
+        (_, Some(auction_id), None) => format!("/auction/{auction_id}"),
+        _ => page("orders"),
+    };
+    let subject = mail.kind.subject();
+    let stop = subject.map(|subject| stop_address(&shared.signer, user, subject));
+    Ok(json!({
+        "orders": page("orders"),
+        "person": page("person"),
+        "account": "/account",
+        "about": about,
+        "stop": stop,
+    }))
+}
+
+fn zoned(at: Moment, zone: &TimeZone) -> String {
+    let at_ms = i64::try_from(at.0.as_millis()).unwrap_or(i64::MAX);
+    let at = jiff::Timestamp::from_millisecond(at_ms).unwrap_or_default();
+    at.to_zoned(zone.clone()).to_string()
+}
+
 fn money(money: Money) -> String {
     let money = convert::money(money.minor, money.currency);
     format!("{} {}", money.amount, money.currency)
@@ -99,11 +147,7 @@ fn money(money: Money) -> String {
 
 fn event_facts(house: &House, event: &KnownEvent) -> Value {
     let zone = event.zone().unwrap_or_else(|| house.time_zone());
-    let at = |at: Moment| {
-        let at_ms = i64::try_from(at.0.as_millis()).unwrap_or(i64::MAX);
-        let at = jiff::Timestamp::from_millisecond(at_ms).unwrap_or_default();
-        at.to_zoned(zone.clone()).to_string()
-    };
+    let at = |at: Moment| zoned(at, &zone);
     let KnownEvent { view, rules } = event;
     let cancelled = rules.cancelled.as_ref();
     json!({
@@ -160,7 +204,7 @@ async fn tickets(
     let (box_office::Answer::TicketsOf(all), _) = asked.await? else {
         return Err(Failure::unexpected("tickets were asked for"));
     };
-    let holder = printing::name_for_mail(&profile::of(&shared.grid, buyer).await?);
+    let person = profile::of(&shared.grid, buyer).await?;
     let mut files = Vec::new();
     for own in all {
         if own.event_id != event_id || !seats.contains(&own.ticket.seat) {
@@ -168,7 +212,8 @@ async fn tickets(
         }
         let own = seats::own_ticket(own, &shared.signer);
         let name = file_name(&own.ticket.seat);
-        let ticket = printing::printed(holder.clone(), own, event);
+        let holder = printing::name_for_mail(&person, (event_id, &own.ticket.seat));
+        let ticket = printing::printed(holder, own, event);
         let written = printing::print(&shared.house, ticket, PAGE).await?;
         files.push((name, PAGE.media_type(), written));
     }
@@ -182,6 +227,8 @@ struct Stop {
     about: Subject,
     /// Only who got the mail knows it.
     sign: String,
+    /// `push` where it is pushes that stop.
+    by: Option<String>,
 }
 
 fn signed(user: Uuid, about: Subject) -> Vec<u8> {
@@ -211,8 +258,12 @@ async fn stop(
     }
     let user = UserId(stop.user);
     let by = calls::on_own_behalf(user);
-    let subject = stop.about;
-    let order = Command::Person(person::Command::Mute(Mute { user, subject }));
+    let (subject, is_of_push) = (stop.about, stop.by.as_deref() == Some("push"));
+    let order = Command::Person(person::Command::Mute(Mute {
+        user,
+        subject,
+        is_of_push,
+    }));
     let command = processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
     let key = shared.grid.command_key(user, None)?;
     Operation::create(&shared.grid, key, "stop_mail", stop.user, "")

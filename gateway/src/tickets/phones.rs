@@ -262,7 +262,10 @@ async fn show(
     let currency: Currency = event.view.currency;
     let price = convert::money(found.as_ref().map_or(0, |found| found.price), currency);
     let holder = match &found {
-        Some(found) => profile::of(&shared.grid, found.holder).await?.name,
+        Some(found) => {
+            let person = profile::of(&shared.grid, found.holder).await?;
+            person.name_at(event_id, &pass.seat_label).cloned()
+        }
         None => None,
     };
     let ticket = PrintedTicket {

@@ -106,8 +106,11 @@ pub(crate) async fn print(
 }
 
 /// What stands on the tickets of somebody: where nobody has confirmed their address, only what can be nothing but a name.
-pub(crate) fn name_for_mail(person: &person::Person) -> Option<String> {
-    let name = person.name.as_ref();
+pub(crate) fn name_for_mail(
+    person: &person::Person,
+    (event_id, seat): (EventId, &str),
+) -> Option<String> {
+    let name = person.name_at(event_id, seat);
     name.filter(|name| person.mail.is_some() || is_plain_name(name))
         .cloned()
 }

@@ -1,6 +1,7 @@
 //! The gateway against a real grid of one node, over real sockets.
 
 mod abuse;
+mod accounts;
 mod bad_input;
 mod bidding;
 mod closing;

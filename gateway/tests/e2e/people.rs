@@ -22,7 +22,11 @@ pub(crate) async fn mail_code(grid: &Grid, user: Uuid) -> String {
 async fn code_in(grid: &Grid, user: Uuid, kind: MailKind) -> String {
     let client = grid.node.as_ref().expect("it runs").client();
     let user = UserId(user);
-    let question = Question::Person(person::Question::Addressee { user, kind });
+    let question = Question::Person(person::Question::Addressee {
+        user,
+        kind,
+        about: None,
+    });
     let partition = client.layout().partition_of(user.0);
     let deadline = Instant::now() + Duration::from_secs(10);
     let query = Query::Domain(Named(question));
@@ -43,13 +47,7 @@ pub(crate) async fn link_to_stop(grid: &Grid, user: Uuid) -> String {
 /// A page's address as a mail to somebody names it.
 pub(crate) async fn link_in_mail(grid: &Grid, user: Uuid, page: &str) -> String {
     let gateway = grid.gateway.as_ref().expect("it runs");
-    let mail = Mail {
-        kind: MailKind::TicketsReady,
-        event_id: None,
-        order_id: None,
-        seats: Vec::new(),
-        money: None,
-    };
+    let mail = Mail::of(MailKind::TicketsReady);
     let told = gateway.facts_of_mails()(UserId(user), mail).await;
     text(&told.expect("known").0["pages"][page])
 }

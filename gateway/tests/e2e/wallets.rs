@@ -48,7 +48,7 @@ pub(crate) fn euros(amount: &str) -> Value {
 }
 
 /// What somebody has, once that is so.
-async fn wallets_when(grid: &Grid, user: Uuid, is_so: impl Fn(&Value) -> bool) -> Value {
+pub(crate) async fn wallets_when(grid: &Grid, user: Uuid, is_so: impl Fn(&Value) -> bool) -> Value {
     patiently("a change of the wallets", async {
         loop {
             let asked = grid.call(Method::GET, "/v1/wallets", Some(user), &[], None);
@@ -78,6 +78,13 @@ pub(crate) async fn pay(grid: &Grid, user: Uuid) {
     choose(grid, &wallets["payments"][0], "pay").await;
     let is_there = |wallets: &Value| wallets["payments"] == json!([]);
     wallets_when(grid, user, is_there).await;
+}
+
+/// Pays euros into somebody's wallet.
+pub(crate) async fn pay_in(grid: &Grid, user: Uuid, amount: &str) {
+    let top_up = json!({"money": euros(amount)});
+    grid.post("/v1/wallets/top-up", user, top_up).await;
+    pay(grid, user).await;
 }
 
 #[tokio::test]

@@ -35,6 +35,7 @@ pub use apple::{ApplePush, PassService, Serial};
 pub use code::{NotRead, TicketSigner, VerifiedTicket, read_scanned, verify_ticket_code};
 pub use google::GoogleClass;
 use google::GoogleIssuer;
+pub use picture::picture as scan_code;
 use text::Typesetter;
 
 /// An event, as it stands on tickets.

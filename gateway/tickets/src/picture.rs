@@ -28,7 +28,7 @@ impl TicketFormat for Picture {
 ///
 /// # Errors
 /// For a text that is too long for a QR code, far beyond any ticket's.
-fn picture(code: &str) -> Result<String, QrError> {
+pub fn picture(code: &str) -> Result<String, QrError> {
     // Screens are scratched and dim, and paper is folded: a sixth of it may be unreadable.
     let matrix = QrCode::with_error_correction_level(code, EcLevel::M)?;
     let mut renderer = matrix.render::<svg::Color<'_>>();

@@ -56,10 +56,12 @@ fn crates_depend_only_downwards() {
                 "grid-config",
                 "processing-unit",
                 "tickets",
+                "credentials",
             ][..],
         ),
         // Tickets are made of what they are told: it knows neither the grid nor its rules.
         ("gateway/tickets", &["grid-config"][..]),
+        ("gateway/credentials", &[][..]),
         (
             "gateway/errands",
             &[
@@ -68,6 +70,7 @@ fn crates_depend_only_downwards() {
                 "grid-config",
                 "processing-unit",
                 "tickets",
+                "credentials",
             ][..],
         ),
         // Others build it into their programs.
@@ -101,6 +104,7 @@ fn crates_depend_only_downwards() {
         "gateway",
         "errands",
         "tickets",
+        "credentials",
         "spacegrid-client",
         "grid-console",
         "grid-cli",

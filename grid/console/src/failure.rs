@@ -79,6 +79,12 @@ pub struct Told {
 pub const NODE_REMOVED: u8 = 8;
 
 impl Failure {
+    /// Whether an error is a gateway's word that there is no such thing.
+    #[must_use]
+    pub fn is_not_found(error: &anyhow::Error) -> bool {
+        matches!(error.downcast_ref(), Some(Self::Refused { code, .. }) if code == "not_found")
+    }
+
     /// How a command ends that has printed its verdict.
     ///
     /// # Errors

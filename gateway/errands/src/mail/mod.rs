@@ -9,6 +9,7 @@
 //! text stands in subjects, names and pages as text; names and addresses are in no log; an address that nobody has
 //! confirmed gets no word of whoever typed it.
 
+mod push;
 mod refusals;
 mod texts;
 
@@ -23,13 +24,15 @@ use lettre::transport::smtp::PoolConfig;
 use lettre::transport::smtp::authentication::Credentials;
 use lettre::{Address, AsyncSmtpTransport, AsyncTransport, Message, Tokio1Executor};
 use processing_unit::UserId;
-use processing_unit::person::{Addressee, Mail, MailOutcome};
+use processing_unit::person::{Addressee, Mail, MailKind, MailOutcome, Subscription};
 use serde_json::Value;
 use uuid::Uuid;
 
 use crate::providers::Attempt;
 use crate::sandbox::paragraphs;
 use crate::troubles::{self, MAIL, Troubles, Watched, Went};
+use push::Pushed;
+pub use push::Pushes;
 use refusals::{Meaning, is_of_server, reason};
 pub use texts::{BUILT_IN, TextError};
 use texts::{Texts, Written};
@@ -83,6 +86,8 @@ pub struct Mailer {
     troubles: Arc<Troubles>,
     /// How long it waits for a mail to be taken.
     patience: Duration,
+    /// Without them browsers are told nothing.
+    pushes: Option<Arc<Pushes>>,
 }
 
 impl std::fmt::Debug for Mailer {
@@ -123,7 +128,50 @@ impl Mailer {
             facts,
             troubles: Arc::default(),
             patience: MAIL_TIMEOUT,
+            pushes: None,
         })
+    }
+
+    /// One that also pushes to browsers.
+    #[must_use]
+    pub fn with_pushes(self, pushes: Pushes) -> Self {
+        let pushes = Some(Arc::new(pushes));
+        Self { pushes, ..self }
+    }
+
+    /// Pushes the subject and the first paragraph of a mail to a browser, in a language.
+    pub(crate) async fn push(
+        &self,
+        (user, key): (UserId, Uuid),
+        (to, language): (Subscription, Option<String>),
+        mail: &Mail,
+    ) -> Attempt<MailOutcome> {
+        let Some(pushes) = &self.pushes else {
+            return Attempt::Done(MailOutcome::Nowhere);
+        };
+        let written = (self.facts)(user, mail.clone())
+            .await
+            .and_then(|(facts, _)| {
+                let Written { subject, lead, .. } =
+                    self.texts.write(language.as_deref(), mail.kind, &facts)?;
+                let page = |name: &str| facts["pages"][name].as_str();
+                Ok(Pushed {
+                    title: subject,
+                    body: lead,
+                    url: page("about").unwrap_or("/").to_owned(),
+                    tag: key.simple().to_string(),
+                    stop: page("stop").map(|stop| format!("{stop}&by=push")),
+                })
+            });
+        let contact = format!("mailto:{}", self.from.email);
+        match written {
+            Ok(pushed) => {
+                pushes
+                    .send((&to, &contact), &pushed, mail.kind.is_passing())
+                    .await
+            }
+            Err(why) => Attempt::Failed(why),
+        }
     }
 
     /// Writes a mail and hands it over. `key` is the same for each try.
@@ -212,7 +260,11 @@ impl Mailer {
         let is_page = |(_, media_type, _): &Attached| *media_type == "application/pdf";
         facts["has_files"] = files.iter().any(is_page).into();
         let language = addressee.language.as_deref();
-        let Written { subject, text } = self.texts.write(language, mail.kind, &facts)?;
+        let Written {
+            subject,
+            text,
+            lead,
+        } = self.texts.write(language, mail.kind, &facts)?;
         let to = Mailbox::new(name, address);
         let domain = self.from.email.domain();
         let mut message = Message::builder()
@@ -229,6 +281,10 @@ impl Mailer {
                     "List-Unsubscribe-Post",
                     "List-Unsubscribe=One-Click",
                 )?);
+        }
+        if mail.kind == MailKind::PhoneCode {
+            let message = message.singlepart(SinglePart::plain(lead));
+            return message.map(Some).map_err(|error| error.to_string());
         }
         let both = MultiPart::alternative()
             .singlepart(SinglePart::plain(text.clone()))
@@ -338,13 +394,7 @@ mod tests {
     }
 
     fn tickets_ready() -> Mail {
-        Mail {
-            kind: processing_unit::person::MailKind::TicketsReady,
-            event_id: None,
-            order_id: None,
-            seats: Vec::new(),
-            money: None,
-        }
+        Mail::of(MailKind::TicketsReady)
     }
 
     const WHO: (UserId, Uuid) = (UserId(Uuid::nil()), Uuid::nil());

@@ -22,17 +22,9 @@ pub const BUILT_IN: [(&str, &str); 5] = [
     ("ru", include_str!("texts/ru.toml")),
 ];
 
-/// What a house's own texts may lack, since they may have been written before there were such mails. The built-in ones
+/// What a house's own texts must have. They may have been written before there were later kinds, for which the built-in ones
 /// stand in, of the same language or else of the default one.
-const MAY_LACK: [MailKind; 7] = [
-    MailKind::PaymentPromised,
-    MailKind::MoneyArrived,
-    MailKind::MoneyCameBack,
-    MailKind::MoneyInWallet,
-    MailKind::PaymentDisputed,
-    MailKind::DisputeOver,
-    MailKind::AccessCode,
-];
+const LAST_REQUIRED: MailKind = MailKind::EventCancelled;
 
 /// Why the texts cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -67,10 +59,25 @@ struct Text {
 #[derive(Clone, Debug, Deserialize)]
 struct Language {
     date: String,
+    /// What stands before the cents of an amount, and between its thousands. Texts that do not say have `1200.00`.
+    decimal: Option<String>,
+    #[serde(default)]
+    thousands: String,
     greeting: String,
     closing: String,
     #[serde(flatten)]
     mails: BTreeMap<MailKind, Text>,
+}
+
+impl Language {
+    /// An amount such as `1200.00 EUR` as this language writes it.
+    fn write_money(&self, money: &str) -> String {
+        let (whole, rest) = money.split_at(money.find(['.', ' ']).unwrap_or(money.len()));
+        let digits: Vec<char> = whole.chars().collect();
+        let groups: Vec<String> = digits.rchunks(3).rev().map(String::from_iter).collect();
+        let rest = rest.replacen('.', self.decimal.as_deref().unwrap_or("."), 1);
+        groups.join(&self.thousands) + &rest
+    }
 }
 
 /// A mail as it is read.
@@ -78,6 +85,8 @@ struct Language {
 pub(super) struct Written {
     pub(super) subject: String,
     pub(super) text: String,
+    /// Its first paragraph after the greeting, for phones.
+    pub(super) lead: String,
 }
 
 /// All languages that the house writes in.
@@ -151,6 +160,9 @@ impl Texts {
         let text = language.mails.get(&kind).ok_or("there is no such text")?;
         let mut facts = facts.clone();
         write_dates(&mut facts, &language.date);
+        if let Some(money) = facts["money"].as_str() {
+            facts["money"] = language.write_money(money).into();
+        }
         let engine = engine();
         let write = |template: &str| {
             let written = engine.render_str(template, Serde(&facts));
@@ -161,6 +173,12 @@ impl Texts {
             .into_iter()
             .map(|part| write(part))
             .collect::<Result<_, _>>()?;
+        let lead = parts[1]
+            .trim()
+            .split("\n\n")
+            .next()
+            .unwrap_or_default()
+            .to_owned();
         let parts = parts.iter().map(|part| part.trim());
         let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
         let subject = write(&text.subject)?;
@@ -168,6 +186,7 @@ impl Texts {
             // A line's end in an event's name would be another header.
             subject: subject.split_whitespace().collect::<Vec<_>>().join(" "),
             text: parts.join("\n\n"),
+            lead,
         })
     }
 }
@@ -188,7 +207,7 @@ fn language(path: &Path, text: &str) -> Result<Language, TextError> {
     let language: Language = toml::from_str(text).map_err(|error| wrong(error.to_string()))?;
     if let Some(missing) = MailKind::ALL
         .iter()
-        .find(|kind| !language.mails.contains_key(kind) && !MAY_LACK.contains(kind))
+        .find(|kind| !language.mails.contains_key(kind) && **kind <= LAST_REQUIRED)
     {
         let name = serde_json::to_value(missing).unwrap_or_default();
         let name = name.as_str().unwrap_or_default();
@@ -224,10 +243,10 @@ fn write_date(at: &Zoned, format: &str) -> Option<String> {
     Some(format!("{text} {utc}{zone}"))
 }
 
-/// Writes the moments of an event as the language does.
+/// Writes the moments of an event or a gift as the language does.
 fn write_dates(facts: &mut Value, format: &str) {
-    for field in ["starts_at", "return_until"] {
-        if let Some(value) = facts.pointer_mut(&format!("/event/{field}")) {
+    for field in ["/event/starts_at", "/event/return_until", "/until"] {
+        if let Some(value) = facts.pointer_mut(field) {
             let at = value.as_str().and_then(|text| text.parse::<Zoned>().ok());
             let text = at.and_then(|at| write_date(&at, format));
             *value = text.map_or(Value::Null, Value::String);
@@ -256,7 +275,11 @@ mod tests {
             "seats": ["Floor B, row 1, seat 2", "Floor B, row 1, seat 3"],
             "money": "378.00 EUR",
             "has_files": true,
-            "pages": {"orders": "https://tickets.example/orders", "stop": "https://tickets.example/stop"},
+            "title": "A piano",
+            "change": "mail",
+            "until": "2026-12-31T21:15:00+01:00[Europe/Berlin]",
+            "pages": {"about": "/about", "account": "/account", "gift": "/gift#1", "login": "/login#1",
+                      "orders": "https://tickets.example/orders", "stop": "https://tickets.example/stop"},
         })
     }
 
@@ -265,10 +288,10 @@ mod tests {
         let texts = Texts::read(None).expect("built in");
         for (language, _) in BUILT_IN {
             for kind in MailKind::ALL {
-                let Written { subject, text } = texts
+                let Written { subject, text, .. } = texts
                     .write(Some(language), kind, &facts())
                     .expect("written");
-                let whole = format!("{subject}\n{text}");
+                let whole = format!("{subject}\n{text}").replace("378,00", "378.00");
                 assert!(!whole.contains("{{") && !whole.contains("{%"), "{whole}");
                 assert!(!subject.contains(['\r', '\n']), "{subject}");
                 let wanted: &[&str] = match kind {
@@ -287,6 +310,15 @@ mod tests {
                     MailKind::MoneyCameBack | MailKind::PaymentDisputed | MailKind::DisputeOver => {
                         &["378.00 EUR", "/orders"]
                     }
+                    MailKind::LoginCode => &["012345", "/login#1"],
+                    MailKind::PhoneCode => &["012345"],
+                    MailKind::AccountChanged => &["/account"],
+                    MailKind::GiftOffered => &["seat 2", "21:15", "/gift#1"],
+                    MailKind::GiftAccepted | MailKind::GiftReturned => &["seat 2", "/about"],
+                    MailKind::Outbid | MailKind::Won | MailKind::Lost | MailKind::LotSoon => {
+                        &["A piano", "378.00 EUR", "/about"]
+                    }
+                    MailKind::HoldEnding | MailKind::RequestAnswered => &["/about"],
                 };
                 for part in wanted {
                     assert!(
@@ -299,6 +331,19 @@ mod tests {
                     "{text}"
                 );
             }
+        }
+    }
+
+    #[test]
+    fn amounts_are_written_as_the_language_does() {
+        let texts = Texts::read(None).expect("built in");
+        for (language, money, written) in [
+            ("en", "1234567.50 EUR", "1,234,567.50 EUR"),
+            ("de", "1200.00 EUR", "1.200,00 EUR"),
+            ("ru", "35200 JPY", "35\u{a0}200 JPY"),
+            ("fr", "0.500 KWD", "0,500 KWD"),
+        ] {
+            assert_eq!(texts.languages[language].write_money(money), written);
         }
     }
 

@@ -15,7 +15,7 @@ use super::extract::{Body, fresh, idempotency_key, identified};
 use super::problem::Problem;
 use crate::calls::{Asker, CALLS, Call, Parts, Price, Sent};
 use crate::failure::Failure;
-use crate::people::Caller;
+use crate::people::{Caller, PeerAddress};
 use crate::protocol::shape::BODY_BYTES_MAX;
 use crate::protocol::text::Text;
 use crate::shared::Shared;
@@ -64,7 +64,13 @@ pub(super) fn body_bytes_max(call: Option<&Call>) -> usize {
 
 async fn serve(shared: Arc<Shared>, call: &Call, request: Request) -> Result<Response, Problem> {
     let (mut parts, body) = request.into_parts();
-    let nobody = || Caller::guest(Uuid::nil(), std::net::Ipv4Addr::UNSPECIFIED.into());
+    let nobody = || {
+        let peer = parts.extensions.get::<PeerAddress>().copied();
+        Caller::guest(
+            Uuid::nil(),
+            shared.identity.address_of(peer, &parts.headers),
+        )
+    };
     let caller = identified(&parts).unwrap_or_else(nobody);
     let key = call.is_command().then(|| idempotency_key(&parts.headers));
     let key = key.transpose()?.flatten();

@@ -95,7 +95,7 @@ impl TokenError {
         Failure::new(ErrorCode::Unauthenticated, text).with(Detail::Reason { reason })
     }
 
-    fn of(kind: &ErrorKind) -> Self {
+    pub(crate) fn of(kind: &ErrorKind) -> Self {
         match kind {
             ErrorKind::ExpiredSignature => Self::Expired,
             ErrorKind::ImmatureSignature => Self::NotYetValid,

@@ -3,32 +3,35 @@
 use std::path::Path;
 
 /// Where tests are, from the gateway's folder.
-const FOLDERS: [&str; 8] = [
+const FOLDERS: [&str; 9] = [
     "tests/e2e",
     "src",
     "errands/src",
     "../grid/src",
     "../grid/cli/src",
+    "../grid/cli/tests/e2e",
     "../grid/console/src",
     "../data-pump/src",
     "../processing-unit/tests/declared",
 ];
-/// Rows of the table.
+/// Rows of the list of abuse. Those of logins and sessions have the numbers of ASVS.
 const ITEMS: usize = 42;
 
 #[test]
 fn every_row_of_the_table_names_tests_that_exist() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let document = std::fs::read_to_string(root.join("../docs/security.md")).expect("the document");
+    let is_numbered =
+        |cells: &Vec<&str>| cells[0].starts_with(|first: char| first.is_ascii_digit());
     let rows: Vec<Vec<&str>> = document
         .lines()
         .map(|line| line.trim_matches('|').split('|').map(str::trim).collect())
-        .filter(|cells: &Vec<&str>| cells.len() == 5 && cells[0].parse::<usize>().is_ok())
+        .filter(|cells: &Vec<&str>| matches!(cells.len(), 3 | 5) && is_numbered(cells))
         .collect();
     let numbers: Vec<usize> = rows.iter().filter_map(|row| row[0].parse().ok()).collect();
     assert_eq!(numbers, (1..=ITEMS).collect::<Vec<_>>());
     for row in rows {
-        let tests: Vec<&str> = row[4].split('`').skip(1).step_by(2).collect();
+        let tests: Vec<&str> = row[row.len() - 1].split('`').skip(1).step_by(2).collect();
         assert!(!tests.is_empty(), "{row:?} names no test");
         for test in tests {
             let (module, name) = test.rsplit_once("::").expect("module::name");

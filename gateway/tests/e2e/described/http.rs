@@ -11,10 +11,11 @@ use uuid::Uuid;
 
 use super::desk;
 use super::document::Document;
+use crate::accounts::post::{Post, code_in};
 use crate::harness::{ADMIN_TOKEN, Grid, auction_body, event_body, patiently, person, text};
 use crate::orders::{hold, order_at};
 use crate::people::{link_to_stop, mail_code};
-use crate::wallets::{choose, euros, pay, provider};
+use crate::wallets::{choose, euros, pay, pay_in, provider};
 
 /// Operations that a grid of one node without a database, or one that takes callers at their word, can only refuse.
 const REFUSED_HERE: [&str; 25] = [
@@ -88,6 +89,8 @@ struct Walk<'a> {
     grid: &'a Grid,
     document: Document,
     done: BTreeSet<String>,
+    /// Of the account that asks, while one does.
+    token: Option<String>,
 }
 
 impl Walk<'_> {
@@ -121,6 +124,9 @@ impl Walk<'_> {
         }
         if address.starts_with("/admin/") {
             request = request.bearer_auth(ADMIN_TOKEN);
+        }
+        if let Some(token) = &self.token {
+            request = request.bearer_auth(token);
         }
         if let Some(body) = asked.body {
             request = request.json(&body);
@@ -487,23 +493,76 @@ impl Walk<'_> {
         let filed = with(desk::CLIENT, desk::filed());
         let filed = self.post("/v1/requests/file", &[], filed).await;
         for (who, name, data) in desk::calls(&filed["request_id"]) {
-            let call = CALLS.iter().find(|call| call.name == name);
-            let call = call.expect("in the table");
-            if call.is_command() {
-                self.post(call.path, &[], with(who, data)).await;
-                continue;
-            }
-            let fields = data.as_object().into_iter().flatten();
-            let fields = fields.map(|(name, value)| format!("{name}={}", text(value)));
-            let query = format!("?{}", fields.collect::<Vec<_>>().join("&"));
-            let asked = Asked {
-                query: &query,
-                ..by(who)
-            };
-            self.ask(Method::GET, call.path, &[], asked, 200).await;
+            self.call(by(who), name, data).await;
         }
         let stranger = by(desk::CLIENT);
         self.ask(Method::GET, "/v1/desk", &[], stranger, 403).await;
+    }
+
+    /// A call of the table by its name, which must be done.
+    async fn call(&mut self, by: Asked<'_>, name: &str, data: Value) -> Value {
+        let call = CALLS.iter().find(|call| call.name == name);
+        let call = call.expect("in the table");
+        if call.is_command() {
+            let body = Some(data);
+            return self.post(call.path, &[], Asked { body, ..by }).await;
+        }
+        let fields = data.as_object().into_iter().flatten();
+        let fields = fields.map(|(name, value)| format!("{name}={}", text(value)));
+        let query = &format!("?{}", fields.collect::<Vec<_>>().join("&"));
+        self.ask(Method::GET, call.path, &[], Asked { query, ..by }, 200)
+            .await
+    }
+
+    async fn accounts(&mut self) {
+        let post = Post::start(self.grid, &[]).await;
+        let (giver, who) = (40, "walker@example.com");
+        pay_in(self.grid, person(giver), "9.00").await;
+        let offer = json!({"money": euros("1.00")});
+        let kept = self.call(by(giver), "offer_gift", offer.clone()).await;
+        let given = self.call(by(giver), "offer_gift", offer).await;
+        self.call(
+            by(giver),
+            "withdraw_gift",
+            json!({"gift_id": kept["gift_id"]}),
+        )
+        .await;
+        self.call(by(giver), "gifts", Value::Null).await;
+        self.call(nobody(), "ask_code", json!({ "who": who })).await;
+        let shown = json!({"who": who, "code": code_in(&post.mail(who, "").await)});
+        let login = self.call(nobody(), "log_in", shown).await;
+        let auction_id = self.grid.open_auction(person(giver)).await;
+        let roles = json!({"who": who, "roles": ["manager"]});
+        self.call(
+            Asked {
+                roles: "manager",
+                ..by(giver)
+            },
+            "set_roles",
+            roles,
+        )
+        .await;
+        post.token_ends(&text(&login["access_token"])).await;
+        let renew = json!({"refresh_token": login["refresh_token"]});
+        let login = self.call(nobody(), "renew_login", renew).await;
+        self.token = Some(text(&login["access_token"]));
+        for (name, data) in [
+            ("passkey_challenge", json!({})),
+            ("change_account", json!({"login": "walker"})),
+            ("account", json!({})),
+            ("staff", Value::Null),
+            ("whom", json!({ "mail": who })),
+            ("gift", json!({"link": given["link"], "page": "here"})),
+            ("take_gift", json!({"link": given["link"]})),
+            ("follow", json!({ "auction_id": auction_id })),
+            ("news", Value::Null),
+            ("read_news", json!({"up_to": 1})),
+            ("set_push", json!({"endpoint": "none", "stop": true})),
+            ("end_session", json!({"others": true})),
+        ] {
+            self.call(nobody(), name, data).await;
+        }
+        self.token = None;
     }
 
     async fn probes_and_pages(&mut self) {
@@ -625,6 +684,7 @@ async fn every_described_address_answers_as_described() {
         grid: &grid,
         document,
         done: BTreeSet::new(),
+        token: None,
     };
     let auction = walk.auctions().await;
     let event = walk.seats().await;
@@ -632,6 +692,7 @@ async fn every_described_address_answers_as_described() {
     walk.wallets().await;
     walk.tickets().await;
     walk.desk().await;
+    walk.accounts().await;
     walk.probes_and_pages().await;
     walk.operators(&auction, &event).await;
     let described = walk.document.map("/paths").values();

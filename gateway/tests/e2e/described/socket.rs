@@ -8,6 +8,7 @@ use uuid::Uuid;
 
 use super::desk;
 use super::document::Document;
+use crate::accounts::post::{Post, code_in, number};
 use crate::harness::{Client, Grid, auction_body, event_body, person, text};
 use crate::orders::{hold, order_at};
 use crate::wallets::{choose, euros, pay, provider};
@@ -106,6 +107,48 @@ impl Talk {
         let unsubscribe = json!({"type": "unsubscribe", "auction_id": id});
         self.say(&mut client, unsubscribe).await;
         self.say(&mut client, json!({"type": "ping"})).await;
+    }
+
+    async fn accounts(&mut self, grid: &Grid) {
+        let post = Post::start(grid, &[]).await;
+        let call = |name: &str, data: Value| json!({"type": name, "data": data});
+        let (mut client, who) = (grid.connect(person(40)).await, "talker@example.com");
+        self.say(&mut client, call("ask_code", json!({ "who": who })))
+            .await;
+        let shown = json!({"who": who, "code": code_in(&post.mail(who, "").await)});
+        let login = self.say(&mut client, call("log_in", shown)).await["data"].clone();
+        let mut client = grid.connect(number(&login)).await;
+        self.say(&mut client, json!({"type": "subscribe", "topic": "own"}))
+            .await;
+        for name in ["Ann", "Anna"] {
+            grid.post("/v1/person/set", number(&login), json!({ "name": name }))
+                .await;
+        }
+        self.told(&mut client, "news_came").await;
+        for name in ["staff", "gifts", "news"] {
+            self.say(&mut client, json!({ "type": name })).await;
+        }
+        for (name, data) in [
+            ("passkey_challenge", json!({})),
+            (
+                "renew_login",
+                json!({"refresh_token": login["refresh_token"]}),
+            ),
+            ("account", json!({})),
+            ("change_account", json!({"login": "talker"})),
+            ("end_session", json!({"others": true})),
+            ("set_roles", json!({"who": who, "roles": []})),
+            ("whom", json!({ "mail": who })),
+            ("offer_gift", json!({"money": euros("1.00")})),
+            ("withdraw_gift", json!({"gift_id": Uuid::nil()})),
+            ("gift", json!({"link": "none"})),
+            ("take_gift", json!({"link": "none"})),
+            ("follow", json!({"auction_id": Uuid::nil()})),
+            ("read_news", json!({"up_to": 1})),
+            ("set_push", json!({"endpoint": "none", "stop": true})),
+        ] {
+            self.say(&mut client, call(name, data)).await;
+        }
     }
 
     async fn seats(&mut self, grid: &Grid) {
@@ -465,7 +508,11 @@ impl Talk {
         self.say(&mut host, call("settle_refund", &unknown)).await;
         let moved = json!({"event_id": event, "starts_at": "2099-06-02T19:00:00Z"});
         self.say(&mut host, call("move_event", &moved)).await;
-        self.say(&mut host, call("cancel_event", &id)).await;
+        let watch = json!({"type": "subscribe", "topic": "sale_rules", "topic_id": event});
+        self.say(&mut client, watch).await;
+        let cancelled = self.say(&mut host, call("cancel_event", &id)).await;
+        let told = self.told(&mut client, "sale_rules_set").await;
+        assert_eq!(told["data"]["rules"], cancelled["data"]);
     }
 }
 
@@ -489,6 +536,7 @@ async fn every_described_message_is_as_described() {
     talk.by_data(&grid).await;
     talk.at_length(&grid).await;
     talk.wallets(&grid).await;
+    talk.accounts(&grid).await;
     let mut client = grid.connect(person(1)).await;
     client.assert_alive().await;
     for what in ["events", "auctions", "tickets", "orders", "bids"] {

@@ -243,6 +243,7 @@ fn node_args(
     NodeArgs {
         payments: sandbox.as_ref().map(|sandbox| sandbox.payments.clone()),
         mail: sandbox.map(|sandbox| sandbox.mail),
+        demo_pages: None,
         threads: None,
         new_keys: false,
         grid_id: file.grid_id,

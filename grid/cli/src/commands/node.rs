@@ -123,6 +123,9 @@ pub(crate) struct NodeArgs {
     /// The mail server, instead of the configured one
     #[arg(long, value_name = "URL")]
     pub(super) mail: Option<String>,
+    /// Of a demonstration: the gateway that its links lead to, unless the settings name one. Codes for phones go to its mailbox
+    #[arg(long, value_name = "URL", hide = true)]
+    pub(super) demo_pages: Option<String>,
     /// Threads for clients and replication, instead of one a core; the pump has its own
     #[arg(long, value_name = "N")]
     pub(crate) threads: Option<NonZeroUsize>,
@@ -341,6 +344,13 @@ fn settings(args: &NodeArgs) -> Result<Settings, Failure> {
     }
     if let Some(url) = &args.mail {
         settings.mail.server_url = Some(url.clone());
+    }
+    if let Some(url) = &args.demo_pages {
+        // A browser is known to one port only.
+        let url = settings.gateway.public_url.as_ref().unwrap_or(url);
+        settings.mail.pages_url.get_or_insert_with(|| url.clone());
+        let phones = &mut settings.gateway.identity.phone_mail;
+        phones.get_or_insert_with(|| "{phone}@phone.invalid".to_owned());
     }
     secure(args, &mut settings);
     Ok(settings)

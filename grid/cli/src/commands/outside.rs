@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use errands::signals::{Secrets, Signals};
-use errands::{Mailer, Outside, OutsideServices, Phones, Progress, Providers, SavedPasses};
+use errands::{Mailer, Outside, OutsideServices, Phones, Progress, Providers, Pushes, SavedPasses};
 use gateway::{ErrandCourse, Gateway, IntroducesEvents, KnowsErrands};
 use grid::GridClient;
 use grid_config::Settings;
@@ -39,6 +39,9 @@ impl RunningErrands {
         let facts = Arc::new(gateway.facts_of_mails());
         let mailer = Mailer::new(&settings.mail, &own_pages, facts)
             .map_err(|error| Failure::Usage(format!("mails cannot be sent: {error}")))?;
+        let services = settings.gateway.identity.push_services.clone();
+        let pushes = Pushes::new(gateway::push_key(ticket_key), services);
+        let mailer = mailer.with_pushes(pushes.context("news cannot be pushed")?);
         let signals = Signals::new(&settings.signals, Secrets::new(ticket_key))
             .context("signals cannot be sent")?;
         let outside = Outside {

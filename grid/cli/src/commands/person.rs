@@ -14,7 +14,7 @@ use crate::failure::Failure;
 /// `grid person …`
 #[derive(Debug, Subcommand)]
 pub(crate) enum PersonCommand {
-    /// Write all that there is about somebody as JSON: what they said, and their rows in the database
+    /// Write all that there is about somebody as JSON: what they said, their account, and their rows in the database
     Export {
         /// Who
         user: Uuid,
@@ -58,7 +58,7 @@ pub(crate) async fn run(context: &Context, command: PersonCommand) -> anyhow::Re
             let _: Value = api.post("/v1/person/forget", &wanted, None).await?;
             let done = json!({"forgotten": user});
             context.output.result(&done, || {
-                format!("{user} is a number now; the last copy goes within the time that docs/people.md says")
+                format!("{user} is a number now; the last copy goes within the time that docs/people.md says.\nOrders, payments and bids stay under that number: they are the books, which tax law has the house keep")
             })
         }
     }
@@ -72,6 +72,11 @@ async fn export(
     let api = context.api()?;
     let person: Value = api.get(&format!("/v1/person?user={user}")).await?;
     let mut all = json!({"user": user, "person": person});
+    match api.get::<Value>(&format!("/v1/account?user={user}")).await {
+        Ok(account) => all["account"] = account,
+        Err(error) if Failure::is_not_found(&error) => {}
+        Err(error) => return Err(error),
+    }
     if let Some(url) = context.database_url(database_url)? {
         let rows = reports::of_person(&url, user).await;
         let rows = rows.map_err(|error| {

@@ -1,5 +1,5 @@
-//! Somebody is forgotten: once the time has passed, on a clock that the test sets, nothing of their name and mail address
-//! is left in any file of the nodes nor in any table, and everything that proves the sales still holds.
+//! Somebody is forgotten: once the time has passed, on a clock that the test sets, nothing of their name, addresses, login
+//! and password is left in any file of the nodes nor in any table, and everything that proves the sales still holds.
 
 use std::path::Path;
 use std::process::Command;
@@ -8,12 +8,21 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection, PgConnection, Row};
 
+use crate::accounts::{Mails, send};
 use crate::clocks::{DAY_S, FaultyClocks};
 use crate::nodes::NODES;
 use crate::restores::{buy, restore, server, verify};
 use crate::support::{Grid, person, sample, text, wait_for};
 
-const TRACES: [&str; 2] = ["Annabella Quandt", "quandt@forgotten.example"];
+/// Her name, address and login, the end of her browser's address, what she calls it, and how the hash of any password begins.
+const TRACES: [&str; 6] = [
+    "Annabella Quandt",
+    "quandt@forgotten.example",
+    "quandt.a",
+    "/quandts-browser",
+    "Quandt's phone",
+    "$argon2id$",
+];
 /// How long a day lasts here.
 const DAY: Duration = Duration::from_secs(4);
 /// By when nothing may be left in the nodes' files, ...
@@ -46,8 +55,9 @@ async fn tables_with_traces(database: &mut PgConnection, forgotten: &[(i32, i64)
         .await;
     let mut found = Vec::new();
     for table in tables.expect("tables") {
-        let rows =
-            format!("SELECT count(*) FROM {table} AS part WHERE part::text ~* 'quandt|annabella'");
+        let rows = format!(
+            "SELECT count(*) FROM {table} AS part WHERE part::text ~* 'quandt|annabella|argon2id'"
+        );
         let rows: i64 = sqlx::query_scalar(AssertSqlSafe(rows))
             .fetch_one(&mut *database)
             .await
@@ -88,6 +98,27 @@ async fn archived(database: &mut PgConnection) -> Vec<(i32, i64)> {
     rows.iter().map(|row| (row.get(0), row.get(1))).collect()
 }
 
+/// Has somebody leave all the traces.
+async fn register(grid: &Grid, mails: &Mails, user: uuid::Uuid) {
+    let [name, mail, login, browser, label, _] = TRACES;
+    let code = mails.code(grid, mail).await;
+    let shown = json!({"who": mail, "code": code, "name": name, "label": label, "new_password": "three tired otters"});
+    let entered = grid.post("/v1/accounts/login", user, shown).await;
+    // The generator of the curve is as good a key as any.
+    let key =
+        "BGsX0fLhLEJH-Lzm5WOkQPJ3A32BLeszoPShOUXYmMKWT-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU";
+    let endpoint = format!("{}{browser}", mails.sandbox.url);
+    let push = json!({"endpoint": endpoint, "p256dh": key, "auth": "A".repeat(22)});
+    send(grid, Some(&entered), "/v1/news/push", push).await;
+    send(
+        grid,
+        Some(&entered),
+        "/v1/account/change",
+        json!({ "login": login }),
+    )
+    .await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_is_forgotten_is_found_nowhere_once_the_time_has_passed() {
     let folder = tempfile::tempdir().expect("temporary directory");
@@ -98,7 +129,8 @@ async fn whoever_is_forgotten_is_found_nowhere_once_the_time_has_passed() {
         return;
     };
     let data = folder.path().join("data");
-    let with_database = ["--database-url", database.url.as_str()];
+    let mails = Mails::start(folder.path()).await;
+    let with_database = ["--database-url", &database.url, "--config", &mails.config];
     let environment = clock.environment();
     let environment = environment
         .each_ref()
@@ -108,9 +140,8 @@ async fn whoever_is_forgotten_is_found_nowhere_once_the_time_has_passed() {
     let event_id = text(&event["event_id"]).to_owned();
     let ann = person(1);
     buy(&grid, &event_id, 1, 2).await;
-    let [name, mail] = TRACES;
-    grid.post("/v1/person/set", ann, json!({"name": name, "mail": mail}))
-        .await;
+    let [name, _, login, ..] = TRACES;
+    register(&grid, &mails, ann).await;
     assert_ne!(
         files_with_traces(&data),
         [""; 0],
@@ -120,6 +151,7 @@ async fn whoever_is_forgotten_is_found_nowhere_once_the_time_has_passed() {
     let id = ann.to_string();
     let exported = grid.run(&["person", "export", &id]).done();
     assert_eq!(exported["person"]["name"], name, "{exported}");
+    assert_eq!(exported["account"]["login"], login, "{exported}");
     wait_for("her tickets are in the database", async || {
         let exported = grid.run(&["person", "export", &id]).done();
         let tickets = exported["database"]["tickets"].as_array().map(Vec::len);

@@ -7,6 +7,7 @@
 )]
 
 mod absences;
+mod accounts;
 mod audit;
 mod backups;
 mod browser;

@@ -99,7 +99,7 @@ pub(super) async fn import_rates(context: &Context, args: &RatesArgs) -> anyhow:
     let api = context.api()?;
     let present = match api.get::<Rates>("/v1/rates").await {
         Ok(present) => Some(present),
-        Err(error) if is_first(&error) => None,
+        Err(error) if Failure::is_not_found(&error) => None,
         Err(error) => return Err(error),
     };
     if !args.yes {
@@ -154,12 +154,6 @@ fn leaps(present: &Rates, order: &SetRates) -> Vec<String> {
         is_leap.then(|| format!("{code}: {worth} for one {base}, and {before} so far"))
     });
     rates.collect()
-}
-
-/// Whether there are no rates yet.
-fn is_first(error: &anyhow::Error) -> bool {
-    let failure = error.downcast_ref();
-    matches!(failure, Some(Failure::Refused { code, .. }) if code == "not_found")
 }
 
 fn text(order: &SetRates, notes: &[String]) -> String {

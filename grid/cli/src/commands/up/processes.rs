@@ -118,6 +118,8 @@ pub(super) fn start_nodes(
             if let Some(sandbox) = sandbox {
                 arguments.push(format!("--payments={}", sandbox.url));
                 arguments.push(format!("--mail={}", sandbox.mail_url));
+                let first = grid.nodes.first().unwrap_or(node).gateway_port;
+                arguments.push(format!("--demo-pages=http://127.0.0.1:{first}"));
             }
             if let Some(joined) = joined {
                 joined.options.replace_in(&mut arguments);

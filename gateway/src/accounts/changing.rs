@@ -1,0 +1,158 @@
+//! Changing what an account is opened by. What one account alone may have is won at its handle first.
+
+use processing_unit::UserId;
+use processing_unit::handle::Act;
+use processing_unit::person::{Account, AccountChange, AccountCommand, Held, Refusal};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::codes::typed;
+use super::passkeys::NewPasskey;
+use super::passwords;
+use super::sessions::{OwnAccount, changed, fresh_session};
+use super::store;
+use crate::calls::Asked;
+use crate::failure::Failure;
+use crate::grid::Grid;
+use crate::shared::Shared;
+
+/// Changes one thing of the caller's account, within ten minutes of their login. Its owner is told by mail.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ChangeAccount {
+    /// A new address, with its `code`. The old one is told.
+    mail: Option<String>,
+    /// A new number, with its `code`; an empty text takes it away.
+    phone: Option<String>,
+    /// What `ask_code` has sent there.
+    code: Option<String>,
+    /// A login name; an empty text takes it away.
+    login: Option<String>,
+    /// A new password, of at least ten characters. All other sessions end.
+    password: Option<String>,
+    /// The one before, if there is one.
+    old_password: Option<String>,
+    /// A passkey that opens it from here on.
+    add_passkey: Option<NewPasskey>,
+    /// The `id` of one that does not.
+    remove_passkey: Option<String>,
+}
+
+pub(super) async fn change(
+    asked: Asked<'_>,
+    (): (),
+    sent: ChangeAccount,
+) -> Result<OwnAccount, Failure> {
+    let (shared, caller) = (asked.shared, asked.by.caller);
+    shared.identity.accounts()?;
+    shared.edge.guess(&caller)?;
+    let before = store::known(asked.grid(), caller.user).await?;
+    let session_id = fresh_session(&caller, &before)?;
+    let change = Box::pin(checked(shared, (caller.user, session_id), &before, sent)).await?;
+    changed(
+        asked,
+        &before,
+        AccountCommand::Change { session_id, change },
+    )
+    .await
+}
+
+async fn checked(
+    shared: &Shared,
+    (user, session_id): (UserId, uuid::Uuid),
+    account: &Account,
+    sent: ChangeAccount,
+) -> Result<AccountChange, Failure> {
+    let (grid, naming) = (&shared.grid, store::naming(shared).await?);
+    let texts = [
+        &sent.mail,
+        &sent.phone,
+        &sent.login,
+        &sent.password,
+        &sent.remove_passkey,
+    ];
+    let count = texts.into_iter().flatten().count() + usize::from(sent.add_passkey.is_some());
+    let one_thing = || {
+        Failure::bad_request("one of mail, phone, login, password, add_passkey and remove_passkey")
+    };
+    if count != 1 {
+        return Err(one_thing());
+    }
+    let show_code = || Act::ShowCode {
+        shown: typed(sent.code.as_deref().unwrap_or_default()),
+        newcomer: user,
+    };
+    if let Some(text) = &sent.mail {
+        let mut held = naming.mail(text).ok_or_else(store::no_mail)?;
+        // The spelling that the code went to is the one that is proven.
+        if let Some(code) = store::handle(grid, held.handle).await?.code {
+            held.text = code.to;
+        }
+        return Ok(AccountChange::Mail(
+            win(grid, user, held, show_code()).await?,
+        ));
+    }
+    match (
+        sent.phone.as_deref().map(str::trim),
+        sent.login.as_deref().map(str::trim),
+    ) {
+        (Some(""), _) => return Ok(AccountChange::Phone(None)),
+        (_, Some("")) => return Ok(AccountChange::Login(None)),
+        (Some(text), _) => {
+            let rule = "phone: a number with its country, such as +49 170 1234567";
+            let held = naming
+                .phone(text)
+                .ok_or_else(|| Failure::bad_request(rule))?;
+            return Ok(AccountChange::Phone(Some(
+                win(grid, user, held, show_code()).await?,
+            )));
+        }
+        (_, Some(text)) => {
+            let rule = "login: 3 to 32 of the letters a to z, digits, dots, hyphens and underscores, with a letter first";
+            let held = naming
+                .login(text)
+                .ok_or_else(|| Failure::bad_request(rule))?;
+            return Ok(AccountChange::Login(Some(
+                win(grid, user, held, Act::Claim(user)).await?,
+            )));
+        }
+        (None, None) => {}
+    }
+    if let Some(new) = sent.password {
+        if account.password.is_some() {
+            let old = sent.old_password.unwrap_or_default();
+            passwords::check(
+                shared,
+                (user, Some(session_id)),
+                old,
+                account.password.clone(),
+            )
+            .await?;
+        }
+        let known = [
+            Some(&account.mail),
+            account.login.as_ref(),
+            account.phone.as_ref(),
+        ];
+        let known: Vec<&str> = known
+            .into_iter()
+            .flatten()
+            .map(|held| &*held.text)
+            .collect();
+        return Ok(AccountChange::Password(
+            passwords::hash(shared, new, &known).await?,
+        ));
+    }
+    match (sent.add_passkey, sent.remove_passkey) {
+        (Some(key), _) => key.check(shared).map(AccountChange::AddPasskey),
+        (_, id) => id.map(AccountChange::RemovePasskey).ok_or_else(one_thing),
+    }
+}
+
+/// Makes a handle somebody's, unless it is another's.
+async fn win(grid: &Grid, user: UserId, held: Held, act: Act) -> Result<Held, Failure> {
+    match store::act(grid, held.handle, act).await? == Some(user) {
+        true => Ok(held),
+        false => Err(store::refused(Refusal::Taken {})),
+    }
+}

@@ -1,0 +1,104 @@
+//! Codes and links by which people show that they read at an address.
+
+use processing_unit::UserId;
+use processing_unit::handle::{Act, Code, LOGIN_CODE_MS, Shown};
+use processing_unit::person::{self, SetPerson};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::store;
+use crate::calls::Asked;
+use crate::failure::Failure;
+use crate::people::{AccountKeys, Name, Purpose, profile, random};
+
+/// Has a code sent, to register, to log in, or to prove a new address or number. The answer does not tell whether there is an account.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct AskCode {
+    /// A mail address, a phone number with its country, or a login name.
+    who: String,
+    /// What the mail is written in, such as `de`.
+    language: Option<String>,
+    /// What an earlier login gave this device: its codes are counted apart from those that strangers ask for.
+    device: Option<String>,
+}
+
+/// A code is on its way, if there is anywhere to send it.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct CodeSent {
+    /// For how long it is good, in seconds.
+    good_for_s: u64,
+}
+
+/// Which device of an account's owner it is, if it has logged in there before.
+pub(super) fn known_device(
+    keys: &AccountKeys,
+    device: Option<&str>,
+    owner: Option<UserId>,
+) -> Option<Uuid> {
+    let (user, device) = keys.signed(Purpose::Device, device?)?;
+    (Some(UserId(user)) == owner).then_some(device)
+}
+
+/// A code as somebody has typed or pasted it.
+pub(super) fn typed(code: &str) -> Shown {
+    let digits = code.chars().filter(char::is_ascii_digit);
+    Shown::Digits(digits.take(7).collect())
+}
+
+/// Refuses a name or a language that no person could have.
+pub(crate) fn check_person(
+    name: Option<&String>,
+    language: Option<&String>,
+) -> Result<(), Failure> {
+    let set = SetPerson {
+        name: name.cloned(),
+        language: language.cloned(),
+        ..SetPerson::default()
+    };
+    person::check(&set).map_err(store::refused)
+}
+
+pub(super) async fn ask_code(asked: Asked<'_>, (): (), sent: AskCode) -> Result<CodeSent, Failure> {
+    let (shared, grid, caller) = (asked.shared, asked.grid(), asked.by.caller);
+    let keys = shared.identity.accounts()?;
+    check_person(None, sent.language.as_ref())?;
+    let name = store::naming(shared).await?.read(&sent.who)?;
+    let found = store::found_by(grid, name.handle()).await?;
+    let is_for_phone = matches!(name, Name::Phone(_));
+    let is_new_to_account = found.is_none() && caller.session.is_some();
+    let to = match (&name, &found) {
+        (Name::Phone(number), _) => {
+            let address = shared.settings.identity.address_of_phone(&number.text);
+            let rule = "who: this house sends nothing to phones; use a mail address";
+            let address = address.ok_or_else(|| Failure::bad_request(rule))?;
+            // Each costs the house money, so strangers have none sent to strangers.
+            (found.is_some() || is_new_to_account).then_some(address)
+        }
+        (_, Some((_, account))) => Some(account.mail.text.clone()),
+        (Name::Mail(typed), None) => Some(typed.text.clone()),
+        (Name::Login(_), None) => None,
+    };
+    if let Some(to) = to {
+        let owner = found.map(|(owner, _)| owner);
+        let device = known_device(keys, sent.device.as_deref(), owner);
+        let counted_as = device.map_or_else(|| to.clone(), |device| format!("{device}.{to}"));
+        let key = grid.command_key(caller.user, None)?;
+        profile::count_code(shared, (&caller, key), &counted_as).await?;
+        let code = Code {
+            to,
+            is_for_phone,
+            language: sent.language,
+            digits: format!("{:06}", random()? % 1_000_000),
+            // By a link, whoever changes their address would make a second account.
+            link: match is_for_phone || is_new_to_account {
+                true => Uuid::nil(),
+                false => Uuid::from_u128(random()?),
+            },
+        };
+        store::act(grid, name.handle(), Act::SendCode(code)).await?;
+    }
+    let good_for_s = LOGIN_CODE_MS / 1_000;
+    Ok(CodeSent { good_for_s })
+}

@@ -1,0 +1,291 @@
+//! Logging in, which for an address without an account is registering.
+
+use processing_unit::UserId;
+use processing_unit::domains;
+use processing_unit::handle::{self, Act, Shown};
+use processing_unit::person::{AccountCommand, Enter, Proof, Refusal, Session};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use uuid::Uuid;
+
+use super::codes::{check_person, known_device, typed};
+use super::moving_in::{self, Former};
+use super::passkeys::ShownPasskey;
+use super::passwords;
+use super::sessions::{self, Entered, Key, label};
+use super::store;
+use crate::calls::{self, Asked};
+use crate::convert::now;
+use crate::failure::Failure;
+use crate::people::{Caller, Purpose, Role, ids, random};
+use crate::seats::questions::tickets_of;
+use crate::shared::Shared;
+
+/// Logs in: by `who` with `code` or `password`, by `link`, by `passkey`, or by `provider`. An address that has no account gets one by its
+/// code or link. Who the caller was before, a guest or known to the provider, goes with them.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct LogIn {
+    /// A mail address, a phone number or a login name.
+    who: Option<String>,
+    /// What `ask_code` has sent.
+    code: Option<String>,
+    /// What follows `#link=` in that mail.
+    link: Option<String>,
+    /// The account's.
+    password: Option<String>,
+    /// One that was added to the account.
+    passkey: Option<ShownPasskey>,
+    /// Whether the identity provider's token in this request is to open the account that it is linked to.
+    #[serde(default)]
+    provider: bool,
+    /// With a code or a link of a mail: the password from here on. All other sessions end.
+    new_password: Option<String>,
+    /// For whoever has none yet.
+    name: Option<String>,
+    /// What mails are written in, for whoever has not said it yet.
+    language: Option<String>,
+    /// What the list of sessions calls this device.
+    label: Option<String>,
+    /// What an earlier login gave this device: strangers' wrong passwords do not slow it.
+    device: Option<String>,
+}
+
+/// Whose account it is, and why.
+struct Found {
+    user: UserId,
+    proof: Proof,
+    new_password: Option<String>,
+}
+
+impl From<(UserId, Proof)> for Found {
+    fn from((user, proof): (UserId, Proof)) -> Self {
+        let new_password = None;
+        Self {
+            user,
+            proof,
+            new_password,
+        }
+    }
+}
+
+fn code_expired() -> Failure {
+    calls::refused(domains::Refusal::Handle(handle::Refusal::CodeExpired {}))
+}
+
+pub(super) async fn log_in(asked: Asked<'_>, (): (), mut sent: LogIn) -> Result<Entered, Failure> {
+    let (shared, mut caller) = (asked.shared, asked.by.caller);
+    // Else a stranger could send a guest the link to their own account, and get the guest's tickets by it.
+    if sent.link.is_some() && shared.identity.is_guest(caller.user) {
+        caller.roles.insert(Role::Holder);
+    }
+    shared.identity.accounts()?;
+    shared.edge.guess(&caller)?;
+    check_person(sent.name.as_ref(), sent.language.as_ref())?;
+    let entered = match Box::pin(find(shared, &caller, &mut sent)).await {
+        Ok(found) => Box::pin(enter(shared, &caller, found, sent)).await,
+        Err(failure) => Err(failure),
+    };
+    if let Some(audit) = shared.identity.audit() {
+        let outcome = entered.as_ref().map(|entered| entered.user);
+        audit.account(&caller, asked.name, outcome);
+    }
+    entered
+}
+
+async fn find(shared: &Shared, caller: &Caller, sent: &mut LogIn) -> Result<Found, Failure> {
+    let (keys, naming) = (shared.identity.keys(), store::naming(shared).await?);
+    let who = sent.who.as_deref().map(|who| naming.read(who));
+    let shown = (
+        sent.code.take(),
+        sent.link.take(),
+        sent.password.take(),
+        sent.passkey.take(),
+    );
+    let sets_password = sent.new_password.is_some();
+    match (who.transpose()?, shown) {
+        (Some(who), (Some(code), None, None, None)) => {
+            by_code(shared, caller, (who.handle(), typed(&code)), sent).await
+        }
+        (None, (None, Some(link), None, None)) => {
+            let read = ids(&link).filter(|[_, secret]| !secret.is_nil());
+            let rule = "link: it is not whole; copy all of it from the mail";
+            let [handle, secret] = read.ok_or_else(|| Failure::bad_request(rule))?;
+            by_code(shared, caller, (handle, Shown::Link(secret)), sent).await
+        }
+        (Some(who), (None, None, Some(password), None)) if !sets_password => {
+            let found = store::found_by(&shared.grid, who.handle()).await?;
+            let owner = found.as_ref().map(|(owner, _)| *owner);
+            let device = known_device(keys, sent.device.as_deref(), owner);
+            let user = owner.unwrap_or(UserId(who.handle()));
+            let hash = found.and_then(|(_, account)| account.password);
+            let hash = passwords::check(shared, (user, device), password, hash).await?;
+            Ok((user, Proof::Password(hash)).into())
+        }
+        (None, (None, None, None, Some(passkey))) if !sets_password => {
+            passkey.check(shared).await.map(Found::from)
+        }
+        (None, (None, None, None, None)) if sent.provider && !sets_password => {
+            by_provider(shared, caller).await.map(Found::from)
+        }
+        _ => Err(Failure::bad_request(
+            "who: with code or password; or link, passkey or provider alone. new_password needs a code or a link",
+        )),
+    }
+}
+
+async fn by_code(
+    shared: &Shared,
+    caller: &Caller,
+    (id, shown): (Uuid, Shown),
+    sent: &mut LogIn,
+) -> Result<Found, Failure> {
+    let grid = &shared.grid;
+    let handle = store::handle(grid, id).await?;
+    let code = handle.code.ok_or_else(code_expired)?;
+    let mail = store::naming(shared)
+        .await?
+        .mail(&code.to)
+        .filter(|mail| mail.handle == id);
+    if mail.is_none() && handle.owner.is_none() {
+        return Err(code_expired());
+    }
+    // Before the code is used up.
+    let new_password = match sent.new_password.take() {
+        Some(_) if code.is_for_phone => {
+            let rule = "new_password: needs a code that came by mail";
+            return Err(Failure::bad_request(rule));
+        }
+        Some(new) => {
+            let context = [code.to.as_str(), sent.name.as_deref().unwrap_or_default()];
+            Some(passwords::hash(shared, new, &context).await?)
+        }
+        None => None,
+    };
+    let former = match mail {
+        Some(_) => moving_in::former(shared, caller, id).await?,
+        None => None,
+    };
+    let fresh = uuid::Builder::from_random_bytes(random()?.to_le_bytes()).into_uuid();
+    let newcomer = former.map_or(UserId(fresh), |former| former.number);
+    let owner = store::act(grid, id, Act::ShowCode { shown, newcomer }).await?;
+    let mut user = owner.ok_or_else(code_expired)?;
+    if mail.is_some() && user != newcomer {
+        let account = store::account(grid, user).await?;
+        // Its owner has another address: a change of it was cut short.
+        if account.is_some_and(|account| account.mail.handle != id) {
+            store::act(grid, id, Act::Release(user)).await?;
+            let owner = store::act(grid, id, Act::Claim(newcomer)).await?;
+            user = owner.ok_or_else(code_expired)?;
+        }
+    }
+    Ok(Found {
+        user,
+        proof: mail.map_or(Proof::Handle(id), Proof::Mail),
+        new_password,
+    })
+}
+
+async fn by_provider(shared: &Shared, caller: &Caller) -> Result<(UserId, Proof), Failure> {
+    let none = || store::refused(Refusal::NoAccount {});
+    let is_staff = [Role::Host, Role::Cashier, Role::Steward].map(|role| caller.roles.has(role));
+    // An account's token would lack the roles that the provider gives.
+    if caller.is_guest || caller.session.is_some() || caller.is_manager || is_staff.contains(&true)
+    {
+        return Err(none());
+    }
+    let link = store::naming(shared).await?.at_provider(caller.user);
+    let (user, _) = store::found_by(&shared.grid, link)
+        .await?
+        .ok_or_else(none)?;
+    Ok((user, Proof::Handle(link)))
+}
+
+async fn enter(
+    shared: &Shared,
+    caller: &Caller,
+    found: Found,
+    sent: LogIn,
+) -> Result<Entered, Failure> {
+    let (grid, keys, user) = (&shared.grid, shared.identity.keys(), found.user);
+    let before = store::account(grid, user).await?;
+    let mail = match (&before, &found.proof) {
+        (Some(account), _) => account.mail.handle,
+        (None, Proof::Mail(mail)) => mail.handle,
+        (None, _) => return Err(store::refused(Refusal::WrongLogin {})),
+    };
+    let former = moving_in::former(shared, caller, mail).await?;
+    let links = link(shared, former, user).await?;
+    let mut had = None;
+    if let Some(Former { number, .. }) = former.filter(|former| former.number != user) {
+        let own = moving_in::own(grid, number).await?;
+        let has_some = !own.orders.is_empty() || !own.wallets.is_empty() || links.is_some();
+        had = (has_some || !tickets_of(shared, number, 1).await?.is_empty()).then_some(own);
+    }
+    // Whoever shows again who they are stays in their session, under a new secret.
+    let is_open = |id: &Uuid| {
+        before
+            .as_ref()
+            .is_some_and(|one| one.session(*id, now()).is_some())
+    };
+    let key = Key {
+        user,
+        session_id: caller
+            .session
+            .filter(is_open)
+            .unwrap_or(Uuid::from_u128(random()?)),
+        secret: Uuid::from_u128(random()?),
+    };
+    let enter = Enter {
+        proof: found.proof,
+        session: Session {
+            id: key.session_id,
+            secret: keys.name(Purpose::Session, key.secret.as_bytes()),
+            label: label(sent.label.as_deref()),
+            since: now(),
+            seen_at: now(),
+        },
+        name: sent.name,
+        language: sent.language,
+        new_password: found.new_password,
+        moves_in: had.as_ref().map(|own| own.user),
+        links,
+    };
+    store::order(grid, user, AccountCommand::Enter(Box::new(enter))).await?;
+    let account = store::known(grid, user).await?;
+    sessions::end_tokens(shared, before.as_deref(), Some(&account)).await?;
+    if let Some(own) = had.filter(|_| links.is_none()) {
+        moving_in::bring_money(grid, &own, user).await;
+    }
+    // What a guest was given opens no account.
+    let not_before_s = match before.is_none() && shared.identity.is_guest(user) {
+        true => {
+            shared
+                .identity
+                .revoke_all(grid, user, caller.issued_at_s)
+                .await?
+        }
+        false => 0,
+    };
+    let device = known_device(keys, sent.device.as_deref(), Some(user));
+    let mut entered = sessions::tokens(shared, (&account, key), (user, not_before_s))?;
+    entered.device = Some(keys.sign(
+        Purpose::Device,
+        (user.0, device.unwrap_or(Uuid::from_u128(random()?))),
+    ));
+    entered.is_new = before.is_none();
+    Ok(entered)
+}
+
+/// Has the provider's token find the account from here on. Returns the handle that says so.
+async fn link(
+    shared: &Shared,
+    former: Option<Former>,
+    user: UserId,
+) -> Result<Option<Uuid>, Failure> {
+    let Some(link) = former.and_then(|former| former.link) else {
+        return Ok(None);
+    };
+    let owner = store::act(&shared.grid, link, Act::Claim(user)).await?;
+    Ok((owner == Some(user)).then_some(link))
+}

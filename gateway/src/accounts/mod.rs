@@ -1,0 +1,72 @@
+//! Accounts: how people register, log in, stay so, and change what they log in by.
+//!
+//! ```text
+//!   address, number or login ──keyed hash──► its handle's slot: whose it is, its code, its wrong passwords
+//!   code, link, password, passkey ──checked here──► the person's slot: the account and its sessions ──► tokens
+//! ```
+//!
+//! Invariants: a code goes to the address that the account has, never to the spelling that was typed; a password is counted before it is
+//! hashed, and leaves the gateway as a hash; a session that has ended has no token that counts.
+//!
+//! A step that is cut short leaves at worst a handle whose owner does not have it. That opens nothing: its owner can repeat the step, and
+//! whoever shows the next code of such an address gets it.
+
+mod changing;
+pub(crate) mod codes;
+mod entering;
+pub(crate) mod moving_in;
+mod passkeys;
+mod passwords;
+pub(crate) mod sessions;
+mod staff;
+pub(crate) mod store;
+
+use crate::calls::{Call, Price, ask, order};
+use crate::people::authorisation::Who;
+
+/// The lines of the table.
+pub(crate) fn calls() -> Vec<Call> {
+    vec![
+        order(
+            "ask_code",
+            "/v1/accounts/code",
+            Who::Anybody,
+            codes::ask_code,
+        ),
+        order(
+            "log_in",
+            "/v1/accounts/login",
+            Who::Anybody,
+            entering::log_in,
+        ),
+        order(
+            "passkey_challenge",
+            "/v1/accounts/challenge",
+            Who::Anybody,
+            passkeys::challenge,
+        ),
+        order(
+            "renew_login",
+            "/v1/accounts/renew",
+            Who::Anybody,
+            sessions::renew,
+        ),
+        ask("account", "/v1/account", Who::Known, sessions::account),
+        order(
+            "change_account",
+            "/v1/account/change",
+            Who::Known,
+            changing::change,
+        ),
+        order(
+            "end_session",
+            "/v1/account/end-session",
+            Who::Known,
+            sessions::end,
+        ),
+        ask("staff", "/v1/staff", Who::Staff, staff::list)
+            .says("Asks who has roles.")
+            .priced(Price::AllPartitions),
+        order("set_roles", "/v1/staff/roles", Who::Staff, staff::set_roles),
+    ]
+}

@@ -1,0 +1,86 @@
+//! Who somebody was before they logged in: a guest, or known to the identity provider. A new account keeps that number, with all that
+//! was bought under it. Into an older one it moves, and whoever is logged in there may act as it.
+
+use grid::Read;
+use processing_unit::UserId;
+use processing_unit::domains::{Answer, Command, Own, Question};
+use processing_unit::wallet::Transfer;
+use uuid::Uuid;
+
+use super::store;
+use crate::calls;
+use crate::failure::Failure;
+use crate::grid::Grid;
+use crate::people::{Caller, Role, profile};
+use crate::shared::Shared;
+
+/// A number that is the caller's, and no account's.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Former {
+    pub(super) number: UserId,
+    /// Of somebody whom the provider knows: the handle by which its token finds the account.
+    pub(super) link: Option<Uuid>,
+}
+
+/// The caller's number, if it may become that of the account with this address, by its handle.
+///
+/// A link in a mail is forwarded and a token is lent: they bring their number only to the address that they belong to.
+pub(super) async fn former(
+    shared: &Shared,
+    caller: &Caller,
+    mail: Uuid,
+) -> Result<Option<Former>, Failure> {
+    let (number, identity) = (caller.user, &shared.identity);
+    if caller.is_guest || caller.session.is_some() {
+        return Ok(None);
+    }
+    let naming = store::naming(shared).await?;
+    let is_its = |address: Option<String>| {
+        let held = address.and_then(|address| naming.mail(&address));
+        held.is_some_and(|held| held.handle == mail)
+    };
+    let (is_theirs, link) = if caller.roles.has(Role::Holder) {
+        let person = profile::of(&shared.grid, number).await?;
+        (is_its(person.mail.or(person.new_mail)), None)
+    } else if identity.is_trusted() || identity.is_guest(number) {
+        (true, None)
+    } else {
+        let known = identity
+            .introduction(number)
+            .filter(|known| known.is_proven);
+        let is_theirs = is_its(known.and_then(|known| known.mail));
+        (is_theirs, Some(naming.at_provider(number)))
+    };
+    if !is_theirs {
+        return Ok(None);
+    }
+    let account = store::account(&shared.grid, number).await?;
+    let is_free = account.is_none_or(|account| account.mail.handle == mail);
+    Ok(is_free.then_some(Former { number, link }))
+}
+
+pub(crate) async fn own(grid: &Grid, user: UserId) -> Result<Own, Failure> {
+    match calls::answer(grid, user.0, Question::Own { user }, Read::Linearizable).await? {
+        (Answer::Own(own), _) => Ok(own),
+        _ => Err(Failure::unexpected("what somebody has was asked for")),
+    }
+}
+
+/// Takes a guest's money along. What cannot go stays where the account can still reach it.
+pub(super) async fn bring_money(grid: &Grid, has: &Own, to: UserId) {
+    let balances = has.wallets.iter().map(|wallet| wallet.balance.available);
+    for money in balances.filter(|money| money.minor > 0) {
+        let transfer = Transfer {
+            from: None,
+            to,
+            money,
+            note: None,
+        };
+        if let Err(failure) = store::execute(grid, has.user, Command::from(transfer)).await {
+            tracing::warn!(
+                code = failure.name(),
+                "a guest's money stays under their number"
+            );
+        }
+    }
+}

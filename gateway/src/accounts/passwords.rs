@@ -1,0 +1,51 @@
+//! Passwords: which are taken, and how one is looked at.
+
+use credentials::password;
+use processing_unit::UserId;
+use processing_unit::handle::Act;
+use processing_unit::person::Refusal;
+use uuid::Uuid;
+
+use super::store;
+use crate::failure::Failure;
+use crate::people::{Purpose, random};
+use crate::shared::Shared;
+
+/// The hash of a new password. `context` is what others know of its owner, and would try first.
+pub(super) async fn hash(
+    shared: &Shared,
+    new: String,
+    context: &[&str],
+) -> Result<String, Failure> {
+    let context = [context, &["spacegrid"]].concat();
+    password::check(&new, &context).map_err(|weak| {
+        let why = weak.as_str().to_owned();
+        store::refused(Refusal::WeakPassword { why })
+    })?;
+    let salt = random()?.to_le_bytes();
+    let hash = shared
+        .hashing
+        .run(move || password::hash(&new, salt))
+        .await?;
+    hash.ok_or_else(|| Failure::unexpected("a password cannot be hashed"))
+}
+
+/// Looks at a password when its turn has come, and returns its hash if it is right. Without a hash it takes as long.
+///
+/// Wrong ones are counted for an account, or for a name that has none, and apart from that for each device that has logged in there
+/// before: strangers who guess slow down only each other.
+pub(super) async fn check(
+    shared: &Shared,
+    (UserId(of), device): (UserId, Option<Uuid>),
+    shown: String,
+    hash: Option<String>,
+) -> Result<String, Failure> {
+    let counted = [*of.as_bytes(), device.unwrap_or_default().into_bytes()].concat();
+    let tries = shared.identity.keys().name(Purpose::Tries, &counted);
+    store::act(&shared.grid, tries, Act::TryPassword {}).await?;
+    let verify = move || password::verify(&shown, hash.as_deref()).then_some(hash);
+    let right = shared.hashing.run(verify).await?.flatten();
+    let right = right.ok_or_else(|| store::refused(Refusal::WrongLogin {}))?;
+    store::act(&shared.grid, tries, Act::PasswordWasRight {}).await?;
+    Ok(right)
+}

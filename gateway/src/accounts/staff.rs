@@ -1,0 +1,107 @@
+//! Roles of accounts, which managers give and take.
+
+use std::collections::BTreeSet;
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use processing_unit::UserId;
+use processing_unit::handle::{Act, STAFF_ID};
+use processing_unit::person::{AccountCommand, Refusal, StaffRole};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::store;
+use crate::calls::Asked;
+use crate::failure::Failure;
+use crate::grid::Grid;
+use crate::people::profile;
+
+/// People of the list who are looked up at a time.
+const ASKED_AT_A_TIME: usize = 16;
+
+/// Somebody with an account, and their roles.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct StaffMember {
+    /// Their number.
+    user: UserId,
+    /// What they call themselves.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    name: Option<String>,
+    /// Their account's address.
+    mail: String,
+    /// What they are to the house.
+    roles: BTreeSet<StaffRole>,
+}
+
+/// The accounts that have roles.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct Staff {
+    /// By their addresses.
+    staff: Vec<StaffMember>,
+}
+
+/// Gives and takes roles. They count at once, on all devices of the account.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SetRoles {
+    /// The account's address, login name, phone number or number.
+    who: String,
+    /// All that it has from here on.
+    roles: BTreeSet<StaffRole>,
+}
+
+async fn member(grid: &Grid, user: UserId) -> Result<Option<StaffMember>, Failure> {
+    let Some(account) = store::account(grid, user).await? else {
+        return Ok(None);
+    };
+    Ok(Some(StaffMember {
+        user,
+        name: profile::of(grid, user).await?.name,
+        mail: account.mail.text,
+        roles: account.roles,
+    }))
+}
+
+pub(super) async fn list(asked: Asked<'_>, (): (), (): ()) -> Result<Staff, Failure> {
+    let grid = asked.grid();
+    let listed = store::handle(grid, STAFF_ID).await?.listed;
+    let members = stream::iter(listed).map(|user| member(grid, user));
+    let members: Vec<_> = members.buffered(ASKED_AT_A_TIME).try_collect().await?;
+    let mut staff: Vec<_> = members.into_iter().flatten().collect();
+    staff.retain(|one| !one.roles.is_empty());
+    staff.sort_by(|one, other| one.mail.cmp(&other.mail));
+    Ok(Staff { staff })
+}
+
+pub(super) async fn set_roles(
+    asked: Asked<'_>,
+    (): (),
+    sent: SetRoles,
+) -> Result<StaffMember, Failure> {
+    let (grid, identity) = (asked.grid(), &asked.shared.identity);
+    let none = || store::refused(Refusal::NoAccount {});
+    let user = match Uuid::try_parse(sent.who.trim()) {
+        Ok(number) => store::account(grid, UserId(number))
+            .await?
+            .map(|_| UserId(number)),
+        Err(_) => {
+            let name = store::naming(asked.shared).await?.read(&sent.who)?;
+            store::found_by(grid, name.handle())
+                .await?
+                .map(|found| found.0)
+        }
+    };
+    let user = user.ok_or_else(none)?;
+    // Listed first and unlisted last, so that nobody has roles whom the list does not show.
+    let has_roles = !sent.roles.is_empty();
+    if has_roles {
+        store::act(grid, STAFF_ID, Act::List(user)).await?;
+    }
+    let (roles, by) = (sent.roles, asked.by.user());
+    store::order(grid, user, AccountCommand::SetRoles { roles, by }).await?;
+    identity.revoke_all(grid, user, 0).await?;
+    if !has_roles {
+        store::act(grid, STAFF_ID, Act::Unlist(user)).await?;
+    }
+    member(grid, user).await?.ok_or_else(none)
+}

@@ -1,0 +1,110 @@
+//! The way to handles and accounts in the grid.
+
+use grid::Read;
+use processing_unit::domains::{self, Answer, Command, Done, Question};
+use processing_unit::handle::{self, Act, NAMING_ID};
+use processing_unit::person::{self, Account, AccountCommand};
+use processing_unit::{RULES_PEOPLE, UserId};
+use uuid::Uuid;
+
+use crate::calls;
+use crate::failure::Failure;
+use crate::grid::Grid;
+use crate::people::{Naming, random};
+use crate::shared::Shared;
+
+/// What names the handles of this grid. The first gateway that needs it draws its key.
+pub(crate) async fn naming(shared: &Shared) -> Result<&Naming, Failure> {
+    let learn = async || {
+        let grid = &shared.grid;
+        let mut seed = handle(grid, NAMING_ID).await?.seed;
+        if seed.is_none() {
+            act(grid, NAMING_ID, Act::Seed(Uuid::from_u128(random()?))).await?;
+            seed = handle(grid, NAMING_ID).await?.seed;
+        }
+        let seed = seed.ok_or_else(|| Failure::unexpected("handles have no key"));
+        seed.map(Naming::new)
+    };
+    shared.naming.get_or_try_init(|| Box::pin(learn())).await
+}
+
+pub(crate) fn no_mail() -> Failure {
+    Failure::bad_request("mail: one address, such as ann@example.com")
+}
+
+pub(crate) fn refused(refusal: person::Refusal) -> Failure {
+    calls::refused(domains::Refusal::Person(refusal))
+}
+
+/// Refuses what a grid in the middle of its upgrade does not know yet.
+pub(crate) fn check_rules(grid: &Grid) -> Result<(), Failure> {
+    match grid.client.rules() >= RULES_PEOPLE {
+        true => Ok(()),
+        false => Err(Failure::needs_upgrade("accounts, gifts and news")),
+    }
+}
+
+pub(crate) async fn handle(grid: &Grid, handle: Uuid) -> Result<handle::Answer, Failure> {
+    check_rules(grid)?;
+    let question = Question::Handle(handle::Question { handle });
+    match calls::answer(grid, handle, question, Read::Linearizable).await? {
+        (Answer::Handle(answer), _) => Ok(answer),
+        _ => Err(Failure::unexpected("a handle was asked for")),
+    }
+}
+
+/// Does something to a handle. Returns whose it is afterwards.
+pub(super) async fn act(grid: &Grid, handle: Uuid, act: Act) -> Result<Option<UserId>, Failure> {
+    check_rules(grid)?;
+    let command = Command::Handle(handle::Command { handle, act });
+    match execute(grid, UserId(handle), command).await? {
+        Done::Handle(owned) => Ok(owned.owner),
+        _ => Err(Failure::unexpected("a handle was ordered")),
+    }
+}
+
+/// Somebody's account, with its secrets.
+pub(crate) async fn account(grid: &Grid, user: UserId) -> Result<Option<Box<Account>>, Failure> {
+    if grid.client.rules() < RULES_PEOPLE {
+        return Ok(None);
+    }
+    let question = Question::Person(person::Question::Account { user });
+    match calls::answer(grid, user.0, question, Read::Linearizable).await? {
+        (Answer::Person(person::Answer::Account(account)), _) => Ok(account),
+        _ => Err(Failure::unexpected("an account was asked for")),
+    }
+}
+
+/// The same where there must be one.
+pub(super) async fn known(grid: &Grid, user: UserId) -> Result<Box<Account>, Failure> {
+    let account = account(grid, user).await?;
+    account.ok_or_else(|| refused(person::Refusal::NoAccount {}))
+}
+
+/// The account that has a handle, with whose it is.
+pub(crate) async fn found_by(
+    grid: &Grid,
+    id: Uuid,
+) -> Result<Option<(UserId, Box<Account>)>, Failure> {
+    let Some(owner) = handle(grid, id).await?.owner else {
+        return Ok(None);
+    };
+    let account = account(grid, owner).await?;
+    let account = account.filter(|account| account.handles().any(|known| known == id));
+    Ok(account.map(|account| (owner, account)))
+}
+
+pub(super) async fn order(
+    grid: &Grid,
+    user: UserId,
+    command: AccountCommand,
+) -> Result<(), Failure> {
+    let command = Command::Person(person::Command::Account(command));
+    execute(grid, user, command).await.map(drop)
+}
+
+/// No client's key is used: whoever repeats a login is not given the first one's tokens.
+pub(super) async fn execute(grid: &Grid, user: UserId, command: Command) -> Result<Done, Failure> {
+    let key = (grid.command_key(user, None)?, "account");
+    calls::execute(grid, key, calls::on_own_behalf(user), command).await
+}

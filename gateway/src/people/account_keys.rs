@@ -1,0 +1,201 @@
+//! What the gateways of a grid sign for accounts. All of it follows from the key that tickets are signed with: with a new one,
+//! everybody logs in again.
+
+use std::net::IpAddr;
+
+use credentials::push::PushKey;
+use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation};
+use processing_unit::UserId;
+use ring::hmac;
+use serde::{Deserialize, Serialize};
+use subtle::ConstantTimeEq;
+use uuid::Uuid;
+
+use super::caller::Caller;
+use super::roles::Roles;
+use super::tokens::verifier::TokenError;
+use crate::failure::Failure;
+
+/// How long an account's token is good, in seconds.
+pub(crate) const TOKEN_LIFE_S: u64 = 600;
+const ISSUER: &str = "spacegrid-accounts";
+
+/// What a keyed hash is of. Two purposes never give the same one.
+#[derive(Clone, Copy, Debug)]
+#[repr(u8)]
+pub(crate) enum Purpose {
+    /// Under which wrong passwords are counted.
+    Tries = 1,
+    /// What a device shows to go on with its session.
+    Session = 2,
+    /// That a device has logged in to an account before.
+    Device = 3,
+    /// For a passkey.
+    Challenge = 4,
+    Gift = 5,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Claims {
+    iss: String,
+    aud: String,
+    sub: Uuid,
+    sid: Uuid,
+    iat: u64,
+    exp: u64,
+    roles: Vec<String>,
+}
+
+pub(crate) struct AccountKeys {
+    names: hmac::Key,
+    signing: EncodingKey,
+    checking: DecodingKey,
+    validation: Validation,
+    /// What each of the tokens begins with, and no provider's.
+    head: String,
+}
+
+impl std::fmt::Debug for AccountKeys {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("AccountKeys(..)")
+    }
+}
+
+fn derived(ticket_key: &[u8; 32], purpose: &str) -> [u8; 32] {
+    let key = hmac::Key::new(hmac::HMAC_SHA256, ticket_key);
+    let tag = hmac::sign(&key, purpose.as_bytes());
+    std::array::from_fn(|at| tag.as_ref()[at])
+}
+
+/// The key by which push services know a grid.
+#[must_use]
+pub fn push_key(ticket_key: &[u8; 32]) -> PushKey {
+    PushKey::from_seed(&derived(ticket_key, "spacegrid pushes"))
+}
+
+fn header() -> Header {
+    Header {
+        kid: Some(ISSUER.to_owned()),
+        ..Header::new(Algorithm::HS256)
+    }
+}
+
+impl AccountKeys {
+    pub(crate) fn new(ticket_key: &[u8; 32]) -> Self {
+        let secret = derived(ticket_key, "spacegrid tokens of accounts");
+        let names = derived(ticket_key, "spacegrid names of accounts");
+        let signing = EncodingKey::from_secret(&secret);
+        let sample = jsonwebtoken::encode(&header(), &(), &signing).unwrap_or_default();
+        let mut validation = Validation::new(Algorithm::HS256);
+        validation.set_issuer(&[ISSUER]);
+        validation.set_audience(&[ISSUER]);
+        validation.leeway = 0;
+        Self {
+            names: hmac::Key::new(hmac::HMAC_SHA256, &names),
+            checking: DecodingKey::from_secret(&secret),
+            head: format!("{}.", sample.split('.').next().unwrap_or_default()),
+            signing,
+            validation,
+        }
+    }
+
+    /// The keyed hash of something.
+    pub(crate) fn name(&self, purpose: Purpose, text: &[u8]) -> Uuid {
+        let mut hash = hmac::Context::with_key(&self.names);
+        hash.update(&[purpose as u8]);
+        hash.update(text);
+        let tag = hash.sign();
+        Uuid::from_bytes(std::array::from_fn(|at| tag.as_ref()[at]))
+    }
+
+    /// Two ids as a text that nobody else can write.
+    pub(crate) fn sign(&self, purpose: Purpose, (first, second): (Uuid, Uuid)) -> String {
+        let text = format!("{}.{}", first.simple(), second.simple());
+        format!("{text}.{}", self.name(purpose, text.as_bytes()).simple())
+    }
+
+    /// What [`Self::sign`] was given, if it has written this.
+    pub(crate) fn signed(&self, purpose: Purpose, text: &str) -> Option<(Uuid, Uuid)> {
+        let [first, second, _] = ids(text)?;
+        let right = self.sign(purpose, (first, second));
+        bool::from(right.as_bytes().ct_eq(text.trim().as_bytes())).then_some((first, second))
+    }
+
+    /// A token of a session.
+    pub(crate) fn issue(
+        &self,
+        (user, session_id): (UserId, Uuid),
+        roles: Vec<String>,
+        issued_at_s: u64,
+    ) -> Result<String, Failure> {
+        let claims = Claims {
+            iss: ISSUER.to_owned(),
+            aud: ISSUER.to_owned(),
+            sub: user.0,
+            sid: session_id,
+            iat: issued_at_s,
+            exp: issued_at_s + TOKEN_LIFE_S,
+            roles,
+        };
+        jsonwebtoken::encode(&header(), &claims, &self.signing)
+            .map_err(|_| Failure::unexpected("a token cannot be written"))
+    }
+
+    /// Whether a token says that it is an account's.
+    pub(super) fn is_meant(&self, token: &str) -> bool {
+        token.starts_with(&self.head)
+    }
+
+    /// Whose token it is.
+    pub(super) fn verify(&self, token: &str, address: IpAddr) -> Result<Caller, TokenError> {
+        let read = jsonwebtoken::decode::<Claims>(token, &self.checking, &self.validation);
+        let claims = read.map_err(|error| TokenError::of(error.kind()))?.claims;
+        let roles = Roles::of(claims.roles.iter().map(String::as_str));
+        let user = UserId(claims.sub);
+        Ok(Caller {
+            session: Some(claims.sid),
+            ..Caller::known(user, roles, claims.iat, Some(claims.exp), address)
+        })
+    }
+}
+
+/// So many ids with dots between them.
+pub(crate) fn ids<const COUNT: usize>(text: &str) -> Option<[Uuid; COUNT]> {
+    let parts = text.trim().splitn(COUNT, '.');
+    let ids: Option<Vec<Uuid>> = parts.map(|part| Uuid::try_parse(part).ok()).collect();
+    ids?.try_into().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use super::*;
+
+    #[test]
+    fn what_is_signed_counts_for_its_purpose_its_grid_and_its_time() {
+        let (keys, other) = (AccountKeys::new(&[7; 32]), AccountKeys::new(&[8; 32]));
+        let pair = (Uuid::from_u128(1), Uuid::from_u128(2));
+        let text = keys.sign(Purpose::Gift, pair);
+        assert_eq!(keys.signed(Purpose::Gift, &text), Some(pair));
+        assert_eq!(keys.signed(Purpose::Device, &text), None);
+        assert_eq!(other.signed(Purpose::Gift, &text), None);
+        assert_eq!(
+            keys.signed(Purpose::Gift, &text.replacen('2', "3", 1)),
+            None
+        );
+
+        let now_s = jsonwebtoken::get_current_timestamp();
+        let token = |at_s| keys.issue((UserId(pair.0), pair.1), Vec::new(), at_s);
+        let session = |keys: &AccountKeys, at_s| {
+            let token = token(at_s).expect("written");
+            assert!(keys.is_meant(&token));
+            let caller = keys.verify(&token, Ipv4Addr::LOCALHOST.into());
+            caller.map(|caller| caller.session)
+        };
+        assert_eq!(session(&keys, now_s), Ok(Some(pair.1)));
+        assert_eq!(session(&other, now_s), Err(TokenError::Signature));
+        let old_s = now_s - TOKEN_LIFE_S - 1;
+        assert_eq!(session(&keys, old_s), Err(TokenError::Expired));
+    }
+}

@@ -1,0 +1,88 @@
+//! Passwords are hashed one at a time, on a thread of their own that gives way to all others: however many come, no bid waits for one.
+
+use std::sync::OnceLock;
+use std::sync::mpsc::{SyncSender, sync_channel};
+
+use tokio::sync::oneshot;
+
+use crate::failure::Failure;
+use crate::protocol::code::ErrorCode;
+
+/// Passwords that wait for their turn; the next is refused with `overloaded`.
+const WAITING_MAX: usize = 64;
+/// When whoever was refused tries again, in ms.
+const RETRY_AFTER_MS: u64 = 2_000;
+/// The lowest priority that a thread can have.
+#[cfg(target_os = "linux")]
+const NICE: i32 = 19;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+/// See the module. Its thread begins with the first password, and ends when this is dropped.
+#[derive(Debug, Default)]
+pub(crate) struct Hashing(OnceLock<SyncSender<Job>>);
+
+impl Hashing {
+    /// Has some work done there. That of somebody who has gone meanwhile is left out.
+    ///
+    /// # Errors
+    /// `overloaded` where too much waits.
+    pub(crate) fn run<T: Send + 'static, F: FnOnce() -> T + Send + 'static>(
+        &self,
+        work: F,
+    ) -> impl Future<Output = Result<T, Failure>> + use<T, F> {
+        let (done, outcome) = oneshot::channel();
+        let job = move || {
+            if !done.is_closed() {
+                let _ = done.send(work());
+            }
+        };
+        // A job that finds no room is dropped, and with it the way to answer.
+        let _ = self.0.get_or_init(start).try_send(Box::new(job));
+        async move {
+            let text = "many passwords are being checked: try again, or log in by a code";
+            let busy = |_| Failure::later(ErrorCode::Overloaded, text, RETRY_AFTER_MS);
+            outcome.await.map_err(busy)
+        }
+    }
+}
+
+fn start() -> SyncSender<Job> {
+    let (jobs, waiting) = sync_channel::<Job>(WAITING_MAX);
+    let thread = std::thread::Builder::new().name("passwords".to_owned());
+    let started = thread.spawn(move || {
+        // Elsewhere it would hold for the whole process.
+        #[cfg(target_os = "linux")]
+        let _ = rustix::process::nice(NICE);
+        waiting.into_iter().for_each(|job| job());
+    });
+    if let Err(error) = started {
+        tracing::error!(%error, "no thread for passwords: nobody logs in by one here");
+    }
+    jobs
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn so_many_passwords_wait_and_the_next_is_refused() {
+        let hashing = Hashing::default();
+        let (began, has_begun) = oneshot::channel();
+        let (go_on, may_go_on) = oneshot::channel::<()>();
+        let first = hashing.run(move || {
+            let _ = began.send(());
+            may_go_on.blocking_recv().is_ok()
+        });
+        has_begun.await.expect("begun");
+        let waiting: Vec<_> = (0..WAITING_MAX).map(|n| hashing.run(move || n)).collect();
+        let refused = hashing.run(|| 0).await.expect_err("no room");
+        assert_eq!(refused.code, ErrorCode::Overloaded);
+        go_on.send(()).expect("waits");
+        assert_eq!(first.await, Ok(true));
+        for (number, one) in waiting.into_iter().enumerate() {
+            assert_eq!(one.await, Ok(number));
+        }
+    }
+}

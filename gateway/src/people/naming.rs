@@ -1,0 +1,98 @@
+//! What people type to say who they are, and the handles that it leads to: keyed hashes, the same for all spellings.
+
+use credentials::address::{canonical_mail, read_login, read_phone};
+use processing_unit::UserId;
+use processing_unit::person::{Held, read_address, without_invisible};
+use ring::hmac;
+use uuid::Uuid;
+
+use crate::failure::Failure;
+
+/// What somebody has typed.
+#[derive(Clone, Debug)]
+pub(crate) enum Name {
+    Mail(Held),
+    Phone(Held),
+    Login(Held),
+}
+
+impl Name {
+    pub(crate) const fn handle(&self) -> Uuid {
+        match self {
+            Self::Mail(held) | Self::Phone(held) | Self::Login(held) => held.handle,
+        }
+    }
+}
+
+/// See the module. Handles are stored, so how they are named never changes.
+#[derive(Debug)]
+pub(crate) struct Naming(hmac::Key);
+
+impl Naming {
+    pub(crate) fn new(seed: Uuid) -> Self {
+        Self(hmac::Key::new(hmac::HMAC_SHA256, seed.as_bytes()))
+    }
+
+    fn handle(&self, kind: &str, text: &str) -> Uuid {
+        let tag = hmac::sign(&self.0, format!("{kind} {text}").as_bytes());
+        Uuid::from_bytes(std::array::from_fn(|at| tag.as_ref()[at]))
+    }
+
+    /// A mail address, a phone number with its country, or a login name.
+    pub(crate) fn read(&self, text: &str) -> Result<Name, Failure> {
+        let name = self.mail(text).map(Name::Mail);
+        let name = name.or_else(|| self.phone(text).map(Name::Phone));
+        let name = name.or_else(|| self.login(text).map(Name::Login));
+        let rule = "who: a mail address, a phone number such as +49 170 1234567, or a login name";
+        name.ok_or_else(|| Failure::bad_request(rule))
+    }
+
+    pub(crate) fn mail(&self, text: &str) -> Option<Held> {
+        let text = read_address(&without_invisible(text))?;
+        let handle = self.handle("mail", &canonical_mail(&text));
+        Some(Held { text, handle })
+    }
+
+    pub(crate) fn phone(&self, text: &str) -> Option<Held> {
+        let text = read_phone(&without_invisible(text))?;
+        let handle = self.handle("phone", &text);
+        Some(Held { text, handle })
+    }
+
+    pub(crate) fn login(&self, text: &str) -> Option<Held> {
+        let text = read_login(&without_invisible(text))?;
+        let handle = self.handle("login", &text);
+        Some(Held { text, handle })
+    }
+
+    /// The handle of somebody whom the identity provider knows by a number.
+    pub(crate) fn at_provider(&self, user: UserId) -> Uuid {
+        self.handle("provider", &user.to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn handles_are_named_as_they_always_were() {
+        let naming = Naming::new(Uuid::nil());
+        let handle = |text| {
+            naming
+                .read(text)
+                .expect("a name")
+                .handle()
+                .simple()
+                .to_string()
+        };
+        assert_eq!(
+            [" Ann@Example.COM", "+49 170 1234567", "Annie"].map(handle),
+            [
+                "47955506cf8c6edfeca970ffde1f3e30",
+                "6d1487ad37a9a1e1600e37d525f8d7c8",
+                "c250bfa63fe10b95130379af4aea2060"
+            ]
+        );
+    }
+}

@@ -1,0 +1,139 @@
+//! Tickets and money for friends.
+
+use serde_json::json;
+
+use super::post::{By, Post, link_in, number, once};
+use crate::harness::{Grid, person, text};
+use crate::orders::buy;
+use crate::wallets::{euros, pay_in, wallets_when};
+
+#[tokio::test]
+async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_told() {
+    let grid = Grid::start().await;
+    let post = Post::start(&grid, &[]).await;
+    let event = grid.event(60).await;
+    let (anns, bens) = ("ann@example.com", "ben@example.com");
+    let ann = post
+        .enter_with(By::Nobody, anns, json!({"name": "Ann Lee"}))
+        .await;
+    buy(&grid, &event, number(&ann), &["A-1-1"]).await;
+    let tickets =
+        async |of| post.done(By::Login(of), "own_tickets", json!({})).await["items"].clone();
+    let ticket = json!({"event_id": event, "ticket_id": tickets(&ann).await[0]["ticket_id"]});
+    let offer = json!({"ticket": ticket, "mail": bens, "language": "de"});
+    assert_eq!(
+        post.refusal(By::Number(person(5)), "offer_gift", offer.clone())
+            .await,
+        "not_found"
+    );
+    let gift = post
+        .done(By::Login(&ann), "offer_gift", offer.clone())
+        .await;
+    assert_eq!(
+        post.refusal(By::Login(&ann), "offer_gift", offer).await,
+        "bad_request"
+    );
+    assert_eq!(
+        tickets(&ann).await[0]["seat"],
+        "A-1-1",
+        "hers until it is accepted"
+    );
+
+    let mail = post.mail(bens, "/gift#").await;
+    assert!(
+        !mail.to_string().contains("Ann") && text(&mail["text"]).starts_with("Guten Tag"),
+        "{mail}"
+    );
+    let link = link_in(&mail, "http://pages.test/gift#").expect("a link");
+    assert_eq!(gift["link"], link);
+    let seen = post.done(By::Nobody, "gift", json!({ "link": link })).await;
+    assert_eq!(
+        (&seen["from_name"], seen.get("to_mail")),
+        (&json!("Ann L."), None)
+    );
+    let ben = post.enter(bens).await;
+    let (signed, _) = link.rsplit_once('.').expect("signed");
+    let guessed = json!({"link": format!("{signed}.{}", person(1).simple())});
+    assert_eq!(
+        post.refusal(By::Login(&ben), "take_gift", guessed).await,
+        "not_found"
+    );
+    post.done(By::Login(&ben), "take_gift", json!({ "link": link }))
+        .await;
+    post.mail(anns, "was accepted").await;
+    assert_eq!(
+        (tickets(&ann).await, &tickets(&ben).await[0]["seat"]),
+        (json!([]), &json!("A-1-1"))
+    );
+    let late = post.refusal(By::Number(person(5)), "take_gift", json!({ "link": link }));
+    assert_eq!(late.await, "gift_ended");
+    let gifts = post.done(By::Login(&ann), "gifts", json!({})).await;
+    assert_eq!(
+        (
+            &gifts["gifts"][0]["taken_by"],
+            gifts["gifts"][0].get("to_mail")
+        ),
+        (&ben["user"], None)
+    );
+
+    for (asked, whom) in [
+        (
+            json!({"mail": "ANN@example.com"}),
+            json!({"is_known": true, "name": "Ann L."}),
+        ),
+        (
+            json!({"mail": "nobody@example.com"}),
+            json!({"is_known": false}),
+        ),
+        (json!({"user": person(77)}), json!({"is_known": false})),
+    ] {
+        assert_eq!(post.done(By::Login(&ben), "whom", asked).await, whom);
+    }
+}
+
+#[tokio::test]
+async fn money_goes_by_a_code_to_scan_to_one_of_all_who_take_it_unless_the_house_allows_none() {
+    let grid = Grid::start().await;
+    let post = Post::start(&grid, &[]).await;
+    let ann = person(1);
+    pay_in(&grid, ann, "20.00").await;
+    let offer = |amount| json!({"money": euros(amount)});
+    let gift = post
+        .done(By::Number(ann), "offer_gift", offer("15.00"))
+        .await;
+    assert_eq!(
+        post.refusal(By::Number(ann), "offer_gift", offer("15.00"))
+            .await,
+        "insufficient_funds"
+    );
+    let asked = json!({"link": gift["link"], "page": "https://tickets.example/gift"});
+    assert!(text(&post.done(By::Nobody, "gift", asked).await["qr"]).contains("<svg"));
+    let take = (2..10).map(|one| {
+        post.call(
+            By::Number(person(one)),
+            "take_gift",
+            json!({"link": gift["link"]}),
+        )
+    });
+    let mut taken = futures_util::future::join_all(take).await;
+    taken.retain(|one| one["code"] != "gift_ended");
+    assert_eq!(taken.len(), 1, "{taken:?}");
+    let lucky = text(&taken[0]["taken_by"]).parse().expect("a number");
+    wallets_when(&grid, lucky, |has| {
+        has["wallets"][0]["available"] == euros("15.00")
+    })
+    .await;
+    once("five are left", async || {
+        let has = post.done(By::Number(ann), "wallets", json!({})).await;
+        (has["wallets"][0]["available"] == euros("5.00")
+            && has["wallets"][0]["held"] == euros("0.00"))
+        .then_some(())
+    })
+    .await;
+
+    let strict = Grid::with(|settings| settings.wallets.transfers = false).await;
+    assert_eq!(
+        strict.post("/v1/gifts/offer", ann, offer("1.00")).await.1["code"],
+        "forbidden"
+    );
+}

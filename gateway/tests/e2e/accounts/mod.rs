@@ -1,0 +1,7 @@
+//! Accounts, gifts and news, with a mail server and a push service of the test's own.
+
+mod changing;
+mod entering;
+mod gifts;
+mod news;
+pub(crate) mod post;

@@ -1,0 +1,120 @@
+//! News on the page, by mail, and by a push service on this machine.
+
+use axum::body::Bytes;
+use axum::http::{HeaderMap, StatusCode, Uri};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use credentials::testing::Browser;
+use reqwest::Method;
+use serde_json::{Value, json};
+use tokio::sync::mpsc;
+
+use super::post::{By, Post, link_in, number};
+use crate::harness::{Grid, patiently, person, text};
+
+/// Takes pushes as a service does, but the first, for which it has no room.
+async fn push_service() -> (String, mpsc::Receiver<(Uri, HeaderMap, Bytes)>) {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0")
+        .await
+        .expect("a port");
+    let origin = format!("http://{}", listener.local_addr().expect("bound"));
+    let (took, taken) = mpsc::channel(16);
+    let first = std::sync::Arc::new(std::sync::Once::new());
+    let take = move |uri: Uri, headers: HeaderMap, body: Bytes| async move {
+        let mut status = StatusCode::CREATED;
+        first.call_once(|| status = StatusCode::TOO_MANY_REQUESTS);
+        if status.is_success() {
+            took.send((uri, headers, body))
+                .await
+                .expect("somebody reads");
+        }
+        status
+    };
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(take)).into_future());
+    (origin, taken)
+}
+
+#[tokio::test]
+async fn whoever_is_outbid_is_told_on_the_page_by_mail_and_by_push_and_stops_each() {
+    let (origin, mut taken) = push_service().await;
+    let services = vec![origin.clone()];
+    let grid = Grid::with(|settings| settings.identity.push_services.clone_from(&services)).await;
+    let post = Post::start(&grid, &services).await;
+    let mail = "ann@example.com";
+    let ann = post
+        .enter_with(By::Nobody, mail, json!({"language": "ru"}))
+        .await;
+    let browser = Browser::new();
+    let at = |endpoint: String| {
+        let [p256dh, auth] =
+            [browser.p256dh(), browser.auth()].map(|key| URL_SAFE_NO_PAD.encode(key));
+        json!({"endpoint": endpoint, "p256dh": p256dh, "auth": auth})
+    };
+    let elsewhere = post.refusal(By::Login(&ann), "set_push", at(grid.url("/ann")));
+    assert_eq!(elsewhere.await, "bad_request");
+    post.done(By::Login(&ann), "set_push", at(format!("{origin}/ann")))
+        .await;
+    let mut page = grid.connect(number(&ann)).await;
+    page.ask(json!({"type": "subscribe", "topic": "own"})).await;
+
+    let auction = grid.open_auction(person(9)).await;
+    post.done(By::Login(&ann), "follow", json!({ "auction_id": auction }))
+        .await;
+    for (bidder, amount) in [(number(&ann), "100.00"), (person(2), "1200.00")] {
+        let bids = format!("/v1/auctions/{auction}/bids");
+        assert!(
+            grid.post(&bids, bidder, json!({ "amount": amount }))
+                .await
+                .0
+                .is_success()
+        );
+    }
+    let news = page.expect_type("news_came").await["data"]["news"].clone();
+    assert_eq!(
+        (&news["kind"], &news["about"]),
+        (&json!("outbid"), &json!(auction))
+    );
+    assert_eq!(
+        post.done(By::Login(&ann), "news", json!({})).await,
+        json!({"news": [news]})
+    );
+    let mailed = post
+        .mail(mail, &format!("http://pages.test/auction/{auction}"))
+        .await;
+    let (uri, headers, sealed) = patiently("a push", taken.recv()).await.expect("one");
+    let (_, login) = grid.get("/v1/login").await;
+    let signed = headers["authorization"].to_str().expect("text");
+    assert!(
+        signed.starts_with("vapid t=") && signed.ends_with(&text(&login["push_key"])),
+        "{signed}"
+    );
+    assert_eq!(
+        (uri.path(), &headers["content-encoding"], &headers["ttl"]),
+        ("/ann", &"aes128gcm".parse().expect("plain"), &900.into())
+    );
+    let pushed: Value =
+        serde_json::from_slice(&browser.open(&sealed).expect("hers")).expect("JSON");
+    assert_eq!(
+        (&pushed["title"], text(&pushed["url"])),
+        (&mailed["subject"], format!("/auction/{auction}"))
+    );
+    assert!(
+        text(&pushed["body"]).contains("1\u{a0}200,00 EUR"),
+        "{pushed}"
+    );
+
+    let chosen = async |stop: String| {
+        grid.call(Method::POST, &stop, None, &[], None).await;
+        let person = post.done(By::Login(&ann), "person", json!({})).await;
+        (person["muted_push"].clone(), person["muted"].clone())
+    };
+    assert_eq!(
+        chosen(text(&pushed["stop"])).await,
+        (json!(["outbid"]), Value::Null)
+    );
+    let stop = link_in(&mailed, "http://pages.test/stop-mail").expect("a way to stop it");
+    assert_eq!(
+        chosen(format!("/stop-mail{stop}")).await,
+        (json!(["outbid"]), json!(["outbid"]))
+    );
+}

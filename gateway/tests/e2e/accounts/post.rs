@@ -1,0 +1,197 @@
+//! What a grid sends outside, and people who read it.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use gateway::calls::named;
+use grid_config::{MailSettings, PaymentSettings};
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use tokio_util::sync::{CancellationToken, DropGuard};
+use uuid::Uuid;
+
+use crate::harness::{Grid, patiently, text};
+use crate::provider::bearer;
+
+pub(crate) const PASSWORD: &str = "three tired otters";
+
+/// A mail server, payments and pushes for a grid, as long as this lives.
+pub(crate) struct Post<'a> {
+    pub(crate) grid: &'a Grid,
+    url: String,
+    read: Mutex<BTreeSet<u64>>,
+    _book: tempfile::TempDir,
+    _stop: DropGuard,
+}
+
+/// What a request shows.
+#[derive(Clone, Copy)]
+pub(crate) enum By<'a> {
+    Nobody,
+    /// In mode `trusted`.
+    Number(Uuid),
+    /// The answer to a login.
+    Login(&'a Value),
+    Token(&'a str),
+}
+
+/// What something is once it is there.
+pub(crate) async fn once<T>(what: &str, look: impl AsyncFn() -> Option<T>) -> T {
+    patiently(what, async {
+        loop {
+            match look().await {
+                Some(there) => return there,
+                None => tokio::time::sleep(Duration::from_millis(20)).await,
+            }
+        }
+    })
+    .await
+}
+
+pub(crate) fn number(login: &Value) -> Uuid {
+    text(&login["user"]).parse().expect("a number")
+}
+
+pub(crate) fn code_in(mail: &Value) -> String {
+    let text = text(&mail["text"]);
+    let is_code = |word: &&str| word.len() == 6 && word.bytes().all(|one| one.is_ascii_digit());
+    let code = text.split_whitespace().find(is_code);
+    code.unwrap_or_else(|| panic!("no code: {text}")).to_owned()
+}
+
+/// What follows the beginning of an address in a mail.
+pub(crate) fn link_in(mail: &Value, before: &str) -> Option<String> {
+    let text = text(&mail["text"]);
+    let (_, rest) = text.split_once(before)?;
+    rest.split_whitespace().next().map(str::to_owned)
+}
+
+impl<'a> Post<'a> {
+    pub(crate) async fn start(grid: &'a Grid, push_services: &[String]) -> Self {
+        let book = tempfile::tempdir().expect("temporary directory");
+        let started = errands::sandbox::start(&book.path().join("book")).await;
+        let sandbox = started.expect("it listens");
+        let payments = PaymentSettings {
+            provider_url: Some(sandbox.url.clone()),
+            ..PaymentSettings::default()
+        };
+        let mail = MailSettings {
+            server_url: Some(sandbox.mail_url),
+            ..MailSettings::default()
+        };
+        let facts = grid.gateway.as_ref().expect("it runs").facts_of_mails();
+        let mailer = errands::Mailer::new(&mail, "http://pages.test", Arc::new(facts));
+        let pushes = errands::Pushes::new(gateway::push_key(&[7; 32]), push_services.to_vec());
+        let outside = errands::Outside {
+            providers: errands::Providers::new(&payments).expect("a client"),
+            mailer: Some(
+                mailer
+                    .expect("texts")
+                    .with_pushes(pushes.expect("a client")),
+            ),
+            phones: None,
+            signals: None,
+        };
+        let client = grid.node.as_ref().expect("it runs").client();
+        let stop = CancellationToken::new();
+        let progress = errands::Progress::default();
+        tokio::spawn(errands::run(client, outside, progress, stop.clone()));
+        Self {
+            grid,
+            url: sandbox.url,
+            read: Mutex::default(),
+            _book: book,
+            _stop: stop.drop_guard(),
+        }
+    }
+
+    /// The oldest mail to an address that has these words and was not read yet.
+    pub(crate) async fn mail(&self, to: &str, words: &str) -> Value {
+        once(&format!("a mail to {to} with {words:?}"), async || {
+            let asked = self.grid.http.get(format!("{}/mail.json", self.url)).send();
+            let all: Vec<Value> = asked.await.expect("mails").json().await.expect("JSON");
+            let mut its = all.into_iter().rev();
+            its.find(|mail| {
+                mail["to"] == to
+                    && mail.to_string().contains(words)
+                    && self
+                        .read
+                        .lock()
+                        .insert(mail["number"].as_u64().expect("a number"))
+            })
+        })
+        .await
+    }
+
+    /// The answer to a call, whatever it is.
+    pub(crate) async fn call(&self, by: By<'_>, name: &str, data: Value) -> Value {
+        let call = named(name).expect("in the table");
+        let mut request = self
+            .grid
+            .http
+            .request(call.method.clone(), self.grid.url(call.path));
+        request = match by {
+            By::Nobody => request,
+            By::Number(user) => request.header("x-user-id", user.to_string()),
+            By::Login(login) => {
+                request.header("authorization", bearer(&text(&login["access_token"])))
+            }
+            By::Token(token) => request.header("authorization", bearer(token)),
+        };
+        request = match call.is_command() {
+            true => request.json(&data),
+            false => request.query(&data),
+        };
+        let answered = patiently(name, request.send()).await.expect("an answer");
+        answered.json().await.expect("JSON")
+    }
+
+    pub(crate) async fn done(&self, by: By<'_>, name: &str, data: Value) -> Value {
+        let answer = self.call(by, name, data).await;
+        assert!(answer["code"].is_null(), "{name}: {answer}");
+        answer
+    }
+
+    /// The code of a refusal; nothing where it was done.
+    pub(crate) async fn refusal(&self, by: By<'_>, name: &str, data: Value) -> String {
+        let answer = self.call(by, name, data).await;
+        answer["code"].as_str().unwrap_or_default().to_owned()
+    }
+
+    /// Has a code sent, and reads its mail.
+    pub(crate) async fn code_mail(&self, by: By<'_>, who: &str, to: &str) -> Value {
+        self.done(by, "ask_code", json!({ "who": who })).await;
+        self.mail(to, "10 minutes").await
+    }
+
+    /// Logs in by a code, with what is said besides.
+    pub(crate) async fn enter_with(&self, by: By<'_>, mail: &str, mut more: Value) -> Value {
+        more["code"] = code_in(&self.code_mail(By::Nobody, mail, mail).await).into();
+        more["who"] = mail.into();
+        self.done(by, "log_in", more).await
+    }
+
+    pub(crate) async fn enter(&self, mail: &str) -> Value {
+        self.enter_with(By::Nobody, mail, json!({})).await
+    }
+
+    pub(crate) async fn renewed(&self, login: &Value) -> Value {
+        let renew = json!({"refresh_token": login["refresh_token"]});
+        self.call(By::Nobody, "renew_login", renew).await
+    }
+
+    /// Waits until neither of a session's tokens counts.
+    pub(crate) async fn has_ended(&self, login: &Value) {
+        assert_eq!(self.renewed(login).await["code"], "unauthenticated");
+        self.token_ends(&text(&login["access_token"])).await;
+    }
+
+    pub(crate) async fn token_ends(&self, token: &str) {
+        once("the token's end", async || {
+            let refusal = self.refusal(By::Token(token), "person", json!({})).await;
+            (refusal == "unauthenticated").then_some(())
+        })
+        .await;
+    }
+}
