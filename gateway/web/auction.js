@@ -276,7 +276,9 @@ function showWatching() {
   const isAhead = (auction.status === "open" || auction.status === "scheduled") && !auction.own;
   show(at("watch"), isAhead);
   at("watch").ariaPressed = String(isWatching);
-  show(at("watching"), isAhead && isWatching);
+  if (!isAhead) {
+    show(at("watching"), false);
+  }
 }
 
 /** @param {boolean} isWanted */
@@ -294,6 +296,8 @@ async function toggleWatching() {
       goToLogin();
     } else {
       await watch(!isWatching);
+      // Not after a bid: the button that bids must stay where the finger is.
+      show(at("watching"), isWatching);
     }
   } catch (error) {
     say(at("watch-message"), "error", failureText(error));

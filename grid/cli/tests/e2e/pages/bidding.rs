@@ -30,6 +30,36 @@ async fn write_amount(page: &mut Page, amount: &str) {
     page.write(amount).await;
 }
 
+/// The page comes back to the lot as it stands, and the bids that led there cannot be read: its own is not the last.
+async fn be_outbid_during_a_cut(grid: &Grid, id: &str, page: &mut Page) {
+    page.eval(
+        "globalThis.plainSend ??= WebSocket.prototype.send;
+         WebSocket.prototype.send = function (text) {
+           const message = JSON.parse(text);
+           globalThis.socket = this;
+           if (message.type === 'subscribe' && message.auction_id) {
+             const anew = JSON.stringify({...message, from: undefined, epoch: undefined});
+             globalThis.comeBack = () => plainSend.call(this, anew);
+           } else {
+             plainSend.call(this, text);
+           }
+         }; 0",
+    )
+    .await;
+    write_amount(page, "160").await;
+    page.press("Enter").await;
+    page.until(&says("standing", "You lead")).await;
+    page.call("Network.enable", json!({})).await;
+    page.call("Network.setBlockedURLs", json!({"urls": ["*/bids?*"]}))
+        .await;
+    page.eval("socket.close()").await;
+    page.until("globalThis.comeBack").await;
+    bid_of_another(grid, id, "170.00").await;
+    page.eval("comeBack()").await;
+    page.until(&says("price", "170.00")).await;
+    page.until(&says("standing", "You have been outbid")).await;
+}
+
 fn in_seconds(seconds: i64) -> String {
     let at = jiff::Timestamp::now() + jiff::SignedDuration::from_secs(seconds);
     at.to_string()
@@ -74,6 +104,7 @@ async fn what_is_typed_is_what_is_bid_and_a_slip_is_asked_about() {
     page.until(&shows("#history li.withdrawn", 1)).await;
     assert_eq!(page.eval(&shows("#history li", 2)).await, true);
     page.assert_clean();
+    be_outbid_during_a_cut(&grid, &id, &mut page).await;
     grid.stop().await;
 }
 
@@ -93,17 +124,6 @@ async fn a_line_that_falls_silent_near_the_end_is_not_shown_as_live() {
     bidding_is_open(&mut page).await;
     lead(&mut page).await;
     page.until(&says("standing", "You lead")).await;
-    // After the cut the page gets the lot as it stands, and the bids that led there never come.
-    page.eval(
-        "globalThis.plainSend = WebSocket.prototype.send;
-         WebSocket.prototype.send = function (text) {
-           plainSend.call(this, JSON.stringify({...JSON.parse(text), from: undefined, epoch: undefined}));
-         }; 0",
-    )
-    .await;
-    page.call("Network.enable", json!({})).await;
-    page.call("Network.setBlockedURLs", json!({"urls": ["*/bids?*"]}))
-        .await;
     let node = Pid::from_raw(grid.node_pid(1));
     kill(node, Signal::SIGSTOP).expect("running");
     page.until(&says("standing", "Nothing has been heard since"))
