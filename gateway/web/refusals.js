@@ -91,10 +91,12 @@ const BY_FIELD = {
   mail: CHECK_MAIL,
   who: t("Please check the mail address, phone number or login name."),
   phone: t("Please type the phone number with its country code, such as +49 151 2345678."),
-  login: t("This cannot be a login name. Please use letters and digits."),
+  login: t("A login name has 3 to 32 letters from a to z, digits, dots or hyphens, and begins with a letter."),
   name: t("Please type a shorter name, in one line."),
   code: CHECK_CODE,
   link: CHECK_LINK,
+  new_password: t("To set a password, please use a code that came by mail."),
+  add_passkey: t("This passkey cannot be added. If you have many, remove one; else try again."),
   endpoint: t("This browser cannot get notifications from us."),
   seats: CHECK_SEATS,
   with: CHECK_SEATS,
@@ -114,11 +116,15 @@ const BY_FIELD = {
   receivers: t("Each receiver needs an address and a name of its own, and there may be only a few."),
 };
 
-/** What holds of any field, by how the rule begins. @type {[RegExp, string][]} */
+/** What the field alone does not say, by how the rule begins. @type {[RegExp, string][]} */
 const BY_RULE = [
   [/: at most \d+ bytes/, TOO_LONG],
   [/: write something/, t("Please write something first.")],
   [/: one line of text/, t("Please write this in one line.")],
+  [/^link: this gift is your own/, t("This transfer is your own. Send its link to somebody else.")],
+  [/^ticket: it is offered already/, t("This ticket is on offer already. Withdraw that transfer first.")],
+  [/^who: this house sends nothing to phones/, t("We send no codes to phones. Please use a mail address.")],
+  [/^mail: that of an account/, t("Please change your mail address in your account.")],
   [/^this link is not whole/, CHECK_LINK],
   [/^nobody gives their own money back/, t("Somebody else must refund your own order.")],
 ];
