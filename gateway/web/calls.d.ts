@@ -16,6 +16,9 @@ export type AboutKind = "event" | "order" | "ticket" | "auction" | "payment" | "
 /** Whose money it is. The first two are the person's, the others the house's. "available": What a person can spend. "held": What is set aside of a person's money. "clearing": What is on its way to other people, less what has come from them. "cash": What payment providers owe to the house, with the other sign. "position": What the house gained and lost in a currency by exchanging it. "sales": What people have paid the house for tickets, less what it gave back. */
 export type Account = "available" | "held" | "clearing" | "cash" | "position" | "sales";
 
+/** What of an account has changed. */
+export type AccountPart = "name" | "mail" | "phone" | "login" | "password" | "passkey" | "roles";
+
 /** Somebody was let in. */
 export type Admission = {
   /** When. */
@@ -38,6 +41,12 @@ export type Amount = string | number | {
   currency?: string;
 };
 
+/** Asks for an account. */
+export type AskAccount = {
+  /** Whose, for managers; one's own, unless it says so. */
+  user?: string | null;
+};
+
 /** Asks for auctions, by id. */
 export type AskAuctions = {
   /** `next` of the page before. */
@@ -48,6 +57,20 @@ export type AskAuctions = {
   /** Part of a title. */
   q?: string | null;
   status?: AuctionStatus | null;
+};
+
+/** Asks for what a passkey is to sign. */
+export type AskChallenge = {
+};
+
+/** Has a code sent, to register, to log in, or to prove a new address or number. The answer does not tell whether there is an account. */
+export type AskCode = {
+  /** What an earlier login gave this device: its codes are counted apart from those that strangers ask for. */
+  device?: string | null;
+  /** What the mail is written in, such as `de`. */
+  language?: string | null;
+  /** A mail address, a phone number with its country, or a login name. */
+  who: string;
 };
 
 /** Asks a desk what there is to do, and who is there to do it. */
@@ -76,6 +99,14 @@ export type AskFigures = {
   desk_id?: string | null;
   /** When the last of these days began, where whoever asks is. */
   today: string;
+};
+
+/** Asks what a link offers. */
+export type AskGift = {
+  /** What follows `/gift#`. */
+  link: string;
+  /** The address of that page, such as `https://tickets.example/gift`, for a code to scan. */
+  page?: string | null;
 };
 
 /** Asks for the orders of an event, the newest first. */
@@ -132,6 +163,14 @@ export type AskSignals = {
   desk_id?: string | null;
   /** Only of this receiver. */
   receiver?: string | null;
+};
+
+/** Asks whom an address or a number reaches, before anything is sent there. */
+export type AskWhom = {
+  /** A mail address. */
+  mail?: string | null;
+  /** Or somebody's number. */
+  user?: string | null;
 };
 
 /** Gives a request to somebody by hand. Leads give it to whoever is present; others take one for themselves that nobody has taken or begun to answer. */
@@ -251,6 +290,32 @@ export type Cancelled = {
   reason?: string;
 };
 
+/** What a passkey is to sign, within five minutes. */
+export type Challenge = {
+  /** In base64url. */
+  challenge: string;
+};
+
+/** Changes one thing of the caller's account, within ten minutes of their login. Its owner is told by mail. */
+export type ChangeAccount = {
+  /** A passkey that opens it from here on. */
+  add_passkey?: NewPasskey | null;
+  /** What `ask_code` has sent there. */
+  code?: string | null;
+  /** A login name; an empty text takes it away. */
+  login?: string | null;
+  /** A new address, with its `code`. The old one is told. */
+  mail?: string | null;
+  /** The one before, if there is one. */
+  old_password?: string | null;
+  /** A new password, of at least ten characters. All other sessions end. */
+  password?: string | null;
+  /** A new number, with its `code`; an empty text takes it away. */
+  phone?: string | null;
+  /** The `id` of one that does not. */
+  remove_passkey?: string | null;
+};
+
 /** Something that was said in a request. */
 export type ChatMessage = {
   /** When. */
@@ -288,6 +353,12 @@ export type Checkout = {
   hold_id: string;
   /** Further holds of theirs that are paid with it; they become one. */
   with?: Array<string>;
+};
+
+/** A code is on its way, if there is anywhere to send it. */
+export type CodeSent = {
+  /** For how long it is good, in seconds. */
+  good_for_s: number;
 };
 
 /** Types the code that a new mail address was sent. */
@@ -469,6 +540,30 @@ export type EndPayment = {
   payment_id: string;
 };
 
+/** Logs a device out: its tokens count no more, its sockets close, and it gets no pushes. */
+export type EndSession = {
+  /** Or all but the one that asks. */
+  others?: boolean;
+  /** Which. */
+  session_id?: string | null;
+};
+
+/** A login. */
+export type Entered = {
+  /** For `Authorization: Bearer`. */
+  access_token: string;
+  /** To be kept, also after logging out, and sent with later logins. A renewal has none. */
+  device?: string;
+  /** For how long that is good, in seconds. */
+  expires_in: number;
+  /** Whether the account was made just now. */
+  is_new: boolean;
+  /** For `renew_login`, as long as the session lasts. */
+  refresh_token: string;
+  /** Whose. */
+  user: string;
+};
+
 /** A movement as the wallet's owner reads it. */
 export type Entry = {
   /** When. */
@@ -564,6 +659,22 @@ export type FirstOnes = {
   limit?: number | null;
 };
 
+/** Asks for news of an auction, or of a hold of one's own. */
+export type Follow = {
+  /** The auction. */
+  auction_id?: string | null;
+  /** Or the event of the hold. */
+  event_id?: string | null;
+  /** The hold. */
+  hold_id?: string | null;
+  /** Whether no more news is wanted. */
+  stop?: boolean;
+};
+
+/** It is noted. */
+export type Followed = {
+};
+
 /** The request at a desk that something is for. */
 export type ForRequest = {
   /** Which desk. */
@@ -577,6 +688,25 @@ export type ForgetPerson = {
   /** Who, for managers; oneself, unless it says so. */
   user?: string | null;
 };
+
+/** A gift. It has ids only. */
+export type Gift = {
+  /** By which it is withdrawn. */
+  gift_id: string;
+  /** The money, if it is that. */
+  money?: Money;
+  /** How it stands. */
+  state: GiftState;
+  /** Who has accepted it. */
+  taken_by?: string;
+  /** The ticket, if it is one. */
+  ticket?: OfferedTicket;
+  /** When it comes back, unless it is accepted before. */
+  until: string;
+};
+
+/** How a gift stands. "offered": It waits to be accepted. "taking": The ticket is on its way to whoever has accepted it. "accepted": The receiver has it. "declined": The receiver does not want it. "withdrawn": The sender took it back. "lapsed": Nobody accepted it in time. "failed": The ticket was used, returned or transferred meanwhile, or its event is cancelled. */
+export type GiftState = "offered" | "taking" | "accepted" | "declined" | "withdrawn" | "lapsed" | "failed";
 
 /** Gives tickets back: their seats are free at once, and the money follows. */
 export type GiveBack = {
@@ -661,6 +791,32 @@ export type LetIn = {
   ticket_id?: string | null;
 };
 
+/** Logs in: by `who` with `code` or `password`, by `link`, by `passkey`, or by `provider`. An address that has no account gets one by its code or link. Who the caller was before, a guest or known to the provider, goes with them. */
+export type LogIn = {
+  /** What `ask_code` has sent. */
+  code?: string | null;
+  /** What an earlier login gave this device: strangers' wrong passwords do not slow it. */
+  device?: string | null;
+  /** What the list of sessions calls this device. */
+  label?: string | null;
+  /** What mails are written in, for whoever has not said it yet. */
+  language?: string | null;
+  /** What follows `#link=` in that mail. */
+  link?: string | null;
+  /** For whoever has none yet. */
+  name?: string | null;
+  /** With a code or a link of a mail: the password from here on. All other sessions end. */
+  new_password?: string | null;
+  /** One that was added to the account. */
+  passkey?: ShownPasskey | null;
+  /** The account's. */
+  password?: string | null;
+  /** Whether the identity provider's token in this request is to open the account that it is linked to. */
+  provider?: boolean;
+  /** A mail address, a phone number or a login name. */
+  who?: string | null;
+};
+
 /** What the identity provider says of a person. */
 export type LoginSays = {
   /** Their mail address. */
@@ -676,6 +832,9 @@ export type LookAgain = {
   /** Which order. */
   order_id: string;
 };
+
+/** What a mail says. "code": The code for a new address. "tickets_ready": An order is paid. "ticket_came": Somebody else passed a ticket on. "payment_failed": A payment was declined. "paid_too_late": A payment came when the seats were gone. "money_back": Money went back. "event_moved": An event takes place at another time, or elsewhere. "event_cancelled": An event does not take place. "payment_promised": A payment is made, and the buyer's bank takes its time. "money_arrived": Money that went back by a slow bank is there. "money_came_back": The buyer's bank sent back what was sent to it. "money_in_wallet": Money went into the buyer's wallet. "payment_disputed": The buyer's bank was asked to take a payment back: no door takes its tickets. "dispute_over": The bank has left the payment as it was, and the tickets are good again. "access_code": The code for whoever came by a link and wants to do more than to look. "login_code": The code and the link by which somebody registers, logs in, or proves a new address. "phone_code": The same for a phone. "account_changed": Something of the account has changed. "gift_offered": Somebody offers a ticket or money. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined, or nobody accepted it in time. "outbid": Somebody has bid more. "won": The lot is theirs. "lost": It is not. "lot_soon": A lot ends soon. "hold_ending": A hold ends soon. "request_answered": A desk has answered. */
+export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered";
 
 /** Says up to where one has read a request's messages. */
 export type MarkRead = {
@@ -716,8 +875,8 @@ export type Moved = {
   wallets: Array<Balance>;
 };
 
-/** Why money moved. "sent": To somebody else. "received": From somebody else. "returned": It could not be received, and came back. "topped_up": Paid in. "withdrawal_held": Set aside to be paid out. "withdrawn": Paid out. "withdrawal_returned": It could not be paid out. "exchanged": For another currency. "tickets_held": Set aside for tickets. "tickets_released": Not needed for the tickets. "tickets_bought": For tickets. "tickets_refunded": For tickets that were given back, or an event that was cancelled. */
-export type Movement = "sent" | "received" | "returned" | "topped_up" | "withdrawal_held" | "withdrawn" | "withdrawal_returned" | "exchanged" | "tickets_held" | "tickets_released" | "tickets_bought" | "tickets_refunded";
+/** Why money moved. "sent": To somebody else. "received": From somebody else. "returned": It could not be received, and came back. "topped_up": Paid in. "withdrawal_held": Set aside to be paid out. "withdrawn": Paid out. "withdrawal_returned": It could not be paid out. "exchanged": For another currency. "tickets_held": Set aside for tickets. "tickets_released": Not needed for the tickets. "tickets_bought": For tickets. "tickets_refunded": For tickets that were given back, or an event that was cancelled. "gift_held": Set aside for a gift that waits to be accepted. "gift_released": The gift was not accepted. */
+export type Movement = "sent" | "received" | "returned" | "topped_up" | "withdrawal_held" | "withdrawn" | "withdrawal_returned" | "exchanged" | "tickets_held" | "tickets_released" | "tickets_bought" | "tickets_refunded" | "gift_held" | "gift_released";
 
 /** An auction, of either `item` or `item_id`. */
 export type NewAuction = {
@@ -799,6 +958,22 @@ export type NewItem = {
   name: string;
 };
 
+/** What `navigator.credentials.create` has given; bytes in base64url. */
+export type NewPasskey = {
+  /** Of `getPublicKeyAlgorithm()`: ES256, RS256 or EdDSA. */
+  algorithm: number;
+  /** Of `getAuthenticatorData()`. */
+  authenticator_data: string;
+  /** Its `clientDataJSON`. */
+  client_data: string;
+  /** Its `id`. */
+  id: string;
+  /** What its owner knows it by. */
+  label?: string | null;
+  /** Of `getPublicKey()`. */
+  public_key: string;
+};
+
 /** A waiting room. */
 export type NewWaitingRoom = {
   /** Of a secret that the host keeps, in hexadecimal digits. */
@@ -810,7 +985,83 @@ export type NewWaitingRoom = {
   rate_per_minute: number;
 };
 
+/** One piece of somebody's news. */
+export type News = {
+  /** Of which auction, request or gift. */
+  about?: string;
+  /** When it came. */
+  at: string;
+  /** What of the account has changed. */
+  change?: AccountPart;
+  /** Of which event. */
+  event_id?: string;
+  /** Whether they have seen it. */
+  is_read: boolean;
+  /** What it says. */
+  kind: MailKind;
+  /** What was paid, comes back, is given, or is bid. */
+  money?: Money;
+  /** The later, the higher. */
+  number: number;
+  /** Of which order. */
+  order_id?: string;
+  /** Which seats. */
+  seats?: Array<string>;
+  /** What the lot is called. */
+  title?: string;
+};
+
+/** Somebody with an account has news. */
+export type NewsCame = {
+  /** What. */
+  news: News;
+  /** Who. */
+  user: string;
+};
+
 export type NotSoldReason = "no_bids" | "reserve_not_met" | "passed";
+
+/** Offers a ticket or money. It goes when somebody accepts it; after seven days it comes back. */
+export type OfferGift = {
+  /** What that mail is written in, unless the address has an account that says so. */
+  language?: string | null;
+  /** Who gets the link by mail. Without it the caller hands the link on. */
+  mail?: string | null;
+  /** Or money of their wallet, which is set aside. */
+  money?: Money | null;
+  /** One of the caller's. It stays good until it is accepted. */
+  ticket?: WhichTicket | null;
+};
+
+/** A gift as whoever has its link sees it. */
+export type OfferedGift = {
+  /** The sender's first name, and a letter of the last. */
+  from_name?: string;
+  /** By which it is withdrawn. */
+  gift_id: string;
+  /** The money, if it is that. */
+  money?: Money;
+  /** `page` with the link, as a code to scan: SVG. */
+  qr?: string;
+  /** How it stands. */
+  state: GiftState;
+  /** Who has accepted it. */
+  taken_by?: string;
+  /** The ticket, if it is one. */
+  ticket?: OfferedTicket;
+  /** When it comes back, unless it is accepted before. */
+  until: string;
+};
+
+/** A ticket that is offered. */
+export type OfferedTicket = {
+  /** Of which event. */
+  event_id: string;
+  /** Its seat. */
+  seat: string;
+  /** As the sender has it. */
+  ticket_id: string;
+};
 
 /** Seats that somebody pays for, or has paid for. */
 export type Order = {
@@ -896,6 +1147,28 @@ export type Own = {
   wallets: Array<WalletView>;
 };
 
+/** An account, without its secrets. */
+export type OwnAccount = {
+  /** Whether a password opens it. */
+  has_password: boolean;
+  /** Its login name. */
+  login?: string;
+  /** Where mails go, and what it is found by. */
+  mail: string;
+  /** The numbers under which its owner has bought before. */
+  moved_in: Array<string>;
+  /** Those that open it. */
+  passkeys: Array<OwnPasskey>;
+  /** Its phone number. */
+  phone?: string;
+  /** What its owner is to the house. */
+  roles: Array<StaffRole>;
+  /** Where its owner is logged in. */
+  sessions: Array<OwnSession>;
+  /** Its number. */
+  user: string;
+};
+
 /** A bidder's own bid. */
 export type OwnBid = {
   amount: Money;
@@ -908,6 +1181,32 @@ export type OwnBid = {
   withdrawn: boolean;
 };
 
+/** A gift as its sender sees it. */
+export type OwnGift = {
+  /** By which it is withdrawn. */
+  gift_id: string;
+  /** While it is offered: what follows `/gift#` in the address of its page. */
+  link?: string;
+  /** The money, if it is that. */
+  money?: Money;
+  /** How it stands. */
+  state: GiftState;
+  /** Who has accepted it. */
+  taken_by?: string;
+  /** The ticket, if it is one. */
+  ticket?: OfferedTicket;
+  /** The address at which it waits. */
+  to_mail?: string;
+  /** When it comes back, unless it is accepted before. */
+  until: string;
+};
+
+/** The gifts that somebody has offered. */
+export type OwnGifts = {
+  /** The newest first. */
+  gifts: Array<OwnGift>;
+};
+
 /** A buyer's open hold. */
 export type OwnHold = {
   event_id: string;
@@ -917,10 +1216,26 @@ export type OwnHold = {
   total: Money;
 };
 
+/** Somebody's news. */
+export type OwnNews = {
+  /** The newest first, at most 50. Only people with an account have any. */
+  news: Array<News>;
+};
+
 /** What a person has ordered. */
 export type OwnOrders = {
   /** The newest first. */
   orders: Array<Order>;
+};
+
+/** A passkey of an account. */
+export type OwnPasskey = {
+  /** By which it is removed. */
+  id: string;
+  /** What its owner knows it by. */
+  label: string;
+  /** When it was added. */
+  since: string;
 };
 
 /** A request as its client knows it. */
@@ -957,6 +1272,20 @@ export type OwnRequestChanged = {
 export type OwnRequestList = {
   /** The newest first. */
   requests: Array<OwnRequest>;
+};
+
+/** A login on one device. */
+export type OwnSession = {
+  /** Whether it is the one that asks. */
+  is_this: boolean;
+  /** What the device has called itself. */
+  label: string;
+  /** When it was last used, to the hour. */
+  seen_at: string;
+  /** By which it is ended. */
+  session_id: string;
+  /** When it logged in. */
+  since: string;
 };
 
 /** A buyer's ticket. */
@@ -1050,10 +1379,14 @@ export type Person = {
   mail_unknown?: boolean;
   /** What they want no mails about. */
   muted?: Array<Subject>;
+  /** What they want no pushes about. */
+  muted_push?: Array<Subject>;
   /** As it stands on tickets. */
   name?: string;
   /** A new address whose code was not typed yet. */
   new_mail?: string;
+  /** The orders that were bought for another name than today's: their tickets keep it. */
+  ticket_names?: Array<TicketName>;
 };
 
 /** What came of it. */
@@ -1180,6 +1513,12 @@ export type RatesSet = {
   rates: Rates;
 };
 
+/** Says how far one has read one's news. */
+export type ReadNews = {
+  /** The `number` of the newest piece that was seen. */
+  up_to: number;
+};
+
 /** Another system that is told when requests are solved, closed, cancelled or opened again. */
 export type Receiver = {
   /** What people call it. */
@@ -1248,6 +1587,14 @@ export type RefundStage = "under_way" | "sent" | "failed";
 
 export type Released = {
   released: number;
+};
+
+/** Gets a fresh token of a session. */
+export type RenewLogin = {
+  /** As `log_in` gave it. */
+  refresh_token: string;
+  /** One of the account's `moved_in`, to act as it. */
+  user?: string | null;
 };
 
 /** A request has gone on. Its client is told less. */
@@ -1336,6 +1683,14 @@ export type RoomRate = {
   rate_per_minute: number;
 };
 
+/** What holds for all orders of an event has changed. */
+export type RulesSet = {
+  /** Which event. */
+  event_id: string;
+  /** What holds. */
+  rules: SaleRules;
+};
+
 /** What holds for all orders of an event. */
 export type SaleRules = {
   /** For so many days seats wait for banks that take their time. */
@@ -1414,8 +1769,22 @@ export type SetPerson = {
   mail?: string | null;
   /** What one does not want mails about. */
   muted?: Array<Subject> | null;
+  /** What one does not want pushes about. */
+  muted_push?: Array<Subject> | null;
   /** As it is to stand on tickets. */
   name?: string | null;
+};
+
+/** Has a browser get the caller's news pushed until its session ends, or no more. The fields are those of its `PushSubscription`. */
+export type SetPush = {
+  /** Its secret, in base64url. */
+  auth?: string;
+  /** At one of the services that the operator allows. */
+  endpoint: string;
+  /** The browser's key, in base64url. */
+  p256dh?: string;
+  /** Whether it gets no more. */
+  stop?: boolean;
 };
 
 /** Says what currencies are worth from here on. */
@@ -1448,6 +1817,14 @@ export type SetReturns = {
   steps: Array<ReturnStep>;
 };
 
+/** Gives and takes roles. They count at once, on all devices of the account. */
+export type SetRoles = {
+  /** All that it has from here on. */
+  roles: Array<StaffRole>;
+  /** The account's address, login name, phone number or number. */
+  who: string;
+};
+
 /** Says how a request stands. */
 export type SetStatus = {
   /** At which desk; the house's, unless it says so. */
@@ -1474,6 +1851,20 @@ export type SettleRefund = {
   order_id: string;
   /** Which refund. */
   refund_id: string;
+};
+
+/** What `navigator.credentials.get` has given; bytes in base64url. */
+export type ShownPasskey = {
+  /** Its `authenticatorData`. */
+  authenticator_data: string;
+  /** Its `clientDataJSON`. */
+  client_data: string;
+  /** Its `id`. */
+  id: string;
+  /** Its `signature`. */
+  signature: string;
+  /** Its `userHandle`: the 16 bytes of the account's number. */
+  user_handle: string;
 };
 
 /** What happened to a request. "request.solved": It is solved. "request.closed": It is over. "request.cancelled": Its client needs no answer any more. "request.reopened": It was solved or over, and is open again. */
@@ -1513,6 +1904,12 @@ export type Staff = {
   user: string;
 };
 
+/** The accounts that have roles. */
+export type Staff2 = {
+  /** By their addresses. */
+  staff: Array<StaffMember>;
+};
+
 /** What came of the requests that somebody had. */
 export type StaffFigures = {
   /** How many were answered. */
@@ -1524,6 +1921,18 @@ export type StaffFigures = {
   /** How many are solved. */
   solved: number;
   /** Who. */
+  user: string;
+};
+
+/** Somebody with an account, and their roles. */
+export type StaffMember = {
+  /** Their account's address. */
+  mail: string;
+  /** What they call themselves. */
+  name?: string;
+  /** What they are to the house. */
+  roles: Array<StaffRole>;
+  /** Their number. */
   user: string;
 };
 
@@ -1543,11 +1952,22 @@ export type StaffNow = {
   user: string;
 };
 
+/** What managers give and take. Everybody with an account bids and buys. "host": Offers auctions and events. "manager": Runs everybody's, and gives roles. "cashier": Says which holds are paid for. "steward": Lets people in. */
+export type StaffRole = "host" | "manager" | "cashier" | "steward";
+
 /** How far an order is. "opening": The payment provider is being asked for a page. "open": The buyer can pay, at `url`. "paid": It is paid, and the buyer has the tickets. "declined": The payment was declined. The seats stay on hold until `pay_until`, for another try, if there is one. "lapsed": Nobody paid in time. The seats are free again. "too_late": It was paid when the seats were gone. The money goes back. "promised": The buyer has done all they can, and their bank takes its time. The seats wait until `pay_until`. */
 export type Stage = "opening" | "open" | "paid" | "declined" | "lapsed" | "too_late" | "promised";
 
-/** What mails are about: each can be stopped by itself. "tickets": Tickets that one got. "payments": Payments that failed, and money that comes back. "events": Events that are moved or cancelled. */
-export type Subject = "tickets" | "payments" | "events";
+/** What mails are about: each can be stopped by itself. "tickets": Tickets that one got. "payments": Payments that failed, and money that comes back. "events": Events that are moved or cancelled. "outbid": Somebody has bid more. "results": A lot was won, or lost. "lots": A lot that one follows ends soon. "holds": Seats are held for a short time more. "requests": A desk has answered. */
+export type Subject = "tickets" | "payments" | "events" | "outbid" | "results" | "lots" | "holds" | "requests";
+
+/** Accepts a gift, or declines it. A ticket is `taking` for a moment, then `accepted` or `failed`. */
+export type TakeGift = {
+  /** Whether it is not wanted. */
+  decline?: boolean;
+  /** What follows `/gift#`. */
+  link: string;
+};
 
 /** A sold seat, with the code that is printed on it. */
 export type Ticket = {
@@ -1570,6 +1990,18 @@ export type TicketCame = {
   ticket_id: string;
   /** Who got it. */
   user: string;
+};
+
+/** The name that an order was bought for. */
+export type TicketName = {
+  /** Of which event. */
+  event_id: string;
+  /** What stands on its tickets. */
+  name: string;
+  /** Which order. */
+  order_id: string;
+  /** Its seats. */
+  seats: Array<string>;
 };
 
 /** A ticket for verification at the door. */
@@ -1680,6 +2112,22 @@ export type Wallets = {
   wallets: Array<WalletView>;
 };
 
+/** A ticket. */
+export type WhichTicket = {
+  /** Of which event. */
+  event_id: string;
+  /** Which. */
+  ticket_id: string;
+};
+
+/** Whom it reaches. */
+export type Whom = {
+  /** Whether the address has an account; whether the number has a name, an order or a wallet. */
+  is_known: boolean;
+  /** Of an account: the first name, and a letter of the last. */
+  name?: string;
+};
+
 /** Why somebody got a request: they had the least to do of all who were present, unless somebody chose them. */
 export type Why = {
   /** Who chose them; themselves where they took it. */
@@ -1694,6 +2142,12 @@ export type Why = {
 export type Withdraw = {
   /** How much. */
   money: Money;
+};
+
+/** Takes back a gift that nobody has accepted. */
+export type WithdrawGift = {
+  /** One of the caller's. */
+  gift_id: string;
 };
 
 /** Writes to the other side of a request: its client to the desk, or the desk to them. */
@@ -1717,10 +2171,11 @@ export type WriteNote = {
 };
 
 /** Why nothing was done. */
-export type RefusalCode = "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "wrong_code" | "too_many_codes" | "request_ended" | "too_many_open" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over";
+export type RefusalCode = "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "request_ended" | "too_many_open" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts";
 
 /** By name: what is sent, and what comes back. */
 export interface Calls {
+  account: { sent: AskAccount; answer: OwnAccount };
   archived_auctions: { sent: AskAuctions; answer: {
   items: Array<Auction>;
   /** Give it as `after` for the next page; absent on the last. */
@@ -1742,6 +2197,7 @@ export interface Calls {
   /** Give it as `after` for the next page; absent on the last. */
   next?: string;
 } };
+  ask_code: { sent: AskCode; answer: CodeSent };
   assign: { sent: Assign; answer: DeskRequest };
   auction: { sent: {
   auction_id: string;
@@ -1768,6 +2224,7 @@ export interface Calls {
 }; answer: AuctionChanged };
   cancel_event: { sent: CancelEvent; answer: SaleRules };
   cancel_request: { sent: CancelRequest; answer: OwnRequest };
+  change_account: { sent: ChangeAccount; answer: OwnAccount };
   check_out: { sent: Checkout; answer: Order };
   close_auction: { sent: {
   auction_id: string;
@@ -1797,6 +2254,7 @@ export interface Calls {
   desk_figures: { sent: AskFigures; answer: DeskFigures };
   desk_requests: { sent: AskRequests; answer: RequestLines };
   end_payment: { sent: EndPayment; answer: Payment };
+  end_session: { sent: EndSession; answer: OwnAccount };
   event: { sent: {
   event_id: string;
 }; answer: Event };
@@ -1808,7 +2266,10 @@ export interface Calls {
 } };
   exchange: { sent: Exchange; answer: Moved };
   file_request: { sent: FileRequest; answer: OwnRequest };
+  follow: { sent: Follow; answer: Followed };
   forget_person: { sent: ForgetPerson; answer: PersonSaved };
+  gift: { sent: AskGift; answer: OfferedGift };
+  gifts: { sent: undefined; answer: OwnGifts };
   give_back: { sent: GiveBack; answer: GivenBack };
   give_consent: { sent: GiveConsent; answer: PersonSaved };
   hold_seats: { sent: {
@@ -1831,9 +2292,12 @@ export interface Calls {
 }; answer: Empty };
   leave_seats: { sent: LeaveSeats; answer: SeatsLeft };
   let_in: { sent: LetIn; answer: Admission };
+  log_in: { sent: LogIn; answer: Entered };
   look_again: { sent: LookAgain; answer: Order };
   mark_read: { sent: MarkRead; answer: ChatStands };
   move_event: { sent: MoveEvent; answer: SaleRules };
+  news: { sent: undefined; answer: OwnNews };
+  offer_gift: { sent: OfferGift; answer: OwnGift };
   open_waiting_room: { sent: {
   event_id: string;
   secret?: string | null;
@@ -1861,6 +2325,7 @@ export interface Calls {
   next?: string;
 } };
   pass_on: { sent: PassOn; answer: PassedOn };
+  passkey_challenge: { sent: AskChallenge; answer: Challenge };
   pause_waiting_room: { sent: {
   event_id: string;
 }; answer: RoomChanged };
@@ -1884,11 +2349,13 @@ export interface Calls {
   rate_per_minute: number;
 }; answer: RoomChanged };
   rates: { sent: undefined; answer: Rates };
+  read_news: { sent: ReadNews; answer: PersonSaved };
   refund_request: { sent: RefundRequest; answer: DeskRequest };
   release_hold: { sent: {
   event_id: string;
   hold_id: string;
 }; answer: Released };
+  renew_login: { sent: RenewLogin; answer: Entered };
   request: { sent: AskRequest; answer: RequestNow };
   requests: { sent: undefined; answer: OwnRequestList };
   resume_waiting_room: { sent: {
@@ -1909,16 +2376,20 @@ export interface Calls {
   set_desk: { sent: SetDesk; answer: DeskSettings };
   set_payments: { sent: SetPayments; answer: SaleRules };
   set_person: { sent: SetPerson; answer: PersonSaved };
+  set_push: { sent: SetPush; answer: PersonSaved };
   set_rates: { sent: SetRates; answer: Rates };
   set_receivers: { sent: SetReceivers; answer: DeskReceivers };
   set_returns: { sent: SetReturns; answer: SaleRules };
+  set_roles: { sent: SetRoles; answer: StaffMember };
   set_status: { sent: SetStatus; answer: DeskRequest };
   set_time_zone: { sent: SetTimeZone; answer: SaleRules };
   settle_refund: { sent: SettleRefund; answer: Order };
   signals: { sent: AskSignals; answer: DeskSignals };
+  staff: { sent: undefined; answer: Staff2 };
   start_auction: { sent: {
   auction_id: string;
 }; answer: AuctionChanged };
+  take_gift: { sent: TakeGift; answer: Gift };
   tickets: { sent: {
   /** `next` of the page before. */
   after?: string | null;
@@ -1948,11 +2419,13 @@ export interface Calls {
   event_id: string;
 }; answer: WaitingRoom };
   wallets: { sent: undefined; answer: Wallets };
+  whom: { sent: AskWhom; answer: Whom };
   withdraw: { sent: Withdraw; answer: Payment };
   withdraw_bid: { sent: {
   auction_id: string;
   bid_id: string;
 }; answer: Empty };
+  withdraw_gift: { sent: WithdrawGift; answer: Gift };
   write_message: { sent: WriteMessage; answer: ChatStands };
   write_note: { sent: WriteNote; answer: ChatStands };
 }
