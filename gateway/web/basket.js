@@ -18,7 +18,6 @@
  * @property {() => void} onChange
  * @property {(hold: Hold) => void} onHeld
  * @property {() => void} onNotAdmitted
- * @property {() => void} onCancelled the grid says that the event does not take place
  */
 import { t } from "./language.js";
 import { description, hasAccount, isKnown, isPassing } from "./identity.js";
@@ -44,7 +43,7 @@ const NOT_YET = t("You can choose seats when it is your turn.");
 
 export class Basket {
   /** @param {Options} options */
-  constructor({ eventId, seatText, priceOf, isFree, onChange, onHeld, onNotAdmitted, onCancelled }) {
+  constructor({ eventId, seatText, priceOf, isFree, onChange, onHeld, onNotAdmitted }) {
     this.eventId = eventId;
     this.seatText = seatText;
     this.priceOf = priceOf;
@@ -52,7 +51,6 @@ export class Basket {
     this.onChange = onChange;
     this.onHeld = onHeld;
     this.onNotAdmitted = onNotAdmitted;
-    this.onCancelled = onCancelled;
     /** @type {Set<string>} */
     this.picked = new Set();
     /** @type {Map<string, Hold>} */
@@ -310,9 +308,6 @@ export class Basket {
 
   /** @param {unknown} error */
   refusal(error) {
-    if (codeOf(error) === "event_cancelled") {
-      this.onCancelled();
-    }
     if (error instanceof SeatTaken) {
       return t("Already taken: {seats}. Nothing was held; please choose again.", { seats: this.seatsText(error.seats) });
     }

@@ -289,9 +289,17 @@ async function start() {
   const { public_key: publicKey } = await grid.get("/v1/ticket-key");
   // A browser that cannot check signatures lets nobody in without a network.
   key = await crypto.subtle.importKey("raw", bytesOf(publicKey), "Ed25519", false, ["verify"]).catch(() => null);
+  // Without a network the door still works, and nothing is said of this.
+  const readAgain = () => void readEvent().catch(() => {});
+  grid.watchRules(eventId, { onSnapshot: readAgain, onEvent: readAgain });
+  await readEvent("?read=stale");
+}
+
+async function readEvent(query = "") {
   /** @type {EventDescription} */
-  const event = await grid.get(`/v1/events/${eventId}?read=stale`);
+  const event = await grid.get(`/v1/events/${eventId}${query}`);
   evening = event;
+  show(at("cancelled"), Boolean(event.cancelled));
   at("name").textContent = event.name;
   at("about").textContent = `${when(event.starts_at, event.time_zone)} · ${event.venue}`;
   setTitle(t("Door: {name}", { name: event.name }));

@@ -20,8 +20,6 @@ import { drawMark, priceColour } from "./seatmarks.js";
 import { Venue } from "./venue.js";
 
 const LAYOUT_DEADLINE_MS = 60_000;
-/** The seats' topic does not tell that an event is cancelled or moved: so often a page that is looked at asks. */
-const LOOK_INTERVAL_MS = 15_000;
 /** @type {[kind: Kind, text: string][]} */
 const LEGEND = [
   ["available", t("free")],
@@ -36,6 +34,9 @@ const eventId = idInAddress();
 at("ask").href = askAddress({ kind: "event", id: eventId });
 /** @type {EventDescription | null} */
 let event = null;
+let isCancelled = false;
+/** What the rules said of a move and of the hall's clocks when the event was read for them. */
+let shownTiming = "";
 /** @type {Venue | null} */
 let venue = null;
 /**
@@ -63,7 +64,6 @@ const basket = new Basket({
     }
   },
   onNotAdmitted: () => queue.load(),
-  onCancelled: () => void lookAgain(),
 });
 
 const queue = new WaitingRoom({
@@ -142,20 +142,19 @@ function showPrices(venue) {
 
 const saleClock = new Countdown({ tick: showSale, marksS: [60, 10] });
 
-/** Says that the event does not take place, and why; nothing can be bought. */
-async function showCancelled() {
+/** Says that the event does not take place, and why; nothing can be bought. @param {string} [reason] */
+function showCancelled(reason) {
+  isCancelled = true;
   at("sale-state").textContent = t("Cancelled");
   at("sale-state").className = "badge bad";
   at("main").classList.add("cancelled");
   at("on-sale").textContent = "";
-  /** @type {SaleRules} */
-  const { cancelled } = await grid.get(`/v1/sales/rules?event_id=${eventId}`);
-  say(at("missing"), "error", [t("This event is cancelled."), cancelled?.reason, t("Whoever has paid here gets the money back automatically.")].filter(Boolean).join(" "));
+  say(at("missing"), "error", [t("This event is cancelled."), reason, t("Whoever has paid here gets the money back automatically.")].filter(Boolean).join(" "));
 }
 
 /** @param {number} leftMs */
 function showSale(leftMs) {
-  if (event?.cancelled) {
+  if (isCancelled) {
     return;
   }
   const isOpen = leftMs <= 0;
@@ -250,7 +249,6 @@ async function showSnapshot(data) {
     map.redraw();
     showCounts(venue);
     void basket.askWhose();
-    void lookAgain();
     return;
   }
   const isReading = waiting !== null;
@@ -276,26 +274,32 @@ async function showSnapshot(data) {
 }
 
 /** @param {EventDescription} event */
-async function showEvent(event) {
+function showEvent(event) {
   showTitle();
   at("name").textContent = event.name;
   at("date").textContent = when(event.starts_at, event.time_zone);
   at("place").textContent = [event.artist, event.venue].filter(Boolean).join(" · ");
-  if (event.cancelled) {
-    await showCancelled().catch((error) => say(at("missing"), "error", failureText(error)));
+  // Why is said with the rules.
+  if (event.cancelled && !isCancelled) {
+    showCancelled();
   }
 }
 
-/** Sees whether the event still takes place, and when and where. */
-async function lookAgain() {
-  if (event === null || event.cancelled || document.hidden || !grid.isLive) {
+/** Takes in that the event is cancelled, moved or told by other clocks. @param {SaleRules | null} rules */
+async function takeRules(rules) {
+  if (rules?.cancelled) {
+    showCancelled(rules.cancelled.reason);
+  }
+  const timing = [rules?.moved?.at, rules?.time_zone].filter(Boolean).join(" ");
+  if (timing === shownTiming) {
     return;
   }
   try {
-    event = /** @type {EventDescription} */ (await grid.get(`/v1/events/${eventId}?read=stale`));
-    await showEvent(event);
-  } catch {
-    // The next look may do better; the banner says where there is no connection.
+    event = /** @type {EventDescription} */ (await grid.get(`/v1/events/${eventId}`));
+    shownTiming = timing;
+    showEvent(event);
+  } catch (error) {
+    say(at("missing"), "error", failureText(error));
   }
 }
 
@@ -307,8 +311,8 @@ async function readEvent() {
     at("sale-state").textContent = t("Not found");
     return;
   }
-  await showEvent(event);
-  if (event.cancelled) {
+  showEvent(event);
+  if (isCancelled) {
     return;
   }
   at("on-sale").textContent = Date.parse(event.on_sale_at) > grid.serverNow() ? t("The sale begins: {time}", { time: when(event.on_sale_at, event.time_zone) }) : "";
@@ -344,10 +348,15 @@ matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
 at("zoom-in").addEventListener("click", () => map.zoom(1.6));
 at("zoom-out").addEventListener("click", () => map.zoom(1 / 1.6));
 at("zoom-fit").addEventListener("click", () => map.fit());
-setInterval(lookAgain, LOOK_INTERVAL_MS);
-document.addEventListener("visibilitychange", lookAgain);
 void readEvent();
 void basket.load();
+grid.watchRules(eventId, {
+  onSnapshot: takeRules,
+  onEvent: (_, { rules }) => takeRules(rules),
+  onError: () => {
+    // Of a wrong address the seats' topic tells; a gateway of an older build refuses seats of a cancelled event all the same.
+  },
+});
 grid.watchEvent(eventId, {
   onSnapshot: showSnapshot,
   onEvent: (type, data) => EVENTS[type]?.(data),

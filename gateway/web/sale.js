@@ -288,6 +288,7 @@ function start() {
       (error) => say(at("problem"), "error", failureText(error)),
     );
   void lookOn();
+  grid.watchRules(eventId, { onEvent: lookOn });
   setInterval(() => document.visibilityState === "visible" && void lookOn(), LOOK_PERIOD_MS);
 }
 

@@ -10,7 +10,7 @@ const WATCHED_LOTS_MAX = 200;
 /** @typedef {{auction_id: string} | {event_id: string, hold_id: string}} Followed */
 
 /** @param {Followed & {stop?: boolean}} what */
-const tellGrid = (what) => grid.call(/** @type {any} */ ("follow"), what);
+const tellGrid = (what) => grid.call("follow", what);
 
 /** @returns {string[]} */
 const watched = () => stored(device, WATCHED_AS) ?? [];

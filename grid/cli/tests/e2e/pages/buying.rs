@@ -5,7 +5,7 @@ use serde_json::json;
 use super::tickets::click;
 use super::{
     Browser, DESKTOP, Grid, PHONE, Page, arena, assert_usable, bidding_is_open, chromium, enter_at,
-    go_back, pay, payment_is_asked, says, shows, stage, the_sale_is_shown,
+    go_back, in_hours, pay, payment_is_asked, says, shows, stage, the_sale_is_shown,
 };
 use crate::support::{person, text};
 
@@ -166,12 +166,20 @@ async fn the_bottom_bar_pays_and_open_pages_say_that_the_event_is_cancelled() {
 
     let mut host = browser.page(&address(format!("sale/{event}")), PHONE).await;
     look_after_the_sale(&mut host).await;
+    let moved = json!({"event_id": event, "starts_at": in_hours(100), "venue": "City Hall"});
+    grid.run(&["call", "move_event", "--with", &moved.to_string()])
+        .done();
+    buyer.until(&says("place", "City Hall")).await;
+    let mut door = browser.page(&address(format!("door/{event}")), PHONE).await;
+    door.until(&says("about", "City Hall")).await;
     let cancel = json!({"event_id": event, "reason": "No voice."}).to_string();
     grid.run(&["call", "cancel_event", "--with", &cancel])
         .done();
     host.until(&says("cancelled", "This event is cancelled. No voice."))
         .await;
     buyer.until(&says("missing", "abgesagt. No voice.")).await;
+    door.until("!document.getElementById('cancelled').hidden")
+        .await;
     let is_offered = "document.getElementById('confirm').checkVisibility()";
     assert_eq!(buyer.eval(is_offered).await, false);
     grid.stop().await;
