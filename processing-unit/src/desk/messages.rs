@@ -352,7 +352,7 @@ refusals! {
     #[error(
         "your requests have as much text as a desk keeps of one person: cancel one, or wait until one is closed"
     )]
-    TooMuchText {} => "too_many_open",
+    TooMuchText {} => shared "too_many_open",
     /// The request is as long as it can be.
     #[error(
         "this request has as many messages as it can have: file a new one, and name this one there"

@@ -86,8 +86,8 @@ macro_rules! domains {
                 due next_deadline => fire_next(wallets),
             }
             follows: FollowSpace = Follow {
-                command follow::Follow => apply(auctions, sales) -> follow::Followed | follow::Refusal,
-                due next_deadline => fire_next(auctions, sales),
+                command follow::Follow => apply(auctions, sales, orders) -> follow::Followed | follow::Refusal,
+                due next_deadline => fire_next(auctions, sales, orders),
             }
         }
     };

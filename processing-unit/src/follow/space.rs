@@ -8,6 +8,7 @@ use crate::auction::{self, AuctionSpace, Standing, Status};
 use crate::ids::{Actor, AuctionId, EventId, HoldId, UserId};
 use crate::messages::{Context, write};
 use crate::named::is_default;
+use crate::order::OrderSpace;
 use crate::person::messages::{Mail, MailKind, Notice};
 use crate::sales::Sales;
 use crate::timed::{Due, Key, Timed, timed_domain};
@@ -99,6 +100,7 @@ impl FollowSpace {
         wanted: Follow,
         auctions: &mut AuctionSpace,
         sales: &mut Sales,
+        orders: &mut OrderSpace,
     ) -> Result<Followed, Refusal> {
         let now = context.now();
         let (key, follower) = match (wanted.auction_id, wanted.event_id, wanted.hold_id) {
@@ -112,11 +114,11 @@ impl FollowSpace {
                 ((auction_id.0, user.0), follower)
             }
             (None, Some(event_id), Some(hold_id)) => {
-                let hold = sales.box_office.open_hold(event_id, hold_id, user, now);
-                let hold = hold.map_err(|_| Refusal::NotFound {})?;
+                let end = orders.buyers_time(sales, (event_id, hold_id), user, now);
+                let end = end.ok_or(Refusal::NotFound {})?;
                 let follower = Follower {
                     buyer: Some(user),
-                    ..Follower::at(hold.expires_at - HOLD_ENDING_MS)
+                    ..Follower::at(end - HOLD_ENDING_MS)
                 };
                 ((event_id.0, hold_id.0), follower)
             }
@@ -177,6 +179,7 @@ impl FollowSpace {
         context: Context,
         auctions: &mut AuctionSpace,
         sales: &mut Sales,
+        orders: &mut OrderSpace,
     ) {
         let Some((key, mut follower)) = self.followers.first_due() else {
             return;
@@ -188,7 +191,10 @@ impl FollowSpace {
         }
         self.followers.remove(key);
         let (user, mail) = match follower.buyer {
-            Some(buyer) => (buyer, self.of_hold(sales, (key, follower), buyer, now)),
+            Some(buyer) => (
+                buyer,
+                self.of_hold((sales, orders), (key, follower), buyer, now),
+            ),
             None => (UserId(key.1), self.of_lot(auctions, (key, follower), now)),
         };
         if let Some(mail) = mail {
@@ -223,16 +229,15 @@ impl FollowSpace {
 
     fn of_hold(
         &mut self,
-        sales: &Sales,
+        (sales, orders): (&Sales, &OrderSpace),
         (key, mut follower): (Key, Follower),
         buyer: UserId,
         now: Timestamp,
     ) -> Option<Mail> {
         let (event_id, hold_id) = (EventId(key.0), HoldId(key.1));
-        let hold = sales.box_office.open_hold(event_id, hold_id, buyer, now);
-        let hold = hold.ok()?;
+        let end = orders.buyers_time(sales, (event_id, hold_id), buyer, now)?;
         // A check-out has given them more time.
-        follower.due = hold.expires_at - HOLD_ENDING_MS;
+        follower.due = end - HOLD_ENDING_MS;
         if now < follower.due {
             self.followers.put(key, follower);
             return None;

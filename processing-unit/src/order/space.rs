@@ -295,6 +295,28 @@ impl OrderSpace {
         Some((number, order))
     }
 
+    /// Until when the buyer of a hold can pay; `None` where there is nothing left for them to do. The seats are held for longer
+    /// than that, for the provider's answer.
+    pub(crate) fn buyers_time(
+        &self,
+        sales: &Sales,
+        (event_id, hold_id): (EventId, HoldId),
+        buyer: UserId,
+        now: Timestamp,
+    ) -> Option<Timestamp> {
+        let hold = sales
+            .box_office
+            .open_hold(event_id, hold_id, buyer, now)
+            .ok()?;
+        match self.order(event_id, hold_id) {
+            None => Some(hold.expires_at),
+            Some((_, order)) => order
+                .pay_until
+                .map(|until| until.0)
+                .filter(|until| now < *until),
+        }
+    }
+
     /// The order that a good ticket belongs to. Tickets that a shop sold have none.
     pub(super) fn order_of(&self, event_id: EventId, ticket_id: TicketId) -> Option<(u32, &Order)> {
         let number = *self.indexes.get(&event_id)?.by_ticket.get(&ticket_id)?;

@@ -347,9 +347,49 @@ pub struct News {
     pub at: Moment,
     /// Whether they have seen it.
     pub is_read: bool,
+    // A flattened `Mail` could not be read back: serde takes what it has buffered for JSON, where money is text.
     /// What it says.
-    #[serde(flatten)]
-    pub says: Mail,
+    pub kind: MailKind,
+    /// Of which event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub event_id: Option<EventId>,
+    /// Of which order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub order_id: Option<HoldId>,
+    /// Which seats.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub seats: Vec<String>,
+    /// What was paid, comes back, is given, or is bid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub money: Option<Money>,
+    /// Of which auction, request or gift.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub about: Option<Uuid>,
+    /// What the lot is called.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
+    /// What of the account has changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<AccountPart>,
+}
+
+impl News {
+    /// What a mail says, as news that nobody has read.
+    pub(super) fn of(mail: Mail, number: u64, at: Moment) -> Self {
+        Self {
+            number,
+            at,
+            is_read: false,
+            kind: mail.kind,
+            event_id: mail.event_id,
+            order_id: mail.order_id,
+            seats: mail.seats,
+            money: mail.money,
+            about: mail.about,
+            title: mail.title,
+            change: mail.change,
+        }
+    }
 }
 
 /// Where a browser takes pushes, and what they are sealed for (RFC 8030, RFC 8291).

@@ -259,12 +259,8 @@ impl Kept {
 
     fn add_news(&mut self, at: Moment, mail: &Mail) -> Option<News> {
         self.account.as_ref()?;
-        let news = News {
-            number: self.news.back().map_or(1, |last| last.number + 1),
-            at,
-            is_read: false,
-            says: mail.clone(),
-        };
+        let number = self.news.back().map_or(1, |last| last.number + 1);
+        let news = News::of(mail.clone(), number, at);
         if self.news.len() >= NEWS_MAX {
             self.news.pop_front();
         }

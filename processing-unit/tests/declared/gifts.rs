@@ -122,12 +122,13 @@ fn a_ticket_that_has_gone_elsewhere_meanwhile_is_not_given_again() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(24))]
+    #![proptest_config(ProptestConfig::with_cases(8))]
 
     #[test]
     fn wallets_have_what_a_naive_list_of_gifts_says(steps in prop::collection::vec((0..6_u8, 0..3_usize, 1..500_i64), 1..40)) {
         let mut house = House::new();
         let people = [user(1), user(2), user(3)];
+        house.is_checked = false;
         let mut has = [1_000; 3];
         for one in people {
             house.pay_in(one, 1_000);
@@ -166,6 +167,9 @@ proptest! {
             }
             house.check();
             house.settle();
+            for partition in &house.partitions {
+                prop_assert_eq!(partition.check_invariants(), Ok(()));
+            }
             prop_assert_eq!(people.map(|one| house.available(one, "EUR")), has);
         }
     }

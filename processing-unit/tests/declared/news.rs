@@ -95,7 +95,7 @@ fn bid(house: &mut House, auction_id: AuctionId, bidders: &[UserId]) {
 fn news(house: &mut House, user: UserId) -> Vec<MailKind> {
     match house.ask(user, person::Question::News { user }.into()) {
         Answer::Person(person::Answer::News(own)) => {
-            own.news.iter().rev().map(|one| one.says.kind).collect()
+            own.news.iter().rev().map(|one| one.kind).collect()
         }
         other => panic!("{other:?}"),
     }

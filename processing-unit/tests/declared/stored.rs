@@ -391,7 +391,7 @@ impl Life {
                 let result = write_result(&self.provider_says(number, &task));
                 ErrandNews::Done { number, result }
             }
-            Task::Signal(_) => ErrandNews::Drop { number },
+            Task::Signal(_) | Task::Push(_) => ErrandNews::Drop { number },
             Task::Mail(_) | Task::Passes(_) => {
                 let outcomes = [
                     MailOutcome::Sent,
