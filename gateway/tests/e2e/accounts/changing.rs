@@ -49,7 +49,7 @@ async fn a_stolen_phone_is_logged_out_and_the_other_devices_stay() {
     );
     post.done(By::Login(&laptop), "end_session", end).await;
     assert_eq!(
-        socket.expect_type("goodbye").await["reason"],
+        socket.expect_type("goodbye").await["data"]["reason"],
         "session_revoked"
     );
     post.has_ended(&phone).await;

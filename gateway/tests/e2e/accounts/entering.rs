@@ -278,7 +278,7 @@ async fn what_a_guest_bought_moves_in_with_its_codes() {
         "forbidden"
     );
     crate::wallets::wallets_when(&grid, first, |has| {
-        has["wallets"][0]["available"] == euros("20.00")
+        has["wallets"][0]["balance"]["available"] == euros("20.00")
     })
     .await;
 }

@@ -120,13 +120,13 @@ async fn money_goes_by_a_code_to_scan_to_one_of_all_who_take_it_unless_the_house
     assert_eq!(taken.len(), 1, "{taken:?}");
     let lucky = text(&taken[0]["taken_by"]).parse().expect("a number");
     wallets_when(&grid, lucky, |has| {
-        has["wallets"][0]["available"] == euros("15.00")
+        has["wallets"][0]["balance"]["available"] == euros("15.00")
     })
     .await;
     once("five are left", async || {
         let has = post.done(By::Number(ann), "wallets", json!({})).await;
-        (has["wallets"][0]["available"] == euros("5.00")
-            && has["wallets"][0]["held"] == euros("0.00"))
+        (has["wallets"][0]["balance"]["available"] == euros("5.00")
+            && has["wallets"][0]["balance"]["held"] == euros("0.00"))
         .then_some(())
     })
     .await;

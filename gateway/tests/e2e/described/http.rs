@@ -576,24 +576,15 @@ impl Walk<'_> {
             "/v1/ticket-key",
             "/v1/login",
             "/v1/route",
-            "/",
-            "/login",
-            "/wallets",
-            "/orders",
-            "/person",
-            "/requests",
-            "/desk",
             "/offline.js",
-            "/stop-mail",
             "/openapi.json",
             "/asyncapi.json",
         ] {
             self.get(address, &[]).await;
         }
         let id = Uuid::nil().to_string();
-        self.get("/auction/{id}", &[&id]).await;
-        for address in ["/event/{id}", "/sale/{id}", "/door/{id}"] {
-            self.get(address, &[&id]).await;
+        for address in pages() {
+            self.get(&address, &[&id]).await;
         }
         self.get("/web/{file}", &["spacegrid.js"]).await;
         for (address, operation) in [("/v1/ws", "connect"), ("/ws", "connectShort")] {
@@ -736,8 +727,16 @@ fn routes_in(source: &str) -> Vec<String> {
         .filter_map(|rest| rest.trim_start().strip_prefix('"')?.split('"').next())
         // Other text that looks like a call, such as a test's.
         .filter(|address| address.starts_with('/'))
-        .map(str::to_owned)
+        .map(|address| address.replace("{*", "{"))
         .collect()
+}
+
+/// The addresses of the pages.
+fn pages() -> Vec<String> {
+    let pages: Vec<Value> =
+        serde_json::from_str(include_str!("../../../web/pages.json")).expect("JSON");
+    let addresses = pages.iter().filter_map(|page| page["at"].as_str());
+    addresses.map(str::to_owned).collect()
 }
 
 fn routes_under(folder: &Path, found: &mut BTreeSet<String>) {
@@ -766,6 +765,7 @@ fn every_route_is_described_and_every_description_has_a_route() {
     let mut routes = BTreeSet::new();
     routes_under(&source, &mut routes);
     routes.extend(CALLS.iter().map(|call| call.path.to_owned()));
+    routes.extend(pages());
     // One a format of tickets.
     routes.extend(
         ["qr", "pdf", "ics", "pkpass", "google-wallet"]
