@@ -90,7 +90,8 @@ pub(super) async fn forget_person(
     let caller = asked.by.caller;
     let user = sent.user.unwrap_or(caller.user);
     let account = store::account(asked.grid(), user).await?;
-    if let Some(account) = account.as_ref().filter(|_| user == caller.user) {
+    let is_own_wish = user == caller.user && !(caller.is_manager && sent.user.is_some());
+    if let Some(account) = account.as_ref().filter(|_| is_own_wish) {
         sessions::fresh_session(&caller, account)?;
     }
     let command = sent.into();
