@@ -67,6 +67,8 @@ export function becomeStranger() {
 let session = stored(tab, SESSION_AS) ?? stored(device, ACCOUNT_AS);
 /** @type {Promise<void> | null} */
 let renewing = null;
+/** While the gateway is asked to end the login: the connection may say that it has ended before the answer comes. */
+let isLeaving = false;
 let timer = 0;
 /** @type {Set<SessionListener>} */
 const listeners = new Set();
@@ -277,7 +279,7 @@ async function token() {
 
 /** For when a token was refused: an account's also ends when its roles change, and the login goes on. */
 export async function isStillLoggedIn() {
-  if (hasAccount()) {
+  if (hasAccount() && !isLeaving) {
     await renew();
   }
   return hasAccount();
@@ -469,12 +471,15 @@ export const logOutHere = (sessionId) => endLogin("/v1/account/end-session", { s
 /** @param {string} path @param {object} [body] */
 async function endLogin(path, body) {
   const { provider } = await description();
-  const headers = { Authorization: `Bearer ${await token()}`, "Content-Type": "application/json" };
-  // Asked now: the connection may say that the login has ended before the answer comes.
   const isOfProvider = session?.isOfProvider;
-  const response = await renewingFetch(path, { method: "POST", headers, body: body && JSON.stringify(body) });
+  // An account's token may have ended by itself, which would be taken for the end of its login.
+  await isStillLoggedIn();
+  const headers = { Authorization: `Bearer ${await token()}`, "Content-Type": "application/json" };
+  isLeaving = true;
+  const response = await fetch(path, { method: "POST", headers, body: body && JSON.stringify(body) }).catch(() => null);
   // What does not count any more is out already.
-  if (!response.ok && response.status !== 401) {
+  if (!response?.ok && response?.status !== 401) {
+    isLeaving = false;
     throw new Error("the gateway did not end the login");
   }
   const address = provider && isOfProvider ? await new OpenId(provider).logoutAddress().catch(() => null) : null;

@@ -91,12 +91,13 @@ async function offerPush(key) {
     at("push-state").textContent = t("This browser has no push. On an iPhone, add this site to the home screen first.");
     return;
   }
-  showPush(false);
   at("push-on").addEventListener("click", () => attempt(at("push-said"), () => turnPushOn(key).then(() => showPush(true))));
   at("push-off").addEventListener("click", () => attempt(at("push-said"), () => turnPushOff().then(() => showPush(false))));
   // So that it has the visitor's present language. Turning push on says it where it fails.
   await startWorker().catch(() => {});
-  await attempt(at("push-said"), async () => showPush(await isPushOn(key)));
+  let isOn = false;
+  await attempt(at("push-said"), async () => (isOn = await isPushOn(key)));
+  showPush(isOn);
 }
 
 async function showNone() {

@@ -23,8 +23,10 @@ const LIST_LIMIT = 1_000;
 const EVENT_MS_MAX = 12 * 3_600_000;
 /** How often it is looked for what nobody tells the page: of earlier numbers, offers, and all of whoever came by a link. */
 const READ_PERIOD_MS = 15_000;
-/** The same where there is nothing of that: an event may be moved or cancelled. */
+/** The same where there is nothing of that: events are many, and what is kept for the door has an age. */
 const CALM_PERIOD_MS = 60_000;
+/** The next events, of which the page hears at once that they are moved or cancelled. */
+const WATCHED_MAX = 8;
 /** Changes that come together are looked at together. */
 const LOOK_AFTER_MS = 150;
 
@@ -36,6 +38,8 @@ const events = new Map();
 const pictures = new Map();
 /** Events that this page has shown tickets of: they go when one is cancelled, and it is still to be said why. @type {Set<string>} */
 const seen = new Set();
+/** @type {Set<string>} */
+const watched = new Set();
 /** Those that have moved in, less those under which there is nothing. @type {Spacegrid[] | null} */
 let earlier = null;
 /** As what tickets can be saved here. */
@@ -164,6 +168,14 @@ function draw(outings, all) {
   show(at("nothing"), outings.length === 0 && waiting.length === 0);
 }
 
+/** @param {Outing} outing */
+function watchRules({ event: { event_id: id } }) {
+  if (!watched.has(id) && watched.size < WATCHED_MAX && !isByLink()) {
+    watched.add(id);
+    grid.watchRules(id, { onEvent: lookSoon });
+  }
+}
+
 async function look() {
   looks += 1;
   const [number, owner] = [looks, await ownName()];
@@ -174,6 +186,7 @@ async function look() {
     return;
   }
   draw(outings, all);
+  outings.forEach(watchRules);
   showOffers(holdings.offers, async () => lookSoon());
   say(at("problem"), "info", "");
   const isTold = !isByLink() && earlier?.length === 0 && !holdings.offers.some(({ gift }) => isOpen(gift));
@@ -236,7 +249,13 @@ async function showArchived() {
 function watch() {
   show(at("earlier-part"), true);
   at("show-earlier").addEventListener("click", () => attempt(at("earlier-said"), showArchived));
-  onNews(lookSoon);
+  onNews(({ kind }) => {
+    if (kind.startsWith("gift_")) {
+      // It may still say that this was offered.
+      say(at("said"), "info", "");
+    }
+    lookSoon();
+  });
   watchOwn({
     onSnapshot: (own) => {
       orders.clear();
