@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
 
-use crate::support::PATIENCE;
+use crate::support::{PATIENCE, text, wait_for};
 
 /// What the browser may be called, and the variable that says where it is.
 const NAMES: [&str; 4] = [
@@ -115,6 +115,7 @@ impl Browser {
             session: Value::Null,
             next_id: 0,
             faults: Vec::new(),
+            workers: Vec::new(),
             context,
             size,
         };
@@ -152,6 +153,8 @@ pub(crate) struct Page {
     next_id: u64,
     /// What the page's console complained of.
     faults: Vec<String>,
+    /// The registrations of service workers that the browser has told of.
+    workers: Vec<Value>,
     /// The visitor's, with what their browser keeps.
     context: Value,
     size: (u32, u32),
@@ -173,7 +176,8 @@ fn evaluation(expression: &str) -> Value {
 }
 
 impl Page {
-    async fn call(&mut self, method: &str, parameters: Value) -> Value {
+    /// What a method of the protocol answers.
+    pub(crate) async fn call(&mut self, method: &str, parameters: Value) -> Value {
         let answer = self.ask(method, parameters).await;
         assert!(answer.get("error").is_none(), "{method}: {answer}");
         answer["result"].clone()
@@ -212,6 +216,9 @@ impl Page {
             || (event["method"] == "Log.entryAdded" && parameters["entry"]["level"] == "error");
         if is_fault {
             self.faults.push(parameters.to_string());
+        }
+        if let Some(registrations) = parameters["registrations"].as_array() {
+            self.workers.extend_from_slice(registrations);
         }
     }
 
@@ -291,6 +298,49 @@ impl Page {
     pub(crate) async fn live_in(&mut self, zone: &str) {
         let zone = json!({ "timezoneId": zone });
         self.call("Emulation.setTimezoneOverride", zone).await;
+    }
+
+    /// Has the visitor's browser ask for a language, from the next page on.
+    pub(crate) async fn speak(&mut self, language: &str) {
+        let name = self.eval("navigator.userAgent").await;
+        let wish = json!({"userAgent": name, "acceptLanguage": language});
+        self.call("Emulation.setUserAgentOverride", wish).await;
+    }
+
+    /// Says yes for the visitor where a page asks to show notifications, for as long as this tab is open.
+    pub(crate) async fn allow_notifications(&mut self) {
+        let wish = json!({"permissions": ["notifications"], "browserContextId": self.context});
+        let session = self.session.take();
+        self.call("Browser.grantPermissions", wish).await;
+        self.session = session;
+    }
+
+    /// Hands a message to the service worker of a scope, as a push service would.
+    pub(crate) async fn push(&mut self, origin: &str, scope: &str, message: &str) {
+        let scope = format!("{origin}{scope}");
+        let id = wait_for("the service worker", async || {
+            self.call("ServiceWorker.enable", json!({})).await;
+            let own = self.workers.iter().rfind(|one| one["scopeURL"] == scope);
+            own.map(|one| one["registrationId"].clone())
+        })
+        .await;
+        let push = json!({"origin": origin, "registrationId": id, "data": message});
+        self.call("ServiceWorker.deliverPushMessage", push).await;
+    }
+
+    /// The value of an expression in the visitor's running service worker whose address has that in it.
+    pub(crate) async fn eval_in_worker(&mut self, script: &str, expression: &str) -> Value {
+        let session = self.session.take();
+        let all = self.call("Target.getTargets", json!({})).await;
+        let mut all = all["targetInfos"].as_array().expect("a list").iter();
+        let worker = all.find(|one| {
+            one["browserContextId"] == self.context && text(&one["url"]).contains(script)
+        });
+        let attach = json!({"targetId": worker.expect("it runs")["targetId"], "flatten": true});
+        self.session = self.call("Target.attachToTarget", attach).await["sessionId"].take();
+        let value = self.eval(expression).await;
+        self.session = session;
+        value
     }
 
     /// How wide the screen is, in CSS pixels.

@@ -7,6 +7,7 @@ mod desk;
 mod guest;
 mod languages;
 mod login;
+mod people;
 mod provider;
 mod tickets;
 mod waiting_room;

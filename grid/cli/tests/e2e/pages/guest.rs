@@ -4,7 +4,7 @@
 use serde_json::json;
 
 use super::login::{offer, token};
-use super::tickets::{MAIL, click, go_to_pay, mail, press};
+use super::tickets::{MAIL, address_transfer, click, fill, go_to_pay, mail, press};
 use super::{
     Browser, Grid, PHONE, Page, assert_usable, chromium, in_hours, says, shows, the_sale_is_shown,
 };
@@ -12,13 +12,6 @@ use crate::browser::keep;
 use crate::support::{text, wait_for};
 
 const NAME: &str = "نجيب محفوظ";
-
-async fn fill(page: &mut Page, field: &str, text: &str) {
-    page.eval(&format!(
-        "document.getElementById({field:?}).value = {text:?}"
-    ))
-    .await;
-}
 
 /// Comes as somebody without an account.
 async fn guest(browser: &Browser, grid: &Grid) -> Page {
@@ -96,7 +89,7 @@ async fn give_away(phone: &mut Page, friend: &mut Page, sandbox: &str) {
         .eval("document.getElementById('number').textContent")
         .await;
     let before = mail(sandbox, "is your code").await;
-    press(phone, "Give away").await;
+    press(phone, "Transfer").await;
     phone
         .until("document.getElementById('access-dialog').open")
         .await;
@@ -108,11 +101,8 @@ async fn give_away(phone: &mut Page, friend: &mut Page, sandbox: &str) {
     .await;
     fill(phone, "access-code", &code).await;
     click(phone, "#access-form button[value=yes]").await;
-    phone
-        .until("document.getElementById('pass-dialog').open")
-        .await;
-    fill(phone, "pass-to", text(&number)).await;
-    click(phone, "#pass-dialog button[value=yes]").await;
+    address_transfer(phone, text(&number)).await;
+    click(phone, "#transfer-confirm").await;
     phone.until(&shows("ul.tickets > li", 1)).await;
     friend.until(&shows("ul.tickets > li", 1)).await;
 }
@@ -122,8 +112,7 @@ async fn door(browser: &Browser, grid: &Grid, event: &str) -> Page {
     let mut door = browser
         .page(&format!("{}/login", grid.gateway(1)), PHONE)
         .await;
-    door.until("document.getElementById('token-part').open")
-        .await;
+    click(&mut door, "#token-part:not([hidden]) summary").await;
     fill(&mut door, "token", &token(grid, 70, "steward")).await;
     click(&mut door, "#use-token").await;
     door.until("location.pathname === '/'").await;
@@ -158,6 +147,28 @@ async fn let_in(door: &mut Page, guests: [&mut Page; 2]) {
     assert_usable(door).await;
 }
 
+/// A guest's codes end with the tab unless they want them kept; with an account they stay, and are the same.
+async fn register(phone: &mut Page, sandbox: &str) {
+    let (code, is_kept) = (
+        "document.querySelector('ul.tickets code').textContent",
+        "localStorage.getItem('spacegrid.pocket') !== null",
+    );
+    let before = phone.eval(code).await;
+    for is_wanted in [false, true] {
+        assert_eq!(phone.eval(is_kept).await, is_wanted);
+        click(phone, "#keep-part:not([hidden]) input").await;
+    }
+    click(phone, "#to-register").await;
+    fill(phone, "new-mail", MAIL).await;
+    click(phone, "#register").await;
+    let sent = mail(sandbox, "is your login code").await;
+    fill(phone, "login-code", &text(&sent["subject"])[..6]).await;
+    click(phone, "#prove").await;
+    phone.until(&format!("{code} === {before}")).await;
+    phone.until(is_kept).await;
+    phone.until(&says("visitor", NAME)).await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_guest_who_closes_the_tab_at_the_bank_has_tickets_by_mail_and_both_are_let_in() {
     let Some(program) = chromium() else {
@@ -165,7 +176,7 @@ async fn a_guest_who_closes_the_tab_at_the_bank_has_tickets_by_mail_and_both_are
     };
     let folder = tempfile::tempdir().expect("temporary directory");
     let config = folder.path().join("grid.toml");
-    let settings = "[gateway.identity]\nmode = \"token\"\nguests_may_buy = true\n";
+    let settings = "[gateway.identity]\nmode = \"token\"\nguests_may_buy = true\naccounts = true\n";
     std::fs::write(&config, settings).expect("written");
     let config = config.to_str().expect("a plain path");
     let arguments = ["--no-database", "--demo", "--config", config];
@@ -226,8 +237,9 @@ async fn a_guest_who_closes_the_tab_at_the_bank_has_tickets_by_mail_and_both_are
     assert_usable(&mut person).await;
     let mut stranger = browser.page(&link[..link.len() - 1], PHONE).await;
     stranger
-        .until(&says("login-message", "this link is not whole"))
+        .until(&says("login-message", "This link is not whole"))
         .await;
     assert_usable(&mut stranger).await;
+    register(&mut phone, &sandbox).await;
     grid.stop().await;
 }

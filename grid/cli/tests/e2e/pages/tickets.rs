@@ -1,5 +1,5 @@
-//! The whole way of a ticket on a phone: seats chosen, changed and paid, one given away and let in once, the other given
-//! back; and what those who run the sale see of it.
+//! The whole way of a ticket on a phone: seats chosen, changed and paid, one transferred and let in once, the other
+//! returned; and what those who run the sale see of it.
 
 use serde_json::{Value, json};
 
@@ -22,6 +22,24 @@ pub(super) async fn press(page: &mut Page, text: &str) {
     );
     page.until(&found).await;
     page.eval(&format!("{found}.click()")).await;
+}
+
+/// Puts a text in the place of what a field has, as a password manager does.
+pub(super) async fn fill(page: &mut Page, field: &str, text: &str) {
+    let field = format!("document.getElementById({field:?})");
+    page.until(&format!("{field}.checkVisibility()")).await;
+    let typed = "dispatchEvent(new Event('input', {bubbles: true}))";
+    page.eval(&format!("{field}.value = {text:?}; {field}.{typed}"))
+        .await;
+}
+
+/// Says in the dialog where a transfer is to go. Returns what the sender is told of whom it reaches.
+pub(super) async fn address_transfer(page: &mut Page, to: &str) -> String {
+    fill(page, "transfer-to", to).await;
+    click(page, "#transfer-next").await;
+    let whom = "document.getElementById('transfer-whom').textContent";
+    page.until(whom).await;
+    text(&page.eval(whom).await).to_owned()
 }
 
 pub(super) const MAIL: &str = "ann@example.com";
@@ -195,12 +213,19 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     let number = ben
         .eval("document.getElementById('number').textContent")
         .await;
-    press(&mut ann, "Give away").await;
-    ann.eval(&format!(
-        "document.getElementById('pass-to').value = {number}"
-    ))
-    .await;
-    click(&mut ann, "#pass-dialog button[value=yes]").await;
+    press(&mut ann, "Transfer").await;
+    // A slip keeps the dialog, and what was typed.
+    let slip = &text(&number)[1..];
+    fill(&mut ann, "transfer-to", slip).await;
+    click(&mut ann, "#transfer-next").await;
+    ann.until(&says("transfer-message", "Please type")).await;
+    let typed = "document.querySelector('dialog[open] #transfer-to').value";
+    assert_eq!(ann.eval(typed).await, slip);
+    // Ben has done nothing here yet.
+    let whom = address_transfer(&mut ann, text(&number)).await;
+    assert!(whom.starts_with("Nobody with the number"), "{whom}");
+    ann.picture("ticket-4-unknown-number.png").await;
+    click(&mut ann, "#transfer-confirm").await;
     ann.until(&shows("ul.tickets > li", 1)).await;
     ben.until(&shows("ul.tickets > li", 1)).await;
     let good = ben.eval(code).await;
@@ -230,7 +255,7 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
         ann.eval(&count).await.as_u64().expect("a count")
     };
     let before = free(&mut ann).await;
-    press(&mut ann, "Give back").await;
+    press(&mut ann, "Return").await;
     ann.picture("ticket-7-give-back.png").await;
     click(&mut ann, "#back-dialog button[value=yes]").await;
     ann.until(&says("past", "went back")).await;
@@ -276,7 +301,7 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
         .await;
     let event = event.as_str().expect("an event").to_owned();
     refuses_refunds(&provider, true).await;
-    press(&mut ann, "Give back").await;
+    press(&mut ann, "Return").await;
     click(&mut ann, "#back-dialog button[value=yes]").await;
     ann.until(&says("past", "could not go back yet")).await;
 
@@ -290,7 +315,7 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
     host.picture("sale-1-settle.png").await;
     click(&mut host, "#settle-dialog button[value=yes]").await;
     host.until(&shows("#needing li", 0)).await;
-    ann.until(&says("past", "was given back to you by the organiser"))
+    ann.until(&says("past", "was paid back to you by the organiser"))
         .await;
 
     // One field alone is a mistake, not a rule.
@@ -317,7 +342,7 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
     host.until(&says("about", "2031")).await;
     ann.eval("location.reload()").await;
     ann.until(&says("events", "It was to be")).await;
-    ann.until(&says("events", "Give back")).await;
+    ann.until(&says("events", "Return")).await;
     ann.picture("ticket-9-moved.png").await;
     let moved = mail(&provider, "a new date or place").await;
     let words = text(&moved["text"]);
@@ -333,6 +358,9 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
     click(&mut host, "#cancel-dialog button[value=yes]").await;
     host.until(&says("about", "cancelled")).await;
     ann.until(&shows("ul.tickets > li", 0)).await;
+    ann.until(&says("events", "cancelled. The singer has a <b>cold</b>."))
+        .await;
+    ann.picture("ticket-9-cancelled.png").await;
     host.until(&says("needing", "could not be sent back")).await;
     refuses_refunds(&provider, false).await;
     click(&mut host, "#needing button.primary").await;

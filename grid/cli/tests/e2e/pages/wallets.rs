@@ -1,6 +1,6 @@
 //! Money on a phone: paid in, exchanged, sent to somebody who looks on, and spent on a ticket.
 
-use super::tickets::{click, go_to_pay, hold_seats, pay_there};
+use super::tickets::{address_transfer, click, fill, go_to_pay, hold_seats, pay_there};
 use super::{Browser, Grid, PHONE, Page, assert_usable, chromium, says, shows};
 use crate::support::sample;
 
@@ -63,13 +63,10 @@ async fn money_is_paid_in_exchanged_and_sent_to_somebody_who_sees_it_come() {
         .eval("document.getElementById('number').textContent")
         .await;
     let number = number.as_str().expect("a number").to_owned();
-    let sent = [
-        ("to", number.as_str()),
-        ("currency", "EUR"),
-        ("sum", "5,50"),
-        ("note", "For the <b>tickets</b>"),
-    ];
-    order(&mut ann, "do-send", &sent).await;
+    order(&mut ann, "do-send", &[("currency", "EUR"), ("sum", "5,50")]).await;
+    address_transfer(&mut ann, &number).await;
+    fill(&mut ann, "transfer-note", "For the <b>tickets</b>").await;
+    click(&mut ann, "#transfer-confirm").await;
     ben.until(&says("balances", "5.50")).await;
     ben.until(&says("movements", "For the <b>tickets</b>"))
         .await;
