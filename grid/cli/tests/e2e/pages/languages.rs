@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::people::phone::House;
 use super::tickets::click;
 use super::{Browser, Grid, PHONE, Page, arena, auction, says, stage};
 use crate::support::{person, text};
@@ -23,6 +24,12 @@ fn in_project(path: &str) -> PathBuf {
 
 fn read(path: &str) -> String {
     std::fs::read_to_string(in_project(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
+}
+
+async fn open(page: &mut Page, path: &str) {
+    let leave = format!("isLeft = true; void setTimeout(() => location.replace({path:?}))");
+    page.eval(&leave).await;
+    page.until(IS_SHOWN).await;
 }
 
 /// Somebody with two tickets and a leading bid.
@@ -61,12 +68,6 @@ impl Visitor {
         grid.post(&bids, bidder, json!({"amount": amount})).await;
     }
 
-    async fn open(&mut self, path: &str) {
-        let leave = format!("isLeft = true; void setTimeout(() => location.replace({path:?}))");
-        self.page.eval(&leave).await;
-        self.page.until(IS_SHOWN).await;
-    }
-
     /// Those of all pages, and one that there is not.
     fn addresses(&self) -> Vec<String> {
         let pages: Vec<Value> =
@@ -88,40 +89,73 @@ async fn no_page_has_a_barrier_in_any_language() {
         println!("NOT TESTED: barriers on the pages, for there is no axe: run scripts/lint once");
         return;
     }
-    let Some((_folder, grid, browser)) = stage() else {
+    let Some((house, grid)) = House::open().await else {
         return;
     };
-    let mut visitor = Visitor::come(&grid, &browser).await;
-    let (in_each_page, axe) = ("Page.addScriptToEvaluateOnNewDocument", read(AXE));
-    visitor.page.call("Page.enable", json!({})).await;
-    visitor
-        .page
-        .call(in_each_page, json!({"source": axe}))
+    let mut visitor = Visitor::come(&grid, &house.browser).await;
+    let (mut member, members_addresses) = member(&house, &grid, &visitor).await;
+    let addresses = visitor.addresses();
+    let mut found = barriers(&mut member, &members_addresses).await;
+    member.close().await;
+    found.extend(barriers(&mut visitor.page, &addresses).await);
+    assert!(found.is_empty(), "{found:#?}");
+    grid.stop().await;
+}
+
+/// Somebody with an account whom the visitor has outbid and offers a ticket, and the pages that show more to them.
+async fn member(house: &House, grid: &Grid, visitor: &Visitor) -> (Page, [String; 3]) {
+    let mut phone = house.phone("en").await;
+    phone.open("/login").await;
+    let name = "Maximiliane Oberhuber-Lichtenstein";
+    let mail = "maximiliane.oberhuber-lichtenstein@example.com";
+    phone.register(name, mail, "").await;
+    phone.arrives_at("/").await;
+    let lot = &visitor.auction;
+    let bid = format!(
+        "import('/web/client.js').then(async ({{ grid }}) => {{
+            await grid.post('/v1/news/follow', {{ auction_id: {lot:?} }});
+            await grid.placeBid({lot:?}, '110.00');
+        }})"
+    );
+    phone.page.eval(&bid).await;
+    visitor.bid(grid, visitor.user, "120.00").await;
+    phone.sees("#bell-count").await;
+    let tickets = grid.get("/v1/me/tickets", visitor.user).await;
+    let ticket = json!({"event_id": visitor.event, "ticket_id": tickets["items"][0]["ticket_id"]});
+    let offer = json!({"ticket": ticket});
+    let gift = grid.post("/v1/gifts/offer", visitor.user, offer).await;
+    let gift = format!("/gift#{}", text(&gift["link"]));
+    (phone.page, ["/account".into(), "/news".into(), gift])
+}
+
+/// What is found at these addresses, in all languages.
+async fn barriers(page: &mut Page, addresses: &[String]) -> Vec<String> {
+    let axe = json!({"source": read(AXE)});
+    page.call("Page.enable", json!({})).await;
+    page.call("Page.addScriptToEvaluateOnNewDocument", axe)
         .await;
-    let barriers = read("grid/cli/tests/e2e/pages/barriers.js");
-    let barriers = barriers.trim_end().trim_end_matches(';');
+    let script = read("grid/cli/tests/e2e/pages/barriers.js");
+    let script = script.trim_end().trim_end_matches(';');
     let mut found = Vec::new();
     for file in std::fs::read_dir(in_project("gateway/web/languages")).expect("the folder") {
         let name = file.expect("an entry").file_name();
         let language = name.to_str().expect("a tag").trim_end_matches(".json");
-        visitor.page.speak(language).await;
+        page.speak(language).await;
         let scheme = SCHEMES.iter().find(|(tag, _)| *tag == language);
         if let Some((_, scheme)) = scheme {
             let media = json!({"features": [{"name": "prefers-color-scheme", "value": scheme}]});
-            visitor.page.call("Emulation.setEmulatedMedia", media).await;
+            page.call("Emulation.setEmulatedMedia", media).await;
         }
-        for address in visitor.addresses() {
-            visitor.open(&address).await;
-            let page = &mut visitor.page;
+        let look = format!("({script})({}, {})", PHONE.0, scheme.is_some());
+        for address in addresses {
+            open(page, address).await;
             assert_eq!(page.eval("document.documentElement.lang").await, language);
-            let look = format!("({barriers})({}, {})", PHONE.0, scheme.is_some());
             let here = page.eval(&look).await;
             let here = here.as_array().expect("a list").iter();
             found.extend(here.map(|one| format!("{language} {address}: {}", text(one))));
         }
     }
-    assert!(found.is_empty(), "{found:#?}");
-    grid.stop().await;
+    found
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -139,7 +173,7 @@ async fn pages_speak_the_visitors_language_and_stay_true() {
 
 async fn the_browser_chooses_and_then_the_visitor(grid: &Grid, visitor: &mut Visitor) {
     visitor.page.speak("pt-BR,de-AT,en").await;
-    visitor.open("/").await;
+    open(&mut visitor.page, "/").await;
     let page = &mut visitor.page;
     page.until(&says("mine", "2 Tickets")).await;
     assert_eq!(page.eval("document.title").await, "Programm · Spacegrid");
@@ -170,7 +204,7 @@ async fn refusals_are_said_in_words_for_people(page: &mut Page) {
 }
 
 async fn who_is_outbid_does_not_lead(grid: &Grid, visitor: &mut Visitor) {
-    visitor.open("/bids").await;
+    open(&mut visitor.page, "/bids").await;
     let (leads, is_outbid) = (says("own-bids", "лидируете"), says("own-bids", "перебита"));
     visitor.page.until(&leads).await;
     // This page reads nothing again by itself: it must have heard.
@@ -184,10 +218,12 @@ async fn who_is_outbid_does_not_lead(grid: &Grid, visitor: &mut Visitor) {
 }
 
 async fn a_cancelled_event_says_so(grid: &Grid, visitor: &mut Visitor) {
-    visitor.open("/").await;
+    open(&mut visitor.page, "/").await;
     visitor.page.until(&says("events", "В продаже")).await;
+    let has_tickets = says("mine", "2 билета");
+    visitor.page.until(&has_tickets).await;
     let event = json!({"event_id": visitor.event});
     grid.post("/v1/sales/cancel", person(99), event).await;
     visitor.page.until(&says("events", "Отменено")).await;
-    assert_eq!(visitor.page.eval(&says("mine", "2 билета")).await, false);
+    visitor.page.until(&format!("!{has_tickets}")).await;
 }
