@@ -121,7 +121,7 @@ export function start(tokens) {
 /** Takes the login of an account. @param {Entered} entered @param {{name?: string, isOfProvider?: boolean}} [more] */
 export function startAccount(entered, more = {}) {
   const before = hasAccount() && userOf(session) === entered.user ? session : null;
-  enter({ ...sessionOf(entered, before), name: before?.name ?? "", ...more, isOfAccount: true });
+  enter({ ...sessionOf(entered, before), name: before?.name ?? "", isOfProvider: session?.isOfProvider ?? false, ...more, isOfAccount: true });
   tell("renewed");
 }
 

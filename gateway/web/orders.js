@@ -96,6 +96,9 @@ async function withPicture(ticket) {
   return { ...ticket, picture };
 }
 
+/** @param {Ticket} a @param {Ticket} b */
+const bySeat = (a, b) => a.seat.localeCompare(b.seat, undefined, { numeric: true });
+
 /** Events to come that the visitor has tickets for, or had until they were cancelled; the next first. @param {Holdings} holdings */
 async function outingsOf({ tickets, orders: all }) {
   tickets.forEach((ticket) => seen.add(ticket.event_id));
@@ -105,7 +108,7 @@ async function outingsOf({ tickets, orders: all }) {
     if (isOver(event)) {
       return [];
     }
-    const own = await Promise.all(tickets.filter((ticket) => ticket.event_id === id).map(withPicture));
+    const own = await Promise.all(tickets.filter((ticket) => ticket.event_id === id).sort(bySeat).map(withPicture));
     return own.length > 0 || rules.cancelled ? [{ event, rules, tickets: own }] : [];
   });
   return (await Promise.all(found)).flat().sort((a, b) => Date.parse(a.event.starts_at) - Date.parse(b.event.starts_at));

@@ -1,7 +1,7 @@
 /** What a person says of themselves, what they agree to, and what they want mails about. */
 /** @import { Person, Subject } from "./calls.js" */
 import { answerOf, at, failureText, grid, make, say, sayForNow, show, startPage } from "./page.js";
-import { hasAccount, isByLink, isKnown, rename } from "./identity.js";
+import { hasAccount, isByLink, isKnown, offersAccounts, rename } from "./identity.js";
 import { language, t } from "./language.js";
 import { earlierNumbers } from "./numbers.js";
 import { emptyPocket } from "./pocket.js";
@@ -145,6 +145,7 @@ async function start() {
   at("person").addEventListener("submit", save);
   at("download").addEventListener("click", download);
   at("forget").addEventListener("click", forget);
+  show(at("to-account"), await offersAccounts());
   if (await isKnown()) {
     await look();
   }

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::provider::{Kind, Provider};
+use super::tickets::{MAIL, click, fill, mail};
 use super::{
     ARGUMENTS, DESKTOP, PHONE, assert_usable, bid, enter_at, in_hours, pay, payment_is_asked, says,
     the_sale_is_shown,
@@ -13,12 +14,17 @@ use crate::support::{Grid, person, text, wait_for};
 
 /// A grid with these settings, and a browser; nothing where there is none.
 fn guarded_stage(settings: &str) -> Option<(TempDir, Grid, Browser)> {
+    guarded_stage_with(settings, &[])
+}
+
+/// The same with further arguments.
+fn guarded_stage_with(settings: &str, further: &[&str]) -> Option<(TempDir, Grid, Browser)> {
     let program = chromium()?;
     let folder = tempfile::tempdir().expect("temporary directory");
     let config = folder.path().join("grid.toml");
     std::fs::write(&config, settings).expect("written");
     let config = config.to_str().expect("a plain path");
-    let arguments = [&ARGUMENTS[..], &["--config", config]].concat();
+    let arguments = [&ARGUMENTS[..], &["--config", config], further].concat();
     let grid = Grid::up_with(&folder.path().join("data"), &arguments);
     Some((folder, grid, Browser::start(&program)))
 }
@@ -128,6 +134,47 @@ async fn a_guest_logs_in_at_the_provider_buys_and_logs_out() {
         text(&old)
     );
     assert_eq!(page.eval(&shown).await["data"]["reason"], "revoked");
+    grid.stop().await;
+}
+
+/// Logs in at the provider, where the page offers it beside accounts, and comes to the page of the account.
+async fn come_by_provider(grid: &Grid, browser: &Browser, provider: &Provider) -> Page {
+    let address = format!("{}/account", grid.gateway(0));
+    let mut page = browser.page(&address, PHONE).await;
+    click(&mut page, "#no-account:not([hidden]) #to-login").await;
+    page.until("document.querySelector('main.narrow').ariaBusy === 'false'")
+        .await;
+    page.picture("login-phone-all-ways.png").await;
+    click(&mut page, "#provider").await;
+    answer_provider(&mut page, provider, "anna").await;
+    page.until(&format!("location.href === '{address}'")).await;
+    page
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_provider_leads_to_the_account_that_was_made_with_its_login() {
+    let provider = Provider::start(Kind::Keycloak, 600).await;
+    let settings = format!("{}accounts = true\n", provider.settings());
+    let Some((_folder, grid, browser)) = guarded_stage_with(&settings, &["--demo"]) else {
+        return;
+    };
+    let mut page = come_by_provider(&grid, &browser, &provider).await;
+    header_says(&mut page, "Anna").await;
+    click(&mut page, "#no-account:not([hidden]) #to-login").await;
+    fill(&mut page, "who", MAIL).await;
+    click(&mut page, "#log-in").await;
+    let sandbox = text(&grid.ready["demo"]["mails"]).trim_end_matches("/mail");
+    let sent = mail(sandbox, "is your login code").await;
+    fill(&mut page, "login-code", &text(&sent["subject"])[..6]).await;
+    click(&mut page, "#prove").await;
+    page.until(&says("mail-now", MAIL)).await;
+
+    let mut other = come_by_provider(&grid, &browser, &provider).await;
+    other.until(&says("mail-now", MAIL)).await;
+    // By way of the provider, whose session ends too.
+    click(&mut other, "#leave").await;
+    other.until("location.pathname === '/login'").await;
+    header_says(&mut other, "Log in").await;
     grid.stop().await;
 }
 

@@ -21,6 +21,7 @@ use sha2::{Digest, Sha256};
 use tempfile::NamedTempFile;
 use tokio::net::TcpListener;
 
+use super::tickets::MAIL;
 use crate::support::person;
 
 const CLIENT: &str = "spacegrid-pages";
@@ -218,9 +219,9 @@ impl Provider {
     fn access_token(&self) -> String {
         let roles = json!(["bidder"]);
         match self.kind {
-            Kind::Keycloak => {
-                self.sign(json!({"aud": "spacegrid", "typ": "Bearer", "roles": roles}))
-            }
+            Kind::Keycloak => self
+                .sign(json!({"aud": "spacegrid", "typ": "Bearer", "roles": roles,
+                                 "email": MAIL, "email_verified": true})),
             Kind::Auth0 if self.has_audience.load(Ordering::SeqCst) => {
                 let userinfo = format!("{}/userinfo", self.address);
                 self.sign(json!({"aud": [API, userinfo], "https://tickets.example/roles": roles}))
