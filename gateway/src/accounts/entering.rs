@@ -257,8 +257,10 @@ async fn enter(
     if let Some(own) = had.filter(|_| links.is_none()) {
         moving_in::bring_money(grid, &own, user).await;
     }
-    // What a guest was given opens no account.
-    let not_before_s = match before.is_none() && shared.identity.is_guest(user) {
+    // What a guest was given opens no account. It is a logout, and the grid remembers few of one address: beyond them the
+    // token lives out its day.
+    let was_guest = before.is_none() && shared.identity.is_guest(user);
+    let not_before_s = match was_guest && shared.edge.logout(caller).is_ok() {
         true => {
             shared
                 .identity
