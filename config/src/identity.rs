@@ -147,7 +147,7 @@ pub struct IdentitySettings {
     /// role `buyer`. Whoever wants more seats than one buyer may have can then come as several. Default false.
     pub guests_may_buy: bool,
     /// Whether people register and log in here, by mail, password or passkey; whoever has an account bids and buys. It needs
-    /// `mail.server_url`. Default: true in mode `trusted`, false in mode `token`.
+    /// `mail.server_url`. Default: true in mode `trusted` where there is one, false in mode `token`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub accounts: Option<bool>,
     /// The mail address at which a service takes texts for a phone, such as `{phone}@sms.example`; `{phone}` is the number's

@@ -345,6 +345,10 @@ fn settings(args: &NodeArgs) -> Result<Settings, Failure> {
     if let Some(url) = &args.mail {
         settings.mail.server_url = Some(url.clone());
     }
+    if settings.mail.server_url.is_none() {
+        // Else the pages would promise codes that never come.
+        settings.gateway.identity.accounts.get_or_insert(false);
+    }
     if let Some(url) = &args.demo_pages {
         // A browser is known to one port only.
         let url = settings.gateway.public_url.as_ref().unwrap_or(url);
