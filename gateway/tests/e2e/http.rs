@@ -262,12 +262,12 @@ async fn where_there_is_nothing_people_get_a_page_and_programs_a_problem() {
     let grid = Grid::start().await;
     for (path, accepted, kind) in [
         (
-            "/auctions",
+            "/nowhere",
             "text/html,*/*;q=0.8",
             "text/html; charset=utf-8",
         ),
         ("/event/", "text/html", "text/html; charset=utf-8"),
-        ("/auctions", "*/*", "application/problem+json"),
+        ("/nowhere", "*/*", "application/problem+json"),
         (
             "/v1/nothing",
             "application/json",
