@@ -194,7 +194,7 @@ async fn provide(client: GridClient<Unit>, provider: Rc<RefCell<Book>>) {
                     Some(Task::Wallet(task) | Task::Order(task)) => {
                         write_result(&provider.borrow_mut().answer(errand.key, &task))
                     }
-                    Some(Task::Mail(_)) => write_result(&MailOutcome::Sent),
+                    Some(Task::Mail(_) | Task::Push(_)) => write_result(&MailOutcome::Sent),
                     Some(Task::Passes(_)) => Vec::new(),
                     Some(Task::Signal(_)) => write_result(&SignalOutcome::Taken { status: 200 }),
                     None => continue,
