@@ -4,7 +4,8 @@ import { askCode, deviceLabel } from "./accounts.js";
 import { withFreshLogin } from "./again.js";
 import { onNews } from "./bell.js";
 import { attempt, filled, Mistake, offerToShowPasswords, onSubmit, typedCode, typedMail } from "./forms.js";
-import { description, goToLogin, hasAccount, leave, logOutHere, offersAccounts, onSession, rename } from "./identity.js";
+import { description, leave, logOutHere, rename } from "./identity.js";
+import { admitsMember } from "./members.js";
 import { t } from "./language.js";
 import { answerOf, at, failureText, grid, make, say, sayForNow, show, startPage } from "./page.js";
 import { hasPasskeys, makePasskey } from "./passkeys.js";
@@ -139,17 +140,8 @@ function listen() {
   onNews(({ kind }) => kind === "account_changed" && void grid.get("/v1/account").then(draw, () => {}));
 }
 
-async function showNone() {
-  show(at("account-parts"), false);
-  show(at("to-login"), await offersAccounts());
-  show(at("no-account"), true);
-}
-
 async function start() {
-  at("to-login").addEventListener("click", goToLogin);
-  onSession((what) => what === "ended" && void showNone());
-  if (!hasAccount()) {
-    await showNone();
+  if (!(await admitsMember(at("account-parts")))) {
     return;
   }
   const [own, person, login] = await Promise.all([grid.get("/v1/account"), grid.get("/v1/person"), description()]);

@@ -3,7 +3,8 @@
 import { haveRead, onNews } from "./bell.js";
 import { attempt } from "./forms.js";
 import { headline } from "./headlines.js";
-import { description, goToLogin, hasAccount, offersAccounts, onSession } from "./identity.js";
+import { description } from "./identity.js";
+import { admitsMember } from "./members.js";
 import { t } from "./language.js";
 import { at, failureText, grid, make, onOld, say, sayForNow, show, startPage } from "./page.js";
 import { hasPush, isPushOn, startWorker, turnPushOff, turnPushOn } from "./push.js";
@@ -100,18 +101,8 @@ async function offerPush(key) {
   showPush(isOn);
 }
 
-async function showNone() {
-  show(at("news-parts"), false);
-  show(at("to-choices"), false);
-  show(at("to-login"), await offersAccounts());
-  show(at("no-account"), true);
-}
-
 async function start() {
-  at("to-login").addEventListener("click", goToLogin);
-  onSession((what) => what === "ended" && void showNone());
-  if (!hasAccount()) {
-    await showNone();
+  if (!(await admitsMember(at("news-parts"), at("to-choices")))) {
     return;
   }
   onNews(lookAgain);
