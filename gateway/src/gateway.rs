@@ -27,6 +27,7 @@ use crate::failure::Failure;
 use crate::grid::{CommandKeys, Grid};
 use crate::observe::{Metrics, MetricsText, PurchaseNote, Purchases, ServedRequests};
 use crate::people::{Hashing, Identity, KeysError, Mailboxes, Mode};
+use crate::pictures::{Showing, Taking};
 use crate::shared::{Shared, time_zone};
 use crate::tasks::Tasks;
 use crate::tickets::google::{GoogleWallet, IntroducesEvents};
@@ -195,6 +196,8 @@ impl Gateway {
             mailboxes: Mailboxes::new(&ticket_key),
             naming: tokio::sync::OnceCell::new(),
             hashing: Hashing::default(),
+            taking: Taking::default(),
+            showing: Showing::default(),
             google: GoogleWallet::default(),
             payments: OnceLock::new(),
             errands: OnceLock::new(),

@@ -34,6 +34,7 @@ mod grid;
 mod observe;
 mod pages;
 mod people;
+mod pictures;
 mod protocol;
 mod seats;
 mod shared;

@@ -16,6 +16,7 @@ use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::observe::{Metrics, MetricsText, Purchases};
 use crate::people::{Hashing, Identity, Mailboxes, Naming};
+use crate::pictures::{Showing, Taking};
 use crate::tasks::Tasks;
 use crate::tickets::google::GoogleWallet;
 use crate::tickets::payments::TakesPayments;
@@ -62,6 +63,9 @@ pub(crate) struct Shared {
     pub(crate) naming: tokio::sync::OnceCell<Naming>,
     /// Where passwords wait for their turn.
     pub(crate) hashing: Hashing,
+    /// Where pictures that are sent wait for theirs.
+    pub(crate) taking: Taking,
+    pub(crate) showing: Showing,
 }
 
 impl Shared {

@@ -1,4 +1,4 @@
-//! What gateways ask of a node's pump about events and auctions that are archived, and what they are told.
+//! What gateways ask of a node's pump about events and auctions that are archived and about pictures, and what they are told.
 //!
 //! Builds are mixed while a grid is upgraded, and variants go by their places: new ones come last.
 
@@ -38,6 +38,35 @@ pub enum Inquiry {
     List(Listing),
     /// Has these archived, as far as they can be.
     Archive(Vec<Uuid>),
+    /// Keeps a picture for good, unless it is there.
+    KeepPicture(Box<NewPicture>),
+    /// The JPEG of a picture in one size.
+    Picture(PictureId, PictureSize),
+}
+
+/// The first half of the SHA-256 of the file that was sent.
+pub type PictureId = [u8; 16];
+
+/// The sizes in which a picture is kept.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum PictureSize {
+    /// To be looked at by itself.
+    Large,
+    /// For lists.
+    Small,
+}
+
+/// A picture as a gateway has prepared it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct NewPicture {
+    /// What lots know it by.
+    pub id: PictureId,
+    /// Who sent it.
+    pub sent_by: UserId,
+    /// A JPEG.
+    pub large: ByteBuf,
+    /// A JPEG.
+    pub small: ByteBuf,
 }
 
 /// Which archived events or auctions are wanted.
@@ -76,6 +105,10 @@ pub enum Finding {
     Later,
     /// The database has no such pack, or it was altered, or sealed with another key. An operator must restore it.
     Lost,
+    /// The picture is committed.
+    Kept,
+    /// A JPEG, or nothing where the database has no such picture.
+    Picture(Option<ByteBuf>),
 }
 
 /// What a person has in one archived event or auction. SQL keeps it by the names of fields.

@@ -37,6 +37,7 @@ const FILES: &[(&str, &str)] = files![
     "0028_details",
     "0029_requests",
     "0030_packs",
+    "0031_pictures",
 ];
 
 pub(super) static MIGRATOR: LazyLock<Migrator> = LazyLock::new(|| {

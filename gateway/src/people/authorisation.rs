@@ -100,6 +100,8 @@ impl Action {
     const OWN_SESSION: Self = Self::new("own_session", Who::Owner);
     /// Print one's own tickets.
     const OWN_HOLDINGS: Self = Self::new("own_holdings", Who::Owner);
+    /// Give the house a picture.
+    const ADD_PICTURE: Self = Self::new("add_picture", Who::Seller);
 
     const fn new(name: &'static str, who: Who) -> Self {
         Self { name, who }
@@ -128,7 +130,7 @@ pub(crate) fn allows(action: Action, caller: Option<&Caller>, guests_may_watch: 
 }
 
 /// The addresses under `/v1/` that are no calls.
-const ADDRESSES: [(Method, &str, Action); 13] = [
+const ADDRESSES: [(Method, &str, Action); 16] = [
     (Method::GET, "/v1/login", Action::SEE_PUBLIC),
     (Method::POST, "/v1/login/tokens", Action::SEE_PUBLIC),
     (Method::POST, "/v1/guests", Action::SEE_PUBLIC),
@@ -147,6 +149,14 @@ const ADDRESSES: [(Method, &str, Action); 13] = [
     (Method::GET, "/v1/events/{id}/layout", Action::WATCH),
     (Method::GET, "/v1/me/{what}", Action::OWN_HOLDINGS),
     (Method::GET, "/v1/route", Action::SEE_PUBLIC),
+    (Method::POST, "/v1/pictures", Action::ADD_PICTURE),
+    // An `<img>` shows no token, and only who may see a lot learns the ids.
+    (Method::GET, "/v1/pictures/{picture_id}", Action::SEE_PUBLIC),
+    (
+        Method::GET,
+        "/v1/pictures/{picture_id}/small",
+        Action::SEE_PUBLIC,
+    ),
 ];
 
 /// What the table says of an address.

@@ -57,11 +57,13 @@ fn crates_depend_only_downwards() {
                 "processing-unit",
                 "tickets",
                 "credentials",
+                "pictures",
             ][..],
         ),
         // Tickets are made of what they are told: it knows neither the grid nor its rules.
         ("gateway/tickets", &["grid-config"][..]),
         ("gateway/credentials", &[][..]),
+        ("gateway/pictures", &[][..]),
         (
             "gateway/errands",
             &[
@@ -91,6 +93,7 @@ fn crates_depend_only_downwards() {
                 "data-pump",
                 "gateway",
                 "errands",
+                "pictures",
                 "grid-console",
             ][..],
         ),
@@ -105,6 +108,7 @@ fn crates_depend_only_downwards() {
         "errands",
         "tickets",
         "credentials",
+        "pictures",
         "spacegrid-client",
         "grid-console",
         "grid-cli",

@@ -7,9 +7,10 @@
 //!
 //! Invariants: nothing leaves before its pack is committed, and the other tables have all its changes; nothing is answered from a
 //! pack, and none is brought back, that has not the digest which the grid remembers. Readers use one connection at a time, so
-//! that they never have all of the writers'.
+//! that they never have all of the writers'. Pictures, which the grid's memory never had, take the same way.
 
 mod leaving;
+mod pictures;
 mod reading;
 mod returning;
 mod sealing;
@@ -121,6 +122,8 @@ pub(super) async fn answer(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<gr
                     kind,
                     limit,
                 }) => reader.holdings(person, kind, limit).await,
+                Ok(Inquiry::KeepPicture(picture)) => pictures::keep(&shared, &picture).await,
+                Ok(Inquiry::Picture(id, size)) => pictures::read(&shared, id, size).await,
             };
             tell(asked, found);
         }

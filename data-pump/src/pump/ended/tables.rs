@@ -8,7 +8,7 @@ use processing_unit::UserId;
 use processing_unit::auction::Status;
 use processing_unit::ended::{Away, Digest, Kind};
 use processing_unit::inquiry::Listing;
-use sqlx::{Connection, PgConnection};
+use sqlx::{Connection, PgConnection, PgTransaction};
 use uuid::Uuid;
 
 use super::super::connections::WRITE_WAIT;
@@ -42,7 +42,7 @@ pub(super) struct HoldingRow {
 pub(super) type Sealed = (Away, Vec<u8>);
 
 /// Does something with one of the pump's connections.
-async fn with_connection<T>(
+pub(super) async fn with_connection<T>(
     shared: &Arc<Shared>,
     work: impl AsyncFnOnce(&mut PgConnection) -> Result<T, sqlx::Error>,
 ) -> Result<T, WriterFailure> {
@@ -50,6 +50,18 @@ async fn with_connection<T>(
     let mut lease = acquire(shared).await?;
     let done = tokio::time::timeout(WRITE_WAIT, work(&mut lease)).await;
     settle(lease, done.map(|done| done.map_err(WriteError::of))).await
+}
+
+/// A transaction for what the database alone keeps. The log has what else it may lose with its last ones.
+pub(super) async fn begin_durably(
+    connection: &mut PgConnection,
+) -> Result<PgTransaction<'_>, sqlx::Error> {
+    let mut transaction = connection.begin().await?;
+    let durable = sqlx::query(
+        "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'",
+    );
+    durable.execute(&mut *transaction).await?;
+    Ok(transaction)
 }
 
 /// Whether the database has a partition of this grid up to a place.
@@ -128,12 +140,7 @@ pub(super) async fn write(
         .bind(&digests)
         .bind(log_index(age.as_secs()));
     with_connection(shared, async |connection| {
-        let mut transaction = connection.begin().await?;
-        // The log keeps what else a database may lose with its last transactions.
-        let durable = sqlx::query(
-            "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'",
-        );
-        durable.execute(&mut *transaction).await?;
+        let mut transaction = begin_durably(connection).await?;
         packs.execute(&mut *transaction).await?;
         holdings.execute(&mut *transaction).await?;
         let settled = settled.fetch_all(&mut *transaction).await?;

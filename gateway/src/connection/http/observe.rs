@@ -68,7 +68,8 @@ pub(super) async fn observe(
     shared.metrics.count(kind, code, started.elapsed());
     let headers = response.headers_mut();
     headers.insert(REQUEST_ID, request_id);
-    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    let caching = headers.entry(header::CACHE_CONTROL);
+    caching.or_insert(HeaderValue::from_static("no-store"));
     response
 }
 

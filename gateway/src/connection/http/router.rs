@@ -18,7 +18,7 @@ use crate::pages::Pages;
 use crate::people::sessions;
 use crate::shared::{Shared, time_zone};
 use crate::tickets::{downloads, mails, payment_news, phones};
-use crate::{admin, seats};
+use crate::{admin, pictures, seats};
 
 pub(crate) fn router(shared: Arc<Shared>) -> Router {
     let provider_origin = shared.identity.login().provider_origin();
@@ -38,6 +38,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .merge(payment_news::routes())
         .merge(mails::routes())
         .merge(phones::routes())
+        .merge(pictures::routes())
         .fallback(no_route(Arc::clone(&pages)))
         .method_not_allowed_fallback(async || no_method())
         .layer(from_fn_with_state(Arc::clone(&shared), identify::identify))

@@ -18,7 +18,10 @@ use crate::people::{link_to_stop, mail_code};
 use crate::wallets::{choose, euros, pay, pay_in, provider};
 
 /// Operations that a grid of one node without a database, or one that takes callers at their word, can only refuse.
-const REFUSED_HERE: [&str; 25] = [
+const REFUSED_HERE: [&str; 28] = [
+    "addPicture",
+    "picture",
+    "smallPicture",
     "archive",
     "archivedEvents",
     "archivedAuctions",

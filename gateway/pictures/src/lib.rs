@@ -1,0 +1,88 @@
+//! Makes photographs as people have them into the JPEGs that pages show.
+//!
+//! ```text
+//!   JPEG, PNG, WebP ─► reading: limits, pixels on white ─► smaller ─► upright, in sRGB ─► writing: two JPEGs
+//! ```
+//!
+//! Invariant: what comes out is written from pixels alone, so it says nothing of place, time or camera.
+//!
+//! It is a crate so that it is optimised in every build.
+
+mod reading;
+#[cfg(test)]
+mod tests;
+mod writing;
+
+use ring::digest::{SHA256, digest};
+
+pub use writing::{Jpeg, jpeg};
+
+/// The longest file, in bytes.
+pub const FILE_BYTES_MAX: usize = 25_000_000;
+/// The most pixels of a picture. Phones make 50 million.
+const PIXELS_MAX: u64 = 64_000_000;
+/// What the large JPEG fits in. With the small one it must fit into one inquiry of a gateway, 512 KiB.
+const LARGE: writing::Room = writing::Room {
+    side_px: 1_600,
+    bytes: 440 << 10,
+};
+/// What the small one fits in.
+const SMALL: writing::Room = writing::Room {
+    side_px: 400,
+    bytes: 48 << 10,
+};
+
+/// Why a file is not taken.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unfit {
+    /// Over [`FILE_BYTES_MAX`].
+    #[error("the file has more than {} MB: save the picture smaller, as JPEG", FILE_BYTES_MAX / 1_000_000)]
+    TooLong,
+    /// It would take too much memory.
+    #[error("a picture of {0} × {1} pixels is too large: save it as JPEG of at most {max} megapixels", max = PIXELS_MAX / 1_000_000)]
+    TooManyPixels(u32, u32),
+    /// A picture of another kind, which is named.
+    #[error("the file is {0}, which is not read here: save it as JPEG, PNG or WebP")]
+    OtherKind(&'static str),
+    /// It begins as none does.
+    #[error("the file is no picture: send a JPEG, PNG or WebP file as it is")]
+    NoPicture,
+    /// It begins as one does, and does not go on so.
+    #[error("the picture is damaged or cut off: open it and save it again ({0})")]
+    Damaged(String),
+}
+
+/// A picture in the sizes in which it is shown.
+#[derive(Debug)]
+pub struct Prepared {
+    /// At most 1,600 pixels wide and high.
+    pub large: Jpeg,
+    /// At most 400.
+    pub small: Jpeg,
+}
+
+/// What a file is known by: the first half of its SHA-256.
+#[must_use]
+pub fn id_of(file: &[u8]) -> [u8; 16] {
+    let mut id = [0; 16];
+    id.copy_from_slice(&digest(&SHA256, file).as_ref()[..16]);
+    id
+}
+
+/// An id as lots and addresses have it.
+#[must_use]
+pub fn written(id: [u8; 16]) -> String {
+    format!("{:032x}", u128::from_be_bytes(id))
+}
+
+/// Takes up to some seconds, and up to about 600 MB for the largest pictures.
+///
+/// # Errors
+/// See [`Unfit`]. What is too large is refused before any pixel is read.
+pub fn prepare(file: &[u8]) -> Result<Prepared, Unfit> {
+    let pixels = reading::read(file, LARGE.side_px)?;
+    Ok(Prepared {
+        large: writing::within(&pixels, LARGE)?,
+        small: writing::within(&pixels, SMALL)?,
+    })
+}

@@ -1,0 +1,99 @@
+//! From pixels to a JPEG that fits.
+
+use std::borrow::Cow;
+
+use image::RgbImage;
+use image::imageops::{FilterType, resize, thumbnail};
+use jpeg_encoder::{ChromaSubsamplingMethod, ColorType, Encoder};
+
+use crate::Unfit;
+
+/// Tried in this order, before a picture is made smaller to fit.
+const QUALITIES: [u8; 3] = [85, 75, 60];
+
+/// What a JPEG has to fit in.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Room {
+    pub(crate) side_px: u32,
+    pub(crate) bytes: usize,
+}
+
+/// A file, with its size in pixels.
+#[derive(Debug)]
+#[expect(missing_docs, reason = "each is what it is called")]
+pub struct Jpeg {
+    pub width: u32,
+    pub height: u32,
+    pub bytes: Vec<u8>,
+}
+
+/// The picture at most `side_px` wide and high.
+pub(crate) fn smaller(pixels: &RgbImage, side_px: u32) -> Cow<'_, RgbImage> {
+    let longer = pixels.width().max(pixels.height());
+    if longer <= side_px {
+        return Cow::Borrowed(pixels);
+    }
+    let scaled = |side: u32| {
+        let longer = u64::from(longer);
+        ((u64::from(side) * u64::from(side_px) + longer / 2) / longer).max(1) as u32
+    };
+    let (width, height) = (scaled(pixels.width()), scaled(pixels.height()));
+    // Averaging is quick and takes no memory, but is uneven unless as many pixels go into each.
+    let averaged = match longer / side_px {
+        1 => None,
+        factor => {
+            let part = |side: u32| (side / factor).max(1);
+            let (width, height) = (part(pixels.width()), part(pixels.height()));
+            Some(thumbnail(pixels, width, height))
+        }
+    };
+    Cow::Owned(match averaged {
+        Some(averaged) if averaged.dimensions() == (width, height) => averaged,
+        _ => {
+            let source = averaged.as_ref().unwrap_or(pixels);
+            resize(source, width, height, FilterType::CatmullRom)
+        }
+    })
+}
+
+fn encoded(
+    samples: &[u8],
+    colours: ColorType,
+    (width, height): (u32, u32),
+    quality: u8,
+) -> Result<Jpeg, Unfit> {
+    let side = |px| u16::try_from(px).map_err(|_| Unfit::TooManyPixels(width, height));
+    let mut bytes = Vec::new();
+    let mut encoder = Encoder::new(&mut bytes, quality);
+    encoder.set_chroma_subsampling_method(ChromaSubsamplingMethod::Average);
+    let written = encoder.encode(samples, side(width)?, side(height)?, colours);
+    written.map_err(|error| Unfit::Damaged(error.to_string()))?;
+    Ok(Jpeg {
+        width,
+        height,
+        bytes,
+    })
+}
+
+/// The best JPEG that fits.
+pub(crate) fn within(pixels: &RgbImage, room: Room) -> Result<Jpeg, Unfit> {
+    let mut side_px = room.side_px;
+    loop {
+        let pixels = smaller(pixels, side_px);
+        for quality in QUALITIES {
+            let jpeg = encoded(&pixels, ColorType::Rgb, pixels.dimensions(), quality)?;
+            if jpeg.bytes.len() <= room.bytes {
+                return Ok(jpeg);
+            }
+        }
+        side_px = pixels.width().max(pixels.height()) * 3 / 4;
+    }
+}
+
+/// A JPEG of opaque pixels of four bytes each, row by row.
+///
+/// # Errors
+/// There are fewer than the size says.
+pub fn jpeg(rgba: &[u8], width: u32, height: u32) -> Result<Jpeg, Unfit> {
+    encoded(rgba, ColorType::Rgba, (width, height), 90)
+}

@@ -1,0 +1,163 @@
+//! The way to the database's pictures, and what a gateway remembers of them.
+
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use pictures::Prepared;
+use processing_unit::UserId;
+use processing_unit::inquiry::{Finding, Inquiry, NewPicture, PictureId, PictureSize};
+use tokio::sync::{Mutex, MutexGuard};
+
+use crate::cache::Cache;
+use crate::failure::Failure;
+use crate::grid::Grid;
+use crate::protocol::code::ErrorCode;
+
+/// Large pictures that are remembered: 55 MiB at worst.
+const LARGE_MAX: usize = 128;
+/// Small ones: 72 MiB at worst, and half of that with photographs.
+const SMALL_MAX: usize = 1_536;
+/// Pictures of which it is remembered that they could not be had, ...
+const MISSED_MAX: usize = 1_024;
+/// ... and for how long.
+const MISSED_FOR: Duration = Duration::from_secs(2);
+/// Questions that a gateway has open at a time, so that pictures never fill a pump's queue.
+const TURNS: usize = 4;
+
+type Wanted = (PictureId, PictureSize);
+
+/// See the module.
+#[derive(Debug)]
+pub(crate) struct Showing {
+    large: Cache<PictureId, Bytes>,
+    small: Cache<PictureId, Bytes>,
+    missed: Cache<Wanted, (Instant, Failure)>,
+    /// All who want one picture wait for the same turn, and find it remembered when the first has had it.
+    turns: [Mutex<()>; TURNS],
+}
+
+impl Default for Showing {
+    fn default() -> Self {
+        Self {
+            large: Cache::new(LARGE_MAX),
+            small: Cache::new(SMALL_MAX),
+            missed: Cache::new(MISSED_MAX),
+            turns: Default::default(),
+        }
+    }
+}
+
+fn later() -> Failure {
+    let text = "pictures are kept in the database, which cannot be reached just now";
+    Failure::later(ErrorCode::Unavailable, text, MISSED_FOR.as_millis() as u64)
+}
+
+async fn ask(grid: &Grid, (id, size): Wanted) -> Result<Bytes, Failure> {
+    let inquiry = Inquiry::Picture(id, size);
+    match grid.inquire(&inquiry, grid.deadline()).await {
+        Ok(Finding::Picture(Some(jpeg))) => Ok(jpeg.into_vec().into()),
+        Ok(Finding::Picture(None)) => Err(Failure::not_found("there is no such picture")),
+        _ => Err(later()),
+    }
+}
+
+impl Showing {
+    const fn of(&self, size: PictureSize) -> &Cache<PictureId, Bytes> {
+        match size {
+            PictureSize::Large => &self.large,
+            PictureSize::Small => &self.small,
+        }
+    }
+
+    fn remembered(&self, wanted @ (id, size): Wanted) -> Option<Result<Bytes, Failure>> {
+        self.of(size).get(id).map(Ok).or_else(|| {
+            let (at, failure) = self.missed.get(wanted)?;
+            (at.elapsed() < MISSED_FOR).then_some(Err(failure))
+        })
+    }
+
+    async fn turn(&self, id: PictureId, deadline: Instant) -> Result<MutexGuard<'_, ()>, Failure> {
+        let turn = self.turns[usize::from(id[0]) % TURNS].lock();
+        let turn = tokio::time::timeout_at(deadline.into(), turn).await;
+        turn.map_err(|_| later())
+    }
+
+    /// A picture, for which the database is asked once however many want it.
+    pub(super) async fn jpeg(&self, grid: &Grid, wanted: Wanted) -> Result<Bytes, Failure> {
+        self.once(wanted, grid.deadline(), ask(grid, wanted)).await
+    }
+
+    async fn once(
+        &self,
+        wanted @ (id, size): Wanted,
+        deadline: Instant,
+        asking: impl Future<Output = Result<Bytes, Failure>>,
+    ) -> Result<Bytes, Failure> {
+        if let Some(known) = self.remembered(wanted) {
+            return known;
+        }
+        let _turn = self.turn(id, deadline).await?;
+        if let Some(known) = self.remembered(wanted) {
+            return known;
+        }
+        let found = asking.await;
+        match found.clone() {
+            Ok(jpeg) => self.of(size).insert(id, jpeg),
+            Err(failure) => self.missed.insert(wanted, (Instant::now(), failure)),
+        }
+        found
+    }
+
+    /// A picture as the database has it now.
+    pub(super) async fn anew(&self, grid: &Grid, wanted: Wanted) -> Result<Bytes, Failure> {
+        let _turn = self.turn(wanted.0, grid.deadline()).await?;
+        ask(grid, wanted).await
+    }
+
+    /// Has the database keep a picture.
+    pub(super) async fn keep(
+        &self,
+        grid: &Grid,
+        id: PictureId,
+        sent_by: UserId,
+        Prepared { large, small }: Prepared,
+    ) -> Result<(), Failure> {
+        let inquiry = Inquiry::KeepPicture(Box::new(NewPicture {
+            id,
+            sent_by,
+            large: large.bytes.into(),
+            small: small.bytes.into(),
+        }));
+        match grid.inquire(&inquiry, grid.deadline()).await {
+            Ok(Finding::Kept) => Ok(()),
+            _ => Err(later()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use futures_util::future::join_all;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_crowd_asks_the_database_once_also_for_what_is_not_there() {
+        let showing = Showing::default();
+        let deadline = Instant::now() + Duration::from_secs(600);
+        for (id, found) in [(1, Ok(Bytes::from("jpeg"))), (2, Err(later()))] {
+            let asked = Cell::new(0);
+            let crowd = (0..1_000).map(|_| {
+                showing.once(([id; 16], PictureSize::Small), deadline, async {
+                    asked.set(asked.get() + 1);
+                    tokio::task::yield_now().await;
+                    found.clone()
+                })
+            });
+            assert!(join_all(crowd).await.iter().all(|told| *told == found));
+            assert_eq!(asked.get(), 1);
+        }
+    }
+}
