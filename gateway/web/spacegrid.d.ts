@@ -1,6 +1,6 @@
 /** Types of spacegrid.js. The protocol: docs/protocol.md; the schemas: /openapi.json and /asyncapi.json. */
 
-import type { Admission, Calls, DeskNow, DeskRequest, DeskSettings, NewsCame, OrderChanged, Own, OwnRequestChanged, PaymentChanged, Posted, RefusalCode, SaleRules, TicketCame } from "./calls.js";
+import type { Admission, Calls, DeskNow, DeskRequest, DeskSettings, LotEvent, LotNow, Mark, NewsCame, OrderChanged, Own, OwnRequestChanged, PaymentChanged, Posted, PromoterDraw, RefusalCode, SaleHead, SaleRules, TicketCame } from "./calls.js";
 
 export const SUBPROTOCOL: "grid.v1.json";
 
@@ -426,6 +426,8 @@ export interface OwnEvents {
   ticket_came: TicketCame;
   own_request_changed: OwnRequestChanged;
   news_came: NewsCame;
+  own_sale_changed: { user: string; sale_id: string };
+  mark_changed: Mark;
 }
 /** See `watchOwn`. */
 export type OwnHandlers = Handlers<Own, OwnEvents>;
@@ -444,6 +446,14 @@ export interface RulesEvents {
 }
 /** See `watchRules`. */
 export type RulesHandlers = Handlers<SaleRules | null, RulesEvents>;
+
+export interface SaleEvents {
+  lot_step: { sale_id: string; event: LotEvent; paddle?: number; amount?: Money; now: LotNow };
+  sale_changed: Pick<SaleHead, "sale_id" | "stage" | "promotion">;
+  promoter_drew: PromoterDraw;
+}
+/** See `watchSale`. */
+export type SaleHandlers = Handlers<SaleHead, SaleEvents>;
 
 export class Spacegrid {
   constructor(options?: SpacegridOptions);
@@ -468,6 +478,8 @@ export class Spacegrid {
   watchDesk(handlers: DeskHandlers, deskId?: string): Subscription;
   /** What holds for the orders of an event: whether it is moved or cancelled, and what comes back for tickets. */
   watchRules(eventId: string, handlers: RulesHandlers): Subscription;
+  /** All lots of a sale. It begins without them: after each snapshot ask for those that are shown, and keep the higher `step`. */
+  watchSale(saleId: string, handlers: SaleHandlers): Subscription;
   /** Does one of the things that calls.d.ts lists. */
   call<Name extends keyof Calls>(name: Name, data: Calls[Name]["sent"], options?: CommandOptions): Promise<Calls[Name]["answer"]>;
   placeBid(auctionId: string, amount: string | Money, options?: CommandOptions): Promise<BidReply>;

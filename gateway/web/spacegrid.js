@@ -458,6 +458,11 @@ export class Spacegrid {
     return this._subscribe({ topic: "sale_rules", topic_id: eventId }, handlers);
   }
 
+  /** Watches all lots of a sale, step by step; see `SaleHandlers`. @type {Declared["watchSale"]} */
+  watchSale(saleId, handlers) {
+    return this._subscribe({ topic: "saleroom", topic_id: saleId }, handlers);
+  }
+
   /** Does one of the things that `calls.d.ts` lists. @type {Declared["call"]} */
   call(name, data, options) {
     return this._command({ type: name, data }, options);

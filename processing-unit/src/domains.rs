@@ -27,6 +27,8 @@ use crate::order::OrderSpace;
 use crate::passes::PassSpace;
 use crate::person::PersonSpace;
 use crate::rates::RatesSpace;
+use crate::reputation::ReputationSpace;
+use crate::saleroom::SaleroomSpace;
 use crate::sales::Sales;
 use crate::wallet::{self, WalletSpace};
 use unread::Unread;

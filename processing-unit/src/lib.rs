@@ -2,8 +2,8 @@
 //!
 //! One folder a domain: [`auction`] (timed English auctions), [`box_office`] (reserved seats) and
 //! [`waiting_room`] (who may hold seats, and when), then those of the table in `domain/table.rs`: [`wallet`], [`rates`],
-//! [`order`], [`person`], [`mailbox`], [`passes`], [`desk`], [`ended`], [`handle`], [`gift`] and [`follow`]. The [`Unit`]
-//! composes them into the one [`grid_core::Space`] that a partition holds.
+//! [`order`], [`person`], [`mailbox`], [`passes`], [`desk`], [`ended`], [`handle`], [`gift`], [`follow`],
+//! [`saleroom`] and [`reputation`]. The [`Unit`] composes them into the one [`grid_core::Space`] that a partition holds.
 //!
 //! ```text
 //!   rules, ids, money ◄── a domain's messages ◄── messages (of all) ◄── a domain's space ◄── domains ◄── unit
@@ -47,6 +47,8 @@ pub mod order;
 pub mod passes;
 pub mod person;
 pub mod rates;
+pub mod reputation;
+pub mod saleroom;
 mod sales;
 pub mod waiting_room;
 pub mod wallet;

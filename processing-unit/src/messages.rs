@@ -30,6 +30,8 @@ use crate::passes::messages as passes;
 use crate::payment;
 use crate::person::messages as person;
 use crate::rates::messages as rates;
+use crate::reputation::messages as reputation;
+use crate::saleroom::messages as saleroom;
 use crate::signal;
 use crate::waiting_room::messages as waiting_room;
 use crate::wallet::messages as wallet;

@@ -39,6 +39,9 @@ pub enum Task {
         /// Whether ways of paying are offered that a bank confirms days later.
         #[serde(default, skip_serializing_if = "is_default")]
         may_take_days: bool,
+        /// Whether the card is only to hold the money ([`TaskResult::Held`]). A provider that cannot do that charges it.
+        #[serde(default, skip_serializing_if = "is_default")]
+        is_hold: bool,
     },
     /// To say what became of a payment, once that is certain.
     Watch {
@@ -116,6 +119,20 @@ pub enum Task {
         /// What took place, piece by piece.
         items: Vec<Item>,
     },
+    /// To take all that a card holds: [`TaskResult::Paid`], or else it holds it no more.
+    Capture {
+        /// Which payment.
+        payment_id: Uuid,
+        /// What the provider calls it.
+        reference: String,
+    },
+    /// To have a card hold it no more: [`TaskResult::Lapsed`], or [`TaskResult::Paid`] where it was taken meanwhile.
+    Release {
+        /// Which payment.
+        payment_id: Uuid,
+        /// What the provider calls it.
+        reference: String,
+    },
     /// To pay somebody.
     PayOut {
         /// Which payment.
@@ -149,6 +166,8 @@ impl Task {
             | Self::Review { payment_id, .. }
             | Self::Receipt { payment_id, .. }
             | Self::Refund { payment_id, .. }
+            | Self::Capture { payment_id, .. }
+            | Self::Release { payment_id, .. }
             | Self::PayOut { payment_id, .. } => *payment_id,
         }
     }
@@ -157,9 +176,12 @@ impl Task {
 impl message::Task for Task {
     fn kind(&self) -> ErrandKind {
         match self {
-            Self::Open { .. } | Self::Watch { .. } | Self::Close { .. } | Self::Look { .. } => {
-                ErrandKind::Payment
-            }
+            Self::Open { .. }
+            | Self::Watch { .. }
+            | Self::Close { .. }
+            | Self::Look { .. }
+            | Self::Capture { .. }
+            | Self::Release { .. } => ErrandKind::Payment,
             Self::Refund { .. } | Self::Follow { .. } | Self::Review { .. } => ErrandKind::Refund,
             Self::Receipt { .. } => ErrandKind::Receipt,
             Self::PayOut { .. } => ErrandKind::Payout,
@@ -198,6 +220,8 @@ pub enum TaskResult {
     NoFunds,
     /// What has gone back.
     Reviewed(Gone),
+    /// A card holds the money, for about seven days.
+    Held,
 }
 
 /// What the provider says of money that went back, or is about to.

@@ -29,6 +29,8 @@ pub const RULES_DETAILS: u16 = 11;
 pub const RULES_ENDED: u16 = 12;
 /// People have accounts, offer gifts, and get news.
 pub const RULES_PEOPLE: u16 = 13;
+/// There are sales with lots, their invoices, and reputations.
+pub const RULES_SALEROOM: u16 = 14;
 
 /// The newest that this build knows.
-pub(crate) const RULES_NEWEST: u16 = RULES_PEOPLE;
+pub(crate) const RULES_NEWEST: u16 = RULES_SALEROOM;

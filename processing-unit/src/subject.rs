@@ -5,7 +5,7 @@ use uuid::Uuid;
 use crate::ended::{Away, EndedSpace};
 use crate::ids::{ItemId, UserId};
 use crate::messages::{self, Question};
-use crate::{auction, box_office, order, waiting_room};
+use crate::{auction, box_office, order, saleroom, waiting_room};
 
 impl EndedSpace {
     fn away_either(&self, auction_id: Uuid, item_id: ItemId) -> Option<Away> {
@@ -46,6 +46,9 @@ impl EndedSpace {
     pub(crate) fn away_of_domain(&self, command: &messages::Command) -> Option<Away> {
         match command {
             messages::Command::Tickets(command) => self.away(command.event_id().0),
+            messages::Command::Saleroom(saleroom::Command::InvoiceAuction(asked)) => {
+                self.away(asked.auction_id.0)
+            }
             _ => None,
         }
     }

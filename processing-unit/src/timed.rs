@@ -58,6 +58,12 @@ impl<T: Due> Timed<T> {
         all.map(|(key, kept)| (*key, &kept.0))
     }
 
+    /// All of a slot.
+    pub(crate) fn in_slot(&self, slot: Slot) -> impl Iterator<Item = &T> {
+        let all = self.slots.get(slot).into_iter().flatten();
+        all.map(|(_, kept)| &kept.0)
+    }
+
     /// Keeps one in the place of what was there.
     pub(crate) fn put(&mut self, key: Key, value: T) {
         self.remove(key);

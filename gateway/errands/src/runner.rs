@@ -201,7 +201,7 @@ impl Queues {
             Some(Task::Mail(_)) => &mut self.mails,
             Some(Task::Push(_)) => &mut self.pushes,
             Some(Task::Signal(_)) => &mut self.signals,
-            Some(Task::Wallet(task) | Task::Order(task)) => match task {
+            Some(Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task)) => match task {
                 payment::Task::Watch { .. } => &mut self.watches,
                 payment::Task::Refund { .. }
                 | payment::Task::Follow { .. }
@@ -376,7 +376,9 @@ async fn attempt(
         Some(Task::Wallet(task)) => {
             pay(client, outside, (this, errand.at), (&task, Some(owner))).await
         }
-        Some(Task::Order(task)) => pay(client, outside, (this, errand.at), (&task, None)).await,
+        Some(Task::Order(task) | Task::Saleroom(task)) => {
+            pay(client, outside, (this, errand.at), (&task, None)).await
+        }
         Some(Task::Mail(mail)) => {
             after_writing(writing::mail(writer, (owner, this.key), &mail).await)
         }

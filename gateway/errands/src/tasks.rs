@@ -213,7 +213,9 @@ impl Known {
                 let is_over = until.is_some_and(|until| until <= now);
                 self.watch(reference, *is_promised, is_over).await
             }
-            Task::Close { .. } => self.end(reference).await.map(Some),
+            Task::Close { .. } | Task::Capture { .. } | Task::Release { .. } => {
+                self.end(reference).await.map(Some)
+            }
             Task::Look { .. } => self.look(reference).await,
             Task::Refund {
                 refund_id,
@@ -263,6 +265,8 @@ fn reference(task: &Task) -> Option<&str> {
         Task::Open { .. } | Task::PayOut { .. } => None,
         Task::Watch { reference, .. }
         | Task::Close { reference, .. }
+        | Task::Capture { reference, .. }
+        | Task::Release { reference, .. }
         | Task::Look { reference, .. }
         | Task::Refund { reference, .. }
         | Task::Follow { reference, .. }
@@ -277,6 +281,8 @@ const fn request(task: &Task) -> &'static str {
         Task::Open { .. } => "open",
         Task::Watch { .. } => "watch",
         Task::Close { .. } => "close",
+        Task::Capture { .. } => "capture",
+        Task::Release { .. } => "release",
         Task::Look { .. } => "look",
         Task::Refund { .. } => "refund",
         Task::Follow { .. } => "follow",

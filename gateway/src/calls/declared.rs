@@ -51,17 +51,7 @@ where
         let command = sent.into();
         as_caller(asked, &said(&command), command).await
     }
-    prepared(name, path, who, serve::<S, A>)
-}
-
-/// The same where `serve` has to make the domain's command of what is sent.
-pub(super) fn prepared<S, A, F>(name: &'static str, path: &'static str, who: Who, serve: F) -> Call
-where
-    S: DeserializeOwned + JsonSchema + 'static,
-    A: JsonSchema + 'static,
-    F: for<'a> Serve<'a, (), S, Told<A>> + Send + Sync + 'static,
-{
-    order(name, path, who, serve)
+    order(name, path, who, serve::<S, A>)
 }
 
 /// A command that a function of the gateway carries out.

@@ -1,10 +1,10 @@
 //! Asking and ordering of the domains that are declared once, and what clients are told of their answers.
 
 use grid::Read;
-use grid_core::Cursor;
+use grid_core::{Cursor, PartitionId};
 use processing_unit::auction::Actor;
 use processing_unit::domains::{self, Answer, Command, Done, Question};
-use processing_unit::{Named, Query, Reply, UserId, desk, order, person};
+use processing_unit::{Named, Query, Reply, UserId, desk, order, person, saleroom};
 use serde::Serialize;
 use serde_json::Value;
 use uuid::Uuid;
@@ -30,7 +30,16 @@ pub(crate) async fn answer(
     question: Question,
     read: Read,
 ) -> Result<(Answer, Cursor), Failure> {
-    let partition = grid.layout.partition_of(entity);
+    answer_of(grid, grid.layout.partition_of(entity), question, read).await
+}
+
+/// The same of a partition.
+pub(super) async fn answer_of(
+    grid: &Grid,
+    partition: PartitionId,
+    question: Question,
+    read: Read,
+) -> Result<(Answer, Cursor), Failure> {
     let query = Query::Domain(Named(question));
     match grid.ask(partition, query, read).await? {
         (processing_unit::Answer::Domain(Named(answer)), reflected) => {
@@ -65,6 +74,9 @@ pub(super) fn check_allowed(answer: &Answer) -> Result<(), Failure> {
         }
         Answer::Person(person::Answer::Forbidden {}) => "only managers may see this",
         Answer::Desk(desk::Answer::Forbidden {}) => "only the desk's staff may see this",
+        Answer::Saleroom(saleroom::Answer::Refused(refusal)) => {
+            return Err(refused(refusal.clone().into()));
+        }
         _ => return Ok(()),
     };
     Err(Failure::new(ErrorCode::Forbidden, forbidden))

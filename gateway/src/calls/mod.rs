@@ -18,6 +18,7 @@ mod domains;
 mod offered;
 mod operation;
 mod prepared;
+mod saleroom;
 mod sent;
 mod table;
 mod watched;

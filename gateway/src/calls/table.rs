@@ -6,8 +6,8 @@ use processing_unit::domains::Question;
 use processing_unit::{UserId, desk, order, person, rates, wallet};
 
 use super::call::Call;
-use super::declared::{Usual, command, inquiry, prepared, question};
-use super::prepared;
+use super::declared::{Usual, command, inquiry, order, question};
+use super::{prepared, saleroom};
 use crate::people::authorisation::Who;
 use crate::{accounts, archived, auctions, gifts, seats, waiting};
 
@@ -28,6 +28,7 @@ pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
         accounts::calls(),
         gifts::calls(),
         news(),
+        saleroom::calls(),
     ];
     let mut calls: Vec<Call> = tables.into_iter().flatten().collect();
     for (number, call) in calls.iter_mut().enumerate() {
@@ -55,7 +56,7 @@ fn wallets() -> Vec<Call> {
         command::<EndPayment, Payment>("end_payment", "/v1/wallets/end-payment", Who::Known)
             .draining(),
         command::<Withdraw, Payment>("withdraw", "/v1/wallets/withdraw", Who::Known),
-        prepared("quote", "/v1/wallets/quote", Who::Known, prepared::quote),
+        order("quote", "/v1/wallets/quote", Who::Known, prepared::quote),
         command::<Exchange, Moved>("exchange", "/v1/wallets/exchange", Who::Known),
         question::<Rates>("rates", "/v1/rates", Who::Anybody),
         command::<SetRates, Rates>("set_rates", "/v1/rates", Who::Staff),
@@ -89,7 +90,7 @@ fn orders() -> Vec<Call> {
         command::<LookAgain, Order>("look_again", "/v1/orders/look-again", Who::Known).draining(),
         command::<GiveBack, GivenBack>("give_back", "/v1/orders/give-back", Who::Known),
         command::<PassOn, PassedOn>("pass_on", "/v1/tickets/pass-on", Who::Known),
-        prepared(
+        order(
             "let_in",
             "/v1/tickets/let-in",
             Who::Steward,
@@ -101,7 +102,7 @@ fn orders() -> Vec<Call> {
         inquiry::<AskRules, SaleRules>("sale_rules", "/v1/sales/rules", Who::Anybody),
         command::<SetReturns, SaleRules>("set_returns", "/v1/sales/returns", Who::Seller),
         command::<CancelEvent, SaleRules>("cancel_event", "/v1/sales/cancel", Who::Seller),
-        prepared(
+        order(
             "move_event",
             "/v1/sales/move",
             Who::Seller,
@@ -111,7 +112,7 @@ fn orders() -> Vec<Call> {
         command::<RetryRefunds, Order>("retry_refunds", "/v1/sales/retry-refunds", Who::Seller),
         command::<SettleRefund, Order>("settle_refund", "/v1/sales/settle-refund", Who::Seller),
         command::<SetPayments, SaleRules>("set_payments", "/v1/sales/payments", Who::Seller),
-        prepared(
+        order(
             "set_time_zone",
             "/v1/sales/time-zone",
             Who::Seller,
@@ -131,7 +132,7 @@ fn people() -> Vec<Call> {
 
     vec![
         inquiry::<AskPerson, Person>("person", "/v1/person", Who::Owner),
-        prepared(
+        order(
             "set_person",
             "/v1/person/set",
             Who::Known,
@@ -139,7 +140,7 @@ fn people() -> Vec<Call> {
         ),
         command::<ConfirmMail, PersonSaved>("confirm_mail", "/v1/person/confirm-mail", Who::Known),
         command::<GiveConsent, PersonSaved>("give_consent", "/v1/person/consent", Who::Known),
-        prepared(
+        order(
             "forget_person",
             "/v1/person/forget",
             Who::Known,
@@ -156,7 +157,7 @@ fn news() -> Vec<Call> {
         command::<Follow, Followed>("follow", "/v1/news/follow", Who::Known),
         question::<OwnNews>("news", "/v1/news", Who::Known),
         command::<ReadNews, PersonSaved>("read_news", "/v1/news/read", Who::Known),
-        prepared("set_push", "/v1/news/push", Who::Known, prepared::set_push),
+        order("set_push", "/v1/news/push", Who::Known, prepared::set_push),
     ]
 }
 

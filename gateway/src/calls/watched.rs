@@ -5,7 +5,7 @@ use grid_core::Cursor;
 use processing_unit::UserId;
 use processing_unit::auction::Actor;
 use processing_unit::domains::{Own, Question};
-use processing_unit::{desk, order, rates, wallet};
+use processing_unit::{desk, order, rates, reputation, saleroom, wallet};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -50,6 +50,8 @@ pub(super) static WATCHED: &[Watched] = &[
             ("ticket_came", describe::<order::TicketCame>),
             ("own_request_changed", describe::<desk::OwnRequestChanged>),
             ("news_came", describe::<processing_unit::person::NewsCame>),
+            ("own_sale_changed", describe::<saleroom::OwnSaleChanged>),
+            ("mark_changed", describe::<reputation::Mark>),
         ],
     },
     Watched {
@@ -81,6 +83,18 @@ pub(super) static WATCHED: &[Watched] = &[
         },
         snapshot: describe::<Option<order::SaleRules>>,
         events: &[("sale_rules_set", describe::<order::RulesSet>)],
+    },
+    Watched {
+        name: saleroom::TOPIC,
+        who: Who::Watcher,
+        usual: Uuid::nil(),
+        begins: |sale_id| saleroom::Question::from(saleroom::Wanted::Head { sale_id }).into(),
+        snapshot: describe::<saleroom::SaleHead>,
+        events: &[
+            ("lot_step", describe::<saleroom::LotStep>),
+            ("sale_changed", describe::<saleroom::SaleChanged>),
+            ("promoter_drew", describe::<saleroom::PromoterDraw>),
+        ],
     },
     Watched {
         name: rates::TOPIC,

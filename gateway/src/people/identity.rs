@@ -531,8 +531,13 @@ fn now_s() -> u64 {
 
 /// Bits that nobody can guess.
 pub(crate) fn random() -> Result<u128, Failure> {
-    let mut bytes = [0; 16];
+    random_secret().map(u128::from_le_bytes)
+}
+
+/// The same as bytes.
+pub(crate) fn random_secret<const BYTES: usize>() -> Result<[u8; BYTES], Failure> {
+    let mut bytes = [0; BYTES];
     getrandom::fill(&mut bytes)
         .map_err(|_| Failure::new(ErrorCode::Internal, "the system has no random bytes"))?;
-    Ok(u128::from_le_bytes(bytes))
+    Ok(bytes)
 }

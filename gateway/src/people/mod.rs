@@ -48,7 +48,7 @@ pub(crate) use bearer::Bearer;
 pub(crate) use caller::{Caller, Identified};
 pub(crate) use guests::WayBack;
 pub(crate) use hashing::Hashing;
-pub(crate) use identity::{Identity, random};
+pub(crate) use identity::{Identity, random, random_secret};
 pub use login::Mode;
 pub(crate) use mailboxes::Mailboxes;
 pub(crate) use naming::{Name, Naming};

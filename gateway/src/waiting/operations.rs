@@ -14,6 +14,7 @@ use super::views::{self, phase};
 use crate::calls::{Asked, Call, Operation, Who};
 use crate::convert::{from_hex, now, time_from};
 use crate::failure::{Detail, Failure};
+use crate::people::random_secret;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::schema::RoomPhase;
 use crate::protocol::view::Empty;
@@ -56,13 +57,6 @@ pub(crate) fn calls() -> Vec<Call> {
             .draining()
             .flat(),
     ]
-}
-
-fn random() -> Result<[u8; 32], Failure> {
-    let mut bytes = [0; 32];
-    getrandom::fill(&mut bytes)
-        .map_err(|_| Failure::new(ErrorCode::Unavailable, "there are no random bytes"))?;
-    Ok(bytes)
 }
 
 fn digits(text: &str, field: &str) -> Result<[u8; 32], Failure> {
@@ -109,7 +103,7 @@ async fn create(
         Some(commitment) => SecretChoice::Withheld {
             commitment: digits(commitment, "commitment")?,
         },
-        None => SecretChoice::Kept(random()?),
+        None => SecretChoice::Kept(random_secret()?),
     };
     let seconds = body.pass_seconds.unwrap_or(PASS_SECONDS_DEFAULT);
     let opens_at = body.opens_at.as_deref();
@@ -125,7 +119,7 @@ async fn create(
             .unwrap_or(OVERSUBSCRIPTION_PERCENT_DEFAULT),
         entries_max: body.entries_max.unwrap_or(ENTRIES_MAX),
         secret,
-        salt: random()?,
+        salt: random_secret()?,
     };
     let operation = asked.on("create_room", event_id)?.text(&asked.canonical()?);
     let command = waiting_room::Command::Create {

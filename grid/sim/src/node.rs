@@ -191,7 +191,7 @@ async fn provide(client: GridClient<Unit>, provider: Rc<RefCell<Book>>) {
             let open = client.errands_after(partition, 0).into_iter();
             for errand in open.flat_map(|open| open.errands) {
                 let result = match read_task(&errand.body) {
-                    Some(Task::Wallet(task) | Task::Order(task)) => {
+                    Some(Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task)) => {
                         write_result(&provider.borrow_mut().answer(errand.key, &task))
                     }
                     Some(Task::Mail(_) | Task::Push(_)) => write_result(&MailOutcome::Sent),

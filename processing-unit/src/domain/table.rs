@@ -19,6 +19,7 @@ macro_rules! domains {
                 question wallet::Question => query() -> wallet::Answer,
                 fact wallet::Fact,
                 letter Wallet(wallet::Notice) => deliver(),
+                letter SaleMoney(wallet::SaleMoney) => hear_sale(),
                 errand Wallet(payment::Task) => finish_payment(),
                 record Wallet(wallet::Holding),
             }
@@ -88,6 +89,27 @@ macro_rules! domains {
             follows: FollowSpace = Follow {
                 command follow::Follow => apply(auctions, sales, orders) -> follow::Followed | follow::Refusal,
                 due next_deadline => fire_next(auctions, sales, orders),
+            }
+            saleroom: SaleroomSpace = Saleroom {
+                command saleroom::Command => apply(auctions) -> saleroom::Done | saleroom::Refusal,
+                question saleroom::Question => query(auctions) -> saleroom::Answer,
+                fact saleroom::Fact,
+                letter Saleroom(saleroom::Notice) => deliver(),
+                errand Saleroom(payment::Task) => finish_payment(),
+                record SaleSet(saleroom::SaleSet),
+                record LotListed(saleroom::LotListed),
+                record LotStands(saleroom::LotStands),
+                record Paddle(saleroom::Paddle),
+                record Invoice(saleroom::Invoice),
+                record Settlement(saleroom::Settlement),
+                due next_deadline => fire_next(),
+            }
+            reputations: ReputationSpace = Reputation {
+                command reputation::Command => apply() -> reputation::Mark | reputation::Refusal,
+                question reputation::Question => query() -> reputation::Reputation,
+                fact reputation::Mark,
+                letter Deed(reputation::Deed) => deliver(),
+                due next_deadline => fire_next(),
             }
         }
     };

@@ -92,6 +92,7 @@ impl OrderSpace {
                 false => Vec::new(),
             },
             may_take_days: self.bank_until(context.now(), sales, event_id).is_some(),
+            is_hold: false,
         };
         entrust(context, event_id, open);
     }
@@ -185,7 +186,10 @@ impl OrderSpace {
                     self.review(context, sales, (number, order), gone);
                 }
             }
-            Task::Receipt { .. } | Task::PayOut { .. } => {}
+            Task::Receipt { .. }
+            | Task::PayOut { .. }
+            | Task::Capture { .. }
+            | Task::Release { .. } => {}
             Task::Open { .. } | Task::Watch { .. } | Task::Look { .. } | Task::Close { .. } => {
                 let after = match follows_money(context) {
                     true => self.hear(context, sales, order.clone(), (task, result)),

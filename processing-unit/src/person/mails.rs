@@ -68,12 +68,18 @@ pub struct Mail {
     /// What was paid, comes back, is given, or is bid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub money: Option<Money>,
-    /// Of which auction, request or gift.
+    /// Of which auction, sale, request or gift.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub about: Option<Uuid>,
-    /// What the lot is called.
+    /// What the lot or the sale is called.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
+    /// Which lot, where `about` is a sale.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lot: Option<u32>,
+    /// Which invoice, where `about` is a sale.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invoice: Option<u32>,
     /// What of the account has changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<AccountPart>,
@@ -91,6 +97,8 @@ impl Mail {
             money: None,
             about: None,
             title: None,
+            lot: None,
+            invoice: None,
             change: None,
         }
     }
@@ -162,11 +170,29 @@ pub enum MailKind {
     HoldEnding,
     /// A desk has answered.
     RequestAnswered,
+    /// Lots are theirs, and are to be paid.
+    InvoiceIssued,
+    /// An invoice is still open.
+    InvoiceReminder,
+    /// A credit note takes lots back: they were not paid in time, or the house has taken them.
+    InvoiceCredited,
+    /// An invoice is paid.
+    InvoicePaid,
+    /// A sale is over, and they owe nothing.
+    NothingWon,
+    /// A lot whose buyer did not pay is theirs if they like.
+    SecondOffer,
+    /// The promoter has doubled their bid.
+    BidDoubled,
+    /// A lot that they led is out of the sale.
+    LotWithdrawn,
+    /// What their lots brought is in their wallet.
+    ProceedsPaid,
 }
 
 impl MailKind {
     /// All of them.
-    pub const ALL: [Self; 27] = [
+    pub const ALL: [Self; 36] = [
         Self::Code,
         Self::TicketsReady,
         Self::TicketCame,
@@ -194,6 +220,15 @@ impl MailKind {
         Self::LotSoon,
         Self::HoldEnding,
         Self::RequestAnswered,
+        Self::InvoiceIssued,
+        Self::InvoiceReminder,
+        Self::InvoiceCredited,
+        Self::InvoicePaid,
+        Self::NothingWon,
+        Self::SecondOffer,
+        Self::BidDoubled,
+        Self::LotWithdrawn,
+        Self::ProceedsPaid,
     ];
 
     /// Whether it is about something that the person bought. Then it does not wait until they have confirmed their
@@ -229,7 +264,7 @@ impl MailKind {
         )
     }
 
-    /// What it is about; nobody can do without the codes, or without knowing that their account has changed.
+    /// What it is about; nobody can do without the codes, or without knowing that their account has changed or what they owe.
     #[must_use]
     pub const fn subject(self) -> Option<Subject> {
         match self {
@@ -238,9 +273,19 @@ impl MailKind {
             | Self::LoginCode
             | Self::PhoneCode
             | Self::AccountChanged
-            | Self::GiftOffered => None,
+            | Self::GiftOffered
+            | Self::InvoiceIssued
+            | Self::InvoiceReminder
+            | Self::InvoiceCredited => None,
             Self::Outbid => Some(Subject::Outbid),
-            Self::Won | Self::Lost => Some(Subject::Results),
+            Self::Won
+            | Self::Lost
+            | Self::InvoicePaid
+            | Self::NothingWon
+            | Self::SecondOffer
+            | Self::BidDoubled
+            | Self::LotWithdrawn
+            | Self::ProceedsPaid => Some(Subject::Results),
             Self::LotSoon => Some(Subject::Lots),
             Self::HoldEnding => Some(Subject::Holds),
             Self::RequestAnswered => Some(Subject::Requests),
@@ -362,12 +407,18 @@ pub struct News {
     /// What was paid, comes back, is given, or is bid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub money: Option<Money>,
-    /// Of which auction, request or gift.
+    /// Of which auction, sale, request or gift.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub about: Option<Uuid>,
-    /// What the lot is called.
+    /// What the lot or the sale is called.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
+    /// Which lot, where `about` is a sale.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lot: Option<u32>,
+    /// Which invoice, where `about` is a sale.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invoice: Option<u32>,
     /// What of the account has changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<AccountPart>,
@@ -387,6 +438,8 @@ impl News {
             money: mail.money,
             about: mail.about,
             title: mail.title,
+            lot: mail.lot,
+            invoice: mail.invoice,
             change: mail.change,
         }
     }

@@ -25,17 +25,29 @@ pub enum Account {
     Position,
     /// What people have paid the house for tickets, less what it gave back.
     Sales,
+    /// What sales with lots have been paid, and have not passed on or sent back yet.
+    Escrow,
+    /// What the house has earned by them: premium, commission, shipping, forfeited deposits.
+    Fees,
+    /// The tax that it owes on that.
+    Tax,
+    /// What sellers owe the house for lots that were taken back, with the other sign.
+    Owed,
 }
 
 impl Account {
     /// Every account, for tables.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 10] = [
         Self::Available,
         Self::Held,
         Self::Clearing,
         Self::Cash,
         Self::Position,
         Self::Sales,
+        Self::Escrow,
+        Self::Fees,
+        Self::Tax,
+        Self::Owed,
     ];
 
     /// Its name in SQL.
@@ -48,6 +60,10 @@ impl Account {
             Self::Cash => "cash",
             Self::Position => "position",
             Self::Sales => "sales",
+            Self::Escrow => "escrow",
+            Self::Fees => "fees",
+            Self::Tax => "tax",
+            Self::Owed => "owed",
         }
     }
 

@@ -10,7 +10,7 @@ use crate::domain::message::{self, FactKind, RecordKey, commands, refusals};
 use crate::ids::{HoldId, UserId};
 use crate::moment::Moment;
 use crate::money::{Currency, Money, code};
-use crate::rules::{RULES_DOMAINS, RULES_MONEY};
+use crate::rules::{RULES_DOMAINS, RULES_MONEY, RULES_SALEROOM};
 
 /// The longest note of a transfer, in bytes.
 pub const NOTE_BYTES_MAX: usize = 140;
@@ -28,6 +28,8 @@ pub const PAYMENTS_KEPT_MAX: usize = 64;
 pub const PAYING_IN_MS: u64 = 3_600_000;
 /// The most orders for which money of one person is set aside at a time.
 pub const ORDERS_RESERVED_MAX: usize = 256;
+/// The most sales for which deposits of one person are set aside at a time.
+pub const DEPOSITS_MAX: usize = 256;
 
 /// Sends money to somebody else.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -268,6 +270,24 @@ pub enum Movement {
     GiftHeld,
     /// The gift was not accepted.
     GiftReleased,
+    /// Set aside as the deposit for a sale, or as its promoter's budget.
+    DepositHeld,
+    /// It is not needed any more.
+    DepositReleased,
+    /// A sale has taken it: for an invoice that was not paid, or for bids that were doubled.
+    DepositTaken,
+    /// For an invoice.
+    InvoicePaid,
+    /// A sale has sent money back.
+    SaleRefunded,
+    /// What lots have brought their seller.
+    Proceeds,
+    /// A lot was taken back from its buyer, and what it brought from its seller.
+    ProceedsReversed,
+    /// Between accounts of the house: a provider has been paid for a sale.
+    SaleCharged,
+    /// The same: the house's part of a sale, or its way back.
+    SaleEarned,
 }
 
 /// A fact: what the log, SQL and whoever is connected are told.
@@ -283,7 +303,7 @@ pub enum Fact {
 pub struct Posted {
     /// The same at both ends, and for both currencies of an exchange.
     pub movement_id: Uuid,
-    /// Whose wallet it is.
+    /// Whose wallet it is; between accounts of the house, the sale's id.
     pub user: UserId,
     /// Why.
     pub movement: Movement,
@@ -335,8 +355,10 @@ impl message::Record for Holding {
 
     fn after(fact: &Fact) -> Option<Self> {
         match fact {
-            Fact::Posted(posted) => Some(Self(posted.user, posted.balance)),
-            Fact::PaymentChanged(_) => None,
+            Fact::Posted(posted) if posted.from.is_personal() || posted.to.is_personal() => {
+                Some(Self(posted.user, posted.balance))
+            }
+            _ => None,
         }
     }
 
@@ -476,5 +498,44 @@ impl message::Notice for Notice {
             | Self::Release { .. }
             | Self::PayBack { .. } => RULES_MONEY,
         }
+    }
+}
+
+/// What a sale with lots writes to a wallet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "plain names")]
+pub enum SaleMoney {
+    /// To set a deposit aside, and say whether there was enough.
+    HoldDeposit { money: Money },
+    /// To give the sale so many minor units of it, and release the rest.
+    EndDeposit { take: i64 },
+    /// To pay an invoice, and say whether there was enough. With `may_use_deposit` that is released for it.
+    Collect {
+        number: u32,
+        money: Money,
+        note: String,
+        may_use_deposit: bool,
+    },
+    /// Money of the sale's for the addressee.
+    Pay {
+        movement: Movement,
+        money: Money,
+        note: String,
+    },
+    /// To give back what lots brought; what is not there is owed.
+    Recover { money: Money, note: String },
+    /// To its own slot: to book between accounts of the house.
+    Book {
+        movement: Movement,
+        money: Money,
+        from: Account,
+        to: Account,
+        note: String,
+    },
+}
+
+impl message::Notice for SaleMoney {
+    fn since(&self) -> u16 {
+        RULES_SALEROOM
     }
 }

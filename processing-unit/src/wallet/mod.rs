@@ -24,6 +24,7 @@ mod gifts;
 pub(crate) mod messages;
 mod payments;
 mod quotes;
+mod saleroom;
 mod space;
 mod state;
 mod tickets;

@@ -47,6 +47,7 @@ impl WalletSpace {
             items: Vec::new(),
             // Nothing waits for the money.
             may_take_days: is_followed,
+            is_hold: false,
         };
         Ok(self.go_on(context, by, (payment, quote_id), task))
     }

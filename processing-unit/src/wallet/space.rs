@@ -197,8 +197,14 @@ impl WalletSpace {
         let (from, to) = booking.accounts;
         let minor = booking.money.minor;
         let slot = self.slots.get_mut(Slot::of(user.0));
-        let Named(person) = Arc::make_mut(slot.people.entry(user).or_default());
-        let wallet = person.wallets.entry(currency).or_default();
+        let mut nobodys = Wallet::default();
+        let wallet = match from.is_personal() || to.is_personal() {
+            true => {
+                let Named(person) = Arc::make_mut(slot.people.entry(user).or_default());
+                person.wallets.entry(currency).or_default()
+            }
+            false => &mut nobodys,
+        };
         let mut change = 0;
         for (account, minor) in [(from, -minor), (to, minor)] {
             match account {
@@ -248,7 +254,7 @@ impl WalletSpace {
         slot.people.get(&user).map(|person| &person.0)
     }
 
-    fn balance(&self, user: UserId, currency: Currency) -> Balance {
+    pub(super) fn balance(&self, user: UserId, currency: Currency) -> Balance {
         let wallet = self
             .known(user)
             .and_then(|person| person.wallets.get(&currency));

@@ -38,6 +38,9 @@ pub(super) struct Person {
     /// What is set aside for gifts, by their ids.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) offered: BTreeMap<Uuid, Money>,
+    /// What is set aside as a deposit or a promoter's budget, by the ids of the sales.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) deposits: BTreeMap<Uuid, Money>,
 }
 
 /// Money that an event has had set aside.
@@ -102,6 +105,7 @@ impl Person {
         let all = paid_out.map(|payment| payment.money);
         let all = all.chain(self.reserved.iter().map(|reserved| reserved.money));
         let all = all.chain(self.offered.values().copied());
+        let all = all.chain(self.deposits.values().copied());
         let of_currency = all.filter(|money| money.currency == currency);
         of_currency.map(|money| money.minor).sum()
     }

@@ -247,6 +247,7 @@ fn under_older_rules_providers_are_asked_as_before() {
         buyer: None,
         items: vec![],
         may_take_days: false,
+        is_hold: false,
     };
     assert_eq!(task, before);
 }

@@ -387,7 +387,7 @@ impl Life {
         self.house.note(&errand.body);
         let news = match read_task(&errand.body).expect("known") {
             _ if self.dice.roll(20) == 0 => ErrandNews::Drop { number },
-            Task::Wallet(task) | Task::Order(task) => {
+            Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task) => {
                 let result = write_result(&self.provider_says(number, &task));
                 ErrandNews::Done { number, result }
             }

@@ -196,6 +196,7 @@ fn open_until(code: &str, until: Option<Timestamp>) -> Task {
         buyer: None,
         items: Vec::new(),
         may_take_days: false,
+        is_hold: false,
     }
 }
 

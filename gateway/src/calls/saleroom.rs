@@ -1,0 +1,306 @@
+//! The calls of sales with lots and of reputations: their lines, and those that take a function.
+
+use futures_util::future::try_join_all;
+use grid::Read;
+use grid_core::PartitionId;
+use processing_unit::auction::Status;
+use processing_unit::domains::{self, Command, Question};
+use processing_unit::ended::Kind;
+use processing_unit::inquiry::{Finding, Inquiry, Listed, Listing};
+use processing_unit::reputation::{
+    self, DecideObjection, MARKS_TOLD_MAX, Mark, ObjectToMark, Reputation,
+};
+use processing_unit::saleroom::{
+    Answer, AnswerSecondOffer, AskCatalogue, AskDraws, AskInvoice, AskInvoices, AskLot, AskLotCost,
+    AskOwnSale, AskPaddles, AskSaleAccount, AskSales, BidOnLot, CancelSale, Catalogue,
+    CorrectInvoice, Create, CreditInvoice, Enrol, FindLots, FoundLots, InvoiceAuction, InvoicePage,
+    InvoiceStands, LookFrom, LotBidTaken, LotCost, LotNow, LotPage, LotsSet, NoteInvoice, OwnSale,
+    OwnSales, Paddle, PayInvoice, PromoterDraws, PublishSale, RegisterToBid, RunLot,
+    SALES_TOLD_MAX, SaleAccount, SaleHead, SaleInvoices, SaleList, SalePaddles, SaleTerms, Search,
+    SetLimit, SetLots, SetSale, Wanted, WatchLot, WithdrawLotBid,
+};
+use processing_unit::{Named, UserId, saleroom};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::asked::Asked;
+use super::call::{Call, Price};
+use super::declared::{Done, Usual, as_caller, ask, command, inquiry, order, question, said};
+use super::domains::{answer, answer_of, check_allowed, refused};
+use super::operation::minted_id;
+use crate::failure::Failure;
+use crate::grid::scatter::first;
+use crate::people::authorisation::Who::{Bidder, Known, Seller, Staff, Watcher};
+use crate::people::random_secret;
+
+/// The longest terms or lots of one command, in bytes.
+const CATALOGUE_BYTES_MAX: usize = 256 << 10;
+/// Looks at one partition for one search, of 256 lots each.
+const LOOKS_MAX: usize = 256;
+/// Archived single auctions that a search looks at.
+const ARCHIVED_MAX: u32 = 200;
+
+/// Whoever is of a sale's staff is so by that sale, not by their login.
+pub(super) fn calls() -> Vec<Call> {
+    let running = [
+        order("create_sale", "/v1/saleroom/create", Seller, create).at_most(CATALOGUE_BYTES_MAX),
+        command::<SetSale, SaleHead>("set_sale", "/v1/saleroom/set", Known)
+            .at_most(CATALOGUE_BYTES_MAX),
+        command::<SetLots, LotsSet>("set_lots", "/v1/saleroom/set-lots", Known)
+            .at_most(CATALOGUE_BYTES_MAX),
+        command::<PublishSale, SaleHead>("publish_sale", "/v1/saleroom/publish", Known),
+        command::<CancelSale, SaleHead>("cancel_sale", "/v1/saleroom/cancel", Known),
+        command::<RunLot, LotNow>("run_lot", "/v1/saleroom/run-lot", Known),
+        command::<SetLimit, Paddle>("set_limit", "/v1/saleroom/set-limit", Known),
+        inquiry::<AskPaddles, SalePaddles>("sale_paddles", "/v1/saleroom/paddles", Known)
+            .priced(Price::AllPartitions),
+        inquiry::<AskInvoices, SaleInvoices>("sale_invoices", "/v1/saleroom/invoices", Known)
+            .priced(Price::AllPartitions),
+        inquiry::<AskSaleAccount, SaleAccount>("sale_account", "/v1/saleroom/account", Known)
+            .priced(Price::AllPartitions),
+    ];
+    let looking = [
+        ask("list_sales", "/v1/saleroom/sales", Watcher, list).priced(Price::AllPartitions),
+        ask("find_lots", "/v1/saleroom/find", Watcher, find).priced(Price::AllPartitions),
+        inquiry::<AskCatalogue, Catalogue>("catalogue", "/v1/saleroom/catalogue", Watcher)
+            .priced(Price::Entries),
+        inquiry::<AskLot, LotPage>("lot", "/v1/saleroom/lot", Watcher),
+        inquiry::<AskLotCost, LotCost>("lot_cost", "/v1/saleroom/cost", Watcher),
+        inquiry::<AskDraws, PromoterDraws>("promoter_draws", "/v1/saleroom/draws", Watcher)
+            .priced(Price::AllPartitions),
+    ];
+    let bidding = [
+        order("register_to_bid", "/v1/saleroom/register", Bidder, register),
+        command::<BidOnLot, LotBidTaken>("bid_on_lot", "/v1/saleroom/bid", Bidder),
+        command::<WithdrawLotBid, LotNow>("withdraw_lot_bid", "/v1/saleroom/withdraw-bid", Known),
+        command::<WatchLot, LotNow>("watch_lot", "/v1/saleroom/watch", Known),
+        inquiry::<AskOwnSale, OwnSale>("my_sale", "/v1/saleroom/mine", Known),
+        ask("my_sales", "/v1/saleroom/all-mine", Known, own)
+            .says("Asks for the sales in which the caller bids, watches or sells.")
+            .priced(Price::AllPartitions),
+    ];
+    let paying = [
+        inquiry::<AskInvoice, InvoicePage>("invoice", "/v1/invoice", Known),
+        command::<PayInvoice, InvoiceStands>("pay_invoice", "/v1/invoices/pay", Known).draining(),
+        command::<CorrectInvoice, InvoiceStands>("correct_invoice", "/v1/invoices/correct", Known),
+        command::<CreditInvoice, InvoiceStands>("credit_invoice", "/v1/invoices/credit", Known),
+        command::<NoteInvoice, InvoiceStands>("note_invoice", "/v1/invoices/note", Known),
+        command::<AnswerSecondOffer, LotNow>(
+            "answer_second_offer",
+            "/v1/saleroom/second-offer",
+            Bidder,
+        ),
+        command::<InvoiceAuction, SaleHead>("invoice_auction", "/v1/invoices/auction", Seller),
+    ];
+    let reputations = [
+        question::<Reputation>("reputation", "/v1/reputation", Known),
+        command::<ObjectToMark, Mark>("object_to_mark", "/v1/reputation/object", Known),
+        ask("objections", "/v1/reputation/objections", Staff, objections)
+            .says("Asks for the objections that wait for a manager.")
+            .priced(Price::AllPartitions),
+        command::<DecideObjection, Mark>("decide_objection", "/v1/reputation/decide", Staff),
+    ];
+    let calls = running.into_iter().chain(looking).chain(bidding);
+    calls.chain(paying).chain(reputations).collect()
+}
+
+impl Usual for Reputation {
+    fn asked_by(user: UserId) -> Question {
+        reputation::Question::Of { user }.into()
+    }
+}
+
+/// Makes a sale with lots, as a draft.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct CreateSale {
+    /// Its rules.
+    terms: Box<SaleTerms>,
+}
+
+async fn create(asked: Asked<'_>, (): (), CreateSale { terms }: CreateSale) -> Done<SaleHead> {
+    let sale_id = minted_id(asked.by.key(asked.grid())?, b"sale");
+    let with = |seed| {
+        Command::from(Create {
+            sale_id,
+            terms: terms.clone(),
+            seed,
+        })
+    };
+    as_caller(asked, &said(&with([0; 32])), with(random_secret()?)).await
+}
+
+/// With the caller's reputation.
+async fn register(asked: Asked<'_>, (): (), sent: RegisterToBid) -> Done<Paddle> {
+    let user = asked.by.user();
+    let told = answer(
+        asked.grid(),
+        user.0,
+        Reputation::asked_by(user),
+        Read::Linearizable,
+    );
+    let (domains::Answer::Reputation(has), _) = told.await? else {
+        return Err(Failure::unexpected("a reputation was asked for"));
+    };
+    let with = |reputation| {
+        Command::from(Enrol {
+            sent: sent.clone(),
+            reputation,
+        })
+    };
+    as_caller(asked, &said(&with(Default::default())), with(has.counts)).await
+}
+
+async fn ask_one(
+    asked: Asked<'_>,
+    partition: PartitionId,
+    question: Question,
+) -> Result<domains::Answer, Failure> {
+    let question = question.asked_by(asked.by.caller.actor());
+    let (answer, _) = answer_of(asked.grid(), partition, question, Read::Linearizable).await?;
+    check_allowed(&answer).map(|()| answer)
+}
+
+/// The rows that `pick` takes of every partition's answer.
+async fn ask_all<T>(
+    asked: Asked<'_>,
+    question: Question,
+    pick: fn(domains::Answer) -> Option<Vec<T>>,
+) -> Result<Vec<T>, Failure> {
+    let partitions = asked.grid().layout.iter();
+    let answers =
+        try_join_all(partitions.map(|partition| ask_one(asked, partition, question.clone())));
+    let rows: Option<Vec<_>> = answers.await?.into_iter().map(pick).collect();
+    let rows = rows.ok_or_else(|| Failure::unexpected("a list was asked for"))?;
+    Ok(rows.into_iter().flatten().collect())
+}
+
+fn wanting(wanted: Wanted) -> Question {
+    saleroom::Question::from(wanted).into()
+}
+
+async fn list(asked: Asked<'_>, (): (), which: AskSales) -> Result<SaleList, Failure> {
+    let question = wanting(Wanted::Sales {
+        asked: which.clone(),
+    });
+    let all = ask_all(asked, question, |answer| match answer {
+        domains::Answer::Saleroom(Answer::Sales(list)) => Some(list.sales),
+        _ => None,
+    });
+    let sales = first(all.await?, SALES_TOLD_MAX, |sale| {
+        which.place_of(sale.last_end)
+    });
+    Ok(SaleList { sales })
+}
+
+async fn own(asked: Asked<'_>, (): (), (): ()) -> Result<OwnSales, Failure> {
+    let all = ask_all(asked, wanting(Wanted::OwnSales {}), |answer| match answer {
+        domains::Answer::Saleroom(Answer::OwnSales(own)) => Some(own.sales),
+        _ => None,
+    });
+    let sales = first(all.await?, SALES_TOLD_MAX, |own| {
+        std::cmp::Reverse(own.sale.last_end)
+    });
+    Ok(OwnSales { sales })
+}
+
+/// Marks whose owners have objected.
+#[derive(Debug, Serialize, JsonSchema)]
+struct Objections {
+    /// At most 200, the oldest objection first.
+    marks: Vec<Mark>,
+}
+
+async fn objections(asked: Asked<'_>, (): (), (): ()) -> Result<Objections, Failure> {
+    let all = ask_all(
+        asked,
+        reputation::Question::Objections {}.into(),
+        |answer| match answer {
+            domains::Answer::Reputation(waiting) => Some(waiting.marks),
+            _ => None,
+        },
+    );
+    let marks = first(all.await?, MARKS_TOLD_MAX, |mark| {
+        mark.objection.map(|it| it.at)
+    });
+    Ok(Objections { marks })
+}
+
+async fn find(asked: Asked<'_>, (): (), wanted: FindLots) -> Result<FoundLots, Failure> {
+    let mut search = Search::new(&wanted).map_err(|refusal| refused(refusal.into()))?;
+    let layout = asked.grid().layout;
+    let may_have = |partition: &PartitionId| {
+        wanted
+            .sale_id
+            .is_none_or(|id| layout.partition_of(id) == *partition)
+    };
+    let looks = layout
+        .iter()
+        .filter(may_have)
+        .map(|partition| look_through(asked, partition, &wanted));
+    let mut is_partial = false;
+    for part in try_join_all(looks).await? {
+        is_partial |= part.is_partial;
+        search.merge(part);
+    }
+    if wanted.ended && wanted.sale_id.is_none() {
+        is_partial |= !look_in_archive(asked, &mut search, &wanted).await;
+    }
+    Ok(FoundLots {
+        is_partial,
+        ..search.page()
+    })
+}
+
+/// A look at a time, so that bids have their turns between them.
+async fn look_through(
+    asked: Asked<'_>,
+    partition: PartitionId,
+    wanted: &FindLots,
+) -> Result<FoundLots, Failure> {
+    let mut search = Search::new(wanted).map_err(|refusal| refused(refusal.into()))?;
+    let mut next = Some(LookFrom::Sale(wanted.sale_id.unwrap_or(Uuid::nil()), 0));
+    for _ in 0..LOOKS_MAX {
+        let Some(from) = next else {
+            break;
+        };
+        let question = wanting(Wanted::Find {
+            asked: Box::new(wanted.clone()),
+            from,
+        });
+        let domains::Answer::Saleroom(Answer::Found(part, further)) =
+            ask_one(asked, partition, question).await?
+        else {
+            return Err(Failure::unexpected("lots were looked for"));
+        };
+        search.merge(part);
+        next = further;
+    }
+    Ok(FoundLots {
+        is_partial: next.is_some(),
+        ..search.part()
+    })
+}
+
+/// The database forgives no typing mistakes, and a search does without it when it is away. Says whether all were looked at.
+async fn look_in_archive(asked: Asked<'_>, search: &mut Search<'_>, wanted: &FindLots) -> bool {
+    let inquiry = Inquiry::List(Listing {
+        kind: Kind::Auction,
+        after: None,
+        limit: ARCHIVED_MAX,
+        text: wanted.q.clone(),
+        category: None,
+        status: Some(Status::Ended),
+    });
+    let grid = asked.grid();
+    let Ok(Finding::Listed(listed)) = grid.inquire(&inquiry, grid.deadline()).await else {
+        return false;
+    };
+    for Named(one) in &listed {
+        if let Listed::Auction(auction) = one {
+            search.look_at(auction);
+        }
+    }
+    listed.len() < ARCHIVED_MAX as usize
+}

@@ -1,0 +1,328 @@
+//! What the staff does with a sale and its lots.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use grid_core::Timestamp;
+
+use super::checks::{self, invalid, require};
+use super::messages::{
+    DepositState, Fact, LOTS_AT_A_TIME_MAX, LOTS_MAX, LotAct, LotEvent, LotStands, LotState,
+    LotsSet, NewLot, Refusal, RunLot, SaleStage, SaleTerms,
+};
+use super::state::{Lot, PROMOTER, Sale, Turn};
+use super::telling::check_room;
+use super::words::of_lot;
+use crate::messages::Context;
+
+impl Sale {
+    pub(super) fn set_terms(&mut self, context: Context, terms: SaleTerms) -> Result<(), Refusal> {
+        checks::terms(&terms)?;
+        let before = &*self.terms;
+        let same_rules = SaleTerms {
+            title: before.title.clone(),
+            description: before.description.clone(),
+            place: before.place.clone(),
+            staff: before.staff.clone(),
+            ..terms.clone()
+        };
+        let rule = "of a published sale only title, description, place and staff change";
+        require(
+            self.stage == SaleStage::Draft || same_rules == *before,
+            "terms",
+            rule,
+        )?;
+        let keeps_currency = self.lots.is_empty() || terms.currency == before.currency;
+        require(keeps_currency, "currency", "that of its lots")?;
+        let has_no_paddle = terms
+            .staff
+            .iter()
+            .all(|user| !self.paddles.contains_key(user));
+        require(has_no_paddle, "staff", "nobody who has a paddle")?;
+        if terms != *before {
+            self.terms = Arc::new(terms);
+            self.plan_draft();
+            self.tell_sale(context);
+        }
+        Ok(())
+    }
+
+    /// Gives the lots of a draft their ends, one after another in the catalogue's order.
+    fn plan_draft(&mut self) {
+        if self.stage != SaleStage::Draft {
+            return;
+        }
+        let mut next = self.terms.first_end.0;
+        self.last_end = next;
+        for number in self.order.clone() {
+            let own = self.lot(number).about.ends_at;
+            let ends_at = own.map_or(next, |at| at.0);
+            if own.is_none() {
+                next = next + self.pace_ms();
+            }
+            if self.lot(number).ends_at != ends_at {
+                self.lot_mut(number).ends_at = ends_at;
+            }
+            self.last_end = self.last_end.max(ends_at);
+        }
+    }
+
+    fn pace_ms(&self) -> u64 {
+        u64::from(self.terms.pace_s) * 1_000
+    }
+
+    /// The end of a lot that goes last: bidders have at least as long as a late bid would give them.
+    fn end_of_last(&self, now: Timestamp) -> Timestamp {
+        let least_ms = self
+            .pace_ms()
+            .max(u64::from(self.terms.extension_s) * 1_000);
+        (self.last_end + self.pace_ms()).max(now + least_ms.max(1_000))
+    }
+
+    pub(super) fn set_lots(
+        &mut self,
+        context: Context,
+        lots: Vec<NewLot>,
+    ) -> Result<LotsSet, Refusal> {
+        if self.is_over() || self.is_cancelled {
+            return Err(Refusal::SaleNotOpen {});
+        }
+        let rule = format!("from 1 to {LOTS_AT_A_TIME_MAX} at a time");
+        require(
+            (1..=LOTS_AT_A_TIME_MAX).contains(&lots.len()),
+            "lots",
+            &rule,
+        )?;
+        let mut before = BTreeSet::new();
+        for (place, lot) in lots.iter().enumerate() {
+            let checked = self.check_lot(lot, &before, context.now());
+            checked.map_err(|refusal| Refusal::Invalid(format!("lots[{place}].{refusal}")))?;
+            before.insert(&lot.label);
+        }
+        let added = before
+            .iter()
+            .filter(|label| !self.labels.contains_key(**label))
+            .count();
+        if self.lots.len() + added > LOTS_MAX {
+            return Err(Refusal::SaleFull {});
+        }
+        let mut set = LotsSet {
+            lots: Vec::new(),
+            added: added as u32,
+            changed: 0,
+        };
+        for lot in lots {
+            let number = match self.labels.get(&lot.label).copied() {
+                Some(number) => {
+                    set.changed += u32::from(self.change_about(context, number, lot));
+                    number
+                }
+                None => self.add_lot(context, lot),
+            };
+            set.lots.push(number);
+        }
+        self.plan_draft();
+        Ok(set)
+    }
+
+    /// `before` has the labels that come before it in its command.
+    fn check_lot(
+        &self,
+        lot: &NewLot,
+        before: &BTreeSet<&String>,
+        now: Timestamp,
+    ) -> Result<(), Refusal> {
+        checks::lot(lot, self.terms.currency)?;
+        require(!before.contains(&lot.label), "label", "each only once")?;
+        let Some(known) = self.labels.get(&lot.label).map(|number| self.lot(*number)) else {
+            let is_there = |label| self.labels.contains_key(label) || before.contains(label);
+            require(
+                lot.after.as_ref().is_none_or(is_there),
+                "after",
+                "the label of a lot",
+            )?;
+            let opens = self.terms.opens_at.map_or(now, |at| at.0.max(now));
+            let is_ahead = lot.ends_at.is_none_or(|at| at.0 > opens);
+            return require(
+                is_ahead,
+                "ends_at",
+                "in the future, and after the sale opens",
+            );
+        };
+        let rules = |it: &NewLot| {
+            (
+                it.start,
+                it.reserve,
+                it.seller,
+                it.closing,
+                it.shipping,
+                it.tax,
+                it.tax_rule,
+            )
+        };
+        let may_change = known.bids == 0 && known.is_unfinished();
+        let rule =
+            "start, reserve, seller, closing, shipping and tax stay after its first bid or its end";
+        require(
+            may_change || rules(lot) == rules(&known.about),
+            "label",
+            rule,
+        )
+    }
+
+    fn change_about(&mut self, context: Context, number: u32, mut about: NewLot) -> bool {
+        let known = self.lot(number);
+        (about.after, about.ends_at) = (None, known.about.ends_at);
+        if about == *known.about {
+            return false;
+        }
+        let seller = self.seller(known);
+        match self.sellers.get_mut(&seller) {
+            Some(lots) if *lots > 1 => *lots -= 1,
+            _ => drop(self.sellers.remove(&seller)),
+        }
+        *self
+            .sellers
+            .entry(about.seller.unwrap_or(self.host))
+            .or_default() += 1;
+        let lot = self.lot_mut(number);
+        (lot.words, lot.about) = (of_lot(&about).into(), Arc::new(about));
+        self.list(context, number, LotEvent::Changed);
+        true
+    }
+
+    pub(super) fn add_lot(&mut self, context: Context, mut about: NewLot) -> u32 {
+        let (now, number) = (context.now(), self.lots.len() as u32 + 1);
+        let after = about
+            .after
+            .take()
+            .and_then(|label| self.labels.get(&label).copied());
+        let place = self.order.iter().position(|known| Some(*known) == after);
+        self.order
+            .insert(place.map_or(self.order.len(), |place| place + 1), number);
+        let beside = after
+            .map(|known| self.lot(known).ends_at)
+            .filter(|at| *at > now);
+        let ends_at = about.ends_at.map(|at| at.0).or(beside);
+        let ends_at = ends_at.unwrap_or_else(|| self.end_of_last(now));
+        self.labels.insert(about.label.clone(), number);
+        *self
+            .sellers
+            .entry(about.seller.unwrap_or(self.host))
+            .or_default() += 1;
+        self.unfinished += 1;
+        self.lots.push(Arc::new(Lot {
+            words: of_lot(&about).into(),
+            about: Arc::new(about),
+            state: LotState::Open,
+            step: 0,
+            ends_at,
+            lead: None,
+            offers: BTreeMap::new(),
+            bids: 0,
+            steps: VecDeque::new(),
+            watchers: BTreeSet::new(),
+            late: 0,
+            offered: None,
+            second_offers: 0,
+            settlement: None,
+        }));
+        if self.stage == SaleStage::Open {
+            self.plan_end(number, ends_at, now);
+        }
+        self.list(context, number, LotEvent::Added);
+        number
+    }
+
+    fn list(&mut self, context: Context, number: u32, event: LotEvent) {
+        context.emit(Fact::Listed(Box::new(self.as_listed(number))));
+        self.step_if_open(context, number, event);
+    }
+
+    pub(super) fn publish(&mut self, context: Context) -> Result<(), Refusal> {
+        let now = context.now();
+        if self.is_over() {
+            return Err(Refusal::SaleNotOpen {});
+        }
+        check_room(context)?;
+        if self.stage == SaleStage::Draft {
+            require(self.unfinished > 0, "sale_id", "a sale that has lots")?;
+            let is_ahead = |lot: &Arc<Lot>| !lot.is_unfinished() || lot.ends_at > now;
+            require(
+                self.lots.iter().all(is_ahead),
+                "first_end",
+                "in the future, as every lot's end",
+            )?;
+            self.stage = SaleStage::Open;
+            for number in 1..=self.lots.len() as u32 {
+                if self.lot(number).is_unfinished() {
+                    self.plan_end(number, self.lot(number).ends_at, now);
+                }
+                let (sale_id, now) = (self.sale_id, self.lot_now(number));
+                context.emit(Fact::Opened(LotStands { sale_id, now }));
+            }
+            self.plan_draw(self.terms.opens_at.map_or(now, |at| at.0.max(now)));
+            self.tell_sale(context);
+        }
+        let budget = self.terms.promoter.map(|promoter| promoter.budget);
+        let is_missing = matches!(
+            self.bidder(PROMOTER).deposit,
+            DepositState::NotNeeded | DepositState::Failed
+        );
+        if let Some(budget) = budget.filter(|_| is_missing) {
+            self.hold_in_wallet(context, PROMOTER, budget);
+        }
+        Ok(())
+    }
+
+    /// The lots are withdrawn in turns of their own, since there may be thousands.
+    pub(super) fn cancel(&mut self, context: Context) -> Result<(), Refusal> {
+        if self.stage != SaleStage::Open {
+            return Err(Refusal::SaleNotOpen {});
+        }
+        self.is_cancelled = true;
+        self.turns
+            .retain(|(_, turn)| !matches!(turn, Turn::End(_) | Turn::Soon(..) | Turn::Draw));
+        let unfinished = (1..).zip(&self.lots).filter(|(_, lot)| lot.is_unfinished());
+        self.turns
+            .extend(unfinished.map(|(number, _)| (context.now(), Turn::End(number))));
+        Ok(())
+    }
+
+    pub(super) fn run_lot(&mut self, context: Context, asked: RunLot) -> Result<(), Refusal> {
+        let (now, number) = (context.now(), asked.lot);
+        let lot = self.named_lot(number)?;
+        if self.is_over() || self.is_cancelled {
+            return Err(Refusal::SaleNotOpen {});
+        }
+        match (asked.act, lot.state) {
+            (LotAct::Withdraw, LotState::Open | LotState::HeldBack | LotState::Sold) => {
+                self.withdraw_lot(context, number);
+            }
+            (LotAct::HoldBack, LotState::Open) => {
+                self.change_end(number, |lot| lot.state = LotState::HeldBack);
+                self.step_if_open(context, number, LotEvent::HeldBack);
+            }
+            (LotAct::Release, LotState::HeldBack) => {
+                let planned = Some(lot.ends_at).filter(|at| *at > now);
+                let ends_at = asked.ends_at.map(|at| at.0).or(planned);
+                let ends_at = ends_at.unwrap_or_else(|| self.end_of_last(now));
+                require(ends_at > now, "ends_at", "in the future")?;
+                self.change_end(number, |lot| lot.state = LotState::Open);
+                if self.stage == SaleStage::Open {
+                    self.plan_end(number, ends_at, now);
+                }
+                self.step_if_open(context, number, LotEvent::Released);
+            }
+            (LotAct::Release, LotState::Open) => return invalid("act", "the lot is not held back"),
+            _ => return Err(Refusal::LotNotOpen {}),
+        }
+        Ok(())
+    }
+
+    pub(super) fn step_if_open(&mut self, context: Context, number: u32, event: LotEvent) {
+        if self.stage == SaleStage::Open {
+            self.step(context, number, event, None);
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! When lots end, and the sale with them; and what else a sale does by itself.
+
+use grid_core::Timestamp;
+use uuid::Uuid;
+
+use super::messages::{LotEvent, LotState, SaleStage};
+use super::state::{Lot, PROMOTER, Sale, Turn};
+use super::telling::check_room;
+use crate::follow::messages::LOT_SOON_MS;
+use crate::ids::UserId;
+use crate::messages::Context;
+use crate::person::messages::MailKind;
+
+/// An end that fires later than this was not watched by any leader, and bids may have waited, in ms.
+const LATE_MS: u64 = 500;
+/// For how long such a lot goes on, in ms ...
+const GOES_ON_MS: u64 = 30_000;
+/// ... and how often at most.
+const LATE_MAX: u32 = 10;
+/// So long after it was to end a lot that is still held back is withdrawn, in ms.
+const HELD_BACK_MS_MAX: u64 = 7 * 86_400_000;
+/// When a turn comes again for which there was no room among letters and errands, in ms.
+pub(super) const AGAIN_MS: u64 = 1_000;
+/// Watchers of a lot who are told in one turn.
+const WATCHERS_A_TURN: usize = 64;
+
+fn end_turn(lot: &Lot) -> Option<Timestamp> {
+    match lot.state {
+        LotState::Open => Some(lot.ends_at),
+        LotState::HeldBack => Some(lot.ends_at + HELD_BACK_MS_MAX),
+        _ => None,
+    }
+}
+
+impl Sale {
+    /// Changes a lot's state or end, and its turn with them.
+    pub(super) fn change_end(&mut self, number: u32, change: impl FnOnce(&mut Lot)) {
+        let turn = |lot: &Lot| end_turn(lot).map(|at| (at, Turn::End(number)));
+        if let Some(before) = turn(self.lot(number)) {
+            self.turns.remove(&before);
+        }
+        change(self.lot_mut(number));
+        let after = turn(self.lot(number));
+        self.turns
+            .extend(after.filter(|_| self.stage == SaleStage::Open));
+    }
+
+    /// Gives a lot of an open sale an end of which its watchers are told beforehand.
+    pub(super) fn plan_end(&mut self, number: u32, ends_at: Timestamp, now: Timestamp) {
+        self.change_end(number, |lot| lot.ends_at = ends_at);
+        self.last_end = self.last_end.max(ends_at);
+        if ends_at > now + LOT_SOON_MS {
+            let soon = Turn::Soon(number, UserId(Uuid::nil()));
+            self.turns.insert((ends_at - LOT_SOON_MS, soon));
+        }
+    }
+
+    /// Does the first thing that is due.
+    pub(super) fn take_turn(&mut self, context: Context) {
+        let Some((at, turn)) = self.turns.pop_first() else {
+            return;
+        };
+        match turn {
+            Turn::End(number) => self.end_lot(context, number),
+            Turn::Draw => self.draw(context, at),
+            Turn::Forget(number) => {
+                let kept = self.kept_mut(number);
+                (kept.billing, kept.tracking) = (None, None);
+            }
+            _ if check_room(context).is_err() => {
+                self.turns.insert((context.now() + AGAIN_MS, turn));
+            }
+            Turn::Soon(number, first) => self.tell_watchers(context, number, first),
+            Turn::Reckon(paddle) => self.reckon(context, paddle),
+            Turn::Invoice(number) => self.press(context, number),
+            Turn::Capture(payment_id) => self.capture(context, payment_id),
+            Turn::SecondOffer(number) => self.let_offer_lapse(context, number),
+        }
+    }
+
+    fn end_lot(&mut self, context: Context, number: u32) {
+        let (now, lot) = (context.now(), self.lot(number));
+        if self.is_cancelled || lot.state == LotState::HeldBack {
+            return self.withdraw_lot(context, number);
+        }
+        if now.millis_since(lot.ends_at) > LATE_MS && lot.late < LATE_MAX {
+            self.change_end(number, |lot| {
+                (lot.ends_at, lot.late) = (now + GOES_ON_MS, lot.late + 1);
+            });
+            return self.step(context, number, LotEvent::EndedLate, None);
+        }
+        let reserve = lot.about.reserve.map_or(0, |reserve| reserve.minor);
+        let state = match lot.lead {
+            Some(lead) if lead.price >= reserve => LotState::Sold,
+            _ => LotState::Passed,
+        };
+        self.finish(context, number, state, LotEvent::Ended);
+    }
+
+    pub(super) fn withdraw_lot(&mut self, context: Context, number: u32) {
+        if let Some(leader) = self.lot(number).leader() {
+            let news = self.lot_news(MailKind::LotWithdrawn, number);
+            self.tell(context, self.bidder(leader).user, news);
+        }
+        self.finish(context, number, LotState::Withdrawn, LotEvent::Withdrawn);
+    }
+
+    fn finish(&mut self, context: Context, number: u32, state: LotState, event: LotEvent) {
+        self.unfinished -= u32::from(self.lot(number).is_unfinished());
+        if let Some(at) = end_turn(self.lot(number)) {
+            self.turns.remove(&(at, Turn::End(number)));
+        }
+        self.change_lot(number, |lot| {
+            // What a maximum had left is nobody's business any more.
+            if let Some(lead) = lot.lead
+                && let Some(offer) = lot.offers.get_mut(&lead.paddle)
+            {
+                offer.most = lead.price - offer.gift;
+            }
+            lot.state = state;
+            lot.ends_at = lot.ends_at.min(context.now());
+        });
+        self.step_if_open(context, number, event);
+        if self.unfinished == 0 && self.stage == SaleStage::Open {
+            self.end(context);
+        }
+    }
+
+    pub(super) fn end(&mut self, context: Context) {
+        self.stage = match self.is_cancelled {
+            true => SaleStage::Cancelled,
+            false => SaleStage::Ended,
+        };
+        self.turns
+            .retain(|(_, turn)| !matches!(turn, Turn::Draw | Turn::Soon(..)));
+        self.turns.insert((context.now(), Turn::Reckon(PROMOTER)));
+        self.tell_sale(context);
+    }
+
+    fn tell_watchers(&mut self, context: Context, number: u32, first: UserId) {
+        let (now, lot) = (context.now(), self.lot(number));
+        if lot.state != LotState::Open || lot.ends_at > now + LOT_SOON_MS {
+            return;
+        }
+        let news = self.lot_news(MailKind::LotSoon, number);
+        let mut watchers = lot.watchers.range(first..).copied();
+        for user in watchers.by_ref().take(WATCHERS_A_TURN) {
+            self.tell(context, user, news.clone());
+        }
+        // A moment later, so that no end waits behind them.
+        let next = watchers
+            .next()
+            .map(|user| (now + 1, Turn::Soon(number, user)));
+        self.turns.extend(next);
+    }
+}

@@ -1,0 +1,93 @@
+//! What holds of a sale after every entry, counted anew.
+
+use super::invoices::sum;
+use super::messages::{DepositState, InvoiceState, LotState, SaleStage};
+use super::state::{Lot, PROMOTER, Sale, Turn};
+
+fn holds(is_so: bool, broken: impl FnOnce() -> String) -> Result<(), String> {
+    is_so.then_some(()).ok_or_else(broken)
+}
+
+impl Sale {
+    /// # Errors
+    /// The first rule that does not hold.
+    pub(super) fn check_invariants(&self) -> Result<(), String> {
+        let unfinished = self.lots.iter().filter(|lot| lot.is_unfinished()).count();
+        holds(unfinished == self.unfinished as usize, || {
+            "lots are miscounted".to_owned()
+        })?;
+        let ends = self
+            .turns
+            .iter()
+            .filter(|(_, turn)| matches!(turn, Turn::End(_)))
+            .count();
+        let to_end = if self.stage == SaleStage::Draft {
+            0
+        } else {
+            unfinished
+        };
+        holds(ends == to_end, || format!("{ends} ends for {to_end} lots"))?;
+        let mut used = vec![0; self.bidders.len()];
+        for (number, lot) in (1..).zip(&self.lots) {
+            holds(is_led_by_its_best(lot), || {
+                format!("lot {number} is not led by its best bid")
+            })?;
+            for (paddle, share) in lot.shares() {
+                used[paddle as usize] += share;
+            }
+        }
+        let counted = self.bidders.iter().map(|bidder| bidder.used);
+        holds(self.is_over() || counted.eq(used), || {
+            "limits are miscounted".to_owned()
+        })?;
+        for (number, kept) in (1..).zip(&self.invoices) {
+            let invoice = &kept.invoice;
+            let is_open = invoice.state == InvoiceState::Open;
+            let due = if is_open {
+                sum(&self.standing_lines(number))
+            } else {
+                0
+            };
+            let adds_up = invoice.number == number
+                && invoice.total.minor == sum(&invoice.lines)
+                && invoice.due.minor == due;
+            holds(adds_up, || format!("invoice {number} does not add up"))?;
+        }
+        let (escrow, owed) = (self.escrow, self.owed());
+        holds(escrow == owed, || {
+            format!("{escrow} are in escrow, and {owed} should be")
+        })
+    }
+
+    /// What it has been paid and not passed on.
+    fn owed(&self) -> i64 {
+        let charged = self
+            .bidders
+            .iter()
+            .filter(|bidder| bidder.deposit == DepositState::Charged);
+        let deposits = charged.count() as i64 * self.terms.deposit.map_or(0, |it| it.minor);
+        let refunds = self
+            .charges
+            .values()
+            .flat_map(|charge| charge.refunds.values());
+        let unpaid = self
+            .lots
+            .iter()
+            .filter(|lot| lot.state == LotState::Sold && lot.settlement.is_none());
+        let gifts = unpaid
+            .map(|lot| lot.gift())
+            .filter(|_| self.bidder(PROMOTER).is_reckoned);
+        deposits + refunds.sum::<i64>() + gifts.sum::<i64>()
+    }
+}
+
+fn is_led_by_its_best(lot: &Lot) -> bool {
+    let Some(lead) = lot.lead.filter(|_| lot.is_unfinished()) else {
+        return lot.offers.is_empty() || !lot.is_unfinished();
+    };
+    let own = lot.offers.get(&lead.paddle);
+    let next = lot.best(|paddle, _| paddle != lead.paddle);
+    own.is_some_and(|own| {
+        (own.least.max(lot.about.start.minor)..=own.most + own.gift).contains(&lead.price)
+    }) && next.is_none_or(|(_, next)| next.most + next.gift <= lead.price)
+}

@@ -1,0 +1,93 @@
+//! A lot whose buyer did not pay is offered to the next bidder, for how far they went. Nobody else learns that unless they take it.
+
+use super::checks;
+use super::invoices::Addressed;
+use super::messages::{AnswerSecondOffer, LotEvent, LotState, PriceReason, Refusal};
+use super::state::{Lead, Sale, Turn};
+use super::telling::check_room;
+use crate::ids::UserId;
+use crate::messages::Context;
+use crate::person::messages::{Mail, MailKind};
+
+/// To how many a lot is offered, one after another.
+const SECOND_OFFERS_MAX: u32 = 3;
+/// For how long each may think, in seconds, unless invoices are due sooner.
+const THINKING_S: u32 = 2 * 86_400;
+
+impl Sale {
+    /// Offers a lot to the best bidder who has not had their chance, and has left nothing unpaid in this sale.
+    pub(super) fn offer_to_next(&mut self, context: Context, number: u32) {
+        let lot = self.lot_mut(number);
+        if let Some((paddle, _)) = lot.offered.take() {
+            lot.offers.remove(&paddle);
+            self.nudge(context, paddle);
+        }
+        let lot = self.lot(number);
+        let reserve = lot.about.reserve.map_or(0, |reserve| reserve.minor);
+        let fits = |paddle, most| most >= reserve && self.bidder(paddle).defaulted == 0;
+        let offers = lot
+            .offers
+            .iter()
+            .filter(|(paddle, offer)| fits(**paddle, offer.most));
+        let next = offers.min_by_key(|(_, offer)| (-offer.most, offer.step));
+        let Some((&paddle, &offer)) = next.filter(|_| lot.second_offers < SECOND_OFFERS_MAX) else {
+            return;
+        };
+        let until = context.now() + u64::from(self.terms.pay_s.min(THINKING_S)) * 1_000;
+        self.turns.insert((until, Turn::SecondOffer(number)));
+        let lot = self.lot_mut(number);
+        (lot.offered, lot.second_offers) = (Some((paddle, until)), lot.second_offers + 1);
+        let news = Mail {
+            money: Some(self.money(offer.most)),
+            ..self.lot_news(MailKind::SecondOffer, number)
+        };
+        self.tell(context, self.bidder(paddle).user, news);
+        self.nudge(context, paddle);
+    }
+
+    pub(super) fn let_offer_lapse(&mut self, context: Context, number: u32) {
+        if self
+            .lot(number)
+            .offered
+            .is_some_and(|(_, until)| until <= context.now())
+        {
+            self.offer_to_next(context, number);
+        }
+    }
+
+    pub(super) fn answer_offer(
+        &mut self,
+        context: Context,
+        user: UserId,
+        answer: AnswerSecondOffer,
+    ) -> Result<(), Refusal> {
+        let (number, lot) = (answer.lot, self.named_lot(answer.lot)?);
+        let paddle = lot.offered.map(|(paddle, _)| paddle);
+        let paddle = paddle.filter(|paddle| self.bidder(*paddle).user == user);
+        let paddle = paddle.ok_or_else(|| Refusal::NotFound("offer".to_owned()))?;
+        check_room(context)?;
+        let Some(billing) = answer.billing else {
+            self.offer_to_next(context, number);
+            return Ok(());
+        };
+        checks::party("billing", &billing)?;
+        let lot = self.lot_mut(number);
+        (lot.state, lot.offered) = (LotState::Sold, None);
+        if let Some(offer) = lot.offers.get_mut(&paddle) {
+            offer.gift = 0;
+            lot.lead = Some(Lead {
+                paddle,
+                price: offer.most,
+                why: PriceReason::SecondOffer,
+            });
+        }
+        self.step(context, number, LotEvent::SecondOffer, Some(paddle));
+        let to = Addressed {
+            paddle,
+            billing: Some(billing),
+            handover: self.bidder(paddle).handover,
+        };
+        self.write_invoice(context, to, &[number], None);
+        Ok(())
+    }
+}

@@ -1,0 +1,165 @@
+//! The rising price of a timed lot: the higher maximum leads, the earlier of equals, for no more than it must.
+
+use super::cost::step_at;
+use super::messages::{PriceReason, Refusal};
+use super::state::{Lead, Lot, Offer, Sale};
+
+/// A paddle that may lead.
+#[derive(Clone, Copy)]
+struct Contender {
+    paddle: u32,
+    /// See [`Offer::least`].
+    least: i64,
+    /// Its maximum, as far as its limit has room.
+    reach: i64,
+}
+
+impl Sale {
+    /// The leader, who keeps the price whatever has become of their limit.
+    fn holder(&self, lot: &Lot) -> Option<Contender> {
+        let Lead { paddle, price, .. } = lot.lead?;
+        let offer = lot.offers.get(&paddle)?;
+        let reach = offer.most.min(self.room(paddle, lot)).max(price);
+        Some(Contender {
+            paddle,
+            least: offer.least,
+            reach,
+        })
+    }
+
+    /// What a lot costs its leader, where the next bid went so far.
+    fn lead_of(&self, lot: &Lot, leader: Contender, next: Option<i64>) -> Lead {
+        let (mut price, mut why) = match next {
+            None => (lot.about.start.minor, PriceReason::Start),
+            Some(next) if next >= leader.reach => (leader.reach, PriceReason::Earlier),
+            Some(next) => {
+                let above = next + step_at(&self.terms, next);
+                (above.min(leader.reach), PriceReason::AboveNext)
+            }
+        };
+        if leader.least >= price && why != PriceReason::Earlier {
+            (price, why) = (leader.least, PriceReason::Bid);
+        }
+        let reserve = lot.about.reserve.map_or(0, |reserve| reserve.minor);
+        if price < reserve && reserve <= leader.reach {
+            (price, why) = (reserve, PriceReason::Reserve);
+        }
+        Lead {
+            paddle: leader.paddle,
+            price,
+            why,
+        }
+    }
+
+    /// Takes a bid; says whether anybody else may know of it.
+    pub(super) fn bid_timed(
+        &mut self,
+        number: u32,
+        paddle: u32,
+        most: i64,
+        is_plain: bool,
+    ) -> Result<bool, Refusal> {
+        let lot = self.lot(number);
+        if let Some(lead) = lot.lead.filter(|lead| lead.paddle == paddle) {
+            return match is_plain {
+                true => Err(Refusal::LeadingAlready {}),
+                false => self.change_maximum(number, lead, most),
+            };
+        }
+        let (ask, room) = (self.ask(lot), self.room(paddle, lot));
+        if most < ask {
+            return Err(Refusal::BelowAsk {
+                ask: self.money(ask),
+            });
+        }
+        let least = if is_plain { most } else { 0 };
+        if room < ask.max(least) {
+            return Err(Refusal::OverLimit {
+                room: self.money(room),
+            });
+        }
+        let new = Contender {
+            paddle,
+            least,
+            reach: most.min(room),
+        };
+        let (leader, beaten) = match self.holder(lot) {
+            Some(holder) if holder.reach >= new.reach => (holder, Some(new)),
+            holder => (new, holder),
+        };
+        let lead = self.lead_of(lot, leader, beaten.map(|beaten| beaten.reach));
+        let offer = Offer {
+            least,
+            most,
+            step: self.step + 1,
+            gift: 0,
+        };
+        self.change_lot(number, |lot| {
+            lot.lead = Some(lead);
+            lot.offers.insert(paddle, offer);
+            if let Some(beaten) = beaten
+                && let Some(spent) = lot.offers.get_mut(&beaten.paddle)
+            {
+                spent.most = beaten.reach;
+            }
+        });
+        Ok(true)
+    }
+
+    /// Moves nothing, unless it reaches the reserve.
+    fn change_maximum(&mut self, number: u32, lead: Lead, most: i64) -> Result<bool, Refusal> {
+        if most < lead.price {
+            return Err(Refusal::BelowAsk {
+                ask: self.money(lead.price),
+            });
+        }
+        let lot = self.lot(number);
+        let reserve = lot.about.reserve.map_or(0, |reserve| reserve.minor);
+        let reaches = lead.price < reserve && reserve <= most.min(self.room(lead.paddle, lot));
+        self.change_lot(number, |lot| {
+            lot.offers
+                .entry(lead.paddle)
+                .and_modify(|offer| offer.most = most);
+            if reaches {
+                lot.lead = Some(Lead {
+                    price: reserve,
+                    why: PriceReason::Reserve,
+                    ..lead
+                });
+            }
+        });
+        Ok(reaches)
+    }
+
+    /// Takes a paddle's bids off. The price is what the others would have made it, and never rises.
+    pub(super) fn withdraw_timed(&mut self, number: u32, paddle: u32) {
+        let lot = self.lot(number);
+        let holder = self.holder(lot).filter(|holder| holder.paddle != paddle);
+        let mut left = lot.clone();
+        left.offers.remove(&paddle);
+        let leader = holder.or_else(|| {
+            // Those who were beaten may have used their limits elsewhere since.
+            left.offers.retain(|paddle, offer| {
+                offer.most = offer.most.min(self.room(*paddle, lot));
+                offer.most >= offer.least.max(lot.about.start.minor)
+            });
+            let (paddle, offer) = left.best(|_, _| true)?;
+            Some(Contender {
+                paddle,
+                least: offer.least,
+                reach: offer.most,
+            })
+        });
+        let lead = leader.map(|leader| {
+            let next = left.best(|paddle, _| paddle != leader.paddle);
+            self.lead_of(lot, leader, next.map(|(_, offer)| offer.most))
+        });
+        let is_cheaper = lead
+            .zip(lot.lead)
+            .is_some_and(|(new, old)| new.price < old.price);
+        if holder.is_none() || is_cheaper {
+            left.lead = lead;
+        }
+        self.change_lot(number, |lot| *lot = left);
+    }
+}
