@@ -13,8 +13,8 @@ export type About = {
 /** What a request can be about. "event": An event. "order": An order of tickets. "ticket": A ticket. "auction": An auction. "payment": A payment into or out of a wallet. "other": Anything else. */
 export type AboutKind = "event" | "order" | "ticket" | "auction" | "payment" | "other";
 
-/** Whose money it is. The first two are the person's, the others the house's. "available": What a person can spend. "held": What is set aside of a person's money. "clearing": What is on its way to other people, less what has come from them. "cash": What payment providers owe to the house, with the other sign. "position": What the house gained and lost in a currency by exchanging it. "sales": What people have paid the house for tickets, less what it gave back. */
-export type Account = "available" | "held" | "clearing" | "cash" | "position" | "sales";
+/** Whose money it is. The first two are the person's, the others the house's. "available": What a person can spend. "held": What is set aside of a person's money. "clearing": What is on its way to other people, less what has come from them. "cash": What payment providers owe to the house, with the other sign. "position": What the house gained and lost in a currency by exchanging it. "sales": What people have paid the house for tickets, less what it gave back. "escrow": What sales with lots have been paid, and have not passed on or sent back yet. "fees": What the house has earned by them: premium, commission, shipping, forfeited deposits. "tax": The tax that it owes on that. "owed": What sellers owe the house for lots that were taken back, with the other sign. */
+export type Account = "available" | "held" | "clearing" | "cash" | "position" | "sales" | "escrow" | "fees" | "tax" | "owed";
 
 /** What of an account has changed. */
 export type AccountPart = "name" | "mail" | "phone" | "login" | "password" | "passkey" | "roles";
@@ -41,6 +41,16 @@ export type Amount = string | number | {
   currency?: string;
 };
 
+/** Takes a lot whose buyer did not pay for one's own bid, or leaves it to the next. */
+export type AnswerSecondOffer = {
+  /** Whom the invoice names; without it the offer is declined. */
+  billing?: Party | null;
+  /** Which. */
+  lot: number;
+  /** Of which sale. */
+  sale_id: string;
+};
+
 /** Asks for an account. */
 export type AskAccount = {
   /** Whose, for managers; one's own, unless it says so. */
@@ -57,6 +67,20 @@ export type AskAuctions = {
   /** Part of a title. */
   q?: string | null;
   status?: AuctionStatus | null;
+};
+
+/** Asks for a sale and a page of its lots, in their order. */
+export type AskCatalogue = {
+  /** 50 unless it says so, at most 500. */
+  limit?: number | null;
+  /** Which. */
+  sale_id: string;
+  /** Only the lots of this one. */
+  section?: string | null;
+  /** So many are left out. */
+  skip?: number;
+  /** Only those that have not ended. */
+  unfinished?: boolean;
 };
 
 /** Asks for what a passkey is to sign. */
@@ -81,6 +105,14 @@ export type AskDesk = {
   mine_after?: number | null;
   /** Of those that wait only the ones after this number. */
   waiting_after?: number | null;
+};
+
+/** Asks for the promoter's draws. */
+export type AskDraws = {
+  /** Those after this one. */
+  after?: number;
+  /** Of which sale. */
+  sale_id: string;
 };
 
 /** Asks for events, by id. */
@@ -109,6 +141,42 @@ export type AskGift = {
   page?: string | null;
 };
 
+/** Asks for an invoice or a credit note: one's own, or of a sale that one runs. */
+export type AskInvoice = {
+  /** Which. */
+  number: number;
+  /** Of which sale. */
+  sale_id: string;
+};
+
+/** Asks for the invoices and credit notes of a sale that one runs. */
+export type AskInvoices = {
+  /** Those after this one, at most 500. */
+  after?: number;
+  /** Which. */
+  sale_id: string;
+};
+
+/** Asks for a lot. */
+export type AskLot = {
+  /** Which. */
+  lot: number;
+  /** Of which sale. */
+  sale_id: string;
+};
+
+/** Asks what a hammer price would come to. */
+export type AskLotCost = {
+  /** In the sale's currency, such as `150.00`. */
+  amount: string;
+  /** Else as the asker has registered. */
+  handover?: Handover | null;
+  /** Which lot. */
+  lot: number;
+  /** Of which sale. */
+  sale_id: string;
+};
+
 /** Asks for the orders of an event, the newest first. */
 export type AskOrders = {
   /** The number of the oldest one that was told before. */
@@ -117,6 +185,20 @@ export type AskOrders = {
   event_id: string;
   /** Only those whose money could not be sent back, or is on its way for long. */
   needing_somebody?: boolean;
+};
+
+/** Asks for one's own part in a sale. */
+export type AskOwnSale = {
+  /** Which. */
+  sale_id: string;
+};
+
+/** Asks for the paddles of a sale that one runs. */
+export type AskPaddles = {
+  /** Those after this one, at most 500. */
+  after?: number;
+  /** Which. */
+  sale_id: string;
 };
 
 /** Asks what somebody has said of themselves. */
@@ -153,6 +235,24 @@ export type AskRequests = {
 export type AskRules = {
   /** Which event. */
   event_id: string;
+};
+
+/** Asks what lots brought: the staff of all, sellers of their own. */
+export type AskSaleAccount = {
+  /** Of which sale. */
+  sale_id: string;
+  /** For the staff: only this one's. */
+  seller?: string | null;
+  /** So many lots are left out; a page has 500. */
+  skip?: number;
+};
+
+/** Asks for sales. */
+export type AskSales = {
+  /** Those that have ended, the latest first; else the others, by their last end. */
+  ended?: boolean;
+  /** Only those that the asker runs, with drafts. */
+  own?: boolean;
 };
 
 /** Asks what other systems were told of a desk's requests, the newest first. */
@@ -258,12 +358,32 @@ export type Bid = {
   withdrawn: boolean;
 };
 
+/** Bids: either `amount` or `maximum`. */
+export type BidOnLot = {
+  /** Just so much. */
+  amount?: Money | null;
+  /** Which. */
+  lot: number;
+  /** For a timed lot: as little as it takes, and at most so much. Its leader raises theirs, or lowers it as far as the price. */
+  maximum?: Money | null;
+  /** Of which sale. */
+  sale_id: string;
+};
+
 export type BidPlaced = {
   amount: Money;
   bid_id: string;
   end_time: Time;
   minimum_next: Money;
   rank: number;
+};
+
+/** From a price on, a bid rises by at least so much. */
+export type BidStep = {
+  /** The first is from nothing. */
+  from: Money;
+  /** The least rise. */
+  step: Money;
 };
 
 /** Cancels an event. Everybody who has paid gets their money back. */
@@ -282,12 +402,32 @@ export type CancelRequest = {
   request_id: string;
 };
 
+/** Withdraws all lots that have not ended. Those that are sold stay so. */
+export type CancelSale = {
+  /** Which. */
+  sale_id: string;
+};
+
 /** An event that does not take place. */
 export type Cancelled = {
   /** Since when that is known. */
   at: string;
   /** Why. */
   reason?: string;
+};
+
+/** A page of a catalogue. */
+export type Catalogue = {
+  /** Whether the asker runs it. */
+  is_staff?: boolean;
+  /** Those of the page. */
+  lots: Array<LotLine>;
+  /** The sale. */
+  sale: SaleHead;
+  /** In their order. */
+  sections: Array<LotGroup>;
+  /** How many lots are as asked. */
+  total: number;
 };
 
 /** What a passkey is to sign, within five minutes. */
@@ -355,6 +495,9 @@ export type Checkout = {
   with?: Array<string>;
 };
 
+/** How a lot is bid for, and ends. "timed": Each bid is above the price; a late one moves the end. "silent": Each bid is above the bidder's own; the end stays. */
+export type Closing = "timed" | "silent";
+
 /** A code is on its way, if there is anywhere to send it. */
 export type CodeSent = {
   /** For how long it is good, in seconds. */
@@ -384,6 +527,37 @@ export type Consent = {
   purpose: string;
 };
 
+/** Has an open invoice taken back by a credit note, and written anew. It stays due when it was. */
+export type CorrectInvoice = {
+  /** Whom it names, if that changes. */
+  billing?: Party | null;
+  /** How the lots reach them, if that changes. */
+  handover?: Handover | null;
+  /** Which. */
+  number: number;
+  /** Of which sale. */
+  sale_id: string;
+};
+
+/** Makes a sale with lots, as a draft. */
+export type CreateSale = {
+  /** Its rules. */
+  terms: SaleTerms;
+};
+
+/** Takes lots of an invoice back by a credit note. Of one that is paid only managers do: the money goes back as it came. */
+export type CreditInvoice = {
+  /** Else all. */
+  lots?: Array<number>;
+  /** Which. */
+  number: number;
+  /** Of which sale. */
+  sale_id: string;
+};
+
+/** Why there is a credit note. "unpaid": The invoice was not paid in time. "corrected": Another one has the right address or shipping. "taken_back": The house has taken lots back. */
+export type CreditReason = "unpaid" | "corrected" | "taken_back";
+
 /** What came of the requests of a day. */
 export type DayFigures = {
   /** How many of them were answered so far. */
@@ -399,6 +573,31 @@ export type DayFigures = {
   /** How many of them are solved. */
   solved: number;
 };
+
+/** Decides somebody else's objection. */
+export type DecideObjection = {
+  /** Whether the mark counts no more. */
+  is_struck: boolean;
+  /** To which mark. */
+  mark_id: string;
+  /** Whose. */
+  user: string;
+};
+
+/** What a sale writes of a bidder. */
+export type Deed = {
+  /** What they did. */
+  kind: MarkKind;
+  /** The invoice's number; for `withdrawn` the lot. */
+  number: number;
+  /** In which sale. */
+  sale_id: string;
+  /** What that is called. */
+  sale_title: string;
+};
+
+/** Where a deposit is. "not_needed": The sale asks for none, or not of this bidder. "asked": The wallet is being asked. "paying": The bidder is to go to the provider's page. "in_wallet": The wallet holds it. "on_card": A card holds it. "charged": It was paid, and will be sent back. "failed": There was not enough, the card said no, or nobody paid. "returned": It is released, or on its way back. "forfeited": The house keeps it, or a part, for an invoice that was not paid. */
+export type DepositState = "not_needed" | "asked" | "paying" | "in_wallet" | "on_card" | "charged" | "failed" | "returned" | "forfeited";
 
 /** How a desk did in the last 14 days. */
 export type DeskFigures = {
@@ -530,6 +729,14 @@ export type Dispute = {
 /** How far such a matter is. "open": The bank has not decided. "won": The house keeps the money. "lost": The bank has taken it. */
 export type DisputeState = "open" | "won" | "lost";
 
+/** A draw, and the bids that it chose from. */
+export type DrawnAmong = {
+  /** Lot and paddle of each, ascending, where one was doubled. */
+  among?: Array<Array<number>>;
+  /** See there. */
+  draw: PromoterDraw;
+};
+
 /** A positive reply that has nothing to say. */
 export type Empty = {
 };
@@ -653,6 +860,36 @@ export type FileRequest = {
   text: string;
 };
 
+/** Looks for lots, in all sales and among single auctions. */
+export type FindLots = {
+  /** In any case. */
+  category?: string | null;
+  /** Only in the currency of this code. */
+  currency?: string | null;
+  /** Those that have ended; else the others. */
+  ended?: boolean;
+  /** Only those that end after this ... */
+  ends_after?: string | null;
+  /** ... and before this. */
+  ends_before?: string | null;
+  /** 50 unless it says so, at most 500. */
+  limit?: number | null;
+  /** Words of the sale's place. */
+  place?: string | null;
+  /** At least so many whole units of its currency: the price, or without a bid the start. */
+  price_from?: number | null;
+  /** At most so many. */
+  price_to?: number | null;
+  /** Words of the title, category, section or description, or their beginnings. One mistake in four letters is forgiven, two in eight. */
+  q?: string | null;
+  /** Only in this sale. */
+  sale_id?: string | null;
+  /** So many are left out; with `limit` at most 1,000. */
+  skip?: number;
+  /** In which order. */
+  sort?: LotOrder;
+};
+
 /** How many, of a list that has no further pages. */
 export type FirstOnes = {
   /** Entries of a page: 100 unless it says so, 1,000 at most. */
@@ -687,6 +924,46 @@ export type ForRequest = {
 export type ForgetPerson = {
   /** Who, for managers; oneself, unless it says so. */
   user?: string | null;
+};
+
+/** A lot of a sale, or a single auction. */
+export type FoundLot = {
+  /** How many bids it took. */
+  bids: number;
+  /** Where it has one. */
+  category?: string;
+  /** When it ends, or did. */
+  ends_at: string;
+  /** The sale's id, or without `lot` the auction's. */
+  id: string;
+  /** Its number in the catalogue. */
+  label?: string;
+  /** Which of the sale's. */
+  lot?: number;
+  /** How many typing mistakes were forgiven. */
+  mistakes?: number;
+  /** Its first one. */
+  picture?: string;
+  /** Where it is. */
+  place?: string;
+  /** Without a bid, its start. */
+  price: Money;
+  /** How far it is. */
+  state: LotState;
+  /** What it is. */
+  title: string;
+};
+
+/** What a search has found. */
+export type FoundLots = {
+  /** Of those that fit but for their category, the fullest 100 first. */
+  categories: Array<LotGroup>;
+  /** Whether there are more than could be looked at. */
+  is_partial?: boolean;
+  /** Those of the page. */
+  lots: Array<FoundLot>;
+  /** How many lots fit. */
+  total: number;
 };
 
 /** A gift. It has ids only. */
@@ -736,6 +1013,9 @@ export type GivenBack = {
   seats: Array<string>;
 };
 
+/** How a buyer gets their lots. "pickup": They come for them. "shipping": Those that can be are sent to the invoice's address. */
+export type Handover = "pickup" | "shipping";
+
 export type Hold = {
   expires_at: Time;
   hold_id: string;
@@ -748,6 +1028,114 @@ export type Increment = {
   from: Money;
   increment: Money;
 };
+
+/** An invoice or a credit note. Its lines and sums never change. */
+export type Invoice = {
+  /** Who that is. */
+  buyer: string;
+  /** Of a credit note: the invoice's number ... */
+  corrects?: number;
+  /** The lots that credit notes have taken back. */
+  credited?: Array<number>;
+  /** What is to be paid: the lines that no credit note has, while it is open. */
+  due: Money;
+  /** When it is to be paid. */
+  due_at?: string;
+  /** When the lots were picked up or sent. */
+  handed_over_at?: string;
+  /** How they get the lots. */
+  handover: Handover;
+  /** Whether the buyer or their bank disputes the payment. */
+  is_disputed?: boolean;
+  /** When it was written. */
+  issued_at: string;
+  /** Until when the buyer's name and address are kept with it. */
+  kept_until: string;
+  /** A lot each. */
+  lines: Array<InvoiceLine>;
+  /** Invoices and credit notes of a sale are counted together, from 1 on and without gaps. */
+  number: number;
+  /** The buyer's. */
+  paddle: number;
+  /** When it was paid ... */
+  paid_at?: string;
+  /** ... and how. */
+  paid_with?: PayWith;
+  /** ... and why. */
+  reason?: CreditReason;
+  /** The number as it is printed, with the sale's series. */
+  reference: string;
+  /** How often the buyer was reminded. */
+  reminders?: number;
+  /** Of which sale. */
+  sale_id: string;
+  /** How far it is. */
+  state: InvoiceState;
+  /** Of all lines. */
+  total: Money;
+};
+
+/** Has the winner of a single auction sent an invoice over the price, in which the tax is included. It is a sale with the auction's id. */
+export type InvoiceAuction = {
+  /** Which; it has ended, and is sold. */
+  auction_id: string;
+  /** In whose name. */
+  issuer: Party;
+  /** See the terms of a sale. */
+  keep_years?: number;
+  /** When it is due, in seconds. */
+  pay_s?: number;
+  /** Within the price. */
+  tax?: string;
+};
+
+/** A lot on an invoice. */
+export type InvoiceLine = {
+  /** What it costs the buyer. */
+  cost: LotCost;
+  /** Its number in the catalogue. */
+  label: string;
+  /** Which. */
+  lot: number;
+  /** What the promoter pays besides. */
+  promoter?: Money;
+  /** What it was called then. */
+  title: string;
+};
+
+/** An invoice as it is printed. */
+export type InvoicePage = {
+  /** Whom it names: nobody after `kept_until`, nor for a single auction until its buyer says. */
+  billing?: Party;
+  /** See there. */
+  invoice: Invoice;
+  /** In whose name it is written. */
+  issuer: Party;
+  /** How the buyer's last try to pay it stands, while it is open. */
+  payment?: InvoicePayment;
+  /** Where the lots are. */
+  place?: string;
+  /** What the sale is called. */
+  sale_title: string;
+  /** What the carrier calls the parcel. */
+  tracking?: string;
+  /** For the buyer: the provider's page. */
+  url?: string;
+};
+
+/** How a try to pay stands. "under_way": The wallet or the provider is at it. "promised": The buyer's bank takes its time; the invoice does not lapse meanwhile. "too_little": The wallet had too little. "declined": The provider said no, or nobody paid. */
+export type InvoicePayment = "under_way" | "promised" | "too_little" | "declined";
+
+/** How an invoice stands: the one that was named, or the one that was written. */
+export type InvoiceStands = {
+  /** Which. */
+  number: number;
+  /** How far it is. A payment ends later: `own_sale_changed` tells of it. */
+  state: InvoiceState;
+};
+
+/** How far an invoice is. "open": It is to be paid. "paid": It is. "credited": Credit notes have taken back all of it. "credit_note": It is a credit note itself. */
+export type InvoiceState = "open" | "paid" | "credited" | "credit_note";
 
 /** An item. */
 export type Item = {
@@ -763,6 +1151,14 @@ export type Item = {
 
 export type ItemCreated = {
   item_id: string;
+};
+
+/** What a bidder's reputation must be. */
+export type LeastReputation = {
+  /** At most so many unpaid, withdrawn and disputed together. */
+  faults?: number;
+  /** At least so many invoices paid. */
+  paid?: number;
 };
 
 /** Gives seats of a hold back, and keeps the others. A payment that was open for it is closed. */
@@ -833,8 +1229,161 @@ export type LookAgain = {
   order_id: string;
 };
 
-/** What a mail says. "code": The code for a new address. "tickets_ready": An order is paid. "ticket_came": Somebody else passed a ticket on. "payment_failed": A payment was declined. "paid_too_late": A payment came when the seats were gone. "money_back": Money went back. "event_moved": An event takes place at another time, or elsewhere. "event_cancelled": An event does not take place. "payment_promised": A payment is made, and the buyer's bank takes its time. "money_arrived": Money that went back by a slow bank is there. "money_came_back": The buyer's bank sent back what was sent to it. "money_in_wallet": Money went into the buyer's wallet. "payment_disputed": The buyer's bank was asked to take a payment back: no door takes its tickets. "dispute_over": The bank has left the payment as it was, and the tickets are good again. "access_code": The code for whoever came by a link and wants to do more than to look. "login_code": The code and the link by which somebody registers, logs in, or proves a new address. "phone_code": The same for a phone. "account_changed": Something of the account has changed. "gift_offered": Somebody offers a ticket or money. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined, or nobody accepted it in time. "outbid": Somebody has bid more. "won": The lot is theirs. "lost": It is not. "lot_soon": A lot ends soon. "hold_ending": A hold ends soon. "request_answered": A desk has answered. */
-export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered";
+/** What the house does with a lot. "withdraw": Its bids bind nobody any more. Also of one that is sold, until the sale ends. "hold_back": For at most a week after it was to end; then it is withdrawn. "release": It takes bids again. */
+export type LotAct = "withdraw" | "hold_back" | "release";
+
+/** A bid was taken. A maximum of somebody else may have answered it at once. */
+export type LotBidTaken = {
+  /** Whether the bidder leads. */
+  is_leading: boolean;
+  /** Whether their limit has no room for all of their maximum just now. */
+  is_limited?: boolean;
+  /** How the lot stands after it. */
+  now: LotNow;
+};
+
+/** What a hammer price comes to. */
+export type LotCost = {
+  /** The buyer's own bid. */
+  hammer: Money;
+  /** For the house. */
+  premium: Money;
+  /** Nothing where it is picked up. */
+  shipping: Money;
+  /** As an invoice shows it: on top, or by the rule `included` within the others. */
+  tax: Money;
+  /** At which rate. */
+  tax_percent: string;
+  /** What is taxed. */
+  tax_rule: TaxRule;
+  /** What the buyer pays. */
+  total: Money;
+};
+
+/** What happened to a lot. "bid": A paddle has bid; it need not lead. "bid_withdrawn": A paddle's bids are gone. "doubled": The promoter has doubled a paddle's bid. "ended_late": The grid could not end it on time, so it goes on for half a minute. "ended": It is sold or passed. "held_back": The house holds it back. "released": No more. "withdrawn": The house has taken it out, or back. "added": It is new in the catalogue. "changed": The catalogue says something else of it. "unpaid": Its buyer did not pay. "second_offer": Another bidder has taken it. */
+export type LotEvent = "bid" | "bid_withdrawn" | "doubled" | "ended_late" | "ended" | "held_back" | "released" | "withdrawn" | "added" | "changed" | "unpaid" | "second_offer";
+
+/** A section or a category. */
+export type LotGroup = {
+  /** How many lots it has. */
+  lots: number;
+  /** What it is called. */
+  name: string;
+};
+
+/** A lot as lists show it. */
+export type LotLine = {
+  /** How it is bid for. */
+  closing: Closing;
+  /** ... and at most. */
+  estimate_high?: Money;
+  /** What it is thought to bring at least ... */
+  estimate_low?: Money;
+  /** Its number in the catalogue. */
+  label: string;
+  /** How the bidding stands. */
+  now: LotNow;
+  /** Its first one. */
+  picture?: string;
+  /** Its part of the catalogue. */
+  section?: string;
+  /** The least bid. */
+  start: Money;
+  /** What it is. */
+  title: string;
+};
+
+/** How the bidding for a lot stands. */
+export type LotNow = {
+  /** The least next bid of others, while it is open; of a silent lot, its start. */
+  ask?: Money;
+  /** How many bids it took. */
+  bids: number;
+  /** When it ends, or did. */
+  ends_at: string;
+  /** The leader's paddle. */
+  leader?: number;
+  /** Which: lots are counted from 1 as they are added. */
+  lot: number;
+  /** What its leader has it for. */
+  price?: Money;
+  /** Where it has a reserve. */
+  reserve_met?: boolean;
+  /** How far it is. */
+  state: LotState;
+  /** The sale's step that changed it last. Of two that a client has, the higher holds. */
+  step: number;
+  /** Why. */
+  why?: PriceReason;
+};
+
+/** An order of lots. Those that are spelt as was asked come first in each. "end": The next to end first; of those that have, the latest. "cheapest": The cheapest first. "dearest": The dearest first. */
+export type LotOrder = "end" | "cheapest" | "dearest";
+
+/** All of a lot. */
+export type LotPage = {
+  /** What the catalogue says. */
+  about: NewLot;
+  /** The one after it. */
+  next?: number;
+  /** How the bidding stands. */
+  now: LotNow;
+  /** The lot before it in the catalogue. */
+  previous?: number;
+  /** Of a silent lot, the highest 20 bids. */
+  silent_bids?: Array<SilentBid>;
+  /** The latest 20 steps, the newest first. */
+  steps: Array<PastStep>;
+};
+
+/** How far a lot is. "open": It takes bids once its sale does. "held_back": It takes none and does not end; its bids stand. "sold": Its leader has it. "passed": No bid reached its start or its reserve. "withdrawn": The house has taken it out, or back. "unpaid": Its buyer did not pay. */
+export type LotState = "open" | "held_back" | "sold" | "passed" | "withdrawn" | "unpaid";
+
+/** Something happened to a lot. The steps of a sale are counted without gaps, in `now.step`. */
+export type LotStep = {
+  /** On a silent lot: what that bid counts for now. */
+  amount?: Money;
+  /** What. */
+  event: LotEvent;
+  /** How the lot stands after it. */
+  now: LotNow;
+  /** Whose bid it is about. */
+  paddle?: number;
+  /** Of which sale. */
+  sale_id: string;
+};
+
+/** Lots are in the catalogue. */
+export type LotsSet = {
+  /** How many are new. */
+  added: number;
+  /** How many are not as they were. */
+  changed: number;
+  /** By which calls know them, in the order in which they were sent. */
+  lots: Array<number>;
+};
+
+/** What a mail says. "code": The code for a new address. "tickets_ready": An order is paid. "ticket_came": Somebody else passed a ticket on. "payment_failed": A payment was declined. "paid_too_late": A payment came when the seats were gone. "money_back": Money went back. "event_moved": An event takes place at another time, or elsewhere. "event_cancelled": An event does not take place. "payment_promised": A payment is made, and the buyer's bank takes its time. "money_arrived": Money that went back by a slow bank is there. "money_came_back": The buyer's bank sent back what was sent to it. "money_in_wallet": Money went into the buyer's wallet. "payment_disputed": The buyer's bank was asked to take a payment back: no door takes its tickets. "dispute_over": The bank has left the payment as it was, and the tickets are good again. "access_code": The code for whoever came by a link and wants to do more than to look. "login_code": The code and the link by which somebody registers, logs in, or proves a new address. "phone_code": The same for a phone. "account_changed": Something of the account has changed. "gift_offered": Somebody offers a ticket or money. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined, or nobody accepted it in time. "outbid": Somebody has bid more. "won": The lot is theirs. "lost": It is not. "lot_soon": A lot ends soon. "hold_ending": A hold ends soon. "request_answered": A desk has answered. "invoice_issued": Lots are theirs, and are to be paid. "invoice_reminder": An invoice is still open. "invoice_credited": A credit note takes lots back: they were not paid in time, or the house has taken them. "invoice_paid": An invoice is paid. "nothing_won": A sale is over, and they owe nothing. "second_offer": A lot whose buyer did not pay is theirs if they like. "bid_doubled": The promoter has doubled their bid. "lot_withdrawn": A lot that they led is out of the sale. "proceeds_paid": What their lots brought is in their wallet. */
+export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered" | "invoice_issued" | "invoice_reminder" | "invoice_credited" | "invoice_paid" | "nothing_won" | "second_offer" | "bid_doubled" | "lot_withdrawn" | "proceeds_paid";
+
+/** One line of somebody's reputation. */
+export type Mark = {
+  /** Since when. */
+  at: string;
+  /** For what. */
+  deed: Deed;
+  /** Which. */
+  mark_id: string;
+  /** Where its owner has objected. */
+  objection?: Objection;
+  /** When it is forgotten. */
+  until: string;
+  /** Whose. */
+  user: string;
+};
+
+/** What a mark is for. "paid": An invoice was paid. "unpaid": An invoice lapsed. "withdrawn": The bidder took a bid off a timed lot. "disputed": The staff noted that a payment is disputed. */
+export type MarkKind = "paid" | "unpaid" | "withdrawn" | "disputed";
 
 /** Says up to where one has read a request's messages. */
 export type MarkRead = {
@@ -875,8 +1424,8 @@ export type Moved = {
   wallets: Array<Balance>;
 };
 
-/** Why money moved. "sent": To somebody else. "received": From somebody else. "returned": It could not be received, and came back. "topped_up": Paid in. "withdrawal_held": Set aside to be paid out. "withdrawn": Paid out. "withdrawal_returned": It could not be paid out. "exchanged": For another currency. "tickets_held": Set aside for tickets. "tickets_released": Not needed for the tickets. "tickets_bought": For tickets. "tickets_refunded": For tickets that were given back, or an event that was cancelled. "gift_held": Set aside for a gift that waits to be accepted. "gift_released": The gift was not accepted. */
-export type Movement = "sent" | "received" | "returned" | "topped_up" | "withdrawal_held" | "withdrawn" | "withdrawal_returned" | "exchanged" | "tickets_held" | "tickets_released" | "tickets_bought" | "tickets_refunded" | "gift_held" | "gift_released";
+/** Why money moved. "sent": To somebody else. "received": From somebody else. "returned": It could not be received, and came back. "topped_up": Paid in. "withdrawal_held": Set aside to be paid out. "withdrawn": Paid out. "withdrawal_returned": It could not be paid out. "exchanged": For another currency. "tickets_held": Set aside for tickets. "tickets_released": Not needed for the tickets. "tickets_bought": For tickets. "tickets_refunded": For tickets that were given back, or an event that was cancelled. "gift_held": Set aside for a gift that waits to be accepted. "gift_released": The gift was not accepted. "deposit_held": Set aside as the deposit for a sale, or as its promoter's budget. "deposit_released": It is not needed any more. "deposit_taken": A sale has taken it: for an invoice that was not paid, or for bids that were doubled. "invoice_paid": For an invoice. "sale_refunded": A sale has sent money back. "proceeds": What lots have brought their seller. "proceeds_reversed": A lot was taken back from its buyer, and what it brought from its seller. "sale_charged": Between accounts of the house: a provider has been paid for a sale. "sale_earned": The same: the house's part of a sale, or its way back. */
+export type Movement = "sent" | "received" | "returned" | "topped_up" | "withdrawal_held" | "withdrawn" | "withdrawal_returned" | "exchanged" | "tickets_held" | "tickets_released" | "tickets_bought" | "tickets_refunded" | "gift_held" | "gift_released" | "deposit_held" | "deposit_released" | "deposit_taken" | "invoice_paid" | "sale_refunded" | "proceeds" | "proceeds_reversed" | "sale_charged" | "sale_earned";
 
 /** An auction, of either `item` or `item_id`. */
 export type NewAuction = {
@@ -958,6 +1507,46 @@ export type NewItem = {
   name: string;
 };
 
+/** A lot as its host says it. After its first bid only the texts, estimates and pictures change. */
+export type NewLot = {
+  /** For a new lot: the label of the one after which it stands and ends; else it is the last. */
+  after?: string | null;
+  /** By which it is found among all sales. */
+  category?: string | null;
+  /** How it is bid for. */
+  closing?: Closing;
+  /** What is worn or broken. */
+  condition?: string | null;
+  /** More of that. */
+  description?: string | null;
+  /** For a new lot: when it ends, if not in its turn. */
+  ends_at?: string | null;
+  /** ... and at most. */
+  estimate_high?: Money | null;
+  /** What it is thought to bring at least ... */
+  estimate_low?: Money | null;
+  /** Its number in the catalogue, such as `12` or `12A`: a known one changes that lot, another adds one. */
+  label: string;
+  /** Ids of pictures that the house has, the best first. */
+  pictures?: Array<string>;
+  /** It is not sold for less. Only the staff and its seller are told. */
+  reserve?: Money | null;
+  /** Its part of this catalogue. */
+  section?: string | null;
+  /** Who gets what it brings; else the host. Only the staff and its seller are told. */
+  seller?: string | null;
+  /** What it costs to send; without this it must be picked up. */
+  shipping?: Money | null;
+  /** The least bid. */
+  start: Money;
+  /** Else the sale's. */
+  tax?: string | null;
+  /** Else the sale's. */
+  tax_rule?: TaxRule | null;
+  /** What it is. */
+  title: string;
+};
+
 /** What `navigator.credentials.create` has given; bytes in base64url. */
 export type NewPasskey = {
   /** Of `getPublicKeyAlgorithm()`: ES256, RS256 or EdDSA. */
@@ -987,7 +1576,7 @@ export type NewWaitingRoom = {
 
 /** One piece of somebody's news. */
 export type News = {
-  /** Of which auction, request or gift. */
+  /** Of which auction, sale, request or gift. */
   about?: string;
   /** When it came. */
   at: string;
@@ -995,10 +1584,14 @@ export type News = {
   change?: AccountPart;
   /** Of which event. */
   event_id?: string;
+  /** Which invoice, where `about` is a sale. */
+  invoice?: number;
   /** Whether they have seen it. */
   is_read: boolean;
   /** What it says. */
   kind: MailKind;
+  /** Which lot, where `about` is a sale. */
+  lot?: number;
   /** What was paid, comes back, is given, or is bid. */
   money?: Money;
   /** The later, the higher. */
@@ -1007,7 +1600,7 @@ export type News = {
   order_id?: string;
   /** Which seats. */
   seats?: Array<string>;
-  /** What the lot is called. */
+  /** What the lot or the sale is called. */
   title?: string;
 };
 
@@ -1020,6 +1613,52 @@ export type NewsCame = {
 };
 
 export type NotSoldReason = "no_bids" | "reserve_not_met" | "passed";
+
+/** Notes what became of a paid invoice. */
+export type NoteInvoice = {
+  /** The buyer or their bank disputes the payment. It counts in their reputation. */
+  is_disputed?: boolean;
+  /** Its lots were picked up or sent. */
+  is_handed_over?: boolean;
+  /** Which. */
+  number: number;
+  /** Of which sale. */
+  sale_id: string;
+  /** What the carrier calls the parcel. Only the buyer and the staff are told. */
+  tracking?: string | null;
+};
+
+/** Objects to a mark of one's own, once. */
+export type ObjectToMark = {
+  /** Why. */
+  ground: ObjectionGround;
+  /** Which. */
+  mark_id: string;
+};
+
+/** An objection to a mark. */
+export type Objection = {
+  /** Since when. */
+  at: string;
+  /** The manager who said so. */
+  decided_by?: string;
+  /** Why. */
+  ground: ObjectionGround;
+  /** What became of it. */
+  state: ObjectionState;
+};
+
+/** Why a mark is said to be wrong. Words go to a request desk. "paid": It was paid. "not_me": Somebody else used the account. "not_as_described": The lot was not as described. "mistyped": The amount was a slip. "other": Something else. */
+export type ObjectionGround = "paid" | "not_me" | "not_as_described" | "mistyped" | "other";
+
+/** What became of an objection. "open": The mark counts until a manager decides, at most thirty days. "struck": It counts no more. "stands": It stays. */
+export type ObjectionState = "open" | "struck" | "stands";
+
+/** Marks whose owners have objected. */
+export type Objections = {
+  /** At most 200, the oldest objection first. */
+  marks: Array<Mark>;
+};
 
 /** Offers a ticket or money. It goes when somebody accepts it; after seven days it comes back. */
 export type OfferGift = {
@@ -1216,6 +1855,20 @@ export type OwnHold = {
   total: Money;
 };
 
+/** A lot that somebody watches or has bid for. */
+export type OwnLot = {
+  /** Whether they watch it. */
+  is_watched?: boolean;
+  /** The lot. */
+  lot: LotLine;
+  /** Their maximum, or how far they went; on a silent lot their bid. */
+  maximum?: Money;
+  /** Until when they may take it for that, since its buyer did not pay. */
+  offered_until?: string;
+  /** What the promoter has added to it. */
+  promoter?: Money;
+};
+
 /** Somebody's news. */
 export type OwnNews = {
   /** The newest first, at most 50. Only people with an account have any. */
@@ -1274,6 +1927,40 @@ export type OwnRequestList = {
   requests: Array<OwnRequest>;
 };
 
+/** Somebody's part in a sale. Nobody else is told, managers neither. */
+export type OwnSale = {
+  /** Whom their invoices name, while that is needed. */
+  billing?: Party;
+  /** Where they leave their deposit, while they are to. */
+  deposit_url?: string;
+  /** Their invoices and credit notes. */
+  invoices: Array<Invoice>;
+  /** Those that they watch or have bid for, at most 500. */
+  lots: Array<OwnLot>;
+  /** Where they have registered. */
+  paddle?: Paddle;
+  /** The sale. */
+  sale: SaleHead;
+  /** How many of its lots are theirs to sell: `sale_account` has them. */
+  selling?: number;
+  /** What they lead and have won. */
+  used?: Money;
+};
+
+/** Somebody's paddle, payment, invoice or second offer has changed: `my_sale` says how. */
+export type OwnSaleChanged = {
+  /** In which sale. */
+  sale_id: string;
+  /** Whose. */
+  user: string;
+};
+
+/** The sales that somebody has a part in. */
+export type OwnSales = {
+  /** At most 100, those that end last first. */
+  sales: Array<OwnSale>;
+};
+
 /** A login on one device. */
 export type OwnSession = {
   /** Whether it is the one that asks. */
@@ -1299,12 +1986,50 @@ export type OwnTicket = {
   ticket_id: string;
 };
 
+/** A registration for a sale. */
+export type Paddle = {
+  /** Whether their bids may be doubled. */
+  agrees_to_promoter: boolean;
+  /** They bid while it is `not_needed`, `in_wallet`, `on_card` or `charged`. */
+  deposit: DepositState;
+  /** How they get their lots. */
+  handover: Handover;
+  /** What they may lead and win together. */
+  limit?: Money;
+  /** By which everybody knows the bidder, from 1 on; 0 is the promoter. */
+  paddle: number;
+  /** Which sale. */
+  sale_id: string;
+  /** Whose it is. */
+  user: string;
+};
+
+/** A paddle as the staff sees it. */
+export type PaddleLine = {
+  /** Whom their invoices name, while that is needed. */
+  billing?: Party;
+  /** See there. */
+  paddle: Paddle;
+  /** What they lead and have won. */
+  used: Money;
+};
+
 /** Which page. */
 export type Paging = {
   /** `next` of the page before. */
   after?: string | null;
   /** Entries of a page: 100 unless it says so, 1,000 at most. */
   limit?: number | null;
+};
+
+/** Who writes or gets an invoice. */
+export type Party = {
+  /** In lines. */
+  address: string;
+  /** A person's or a firm's. */
+  name: string;
+  /** Their VAT number. */
+  tax_id?: string | null;
 };
 
 /** Gives a ticket to somebody else. The old one is good no more. */
@@ -1336,6 +2061,37 @@ export type PassedTo = {
   /** Who. */
   user: string;
 };
+
+/** What happened to a lot. */
+export type PastStep = {
+  /** When. */
+  at: string;
+  /** What. */
+  event: LotEvent;
+  /** ... and who led. */
+  leader?: number;
+  /** Whose bid it was about. */
+  paddle?: number;
+  /** The price after it ... */
+  price?: Money;
+  /** The sale's. */
+  step: number;
+  /** ... why ... */
+  why?: PriceReason;
+};
+
+/** Begins to pay what is due of one's own invoice. */
+export type PayInvoice = {
+  /** Which. */
+  number: number;
+  /** A deposit that the wallet holds counts too. */
+  pay_with?: PayWith;
+  /** Of which sale. */
+  sale_id: string;
+};
+
+/** What somebody pays with. "wallet": Their wallet. "provider": A card or the like, at the payment provider's page. */
+export type PayWith = "wallet" | "provider";
 
 /** A payment into or out of a wallet. */
 export type Payment = {
@@ -1415,10 +2171,18 @@ export type Posted = {
   rate?: Rate;
   /** ... to that one. */
   to: Account;
-  /** Whose wallet it is. */
+  /** Whose wallet it is; between accounts of the house, the sale's id. */
   user: string;
   /** Who is at the other end. */
   with?: string;
+};
+
+/** The premium on the part of a hammer price from an amount on, up to the next tier. */
+export type PremiumTier = {
+  /** The first is from nothing. */
+  from: Money;
+  /** Of that part. */
+  percent: string;
 };
 
 /** Until when somebody is present. */
@@ -1435,6 +2199,59 @@ export type PresenceChanged = {
   is_present: boolean;
   /** Who. */
   user: string;
+};
+
+/** Why a price is what it is. "start": Nobody else has bid. "bid": The leader has bid just that. "above_next": It is at most one step above the next bid. "earlier": Another bid is as high, and came later. "reserve": The leader's maximum reaches the reserve. "doubled": The promoter has added to the leader's bid. "second_offer": The first buyer did not pay, and the leader took the lot for their own bid. */
+export type PriceReason = "start" | "bid" | "above_next" | "earlier" | "reserve" | "doubled" | "second_offer";
+
+/** When and how likely a bid is doubled. */
+export type Promoter = {
+  /** What the host's wallet holds for it. */
+  budget: Money;
+  /** From the opening to the first draw, and between two, in seconds. There are at most 100. */
+  every_s: number;
+  /** The highest bid that is doubled. */
+  most: Money;
+  /** One draw in so many doubles a bid. */
+  one_in: number;
+};
+
+/** One of the promoter's draws. */
+export type PromoterDraw = {
+  /** When. */
+  at: string;
+  /** How many bids could have been doubled. */
+  bids: number;
+  /** The lot and the paddle of the one that was. */
+  doubled?: Array<number>;
+  /** From 1 on. */
+  draw: number;
+  /** Of which sale. */
+  sale_id: string;
+};
+
+/** Draws with all that it takes to check them. */
+export type PromoterDraws = {
+  /** As many as fit; none after the last. */
+  draws: Array<DrawnAmong>;
+  /** With the odds, the seed's hash, and after the end the seed. */
+  sale: SaleHead;
+};
+
+/** What makes the promoter's draws checkable. */
+export type Promotion = {
+  /** Whether the host's wallet had the budget. If not, nothing is doubled. */
+  is_funded: boolean;
+  /** In hex, once the sale has ended. */
+  seed?: string;
+  /** SHA-256 of the seed, in hex. */
+  seed_hash: string;
+};
+
+/** Shows a draft to everybody. Of a published sale, asks the host's wallet again for a promoter's budget that it did not have. */
+export type PublishSale = {
+  /** Which. */
+  sale_id: string;
 };
 
 /** An early entry of the published list. */
@@ -1585,6 +2402,20 @@ export type RefundRequest = {
 /** How far a refund is. "under_way": The payment provider is being told. "sent": The payment provider has sent it. "failed": It could not be sent: somebody has to look after it. */
 export type RefundStage = "under_way" | "sent" | "failed";
 
+/** Asks for a paddle; of one that is there, changes what this says, and tries a deposit again that failed. */
+export type RegisterToBid = {
+  /** Whether their bids on silent lots may be doubled. */
+  agrees_to_promoter?: boolean;
+  /** Whom invoices name. Only the bidder and the staff are told. */
+  billing: Party;
+  /** Where the sale asks for a deposit. */
+  deposit_with?: PayWith;
+  /** How lots are to reach them. */
+  handover?: Handover;
+  /** For which sale. */
+  sale_id: string;
+};
+
 export type Released = {
   released: number;
 };
@@ -1595,6 +2426,26 @@ export type RenewLogin = {
   refresh_token: string;
   /** One of the account's `moved_in`, to act as it. */
   user?: string | null;
+};
+
+/** Marks, and what they count up to. */
+export type Reputation = {
+  /** Of all of them. */
+  counts: ReputationCounts;
+  /** At most 200: a person's faults before the others, the newest first. */
+  marks: Array<Mark>;
+};
+
+/** The marks of two years that are not struck. */
+export type ReputationCounts = {
+  /** Payments that were disputed. */
+  disputed: number;
+  /** Invoices that were paid. */
+  paid: number;
+  /** Invoices that lapsed. */
+  unpaid: number;
+  /** Bids that were taken off timed lots. */
+  withdrawn: number;
 };
 
 /** A request has gone on. Its client is told less. */
@@ -1691,6 +2542,96 @@ export type RulesSet = {
   rules: SaleRules;
 };
 
+/** Withdraws a lot, holds it back, or lets it go on. */
+export type RunLot = {
+  /** What is done with it. */
+  act: LotAct;
+  /** For `release`: when it ends; else when it was to, or last if that is over. */
+  ends_at?: string | null;
+  /** Which. */
+  lot: number;
+  /** Of which sale. */
+  sale_id: string;
+};
+
+/** What lots brought. The sums are of all pages. */
+export type SaleAccount = {
+  /** What sellers left to the house, with its tax. */
+  commission: Money;
+  /** For the staff: what the house has earned by these lots ... */
+  fees?: Money;
+  /** ... and the deposits that it has kept in the whole sale. */
+  forfeited?: Money;
+  /** Of those that are sold. */
+  hammer: Money;
+  /** In the catalogue's order. */
+  lots: Array<SoldLot>;
+  /** What went into their wallets. */
+  proceeds: Money;
+  /** The sale. */
+  sale: SaleHead;
+  /** ... the tax that it owes on that ... */
+  tax?: Money;
+  /** How many lots there are. */
+  total: number;
+  /** The part of that which is not paid yet. */
+  unpaid: Money;
+};
+
+/** A published sale has ended, or has other words. */
+export type SaleChanged = {
+  /** Where it has a promoter. */
+  promotion?: Promotion;
+  /** Which. */
+  sale_id: string;
+  /** How far it is. */
+  stage: SaleStage;
+};
+
+/** A sale without its lots. */
+export type SaleHead = {
+  /** When the last one is to end, extensions aside. */
+  last_end: string;
+  /** How many lots it has. */
+  lots: number;
+  /** The first picture of its first lot. */
+  picture?: string;
+  /** Where it has a promoter. */
+  promotion?: Promotion;
+  /** Which. */
+  sale_id: string;
+  /** How far it is. */
+  stage: SaleStage;
+  /** The number of its latest step. */
+  step: number;
+  /** Its rules. */
+  terms: SaleTerms;
+  /** How many of them have not ended. */
+  unfinished: number;
+};
+
+/** A page of invoices. */
+export type SaleInvoices = {
+  /** Ascending. */
+  invoices: Array<InvoicePage>;
+  /** How many there are. */
+  total: number;
+};
+
+/** Sales. */
+export type SaleList = {
+  /** At most 100. */
+  sales: Array<SaleHead>;
+};
+
+/** A page of paddles. */
+export type SalePaddles = {
+  /** Ascending. */
+  paddles: Array<PaddleLine>;
+  /** How many there are. */
+  total: number;
+};
+
 /** What holds for all orders of an event. */
 export type SaleRules = {
   /** For so many days seats wait for banks that take their time. */
@@ -1703,6 +2644,55 @@ export type SaleRules = {
   returns?: Array<ReturnStep>;
   /** By which clocks its times are told, such as `America/New_York`, where those are not the house's. */
   time_zone?: string;
+};
+
+/** How far a sale is. "draft": Only its staff sees it. "open": It is published, and has lots that have not ended. "ended": All lots have ended: invoices go out, deposits go back. "cancelled": The same, and the lots that had not ended were withdrawn. */
+export type SaleStage = "draft" | "open" | "ended" | "cancelled";
+
+/** The rules of a sale. Once it is published only `title`, `description`, `place` and `staff` change. */
+export type SaleTerms = {
+  /** What sellers leave of it to the house, at most half. */
+  commission?: string;
+  /** The code of the currency of all its amounts. */
+  currency: string;
+  /** What bidders leave with the house to get a paddle. */
+  deposit?: Money | null;
+  /** What bidders should know of it. */
+  description?: string | null;
+  /** A timed lot ends no sooner than this after its last bid, in seconds. */
+  extension_s?: number;
+  /** When the first lot ends. */
+  first_end: string;
+  /** In whose name invoices are written. */
+  issuer: Party;
+  /** For how many years after that of an invoice the buyer's name and address are kept with it. */
+  keep_years?: number;
+  /** Who has it needs no deposit; who has not needs one, or cannot register where the sale takes none. */
+  least_reputation?: LeastReputation | null;
+  /** What a new paddle may lead and win together, in hammer prices. */
+  limit?: Money | null;
+  /** From when on bids are taken; else as soon as it is published. */
+  opens_at?: string | null;
+  /** From one lot's end to the next one's, in seconds. */
+  pace_s?: number;
+  /** When an invoice is due, in seconds. It lapses after half as long again. */
+  pay_s?: number;
+  /** Where the lots are, and can be picked up. */
+  place?: string | null;
+  /** What buyers pay on top of the hammer price. */
+  premium?: Array<PremiumTier>;
+  /** Whether bids on silent lots are doubled by lot, at the host's cost. */
+  promoter?: Promoter | null;
+  /** Who runs it besides its host and the managers. Only those who run it are told. */
+  staff?: Array<string>;
+  /** By how much a bid must rise. Without any: the highest of 1, 2, 5, 10, 20 and so on that is at most a tenth of the price. */
+  steps?: Array<BidStep>;
+  /** The tax on the commission, and on lots that name no rate. */
+  tax?: string;
+  /** For lots that name none. */
+  tax_rule?: TaxRule;
+  /** What it is called. */
+  title: string;
 };
 
 export type SeatState = "available" | "held" | "sold";
@@ -1751,6 +2741,24 @@ export type SetDesk = {
   staff?: Array<Staff> | null;
   /** How much requests count in the load of whoever has them, from 1 to 10, by what they are about; 1 where it does not say so. */
   weights?: Record<string, number> | null;
+};
+
+/** Gives a paddle another limit. What it leads already it keeps. */
+export type SetLimit = {
+  /** Nothing stops its bids; left out, it has none. */
+  limit?: Money | null;
+  /** Which. */
+  paddle: number;
+  /** Of which sale. */
+  sale_id: string;
+};
+
+/** Adds lots, or changes them: all of these or none. */
+export type SetLots = {
+  /** At most 100. */
+  lots: Array<NewLot>;
+  /** Of which sale. */
+  sale_id: string;
 };
 
 /** Says how people may pay for an event's seats. */
@@ -1825,6 +2833,14 @@ export type SetRoles = {
   who: string;
 };
 
+/** Changes the rules of a sale. */
+export type SetSale = {
+  /** Which. */
+  sale_id: string;
+  /** All of them. */
+  terms: SaleTerms;
+};
+
 /** Says how a request stands. */
 export type SetStatus = {
   /** At which desk; the house's, unless it says so. */
@@ -1851,6 +2867,34 @@ export type SettleRefund = {
   order_id: string;
   /** Which refund. */
   refund_id: string;
+};
+
+/** Where the money for a lot went. `proceeds`, `fees` and `tax` are together what the buyer and the promoter paid. */
+export type Settlement = {
+  /** What the seller leaves to the house ... */
+  commission: Money;
+  /** ... and the tax on that. */
+  commission_tax: Money;
+  /** The house's: premium, shipping and commission, without tax. */
+  fees: Money;
+  /** With what the promoter paid. */
+  hammer: Money;
+  /** The tax on it that the buyer paid on top, and the seller owes. */
+  hammer_tax: Money;
+  /** By which invoice. */
+  invoice: number;
+  /** Whether a credit note has taken all of it back. */
+  is_reversed?: boolean;
+  /** Which lot. */
+  lot: number;
+  /** What went into the seller's wallet. */
+  proceeds: Money;
+  /** Of which sale. */
+  sale_id: string;
+  /** Whose it was. */
+  seller: string;
+  /** The tax on those. */
+  tax: Money;
 };
 
 /** What `navigator.credentials.get` has given; bytes in base64url. */
@@ -1889,11 +2933,33 @@ export type SignalNow = {
 /** How far a signal is. "waiting": It is its turn after others, or it is tried. "taken": The other side has it. "given_up": The other side did not take it. */
 export type SignalStage = "waiting" | "taken" | "given_up";
 
+/** A bid on a silent lot. */
+export type SilentBid = {
+  /** What it counts for. */
+  amount: Money;
+  /** Whose. */
+  paddle: number;
+  /** The promoter's part of that. */
+  promoter?: Money;
+};
+
 /** The rule that extends an auction. */
 export type SoftClose = {
   extend_s: number;
   max_extensions: number;
   window_s: number;
+};
+
+/** A lot and what it brought. */
+export type SoldLot = {
+  /** The lot. */
+  lot: LotLine;
+  /** It is not sold for less. */
+  reserve?: Money;
+  /** Whose it is. */
+  seller: string;
+  /** Once it is paid. */
+  settlement?: Settlement;
 };
 
 /** Somebody who answers at a desk. */
@@ -1968,6 +3034,9 @@ export type TakeGift = {
   /** What follows `/gift#`. */
   link: string;
 };
+
+/** What is taxed. "premium_only": Premium and shipping: the seller owes no tax. "standard": The hammer price too; that tax goes to the seller, who owes it. "margin": The margin scheme: the tax on premium and shipping is within them, and no invoice shows it. "included": Nothing is added: all prices contain it. */
+export type TaxRule = "premium_only" | "standard" | "margin" | "included";
 
 /** A sold seat, with the code that is printed on it. */
 export type Ticket = {
@@ -2112,6 +3181,16 @@ export type Wallets = {
   wallets: Array<WalletView>;
 };
 
+/** Puts a lot among those that one watches, or takes it out. */
+export type WatchLot = {
+  /** Which. */
+  lot: number;
+  /** Of which sale. */
+  sale_id: string;
+  /** Whether it is taken out. */
+  stop?: boolean;
+};
+
 /** A ticket. */
 export type WhichTicket = {
   /** Of which event. */
@@ -2150,6 +3229,16 @@ export type WithdrawGift = {
   gift_id: string;
 };
 
+/** Takes a paddle's bids off a lot. */
+export type WithdrawLotBid = {
+  /** Which. */
+  lot: number;
+  /** Whose, for the staff; else one's own. */
+  paddle?: number | null;
+  /** Of which sale. */
+  sale_id: string;
+};
+
 /** Writes to the other side of a request: its client to the desk, or the desk to them. */
 export type WriteMessage = {
   /** At which desk; the house's, unless it says so. */
@@ -2171,11 +3260,12 @@ export type WriteNote = {
 };
 
 /** Why nothing was done. */
-export type RefusalCode = "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts";
+export type RefusalCode = "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open";
 
 /** By name: what is sent, and what comes back. */
 export interface Calls {
   account: { sent: AskAccount; answer: OwnAccount };
+  answer_second_offer: { sent: AnswerSecondOffer; answer: LotNow };
   archived_auctions: { sent: AskAuctions; answer: {
   items: Array<Auction>;
   /** Give it as `after` for the next page; absent on the last. */
@@ -2208,6 +3298,7 @@ export interface Calls {
   next?: string;
 } };
   be_present: { sent: BePresent; answer: Presence };
+  bid_on_lot: { sent: BidOnLot; answer: LotBidTaken };
   bids: { sent: {
   /** `next` of the page before. */
   after?: string | null;
@@ -2224,6 +3315,8 @@ export interface Calls {
 }; answer: AuctionChanged };
   cancel_event: { sent: CancelEvent; answer: SaleRules };
   cancel_request: { sent: CancelRequest; answer: OwnRequest };
+  cancel_sale: { sent: CancelSale; answer: SaleHead };
+  catalogue: { sent: AskCatalogue; answer: Catalogue };
   change_account: { sent: ChangeAccount; answer: OwnAccount };
   check_out: { sent: Checkout; answer: Order };
   close_auction: { sent: {
@@ -2237,9 +3330,11 @@ export interface Calls {
   seats?: Array<string> | null;
 }; answer: Tickets };
   confirm_mail: { sent: ConfirmMail; answer: PersonSaved };
+  correct_invoice: { sent: CorrectInvoice; answer: InvoiceStands };
   create_auction: { sent: NewAuction; answer: AuctionCreated };
   create_event: { sent: NewEvent; answer: EventCreated };
   create_item: { sent: NewItem; answer: ItemCreated };
+  create_sale: { sent: CreateSale; answer: SaleHead };
   create_waiting_room: { sent: {
   /** Of a secret that the host keeps, in hexadecimal digits. */
   commitment?: string | null;
@@ -2250,6 +3345,8 @@ export interface Calls {
   pass_seconds?: number | null;
   rate_per_minute: number;
 }; answer: WaitingRoom };
+  credit_invoice: { sent: CreditInvoice; answer: InvoiceStands };
+  decide_objection: { sent: DecideObjection; answer: Mark };
   desk: { sent: AskDesk; answer: DeskNow };
   desk_figures: { sent: AskFigures; answer: DeskFigures };
   desk_requests: { sent: AskRequests; answer: RequestLines };
@@ -2266,6 +3363,7 @@ export interface Calls {
 } };
   exchange: { sent: Exchange; answer: Moved };
   file_request: { sent: FileRequest; answer: OwnRequest };
+  find_lots: { sent: FindLots; answer: FoundLots };
   follow: { sent: Follow; answer: Followed };
   forget_person: { sent: ForgetPerson; answer: PersonSaved };
   gift: { sent: AskGift; answer: OfferedGift };
@@ -2281,6 +3379,8 @@ export interface Calls {
   seats?: Array<string> | null;
   section?: string | null;
 }; answer: Hold };
+  invoice: { sent: AskInvoice; answer: InvoicePage };
+  invoice_auction: { sent: InvoiceAuction; answer: SaleHead };
   item: { sent: {
   item_id: string;
 }; answer: Item };
@@ -2292,11 +3392,19 @@ export interface Calls {
 }; answer: Empty };
   leave_seats: { sent: LeaveSeats; answer: SeatsLeft };
   let_in: { sent: LetIn; answer: Admission };
+  list_sales: { sent: AskSales; answer: SaleList };
   log_in: { sent: LogIn; answer: Entered };
   look_again: { sent: LookAgain; answer: Order };
+  lot: { sent: AskLot; answer: LotPage };
+  lot_cost: { sent: AskLotCost; answer: LotCost };
   mark_read: { sent: MarkRead; answer: ChatStands };
   move_event: { sent: MoveEvent; answer: SaleRules };
+  my_sale: { sent: AskOwnSale; answer: OwnSale };
+  my_sales: { sent: undefined; answer: OwnSales };
   news: { sent: undefined; answer: OwnNews };
+  note_invoice: { sent: NoteInvoice; answer: InvoiceStands };
+  object_to_mark: { sent: ObjectToMark; answer: Mark };
+  objections: { sent: undefined; answer: Objections };
   offer_gift: { sent: OfferGift; answer: OwnGift };
   open_waiting_room: { sent: {
   event_id: string;
@@ -2329,6 +3437,7 @@ export interface Calls {
   pause_waiting_room: { sent: {
   event_id: string;
 }; answer: RoomChanged };
+  pay_invoice: { sent: PayInvoice; answer: InvoiceStands };
   person: { sent: AskPerson; answer: Person };
   place_bid: { sent: {
   /** Money in a request: the currency may be left out where the auction or event fixes it. */
@@ -2340,6 +3449,8 @@ export interface Calls {
   /** As in an amount that is an object: it must be the auction's. */
   currency?: string | null;
 }; answer: BidPlaced };
+  promoter_draws: { sent: AskDraws; answer: PromoterDraws };
+  publish_sale: { sent: PublishSale; answer: SaleHead };
   queue_place: { sent: {
   event_id: string;
 }; answer: QueuePlace };
@@ -2351,17 +3462,23 @@ export interface Calls {
   rates: { sent: undefined; answer: Rates };
   read_news: { sent: ReadNews; answer: PersonSaved };
   refund_request: { sent: RefundRequest; answer: DeskRequest };
+  register_to_bid: { sent: RegisterToBid; answer: Paddle };
   release_hold: { sent: {
   event_id: string;
   hold_id: string;
 }; answer: Released };
   renew_login: { sent: RenewLogin; answer: Entered };
+  reputation: { sent: undefined; answer: Reputation };
   request: { sent: AskRequest; answer: RequestNow };
   requests: { sent: undefined; answer: OwnRequestList };
   resume_waiting_room: { sent: {
   event_id: string;
 }; answer: RoomChanged };
   retry_refunds: { sent: RetryRefunds; answer: Order };
+  run_lot: { sent: RunLot; answer: LotNow };
+  sale_account: { sent: AskSaleAccount; answer: SaleAccount };
+  sale_invoices: { sent: AskInvoices; answer: SaleInvoices };
+  sale_paddles: { sent: AskPaddles; answer: SalePaddles };
   sale_rules: { sent: AskRules; answer: SaleRules };
   seats: { sent: {
   event_id: string;
@@ -2374,6 +3491,8 @@ export interface Calls {
 } };
   send_again: { sent: SendAgain; answer: SignalNow };
   set_desk: { sent: SetDesk; answer: DeskSettings };
+  set_limit: { sent: SetLimit; answer: Paddle };
+  set_lots: { sent: SetLots; answer: LotsSet };
   set_payments: { sent: SetPayments; answer: SaleRules };
   set_person: { sent: SetPerson; answer: PersonSaved };
   set_push: { sent: SetPush; answer: PersonSaved };
@@ -2381,6 +3500,7 @@ export interface Calls {
   set_receivers: { sent: SetReceivers; answer: DeskReceivers };
   set_returns: { sent: SetReturns; answer: SaleRules };
   set_roles: { sent: SetRoles; answer: StaffMember };
+  set_sale: { sent: SetSale; answer: SaleHead };
   set_status: { sent: SetStatus; answer: DeskRequest };
   set_time_zone: { sent: SetTimeZone; answer: SaleRules };
   settle_refund: { sent: SettleRefund; answer: Order };
@@ -2419,6 +3539,7 @@ export interface Calls {
   event_id: string;
 }; answer: WaitingRoom };
   wallets: { sent: undefined; answer: Wallets };
+  watch_lot: { sent: WatchLot; answer: LotNow };
   whom: { sent: AskWhom; answer: Whom };
   withdraw: { sent: Withdraw; answer: Payment };
   withdraw_bid: { sent: {
@@ -2426,6 +3547,7 @@ export interface Calls {
   bid_id: string;
 }; answer: Empty };
   withdraw_gift: { sent: WithdrawGift; answer: Gift };
+  withdraw_lot_bid: { sent: WithdrawLotBid; answer: LotNow };
   write_message: { sent: WriteMessage; answer: ChatStands };
   write_note: { sent: WriteNote; answer: ChatStands };
 }

@@ -22,7 +22,6 @@ use processing_unit::saleroom::{
 use processing_unit::{Named, UserId, saleroom};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
 use super::asked::Asked;
 use super::call::{Call, Price};
@@ -260,7 +259,7 @@ async fn look_through(
     wanted: &FindLots,
 ) -> Result<FoundLots, Failure> {
     let mut search = Search::new(wanted).map_err(|refusal| refused(refusal.into()))?;
-    let mut next = Some(LookFrom::Sale(wanted.sale_id.unwrap_or(Uuid::nil()), 0));
+    let mut next = Some(LookFrom::Sale(wanted.sale_id.unwrap_or_default(), 0));
     for _ in 0..LOOKS_MAX {
         let Some(from) = next else {
             break;

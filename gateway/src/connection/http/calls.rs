@@ -134,7 +134,7 @@ mod tests {
             .filter(|call| call.class == CommandClass::Draining);
         let names: Vec<_> = draining.map(|call| call.name).collect();
         let expected = "close_auction cancel_auction confirm_hold release_hold leave_queue end_payment \
-                        check_out leave_seats look_again let_in undo_let_in";
+                        check_out leave_seats look_again let_in undo_let_in pay_invoice";
         assert_eq!(names.join(" "), expected);
     }
 }
