@@ -26,7 +26,7 @@ pub enum MarkKind {
     Unpaid,
     /// The bidder took a bid off a timed lot.
     Withdrawn,
-    /// The staff noted that a payment is disputed.
+    /// A bank was asked to take a payment back, or the staff noted a dispute.
     Disputed,
 }
 

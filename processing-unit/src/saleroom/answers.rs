@@ -12,7 +12,7 @@ use super::messages::{
     PromoterDraws, ROWS_MAX, ROWS_USUAL, Refusal, SaleAccount, SaleHead, SaleInvoices, SalePaddles,
     SaleTerms, Settlement, SilentBid, SoldLot, Wanted,
 };
-use super::state::{KeptInvoice, Sale};
+use super::state::{KeptInvoice, Offer, Sale};
 use crate::ids::{Actor, UserId};
 
 /// Bids of a silent lot that its page has.
@@ -129,8 +129,13 @@ impl Sale {
             (about.reserve, about.seller) = (None, None);
         }
         let mut silent: Vec<_> = lot.offers.iter().take_while(|_| lot.is_silent()).collect();
-        silent.sort_unstable_by_key(|(_, offer)| (-offer.most - offer.gift, offer.step));
-        let silent = silent.into_iter().take(SILENT_BIDS_TOLD_MAX);
+        let rank = |(_, offer): &(&u32, &Offer)| (-offer.most - offer.gift, offer.step);
+        if silent.len() > SILENT_BIDS_TOLD_MAX {
+            silent.select_nth_unstable_by_key(SILENT_BIDS_TOLD_MAX, rank);
+            silent.truncate(SILENT_BIDS_TOLD_MAX);
+        }
+        silent.sort_unstable_by_key(rank);
+        let silent = silent.into_iter();
         let place = self
             .order
             .iter()

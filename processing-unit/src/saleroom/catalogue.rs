@@ -277,10 +277,13 @@ impl Sale {
 
     /// The lots are withdrawn in turns of their own, since there may be thousands.
     pub(super) fn cancel(&mut self, context: Context) -> Result<(), Refusal> {
-        if self.stage != SaleStage::Open {
+        if self.is_over() {
             return Err(Refusal::SaleNotOpen {});
         }
         self.is_cancelled = true;
+        if self.stage == SaleStage::Draft {
+            return Ok(());
+        }
         self.turns
             .retain(|(_, turn)| !matches!(turn, Turn::End(_) | Turn::Soon(..) | Turn::Draw));
         let unfinished = (1..).zip(&self.lots).filter(|(_, lot)| lot.is_unfinished());

@@ -1,7 +1,7 @@
 //! Payments at the provider, for deposits and invoices.
 //!
 //! A payment is over when the provider says so. Money that comes when its deposit or invoice does not want it any more (late, twice, or
-//! of another sum) is booked all the same, and sent back. What the provider cannot send back goes into the payer's wallet.
+//! of another sum) is booked all the same, and sent back.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,23 +11,21 @@ use uuid::Uuid;
 
 use super::deposits::NOTE;
 use super::messages::{DepositState, InvoicePayment, InvoiceState, PayWith, Refusal};
-use super::state::{Charge, ChargeStage, Sale};
+use super::state::{Charge, ChargeStage, Review, Sale};
 use crate::messages::{self, Context};
 use crate::payment::{Item, Task, TaskResult};
 use crate::wallet::Account;
-use crate::wallet::messages::{Movement, PAYING_IN_MS, PAYMENTS_OPEN_MAX};
+use crate::wallet::messages::{PAYING_IN_MS, PAYMENTS_OPEN_MAX};
 
-/// When a refund is sent again for which the provider had not enough of the house's money, in ms.
-const NO_FUNDS_PAUSE_MS: u64 = 3_600_000;
 /// The most lines that a provider is told; a longer invoice is one line.
 const ITEMS_MAX: usize = 50;
 
 impl Sale {
-    fn entrust(&self, context: Context, task: Task) {
+    pub(super) fn entrust(&self, context: Context, task: Task) {
         messages::entrust(context, self.sale_id, &messages::Task::Saleroom(task));
     }
 
-    fn charge_mut(&mut self, payment_id: Uuid) -> Option<&mut Charge> {
+    pub(super) fn charge_mut(&mut self, payment_id: Uuid) -> Option<&mut Charge> {
         self.charges.get_mut(&payment_id).map(Arc::make_mut)
     }
 
@@ -36,7 +34,7 @@ impl Sale {
         has_room.then_some(()).ok_or(Refusal::TooManyPayments {})
     }
 
-    fn note_of(&self, invoice: Option<u32>) -> String {
+    pub(super) fn note_of(&self, invoice: Option<u32>) -> String {
         invoice
             .map_or(NOTE, |number| &self.kept(number).invoice.reference)
             .to_owned()
@@ -58,7 +56,7 @@ impl Sale {
         vec![self.one_item(invoice, minor)]
     }
 
-    fn one_item(&self, invoice: Option<u32>, minor: i64) -> Item {
+    pub(super) fn one_item(&self, invoice: Option<u32>, minor: i64) -> Item {
         let what = format!("{}: {}", self.terms.title, self.note_of(invoice));
         Item {
             what,
@@ -84,6 +82,9 @@ impl Sale {
             reference: None,
             url: None,
             refunds: BTreeMap::new(),
+            lost: 0,
+            set_off: 0,
+            review: Review::None,
         };
         self.charges.insert(payment_id, Arc::new(charge));
         self.bidder_mut(paddle).open_charges += 1;
@@ -161,36 +162,6 @@ impl Sale {
         );
     }
 
-    pub(super) fn send_back(&mut self, context: Context, payment_id: Uuid, minor: i64) {
-        if let Some(charge) = self.charge_mut(payment_id).filter(|_| minor > 0) {
-            let refund_id = context.mint_id();
-            charge.refunds.insert(refund_id, minor);
-            self.ask_for_refund(context, (payment_id, refund_id), None);
-        }
-    }
-
-    fn ask_for_refund(
-        &self,
-        context: Context,
-        (payment_id, refund_id): (Uuid, Uuid),
-        not_before: Option<Timestamp>,
-    ) {
-        if let Some(charge) = self.charges.get(&payment_id)
-            && let Some(minor) = charge.refunds.get(&refund_id)
-        {
-            let task = Task::Refund {
-                payment_id,
-                reference: charge.reference.clone().unwrap_or_default(),
-                refund_id,
-                money: self.money(*minor),
-                not_before,
-                buyer: Some(self.bidder(charge.paddle).user),
-                items: vec![self.one_item(charge.invoice, *minor)],
-            };
-            self.entrust(context, task);
-        }
-    }
-
     /// Whether its deposit or invoice waits for just this payment.
     fn wants(&self, payment_id: Uuid, charge: &Charge) -> bool {
         match charge.invoice.map(|number| self.kept(number)) {
@@ -220,8 +191,9 @@ impl Sale {
         );
         match (task, result) {
             (Task::Refund { refund_id, .. } | Task::Follow { refund_id, .. }, _) => {
-                self.hear_of_refund(context, (payment_id, *refund_id), &charge, result);
+                self.hear_of_refund(context, (payment_id, *refund_id), result);
             }
+            (Task::Review { .. }, _) => self.hear_review(context, payment_id, result),
             _ if charge.stage == ChargeStage::Paid => {}
             (Task::Open { until, .. }, Some(Opened { reference, url, .. })) => {
                 self.watch_charge(context, payment_id, (reference, Some(url)), (*until, false));
@@ -329,44 +301,6 @@ impl Sale {
                 self.set_deposit(context, charge.paddle, DepositState::Charged);
             }
             _ => self.send_back(context, payment_id, charge.minor),
-        }
-    }
-
-    fn hear_of_refund(
-        &mut self,
-        context: Context,
-        (payment_id, refund_id): (Uuid, Uuid),
-        charge: &Charge,
-        result: Option<&TaskResult>,
-    ) {
-        let Some(minor) = charge.refunds.get(&refund_id).copied() else {
-            return;
-        };
-        let note = self.note_of(charge.invoice);
-        match result {
-            Some(TaskResult::WithBank) => {
-                let reference = charge.reference.clone().unwrap_or_default();
-                return self.entrust(
-                    context,
-                    Task::Follow {
-                        payment_id,
-                        reference,
-                        refund_id,
-                    },
-                );
-            }
-            Some(TaskResult::NoFunds) => {
-                let later = Some(context.now() + NO_FUNDS_PAUSE_MS);
-                return self.ask_for_refund(context, (payment_id, refund_id), later);
-            }
-            Some(TaskResult::Paid) => self.book(context, (Account::Cash, -minor), &note),
-            _ => {
-                let payer = self.bidder(charge.paddle).user;
-                self.pay_out(context, payer, (Movement::SaleRefunded, minor), &note);
-            }
-        }
-        if let Some(charge) = self.charge_mut(payment_id) {
-            charge.refunds.remove(&refund_id);
         }
     }
 }

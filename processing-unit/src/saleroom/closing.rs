@@ -74,6 +74,7 @@ impl Sale {
             Turn::Reckon(paddle) => self.reckon(context, paddle),
             Turn::Invoice(number) => self.press(context, number),
             Turn::Capture(payment_id) => self.capture(context, payment_id),
+            Turn::Review(payment_id) => self.review(context, payment_id),
             Turn::SecondOffer(number) => self.let_offer_lapse(context, number),
         }
     }

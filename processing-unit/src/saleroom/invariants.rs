@@ -2,7 +2,7 @@
 
 use super::invoices::sum;
 use super::messages::{DepositState, InvoiceState, LotState, SaleStage};
-use super::state::{Lot, PROMOTER, Sale, Turn};
+use super::state::{Lot, PROMOTER, RefundStage, Sale, Turn};
 
 fn holds(is_so: bool, broken: impl FnOnce() -> String) -> Result<(), String> {
     is_so.then_some(()).ok_or_else(broken)
@@ -77,7 +77,12 @@ impl Sale {
         let gifts = unpaid
             .map(|lot| lot.gift())
             .filter(|_| self.bidder(PROMOTER).is_reckoned);
-        deposits + refunds.sum::<i64>() + gifts.sum::<i64>()
+        deposits
+            + refunds
+                .filter(|it| it.stage != RefundStage::Sent)
+                .map(|it| it.minor)
+                .sum::<i64>()
+            + gifts.sum::<i64>()
     }
 }
 

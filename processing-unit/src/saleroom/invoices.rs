@@ -337,6 +337,16 @@ impl Sale {
         Ok(number)
     }
 
+    /// Notes once that the payment of an invoice is disputed.
+    pub(super) fn dispute(&mut self, context: Context, number: u32) {
+        let invoice = &mut self.kept_mut(number).invoice;
+        let paddle = invoice.paddle;
+        if !std::mem::replace(&mut invoice.is_disputed, true) {
+            self.mark(context, paddle, MarkKind::Disputed, number);
+            self.tell_invoice(context, number);
+        }
+    }
+
     pub(super) fn note(&mut self, context: Context, noted: NoteInvoice) -> Result<u32, Refusal> {
         let (number, now) = (noted.number, context.now());
         checks::text("tracking", noted.tracking.as_ref(), LINE_BYTES_MAX)?;
@@ -344,12 +354,11 @@ impl Sale {
         if invoice.state != InvoiceState::Paid {
             return invalid("number", "an invoice that is paid");
         }
-        if noted.is_disputed && !invoice.is_disputed {
-            check_room(context)?;
-            self.mark(context, invoice.paddle, MarkKind::Disputed, number);
+        check_room(context)?;
+        if noted.is_disputed {
+            self.dispute(context, number);
         }
         let kept = self.kept_mut(number);
-        kept.invoice.is_disputed |= noted.is_disputed;
         if noted.is_handed_over {
             kept.invoice.handed_over_at.get_or_insert(now.into());
         }

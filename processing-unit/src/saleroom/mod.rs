@@ -31,6 +31,7 @@ pub(crate) mod messages;
 mod paddles;
 mod paying;
 mod promoter;
+mod refunds;
 mod second_offers;
 mod silent;
 mod singles;

@@ -16,6 +16,7 @@ use super::messages::{
 };
 use super::singles;
 use super::state::Sale;
+use super::telling::check_room;
 use crate::auction::AuctionSpace;
 use crate::domain::Domain;
 use crate::domain::message::Command as _;
@@ -47,9 +48,8 @@ impl SaleroomSpace {
             .map(|sale| &sale.0)
     }
 
-    /// A draft is there for its staff alone.
     fn seen_by(&self, by: Actor, sale_id: Uuid) -> Result<&Sale, Refusal> {
-        let is_seen = |sale: &&Sale| sale.stage != SaleStage::Draft || sale.is_staff(by);
+        let is_seen = |sale: &&Sale| sale.is_seen_by(by);
         self.sale(sale_id).filter(is_seen).ok_or_else(no_sale)
     }
 
@@ -212,7 +212,7 @@ impl SaleroomSpace {
         let fits = |sale: &&Sale| {
             sale.is_over() == asked.ended
                 && match asked.own {
-                    true => sale.is_staff(by),
+                    true => sale.is_staff(by) && sale.is_seen_by(by),
                     false => sale.stage != SaleStage::Draft && !sale.is_single,
                 }
         };
@@ -226,15 +226,14 @@ impl SaleroomSpace {
             sales: sales.collect(),
         }
     }
-
-    /// What the sales of this partition have in escrow, in minor units of whatever currency.
-    #[must_use]
-    pub fn escrow(&self) -> i64 {
-        self.sales_from(Uuid::nil()).map(|sale| sale.escrow).sum()
-    }
 }
 
 impl Sale {
+    /// A draft is there for its staff alone, until they throw it away.
+    fn is_seen_by(&self, by: Actor) -> bool {
+        self.stage != SaleStage::Draft || (self.is_staff(by) && !self.is_cancelled)
+    }
+
     fn apply(&mut self, context: Context, by: Actor, command: Command) -> Result<Done, Refusal> {
         use Command::{Cancel, Credit, Note, Publish, RunLot, SetLimit, SetLots, SetSale};
 
@@ -274,6 +273,11 @@ impl Sale {
                 .map(|it| invoice(self, it)),
             Command::Correct(asked) => self.correct(context, by, asked).map(|it| invoice(self, it)),
             Credit(asked) => self.credit(context, by, &asked).map(|it| invoice(self, it)),
+            Command::Review(asked) => {
+                check_room(context)?;
+                self.review(context, asked.payment_id);
+                Ok(head(self))
+            }
             Note(noted) => self.note(context, noted).map(|it| invoice(self, it)),
             Command::Create(_) | Command::InvoiceAuction(_) => invalid("sale_id", "it is in use"),
         }

@@ -69,6 +69,8 @@ pub(super) enum Turn {
     Invoice(u32),
     /// A card's hold is about to lapse.
     Capture(Uuid),
+    /// A refund waits for a bank to decide.
+    Review(Uuid),
     SecondOffer(u32),
     /// An invoice's name and address have been kept for long enough.
     Forget(u32),
@@ -179,8 +181,36 @@ pub(super) struct Charge {
     pub(super) reference: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) url: Option<String>,
-    /// What is on its way back, by the ids of the refunds.
-    pub(super) refunds: BTreeMap<Uuid, i64>,
+    /// By their ids, but for those that went into a wallet or were set off.
+    pub(super) refunds: BTreeMap<Uuid, Refund>,
+    /// What a bank took back, or somebody sent back at the provider's own page ...
+    pub(super) lost: i64,
+    /// ... and how much of that the payer was owed anyway.
+    pub(super) set_off: i64,
+    pub(super) review: Review,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct Refund {
+    pub(super) minor: i64,
+    pub(super) stage: RefundStage,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum RefundStage {
+    UnderWay,
+    /// The provider would not; it is being asked why.
+    Declined,
+    Sent,
+}
+
+/// Whether the provider is being asked what has gone back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Review {
+    None,
+    Asked,
+    /// Something has happened since, so the answer may be old.
+    AskedAgain,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -31,7 +31,7 @@ pub enum Account {
     Fees,
     /// The tax that it owes on that.
     Tax,
-    /// What sellers owe the house for lots that were taken back, with the other sign.
+    /// What sellers owe the house for lots that were taken back, and payers for money that their banks took, with the other sign.
     Owed,
 }
 

@@ -91,7 +91,8 @@ impl Provider {
             },
             Task::Follow { .. } => TaskResult::Declined,
             Task::Review { .. } => TaskResult::Reviewed(Gone::default()),
-            Task::Receipt { .. } | Task::PayOut { .. } => TaskResult::Paid,
+            Task::Receipt { .. } | Task::PayOut { .. } | Task::Capture { .. } => TaskResult::Paid,
+            Task::Release { .. } => TaskResult::Lapsed,
         }
     }
 

@@ -17,6 +17,7 @@ mod paying_in;
 mod people;
 mod rates;
 mod restores;
+mod saleroom;
 mod seats;
 mod stored;
 mod tickets;

@@ -53,7 +53,7 @@ pub struct PublishSale {
     pub sale_id: Uuid,
 }
 
-/// Withdraws all lots that have not ended. Those that are sold stay so.
+/// Withdraws all lots that have not ended. Those that are sold stay so. A draft is thrown away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CancelSale {
@@ -264,6 +264,15 @@ pub struct InvoiceAuction {
     pub keep_years: u32,
 }
 
+/// Has the provider asked what has gone back of a payment, after its news. No client may, so this has no schema.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReviewCharge {
+    /// Of which sale.
+    pub sale_id: Uuid,
+    /// Which.
+    pub payment_id: Uuid,
+}
+
 commands! {
     /// What somebody orders.
     Command {
@@ -282,6 +291,7 @@ commands! {
         Correct(CorrectInvoice),
         Credit(CreditInvoice),
         Note(NoteInvoice),
+ Review(ReviewCharge),
         AnswerOffer(AnswerSecondOffer),
         InvoiceAuction(InvoiceAuction),
     }
@@ -303,6 +313,7 @@ impl message::Command for Command {
             | Self::Pay(PayInvoice { sale_id, .. })
             | Self::Correct(CorrectInvoice { sale_id, .. })
             | Self::Credit(CreditInvoice { sale_id, .. })
+            | Self::Review(ReviewCharge { sale_id, .. })
             | Self::Note(NoteInvoice { sale_id, .. })
             | Self::AnswerOffer(AnswerSecondOffer { sale_id, .. }) => *sale_id,
             Self::Enrol(enrol) => enrol.sent.sale_id,
