@@ -8,11 +8,12 @@
  */
 import { locale, t } from "./language.js";
 import { askAddress } from "./about.js";
+import { offerInvoice } from "./auctioninvoice.js";
 import { announce, answerOf, at, Countdown, duration, failureText, grid, idInAddress, make, onOld, say, setTitle, show, spokenDuration, startPage } from "./page.js";
 import { goToLogin, hasLogin, isKnown, offersAccounts } from "./identity.js";
 import { BidTooLow, newKey, SpacegridError } from "./spacegrid.js";
-import { digitsOf, estimateText, minorOf, quickBids, show as money, typed, withoutSign } from "./money.js";
-import { clockTime, moment, when } from "./times.js";
+import { digitsOf, estimateText, inField, minorOf, quickBids, show as money, typed, withoutSign } from "./money.js";
+import { clockTime, exactly, moment, when } from "./times.js";
 import { isWatched, watchLot } from "./watchlist.js";
 
 const HISTORY_SHOWN_MAX = 50;
@@ -54,12 +55,6 @@ const clock = new Countdown({
 /** @param {number} leftMs */
 function isUrgent(leftMs) {
   return auction.status === "open" && leftMs <= (auction.soft_close?.window_s ?? 60) * 1_000;
-}
-
-/** A span of a rule, which is not to be rounded: "2 min", "90 sec". @param {number} seconds */
-function exactly(seconds) {
-  const [count, unit] = seconds % 60 === 0 ? [seconds / 60, "minute"] : [seconds, "second"];
-  return count.toLocaleString(locale, { style: "unit", unit });
 }
 
 /** @param {number} leftMs */
@@ -197,9 +192,6 @@ function showBidding() {
   showQuickBids();
 }
 
-/** An amount as the visitor would type it. @param {string} amount */
-const inField = (amount) => amount.replace(".", (1.5).toLocaleString(locale).includes(",") ? "," : ".");
-
 /** Writes the least amount into the field, but never over what a person typed, nor while they are there. */
 function offerMinimum() {
   const field = at("amount");
@@ -325,6 +317,9 @@ function showAll() {
   showBidding();
   showHistory();
   showWatching();
+  if (auction.outcome?.sold && (auction.own || auction.outcome.own || leader()?.own)) {
+    offerInvoice(auctionId, Boolean(auction.own));
+  }
   at("main").setAttribute("aria-busy", "false");
 }
 

@@ -10,7 +10,7 @@ const SHOWN_MAX = 2;
 /** After that it is still in the list. */
 const SHOWN_MS = 20_000;
 /** What a page that is about them says by itself. */
-const TOLD_BY_PAGES = ["outbid", "won", "lost", "lot_soon", "hold_ending", "request_answered", "tickets_ready", "ticket_came", "payment_failed", "account_changed"];
+const TOLD_BY_PAGES = ["outbid", "won", "lost", "lot_soon", "hold_ending", "request_answered", "tickets_ready", "ticket_came", "payment_failed", "account_changed", "invoice_paid", "lot_withdrawn"];
 
 /** @type {Set<(entry: News) => void>} */
 const listeners = new Set();
@@ -41,7 +41,8 @@ export function haveRead(number) {
 /** @param {Spacegrid} grid @param {HTMLElement} place @param {News} entry */
 async function ring(grid, place, entry) {
   const { text, detail, address } = await headline(grid, entry);
-  if (location.pathname === "/news" || (location.pathname === address && TOLD_BY_PAGES.includes(entry.kind))) {
+  const isHere = [location.pathname, location.pathname + location.search].includes(address);
+  if (location.pathname === "/news" || (isHere && TOLD_BY_PAGES.includes(entry.kind))) {
     return;
   }
   const link = make("a", { href: address }, make("strong", {}, text), make("span", { class: "hint" }, detail));

@@ -1,12 +1,19 @@
-/** The page of the visitor's bids. */
+/** The page of the visitor's bids, watched lots and invoices. */
 import { goToLogin, isKnown } from "./identity.js";
+import { OwnSales } from "./ownsales.js";
 import { at, failureText, say, show, startPage } from "./page.js";
 import { OwnBids } from "./standings.js";
 
-/** Each that is running is a subscription, of which a connection has 256. */
+/** Each that is running is a subscription, as each open sale is, of which a connection has 256. */
 const LOTS_MAX = 100;
 
-const bids = new OwnBids(at("own-bids"), LOTS_MAX, () => {});
+const bids = new OwnBids(at("own-bids"), LOTS_MAX, showWhatThereIs);
+const sales = new OwnSales(showWhatThereIs, (error) => say(at("problem"), "error", failureText(error)));
+
+function showWhatThereIs() {
+  show(at("singles-part"), bids.lots.size > 0);
+  show(at("no-bids"), at("own-sales").ariaBusy === "false" && at("problem").hidden === true && at("main").querySelector("section:not([hidden])") === null);
+}
 
 async function read() {
   try {
@@ -14,13 +21,13 @@ async function read() {
       goToLogin();
       return;
     }
-    await bids.read();
-    show(at("no-bids"), bids.lots.size === 0);
     say(at("problem"), "error", "");
+    await Promise.all([bids.read(), sales.read()]);
   } catch (error) {
     say(at("problem"), "error", failureText(error));
   }
-  at("own-bids").setAttribute("aria-busy", "false");
+  at("own-sales").ariaBusy = "false";
+  showWhatThereIs();
 }
 
 startPage();

@@ -64,7 +64,7 @@ function languageButton(tag) {
 
 function markWay() {
   const path = location.pathname;
-  const list = path.replace(/^\/(event|auction)\/.*/, "/$1s");
+  const list = path.replace(/^\/(event|auction)\/.*/, "/$1s").replace(/^\/catalogue\/.*/, "/auctions").replace(/^\/(invoice\/.*|reputation)/, "/bids");
   const link = [...at("frame-ways").querySelectorAll("a")].find((one) => one.pathname === list);
   link?.setAttribute("aria-current", list === path ? "page" : "true");
 }

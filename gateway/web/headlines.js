@@ -1,6 +1,7 @@
 /** What a piece of news says, and where it leads. */
 /** @import { News } from "./calls.js" */
 /** @import { Spacegrid } from "./spacegrid.js" */
+import { catalogueAddress, invoiceAddress, lotAddress } from "./addresses.js";
 import { t } from "./language.js";
 import { show as money } from "./money.js";
 
@@ -28,7 +29,27 @@ const kinds = () => ({
   money_in_wallet: [t("Money went into your wallet"), "/wallets"],
   payment_disputed: [t("Your payment is disputed"), "/orders"],
   dispute_over: [t("Your tickets are good again"), "/orders"],
+  invoice_issued: [t("You have won, and your invoice is here"), "/bids"],
+  invoice_reminder: [t("An invoice is still to be paid"), "/bids"],
+  invoice_credited: [t("You have a credit note"), "/bids"],
+  invoice_paid: [t("Your invoice is paid"), "/bids"],
+  nothing_won: [t("A sale is over, and you owe nothing"), "/catalogue/"],
+  second_offer: [t("You can still have a lot that you bid for"), "/bids"],
+  bid_doubled: [t("The promoter has doubled your bid"), "/catalogue/"],
+  lot_withdrawn: [t("A lot that you led is withdrawn"), "/catalogue/"],
+  proceeds_paid: [t("What your lots brought is in your wallet"), "/selling/"],
 });
+
+/** @param {string} page that of its kind @param {News} entry */
+function addressOf(page, { about = "", event_id: eventId = "", lot, invoice }) {
+  if (invoice) {
+    return invoiceAddress(about, invoice);
+  }
+  if (lot && page !== "/bids") {
+    return lotAddress(about, lot);
+  }
+  return { "/auction/": page + about, "/selling/": page + about, "/catalogue/": catalogueAddress(about), "/event/": page + eventId }[page] ?? page;
+}
 
 /** Each asked for once. @type {Map<string, Promise<string>>} */
 const eventNames = new Map();
@@ -44,11 +65,10 @@ function eventName(grid, id) {
 export async function headline(grid, entry) {
   const [text, page] = kinds()[entry.kind] ?? [t("There is news for you"), "/news"];
   const isOfMoney = entry.kind.startsWith("gift_") && !entry.event_id;
-  const id = { "/auction/": entry.about, "/event/": entry.event_id }[page] ?? "";
   const name = entry.title ?? (entry.event_id ? await eventName(grid, entry.event_id) : "");
   return {
     text,
     detail: [name, entry.money && money(entry.money)].filter(Boolean).join(" · "),
-    address: isOfMoney ? "/wallets" : page + id,
+    address: isOfMoney ? "/wallets" : addressOf(page, entry),
   };
 }

@@ -1,11 +1,13 @@
-/** The front page, and those of events and of auctions alone: lists, with search. */
-/** @import { Auction, EventDescription, Page } from "./spacegrid.js" */
+/** The front page, and that of events alone: lists, with search. */
+/** @import { FoundLots, SaleList } from "./calls.js" */
+/** @import { EventDescription, Page } from "./spacegrid.js" */
 import { at, codeOf, failureText, grid, make, say, show, startPage } from "./page.js";
+import { auctionCard, badge, HEADING, saleCard } from "./cards.js";
 import { refill } from "./elements.js";
 import { t } from "./language.js";
 import { showMine } from "./mine.js";
-import { estimateText, show as money } from "./money.js";
-import { moment, when } from "./times.js";
+import { show as money } from "./money.js";
+import { when } from "./times.js";
 
 const PAGE_LIMIT = 24;
 const TYPING_PAUSE_MS = 250;
@@ -16,6 +18,7 @@ const REFRESH_PAUSE_MS = 5_000;
 /** What nothing announces, such as an event that is cancelled or sold out, shows after so long at most. */
 const FRESH_MS = 30_000;
 const ROWS_MAX = 1_000;
+const SALES_MAX = 3;
 
 /** One of the two lists: its own pages, its own errors. @template Row */
 class List {
@@ -82,14 +85,6 @@ class List {
   }
 }
 
-/** @param {string} text @param {string} kind */
-function badge(text, kind) {
-  return make("span", { class: `badge ${kind}` }, text);
-}
-
-/** On a page of one list there is no heading between the page's and the cards'. */
-const HEADING = document.querySelector("main h2") ? "h3" : "h2";
-
 /** @param {EventDescription} event */
 function eventCard(event) {
   const available = event.sections.reduce((total, section) => total + section.available, 0);
@@ -107,29 +102,6 @@ function eventCard(event) {
     event.cancelled
       ? null
       : make("p", { class: "card-foot" }, make("strong", {}, prices.length ? t("from {money}", { money: money(prices[0]) }) : ""), make("span", { class: "hint" }, seats)),
-  );
-}
-
-const STATUS = { open: [t("Live"), "good"], scheduled: [t("Coming"), ""], ended: [t("Ended"), "muted"], cancelled: [t("Cancelled"), "muted"] };
-
-/** @param {Auction} auction */
-function auctionCard(auction) {
-  const price = auction.current_price ?? auction.starting_price;
-  const now = grid.serverNow();
-  const time = auction.status === "scheduled" ? t("Starts {time}", { time: moment(auction.start_time, now) }) : t("Ends {time}", { time: moment(auction.end_time, now) });
-  const [text, kind] = STATUS[auction.status];
-  return make(
-    "a",
-    { class: "card", href: `/auction/${auction.auction_id}` },
-    make("p", { class: "kicker" }, badge(text, kind), " ", auction.status === "open" || auction.status === "scheduled" ? time : make("bdi", {}, auction.category)),
-    make(HEADING, { dir: "auto" }, auction.title),
-    auction.estimate ? make("p", { class: "hint" }, estimateText(auction.estimate)) : null,
-    make(
-      "p",
-      { class: "card-foot" },
-      make("strong", {}, money(price)),
-      make("span", { class: "hint" }, t("{count} bids", { count: auction.bids })),
-    ),
   );
 }
 
@@ -157,10 +129,25 @@ function auctionList() {
 
 const lists = [...(at("events") ? [eventList()] : []), ...(at("auctions") ? [auctionList()] : [])];
 
+/** The sales that end next, or the way to the lots that a search finds. */
+async function readSales() {
+  const query = at("query").value.trim();
+  const wanted = new URLSearchParams({ q: query });
+  /** @type {Partial<SaleList & FoundLots>} */
+  const { sales = [], total = 0 } = await grid.get(query ? `/v1/saleroom/find?${wanted}&limit=1` : "/v1/saleroom/sales").catch(() => ({}));
+  if (query === at("query").value.trim()) {
+    refill(at("sales"), sales.slice(0, SALES_MAX).map(saleCard));
+    at("all-lots").href = query ? `/auctions?${wanted}` : "/auctions";
+    at("all-lots").textContent = query ? t("{count} lots", { count: total }) : t("All catalogues and lots");
+    show(at("sales-part"), sales.length + total > 0);
+  }
+}
+
 function search() {
   const query = at("query").value.trim();
   history.replaceState(null, "", location.pathname + (query ? `?q=${encodeURIComponent(query)}` : ""));
   lists.forEach((list) => void list.load(query));
+  at("sales") && void readSales();
 }
 
 let refreshedAt = performance.now();
@@ -171,6 +158,7 @@ let mineChanges = Infinity;
 function refresh() {
   refreshedAt = performance.now();
   lists.forEach((list) => void list.refresh());
+  at("sales") && void readSales();
   readMine();
 }
 

@@ -1,9 +1,11 @@
-/** What the visitor has going, on the front page: seats that are held for them, tickets, and the lots that they bid on. */
-/** @import { Order, OwnOrders } from "./calls.js" */
+/** What the visitor has going, on the front page: seats that are held for them, tickets, the lots that they bid on, and invoices. */
+/** @import { Order, OwnOrders, OwnSale } from "./calls.js" */
 /** @import { EventDescription, OwnHold, OwnTicket, Page } from "./spacegrid.js" */
+import { invoiceAddress } from "./addresses.js";
 import { isKnown } from "./identity.js";
 import { refill } from "./elements.js";
 import { t } from "./language.js";
+import { show as money } from "./money.js";
 import { at, countAnswers, grid, show, watchOwn } from "./page.js";
 import { OwnBids, row } from "./standings.js";
 import { moment, when } from "./times.js";
@@ -70,6 +72,21 @@ function ticketRows(tickets) {
   });
 }
 
+/** Who leads is not said: these sales are not heard from here. @param {OwnSale[]} sales */
+function saleRows(sales) {
+  const rows = sales.flatMap(({ sale, lots, invoices }) => {
+    const { title } = sale.terms;
+    const due = invoices.filter((one) => one.state === "open");
+    const count = sale.stage === "open" ? lots.filter((lot) => lot.maximum ?? lot.is_watched).length : 0;
+    return [
+      ...due.map((one) => row(invoiceAddress(sale.sale_id, one.number), ["bad", t("To pay: {money}", { money: money(one.due) })], title, one.reference)),
+      ...lots.filter((lot) => lot.offered_until).map(({ lot }) => row("/bids", ["good", t("Second offer")], lot.title, title)),
+      ...(count > 0 ? [row("/bids", ["", t("{count} lots", { count })], title, t("Your bids and watched lots"))] : []),
+    ];
+  });
+  return rows.slice(0, SHOWN_MAX);
+}
+
 const showPart = () => show(at("mine-part"), at("mine-part").querySelector("li") !== null);
 
 /** @type {OwnBids | null} */
@@ -87,7 +104,7 @@ function watch(onChange) {
   };
   isWatching = true;
   // A snapshot too: something may have happened between reading and watching.
-  watchOwn({ onSnapshot: soon, onEvent: (type) => ["own_order_changed", "ticket_came"].includes(type) && soon() });
+  watchOwn({ onSnapshot: soon, onEvent: (type) => ["own_order_changed", "ticket_came", "own_sale_changed"].includes(type) && soon() });
 }
 
 /**
@@ -102,12 +119,15 @@ export async function showMine(onChange) {
   // Without it the rest is shown all the same.
   void grid.get("/v1/requests").then(({ requests }) => countAnswers(requests), () => {});
   bids ??= new OwnBids(at("own-bids"), SHOWN_MAX, showPart);
+  /** @type {Promise<OwnSale[]>} */
+  const sales = grid.get("/v1/saleroom/all-mine").then((own) => own.sales, () => []);
   const lists = ["holds", "tickets"].map((what) => grid.get(`/v1/me/${what}?limit=${LIST_LIMIT}`));
   const [, holds, tickets] = /** @type {[void, Page<OwnHold>, Page<OwnTicket>]} */ (await Promise.all([bids.read(), ...lists]));
   const held = await withOrders(holds.items);
   const payable = held.filter(({ order }) => order?.stage !== "promised");
   const waiting = held.filter(({ order }) => order?.stage === "promised");
   const rows = await Promise.all([...holdRows(payable, false), ...holdRows(waiting, true), ...ticketRows(tickets.items)]);
+  rows.push(...saleRows(await sales));
   if (reading === readings) {
     refill(at("mine"), rows.filter((one) => one !== null));
     showPart();

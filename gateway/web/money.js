@@ -93,6 +93,9 @@ export function typed(text, digits, locale) {
   return toText(BigInt(whole.replace(/\D/g, "") + fraction.slice(0, digits).padEnd(digits, "0")), digits);
 }
 
+/** An amount as the visitor would type it. @param {string} amount */
+export const inField = (amount) => amount.replace(".", (1.5).toLocaleString(visitorsLocale).includes(",") ? "," : ".");
+
 /** Making one takes longer than using it. @type {Map<string, Intl.NumberFormat>} */
 const formats = new Map();
 
@@ -151,6 +154,18 @@ export function sum(all) {
   const minor = all.reduce((total, money) => total + minorOf(money.amount, digits), 0n);
   return { amount: toText(minor, digits), currency: all[0].currency };
 }
+
+/** What is left of one amount without another of its currency. @param {Money} all @param {Money} part @returns {Money} */
+export function less({ amount, currency }, part) {
+  const digits = Math.max(digitsOf(amount), digitsOf(part.amount));
+  return { amount: toText(minorOf(amount, digits) - minorOf(part.amount, digits), digits), currency };
+}
+
+/** @param {Money} one @param {Money} other of the same currency */
+export const isBelow = (one, other) => less(one, other).amount.startsWith("-");
+
+/** How many digits a currency has, as far as the browser knows. @param {string} currency */
+export const usualDigits = (currency) => new Intl.NumberFormat("en", { style: "currency", currency }).resolvedOptions().maximumFractionDigits ?? 2;
 
 /**
  * Bids to offer as buttons: the minimum and some steps above it, by the auction's table.

@@ -1,5 +1,7 @@
 /** What went wrong, for people. The gateway's own words are English and name fields as programs do, so they are never shown. */
+/** @import { Money } from "./calls.js" */
 import { t } from "./language.js";
+import { show as money } from "./money.js";
 import { SpacegridError } from "./spacegrid.js";
 import { lasting } from "./times.js";
 
@@ -16,6 +18,7 @@ const CHECK_SEATS = t("These seats cannot be chosen together. Please choose agai
 const CHECK_MAIL = t("Please type a mail address, such as ann@example.com.");
 const CHECK_CODE = t("Please type the code.");
 const CHECK_LINK = t("This link is not complete. Please copy all of it.");
+const FEWER_WORDS = t("Please use fewer words.");
 const IN_FUTURE = t("Please choose a time in the future.");
 
 /** The sentence of each code; scripts/lint sees that none is missing. @type {Record<string, string>} */
@@ -74,6 +77,17 @@ const BY_CODE = {
   login_needed: t("Please log in again to confirm that it is you."),
   gift_ended: t("This transfer is no longer on offer."),
   too_many_gifts: t("Many of your transfers are waiting to be accepted. Withdraw one, or wait."),
+  sale_not_open: t("This sale has not begun yet, or is over."),
+  sale_full: t("This sale has no room for more. Please ask us."),
+  lot_not_open: t("This lot has ended, or is held back."),
+  paddle_needed: t("Please register for this sale first, with its deposit."),
+  reputation_too_low: t("This sale asks for a better reputation than yours. Its terms say which."),
+  own_lot: t("You cannot bid in a sale that you run, or for a lot that you sell."),
+  below_ask: t("This bid is too low. Please bid more."),
+  leading_already: t("You lead already. You can change your maximum instead."),
+  over_limit: t("Your limit has no room for this bid. Ask us to raise it."),
+  bid_binds: t("In a lot's last hour only the house can take a bid off. Please ask us."),
+  invoice_not_open: t("This invoice is paid or cancelled already."),
   deadline_exceeded: t("No answer came in time. Try again: it will not count twice."),
   too_many_requests: t("Please wait for the answers to your last clicks."),
   aborted: t("This was interrupted. Please try again."),
@@ -114,6 +128,19 @@ const BY_FIELD = {
   weights: t("A weight is too small or too large."),
   staff: t("Somebody is named twice, or there are too many people."),
   receivers: t("Each receiver needs an address and a name of its own, and there may be only a few."),
+  maximum: CHECK_AMOUNT,
+  limit: CHECK_AMOUNT,
+  price_from: CHECK_AMOUNT,
+  price_to: CHECK_AMOUNT,
+  billing: t("Please check the name, address and VAT number for the invoice."),
+  issuer: t("Please check the name, address and VAT number for the invoice."),
+  q: FEWER_WORDS,
+  place: FEWER_WORDS,
+  ends_at: IN_FUTURE,
+  first_end: IN_FUTURE,
+  act: NOT_NOW,
+  auction_id: NOT_NOW,
+  lots: t("Please choose lots that are still on the invoice."),
 };
 
 /** What the field alone does not say, by how the rule begins. @type {[RegExp, string][]} */
@@ -126,6 +153,7 @@ const BY_RULE = [
   [/^who: this house sends nothing to phones/, t("We send no codes to phones. Please use a mail address.")],
   [/^mail: that of an account/, t("Please change your mail address in your account.")],
   [/^this link is not whole/, CHECK_LINK],
+  [/^number: (?!an invoice that is paid)/, t("You cannot correct this invoice yourself any more. Please ask us.")],
   [/^nobody gives their own money back/, t("Somebody else must refund your own order.")],
 ];
 
@@ -140,9 +168,15 @@ export const codeOf = (error) => (error instanceof SpacegridError ? error.code :
 
 /** What says more than the code does. @param {SpacegridError} error */
 function particularly({ code, message, detail }) {
-  const { wait_s: waitS, why } = /** @type {{wait_s?: number, why?: string}} */ (detail ?? {});
+  const { wait_s: waitS, why, ask, room } = /** @type {{wait_s?: number, why?: string, ask?: Money, room?: Money}} */ (detail ?? {});
   if (code === "bad_request") {
     return BY_RULE.find(([rule]) => rule.test(message))?.[1] ?? BY_FIELD[/^(\w+)[.\w]*:/.exec(message)?.[1] ?? ""];
+  }
+  if (code === "below_ask" && ask) {
+    return t("Too low: at least {money}.", { money: money(ask) });
+  }
+  if (code === "over_limit" && room) {
+    return t("Your limit leaves {money} for this lot. Ask us to raise it.", { money: money(room) });
   }
   if (code === "slow_down" && waitS) {
     return t("There were many tries. Time to wait: {time}", { time: lasting(waitS) });

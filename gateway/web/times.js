@@ -58,6 +58,9 @@ export function moment(text, nowMs) {
   return inBoth(date, isToday ? TIME : { ...DAY, ...TIME }, house);
 }
 
+/** The day by the clocks of the house, as documents have it. @param {string | number} time */
+export const day = (time) => format({ dateStyle: "medium" }, house).format(new Date(time));
+
 /** The time of day to the second, as short as it can be. @param {string | number} time */
 export function clockTime(time) {
   return format(SECONDS, house).format(new Date(time));
@@ -93,6 +96,15 @@ export function lasting(seconds) {
     return inUnit(minutes, "minute");
   }
   return hours < 48 ? inUnit(hours, "hour") : inUnit(hours / 24, "day");
+}
+
+/** @type {[unit: string, seconds: number][]} */
+const UNITS = [["day", 86_400], ["hour", 3_600], ["minute", 60]];
+
+/** A span of a rule, which is not to be rounded: "7 days", "2 min", "90 sec". @param {number} seconds */
+export function exactly(seconds) {
+  const [unit, each] = UNITS.find(([, each]) => seconds >= each && seconds % each === 0) ?? ["second", 1];
+  return inUnit(seconds / each, unit);
 }
 
 /** By which fields of forms know a time: the hall's clock, in digits that every browser reads. @param {number} time @param {string} [timeZone] */

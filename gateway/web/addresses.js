@@ -1,0 +1,10 @@
+/** Where sales, their lots and their invoices are to be seen. */
+
+/** @param {string} saleId */
+export const catalogueAddress = (saleId) => `/catalogue/${saleId}`;
+/** @param {string} saleId @param {number} lot */
+export const lotAddress = (saleId, lot) => `${catalogueAddress(saleId)}?lot=${lot}`;
+/** @param {string} saleId @param {number} number */
+export const invoiceAddress = (saleId, number) => `/invoice/${saleId}?number=${number}`;
+/** @param {string} saleId */
+export const sellingAddress = (saleId) => `/selling/${saleId}`;

@@ -1,0 +1,68 @@
+/** Cards of single auctions and of whole sales. */
+/** @import { SaleHead } from "./calls.js" */
+/** @import { Auction } from "./spacegrid.js" */
+import { catalogueAddress } from "./addresses.js";
+import { t } from "./language.js";
+import { estimateText, show as money } from "./money.js";
+import { grid, make } from "./page.js";
+import { photo } from "./photos.js";
+import { moment } from "./times.js";
+
+/** @param {string} text @param {string} kind */
+export const badge = (text, kind) => make("span", { class: `badge ${kind}` }, text);
+
+/** On a page of one list there is no heading between the page's and the cards'. */
+export const HEADING = document.querySelector("main h2") ? "h3" : "h2";
+
+const STATUS = { open: [t("Live"), "good"], scheduled: [t("Coming"), ""], ended: [t("Ended"), "muted"], cancelled: [t("Cancelled"), "muted"] };
+
+/** @param {Auction} auction */
+export function auctionCard(auction) {
+  const price = auction.current_price ?? auction.starting_price;
+  const now = grid.serverNow();
+  const time = auction.status === "scheduled" ? t("Starts {time}", { time: moment(auction.start_time, now) }) : t("Ends {time}", { time: moment(auction.end_time, now) });
+  const [text, kind] = STATUS[auction.status];
+  return make(
+    "a",
+    { class: "card", href: `/auction/${auction.auction_id}` },
+    make("p", { class: "kicker" }, badge(text, kind), " ", auction.status === "open" || auction.status === "scheduled" ? time : make("bdi", {}, auction.category)),
+    make(HEADING, { dir: "auto" }, auction.title),
+    auction.estimate ? make("p", { class: "hint" }, estimateText(auction.estimate)) : null,
+    make(
+      "p",
+      { class: "card-foot" },
+      make("strong", {}, money(price)),
+      make("span", { class: "hint" }, t("{count} bids", { count: auction.bids })),
+    ),
+  );
+}
+
+/** Whether a sale takes no bids yet. @param {SaleHead} sale */
+export const opensLater = ({ stage, terms }) => stage === "draft" || Date.parse(terms.opens_at ?? "") > grid.serverNow();
+
+/** How far a sale is, and what comes next. @param {SaleHead} sale @returns {[HTMLElement, string]} */
+export function saleStand(sale) {
+  const { stage, terms } = sale;
+  const now = grid.serverNow();
+  const status = stage === "ended" || stage === "cancelled" ? stage : opensLater(sale) ? "scheduled" : "open";
+  const isClosing = Date.parse(terms.first_end) <= now;
+  const next = {
+    scheduled: terms.opens_at ? t("Starts {time}", { time: moment(terms.opens_at, now) }) : "",
+    open: isClosing ? t("Last lot ends {time}", { time: moment(sale.last_end, now) }) : t("First lot ends {time}", { time: moment(terms.first_end, now) }),
+    ended: moment(sale.last_end, now),
+    cancelled: "",
+  };
+  const [text, kind] = STATUS[status];
+  return [badge(text, kind), next[status]];
+}
+
+/** "500 lots · Leeds" @param {SaleHead} sale */
+export const saleFacts = ({ lots, terms }) => [t("{count} lots", { count: lots }), terms.place].filter(Boolean).join(" · ");
+
+/** @param {SaleHead} sale */
+export function saleCard(sale) {
+  const [state, next] = saleStand(sale);
+  const words = [make(HEADING, { dir: "auto" }, sale.terms.title), make("p", { class: "hint" }, saleFacts(sale)), make("p", { class: "lot-state hint" }, state, next)];
+  const link = make("a", { href: catalogueAddress(sale.sale_id) }, photo(sale.picture), make("div", { class: "lot-words" }, ...words));
+  return make("li", { class: "card lot-card" }, link);
+}

@@ -1,0 +1,91 @@
+/** The page of a sale: its catalogue, or with `?lot=` one lot. Going between them keeps the subscription. */
+import { saleFacts, saleStand } from "./cards.js";
+import { isKnown } from "./identity.js";
+import { t } from "./language.js";
+import { LiveSale } from "./livesale.js";
+import { LotList } from "./lotlist.js";
+import { LotView } from "./lotview.js";
+import { PaddleCard } from "./paddle.js";
+import { at, codeOf, failureText, idInAddress, onOld, say, sayForNow, setTitle, show, startPage, watchOwn } from "./page.js";
+import { asked, followLinks } from "./paging.js";
+import { showTerms } from "./saleterms.js";
+
+/** @param {unknown} error */
+function sayFailure(error) {
+  const isAbsent = ["not_found", "bad_request"].includes(codeOf(error));
+  // Without the sale there is nothing else to read.
+  (sale.head ? sayForNow : say)(at("problem"), "error", isAbsent && !sale.head ? t("This is not the address of an auction.") : failureText(error));
+  at("main").ariaBusy = "false";
+}
+
+const sale = new LiveSale(idInAddress(), sayFailure);
+const paddle = new PaddleCard(sale);
+const list = new LotList(sale);
+const lot = new LotView(sale, paddle);
+
+const lotAsked = () => (/^[1-9]\d{0,5}$/.test(asked("lot")) ? Number(asked("lot")) : null);
+
+function showSale() {
+  const { head } = sale;
+  if (!head) {
+    return;
+  }
+  const isLot = lot.isOpen;
+  show(at("sale-head"), !isLot);
+  show(at("list-view"), !isLot);
+  show(at("sale-rules"), !isLot || lot.page !== null);
+  at("sale-stand").replaceChildren(...saleStand(head));
+  at("sale-title").textContent = head.terms.title;
+  at("sale-facts").textContent = `${head.terms.issuer.name} · ${saleFacts(head)}`;
+  at("sale-description").textContent = head.terms.description ?? "";
+  show(at("sale-description"), Boolean(head.terms.description));
+  at("sale-office").href = `/selling/${sale.id}`;
+  show(at("sale-office"), list.isStaff || Boolean(sale.own?.selling));
+  isLot || setTitle(head.terms.title);
+  showTerms(head);
+  paddle.show();
+  isLot ? lot.show() : list.show();
+}
+
+/** @param {HTMLAnchorElement | null} link that was followed */
+async function followAddress(link) {
+  const [number, wasLot, isPaging] = [lotAsked(), lot.isOpen, at("lots-pages").contains(link)];
+  // Somebody who leafs through by keyboard stays at the link that does it.
+  const isLeafing = link === at("lot-next") || link === at("lot-previous");
+  const isThere = number !== null && (await lot.open(number));
+  if (number !== lotAsked()) {
+    return;
+  }
+  if (!isThere) {
+    number === null || history.replaceState(null, "", location.pathname);
+    lot.close();
+    showSale();
+    at("lot-back").href = location.pathname + location.search;
+    await list.read();
+  }
+  showSale();
+  at("main").ariaBusy = "false";
+  if (link && (isThere || wasLot)) {
+    scrollTo(0, 0);
+    isLeafing || at(isThere ? "lot-title" : "sale-title").focus();
+  } else if (isPaging) {
+    at("lots-title").focus();
+  }
+}
+
+startPage();
+at("lot-back").href = location.pathname;
+sale.hearers.add({
+  onUnknown: () => void followAddress(null),
+  onStep: (step, atMs) => (lot.isOpen ? lot.hear(step, atMs) : list.hear(step)),
+  onChange: showSale,
+});
+// A draft has no topic, and its staff sees it all the same.
+sale.watch(() => void sale.readHead().then(() => sale.head && followAddress(null)));
+followLinks(followAddress);
+onOld(showSale);
+document.addEventListener("visibilitychange", () => document.hidden || !sale.head || void sale.readOwn());
+isKnown().then((isSomebody) => {
+  const readOwn = () => sale.head && void sale.readOwn();
+  isSomebody && watchOwn({ onSnapshot: readOwn, onEvent: (type, data) => type === "own_sale_changed" && "sale_id" in data && data.sale_id === sale.id && readOwn() });
+}, sayFailure);

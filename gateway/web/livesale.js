@@ -1,0 +1,141 @@
+/** A sale as it stands now, by one subscription for all its lots, and the visitor's part in it. */
+/**
+ * @import { LotNow, OwnLot, OwnSale, SaleHead } from "./calls.js"
+ * @import { SaleEvents } from "./spacegrid.js"
+ * @typedef {SaleEvents["lot_step"]} Step
+ * @typedef {object} Hearer
+ * @property {() => void} [onUnknown] at first and after steps were missed: the lots that are shown must be read
+ * @property {(step: Step, atMs: number) => void} [onStep]
+ * @property {() => void} [onChange] something may look otherwise
+ */
+import { isKnown } from "./identity.js";
+import { standingOf } from "./lots.js";
+import { grid } from "./page.js";
+import { rereading } from "./rereading.js";
+
+/** Steps that come within it are shown together. */
+const TOGETHER_MS = 40;
+const OWN_PAUSE_MS = 400;
+/** Those with which a paddle bids. */
+const GOOD_DEPOSITS = ["not_needed", "in_wallet", "on_card", "charged"];
+
+export class LiveSale {
+  /** @param {string} id @param {(error: unknown) => void} onError */
+  constructor(id, onError) {
+    this.id = id;
+    this.onError = onError;
+    /** @type {SaleHead | null} */
+    this.head = null;
+    /** Null until it is read, and for those who only look. @type {OwnSale | null} */
+    this.own = null;
+    /** @type {Map<number, OwnLot>} */
+    this.ownLots = new Map();
+    /** Of the lots that were read or heard of. @type {Map<number, LotNow>} */
+    this.nows = new Map();
+    /** @type {Set<Hearer>} */
+    this.hearers = new Set();
+    /** Every step after this one is heard; null while none is. @type {number | null} */
+    this.heardAfter = null;
+    /** The sale's step when the visitor's part was read. */
+    this.ownStep = -1;
+    this.timer = 0;
+    this.readOwn = rereading(async () => this.takeOwn((await isKnown()) ? await grid.call("my_sale", { sale_id: id }) : null), onError, OWN_PAUSE_MS);
+    this.readHead = rereading(async () => this.takeHead((await grid.call("catalogue", { sale_id: id, limit: 1 })).sale), onError, OWN_PAUSE_MS);
+  }
+
+  /** Whether what it says is known to be so now. */
+  get isCurrent() {
+    return this.heardAfter !== null && this.ownStep >= this.heardAfter && !document.querySelector("main.old");
+  }
+
+  get paddle() {
+    return this.own?.paddle?.paddle;
+  }
+
+  get mayBid() {
+    return GOOD_DEPOSITS.includes(this.own?.paddle?.deposit ?? "");
+  }
+
+  /** @param {(error: unknown) => void} onRefused */
+  watch(onRefused) {
+    return grid.watchSale(this.id, {
+      onSnapshot: (head) => {
+        this.heardAfter = head.step;
+        this.takeHead(head);
+        this.ownStep < head.step && void this.readOwn();
+        this.hearers.forEach((one) => one.onUnknown?.());
+      },
+      onEvent: (type, data, message) => {
+        if (type === "lot_step") {
+          this.hear(/** @type {Step} */ (data), message.timestamp ?? grid.serverNow());
+        } else if (type === "sale_changed") {
+          void this.readHead();
+        }
+      },
+      onError: (error) => {
+        this.heardAfter = null;
+        this.changed();
+        onRefused(error);
+      },
+    });
+  }
+
+  /** @param {Step} step @param {number} atMs */
+  hear(step, atMs) {
+    this.take(step.now);
+    // What is used of the limit, and how far a beaten maximum went, no step tells.
+    if (this.ownLots.get(step.now.lot)?.maximum || (step.paddle !== undefined && step.paddle === this.paddle)) {
+      void this.readOwn();
+    }
+    this.hearers.forEach((one) => one.onStep?.(step, atMs));
+  }
+
+  /** The later of what was read of a lot and what is known. @param {LotNow} read */
+  latest(read) {
+    const known = this.nows.get(read.lot);
+    return known && known.step > read.step ? known : read;
+  }
+
+  /** @param {LotNow} now */
+  take(now) {
+    this.nows.set(now.lot, this.latest(now));
+    this.changed();
+  }
+
+  /** @param {SaleHead} head */
+  takeHead(head) {
+    this.head = this.head && this.head.step > head.step ? this.head : head;
+    this.changed();
+  }
+
+  /** @param {OwnSale | null} own */
+  takeOwn(own) {
+    if (own && this.own && own.sale.step < this.ownStep) {
+      return;
+    }
+    this.own = own;
+    this.ownStep = own?.sale.step ?? Infinity;
+    this.ownLots = new Map(own?.lots.map((one) => [one.lot.now.lot, one]));
+    own?.lots.forEach((one) => this.take(one.lot.now));
+    own ? this.takeHead(own.sale) : this.changed();
+  }
+
+  changed() {
+    this.timer ||= setTimeout(() => {
+      this.timer = 0;
+      this.hearers.forEach((one) => one.onChange?.());
+    }, TOGETHER_MS);
+  }
+
+  /** What a lot's card says of the visitor. @param {number} lot */
+  ownPart(lot) {
+    const [own, now] = [this.ownLots.get(lot), this.nows.get(lot)];
+    return { standing: now ? standingOf(now, this.paddle, own, this.isCurrent) : null, isWatched: Boolean(own?.is_watched) };
+  }
+
+  /** @param {number} lot @param {boolean} isWanted */
+  async watchLot(lot, isWanted) {
+    await grid.call("watch_lot", { sale_id: this.id, lot, stop: !isWanted });
+    await this.readOwn();
+  }
+}

@@ -1,0 +1,159 @@
+/** Lots as lists show them: cards that are changed where they stand, so that a new price takes neither picture nor focus away. */
+/**
+ * @import { FoundLot, LotLine, LotNow, LotState, Money, OwnLot } from "./calls.js"
+ * @typedef {[kind: string, text: string]} Badge
+ * @typedef {Pick<FoundLot, "id" | "lot" | "label" | "title" | "picture" | "price" | "bids" | "ends_at" | "state">} Listed
+ * @typedef {Listed & {note?: string, standing?: Badge | null, isWatched?: boolean}} Shown without `isWatched` it has no star
+ */
+import { lotAddress } from "./addresses.js";
+import { t } from "./language.js";
+import { estimateText, show as money } from "./money.js";
+import { duration, grid, make, show } from "./page.js";
+import { photo } from "./photos.js";
+import { moment } from "./times.js";
+
+const TICK_MS = 500;
+/** So long before a lot's end its clock is marked. */
+export const URGENT_MS = 120_000;
+
+/** @type {Record<LotState, Badge>} */
+const STATES = {
+  open: ["good", t("Live")],
+  held_back: ["", t("Held back")],
+  sold: ["muted", t("Sold")],
+  passed: ["muted", t("Not sold")],
+  withdrawn: ["muted", t("Withdrawn from the sale")],
+  unpaid: ["muted", t("Not paid")],
+};
+
+/** @param {Badge} badge */
+export const badgeOf = ([kind, text]) => make("span", { class: `badge ${kind}` }, text);
+
+/** @param {{state: LotState}} now */
+export const stateBadge = ({ state }) => badgeOf(STATES[state]);
+
+/** @param {{state: LotState}} now */
+export const isUnfinished = ({ state }) => state === "open" || state === "held_back";
+
+/** @param {{estimate_low?: Money | null, estimate_high?: Money | null}} lot */
+export function estimateOf({ estimate_low: low, estimate_high: high }) {
+  const some = low ?? high;
+  return some ? estimateText({ low: some, high: high ?? some }) : "";
+}
+
+/**
+ * How a lot stands for somebody who has bid. That they lead is said only while the sale is heard from.
+ * @param {LotNow} now @param {number | undefined} paddle @param {OwnLot | undefined} own @param {boolean} isCurrent
+ * @returns {Badge | null}
+ */
+export function standingOf(now, paddle, own, isCurrent) {
+  const isLeading = paddle !== undefined && now.leader === paddle;
+  if (!isLeading && !own?.maximum) {
+    return null;
+  }
+  if (now.state === "sold") {
+    return isLeading ? ["good", t("Won")] : ["muted", t("Sold to somebody else")];
+  }
+  if (!isUnfinished(now)) {
+    return null;
+  }
+  if (!isCurrent) {
+    return ["muted", t("Bid placed")];
+  }
+  return isLeading ? ["good", t("You lead")] : ["bad", t("Outbid")];
+}
+
+/** @param {string} id the sale's @param {LotLine} line @param {LotNow} now @returns {Listed} */
+export function listed(id, { label, title, picture, start }, { lot, price, bids, ends_at, state }) {
+  return { id, lot, label, title, picture, price: price ?? start, bids, ends_at, state };
+}
+
+/** @param {Element} clock */
+function tick(clock) {
+  const leftMs = Date.parse(clock.getAttribute("datetime") ?? "") - grid.serverNow();
+  const text = leftMs > 0 ? t("{time} left", { time: duration(leftMs) }) : t("Closing…");
+  if (clock.textContent !== text) {
+    clock.textContent = text;
+    clock.classList.toggle("late", leftMs <= URGENT_MS);
+  }
+}
+
+/** @param {Shown} lot */
+function timeOf({ state, ends_at: end }) {
+  if (state !== "open") {
+    return state === "sold" || state === "passed" ? make("span", { class: "hint" }, moment(end, grid.serverNow())) : null;
+  }
+  const clock = make("time", { class: "lot-clock", datetime: end });
+  tick(clock);
+  return clock;
+}
+
+/** @param {Listed} lot */
+const addressOf = ({ id, lot }) => (lot === undefined ? `/auction/${id}` : lotAddress(id, lot));
+
+class Card {
+  /** @param {Shown} lot @param {(lot: Shown) => void} onStar */
+  constructor(lot, onStar) {
+    this.lot = lot;
+    this.shownAs = "";
+    this.photo = photo(lot.picture);
+    this.words = make("div", { class: "lot-words" });
+    this.star = make("button", { type: "button", class: "star", "data-person": "click", click: () => onStar(this.lot) });
+    this.element = make("li", { class: "card lot-card" }, make("a", { href: addressOf(lot) }, this.photo, this.words), this.star);
+  }
+
+  /** @param {Shown} lot */
+  show(lot) {
+    const shownAs = JSON.stringify(lot);
+    if (shownAs === this.shownAs) {
+      return;
+    }
+    if (lot.picture !== this.lot.picture) {
+      const old = this.photo;
+      this.photo = photo(lot.picture);
+      old.replaceWith(this.photo);
+    }
+    Object.assign(this, { lot, shownAs });
+    const isSaidByStanding = lot.state === "open" || (lot.state === "sold" && lot.standing);
+    const badges = [lot.standing ? badgeOf(lot.standing) : null, isSaidByStanding ? null : stateBadge(lot)];
+    const price = [make("strong", {}, money(lot.price)), make("span", { class: "hint" }, t("{count} bids", { count: lot.bids }))];
+    this.words.replaceChildren(
+      make("p", { class: "label" }, lot.label ? t("Lot {label}", { label: lot.label }) : t("Single auction")),
+      make("h3", { dir: "auto" }, lot.title),
+      make("p", { class: "hint", dir: "auto" }, lot.note ?? ""),
+      make("p", { class: "lot-price" }, ...(lot.state === "withdrawn" ? [] : price)),
+      make("p", { class: "lot-state" }, ...badges, timeOf(lot)),
+    );
+    show(this.star, lot.isWatched !== undefined && (lot.isWatched || isUnfinished(lot)));
+    this.star.ariaPressed = String(Boolean(lot.isWatched));
+    this.star.ariaLabel = t("Watch lot {label}", { label: lot.label ?? "" });
+  }
+}
+
+export class LotCards {
+  /** @param {HTMLElement} list @param {(lot: Shown) => void} onStar */
+  constructor(list, onStar = () => {}) {
+    this.list = list;
+    this.onStar = onStar;
+    /** By their addresses. @type {Map<string, Card>} */
+    this.cards = new Map();
+  }
+
+  /** @param {Shown[]} lots */
+  show(lots) {
+    const before = this.cards;
+    this.cards = new Map();
+    for (const lot of lots) {
+      const card = before.get(addressOf(lot)) ?? new Card(lot, this.onStar);
+      card.show(lot);
+      this.cards.set(addressOf(lot), card);
+    }
+    before.forEach((card, address) => this.cards.has(address) || card.element.remove());
+    [...this.cards.values()].forEach(({ element }, place) => {
+      const there = this.list.children[place] ?? null;
+      there === element || this.list.insertBefore(element, there);
+    });
+  }
+}
+
+setInterval(() => document.hidden || document.querySelectorAll(".lot-clock").forEach(tick), TICK_MS);

@@ -1,0 +1,174 @@
+/** One lot of a sale: what it is, how it stands, and what has happened to it. */
+/** @import { LotNow, LotPage, NewLot } from "./calls.js" */
+/** @import { LiveSale, Step } from "./livesale.js" */
+/** @import { PaddleCard } from "./paddle.js" */
+import { invoiceAddress, lotAddress } from "./addresses.js";
+import { BidForm } from "./bidform.js";
+import { opensLater } from "./cards.js";
+import { isNothing } from "./costs.js";
+import { refill } from "./elements.js";
+import { showGallery } from "./gallery.js";
+import { t } from "./language.js";
+import { estimateOf, isUnfinished, stateBadge, URGENT_MS } from "./lots.js";
+import { silentRow, standingText, stepRow, whyText } from "./lotwords.js";
+import { show as money } from "./money.js";
+import { announce, at, Countdown, duration, grid, make, setTitle, show, spokenDuration } from "./page.js";
+import { rereading } from "./rereading.js";
+import { exactly, moment } from "./times.js";
+
+/** As many as the grid tells. */
+const STEPS_MAX = 20;
+const READ_PAUSE_MS = 1_000;
+
+/** Leaves what says so already, which would else be read aloud again. @param {HTMLElement} element @param {string} text */
+function write(element, text) {
+  if (element.textContent !== text) {
+    element.textContent = text;
+  }
+}
+
+/** @param {NewLot} about */
+function shippingText({ shipping }) {
+  if (!shipping) {
+    return t("This lot must be picked up.");
+  }
+  return isNothing(shipping) ? t("Sent free of charge, or picked up.") : t("Sent for {money}, or picked up.", { money: money(shipping) });
+}
+
+export class LotView {
+  /** @param {LiveSale} sale @param {PaddleCard} paddle */
+  constructor(sale, paddle) {
+    this.sale = sale;
+    /** The one that is wanted; 0 for none. */
+    this.number = 0;
+    /** The one that is shown. @type {LotPage | null} */
+    this.page = null;
+    this.isWaitingToOpen = false;
+    this.form = new BidForm(sale, paddle);
+    this.clock = new Countdown({ tick: (leftMs) => this.showClock(leftMs), speak: (leftMs) => announce(t("{time} left", { time: spokenDuration(leftMs) })) });
+    this.readSoon = rereading(() => this.read(), sale.onError, READ_PAUSE_MS);
+    at("lot-star").addEventListener("click", () => void sale.watchLot(this.page?.now.lot ?? 0, at("lot-star").ariaPressed !== "true").catch(sale.onError));
+  }
+
+  get isOpen() {
+    return this.page !== null;
+  }
+
+  /** Returns whether it is shown. @param {number} number */
+  async open(number) {
+    this.number = number;
+    await this.read().catch(this.sale.onError);
+    return this.page?.now.lot === number;
+  }
+
+  close() {
+    Object.assign(this, { number: 0, page: null });
+    this.clock.at = null;
+    grid.isUrgent = false;
+    show(at("lot-view"), false);
+  }
+
+  async read() {
+    const { sale, number } = this;
+    const page = number > 0 ? await grid.call("lot", { sale_id: sale.id, lot: number }) : null;
+    if (page && number === this.number) {
+      this.page = page;
+      sale.take(page.now);
+      // A step has overtaken the answer.
+      sale.latest(page.now).step > page.now.step && void this.readSoon();
+    }
+  }
+
+  /** A timed lot's steps say all, so that those who watch need not ask. @param {Step} step @param {number} atMs */
+  hear({ event, paddle, now }, atMs) {
+    const { page } = this;
+    const isThis = page?.now.lot === now.lot && now.step > (page.steps[0]?.step ?? 0);
+    if (isThis) {
+      const { step, price, why, leader } = now;
+      page.steps = [{ step, at: new Date(atMs).toISOString(), event, paddle, price, why, leader }, ...page.steps].slice(0, STEPS_MAX);
+    }
+    if (event === "added" || (isThis && (event === "changed" || page.about.closing === "silent"))) {
+      void this.readSoon();
+    }
+  }
+
+  /** @param {number} leftMs */
+  showClock(leftMs) {
+    grid.isUrgent = leftMs <= URGENT_MS;
+    write(at("lot-clock"), leftMs > 0 ? duration(leftMs) : t("now"));
+    at("lot-clock").classList.toggle("urgent", leftMs <= URGENT_MS && !this.isWaitingToOpen);
+    // No step says that a sale has opened.
+    this.isWaitingToOpen && leftMs <= 0 && this.sale.changed();
+  }
+
+  show() {
+    const { sale, page } = this;
+    if (!page || !sale.head) {
+      return;
+    }
+    const [{ about }, now] = [page, sale.latest(page.now)];
+    const isSilent = about.closing === "silent";
+    this.isWaitingToOpen = now.state === "open" && opensLater(sale.head);
+    show(at("lot-view"), true);
+    this.showAbout(page, now);
+    this.showStand(about, now);
+    refill(at("lot-steps"), page.steps.map((step) => stepRow(step, sale.paddle, isSilent)));
+    show(at("no-steps"), page.steps.length === 0);
+    refill(at("silent-bids"), (page.silent_bids ?? []).map((bid) => silentRow(bid, sale.paddle)));
+    show(at("silent-part"), Boolean(page.silent_bids?.length));
+    this.form.show(about, now, now.state === "open" && !this.isWaitingToOpen);
+  }
+
+  /** @param {LotPage} page @param {LotNow} now */
+  showAbout({ about, previous, next }, now) {
+    const { sale } = this;
+    const label = t("Lot {label}", { label: about.label });
+    setTitle(`${label}: ${about.title}`);
+    write(at("lot-back"), sale.head?.terms.title ?? "");
+    for (const [link, lot] of /** @type {const} */ ([[at("lot-previous"), previous], [at("lot-next"), next]])) {
+      link.href = lotAddress(sale.id, lot ?? now.lot);
+      link.classList.toggle("none", lot === undefined);
+    }
+    const kinds = [label, about.section, about.closing === "silent" ? t("Silent lot") : ""].filter(Boolean).join(" · ");
+    refill(at("lot-kicker"), [this.isWaitingToOpen ? make("span", { class: "badge" }, t("Coming")) : stateBadge(now), make("span", {}, kinds)]);
+    write(at("lot-title"), about.title);
+    write(at("lot-estimate"), estimateOf(about));
+    showGallery(about.pictures ?? [], about.title);
+    write(at("lot-description"), about.description ?? "");
+    const category = about.category && make("a", { href: `/auctions?${new URLSearchParams({ category: about.category })}` }, about.category);
+    const facts = /** @type {const} */ ([[t("Condition"), about.condition], [t("Category"), category], [t("Where it is"), sale.head?.terms.place], [t("Shipping"), shippingText(about)]]);
+    refill(at("lot-facts"), facts.flatMap(([name, fact]) => (fact ? [make("div", {}, make("dt", {}, name), make("dd", { class: "written", dir: "auto" }, fact))] : [])));
+    const { isWatched } = sale.ownPart(now.lot);
+    at("lot-star").ariaPressed = String(isWatched);
+    show(at("lot-star"), isWatched || isUnfinished(now));
+  }
+
+  /** @param {NewLot} about @param {LotNow} now */
+  showStand(about, now) {
+    const { sale, isWaitingToOpen } = this;
+    const [isSilent, isOpen] = [about.closing === "silent", now.state === "open"];
+    const { opens_at: opensAt, extension_s: extensionS } = sale.head?.terms ?? {};
+    const price = money(now.price ?? about.start);
+    write(at("lot-price-label"), now.state === "sold" ? t("Sold for") : now.price ? t("Current bid") : t("Starting price"));
+    write(at("lot-price"), now.state === "withdrawn" ? "–" : price);
+    at("lot-price").style.setProperty("--characters", String(price.length));
+    write(at("lot-why"), whyText(now));
+    const opening = isWaitingToOpen ? opensAt : null;
+    show(at("lot-clock-part"), isOpen);
+    write(at("lot-clock-label"), opening ? t("Starts in") : t("Ends in"));
+    this.clock.at = isOpen ? (opening ?? now.ends_at) : null;
+    grid.isUrgent &&= isOpen;
+    const isLate = this.page?.steps[0]?.event === "ended_late";
+    const rule = isLate ? t("The end was put off after a delay on our side") : extensionS && !isSilent ? t("After each bid at least {time} remain", { time: exactly(extensionS) }) : t("Late bids do not extend it");
+    write(at("lot-end"), isOpen ? `${t("Ends {time}", { time: moment(now.ends_at, grid.serverNow()) })} · ${rule}` : "");
+    const own = sale.ownLots.get(now.lot);
+    const [kind, text] = standingText(now, { paddle: sale.paddle, own, isSilent, isCurrent: sale.isCurrent });
+    at("lot-standing").className = `standing ${kind}`;
+    const invoice = sale.own?.invoices.findLast((one) => one.state !== "credit_note" && one.lines.some((line) => line.lot === now.lot));
+    const isWon = now.state === "sold" && kind === "good";
+    write(at("lot-standing"), isWon && !invoice ? `${text} ${t("Your invoice comes when the sale has ended.")}` : text);
+    show(at("lot-onward"), Boolean(invoice ?? own?.offered_until));
+    at("lot-onward").href = invoice ? invoiceAddress(sale.id, invoice.number) : "/bids";
+    write(at("lot-onward"), invoice ? t("See your invoice") : t("See the offer to you"));
+  }
+}
