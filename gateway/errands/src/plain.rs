@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::budget::{Budget, Limits, Urgency};
-use crate::providers::{Back, Mark, Opening, Page, Returning, Standing, Whose};
+use crate::providers::{Back, HoldEnd, Mark, Opening, Page, Returning, Standing, Whose};
 use crate::web::{Service, Trouble};
 
 /// What the provider is sent.
@@ -26,6 +26,9 @@ pub(crate) struct Asked {
     /// Whether the person may pay by a way that a bank confirms days later.
     #[serde(default)]
     pub(crate) may_take_days: bool,
+    /// Whether a card is only to hold the money. A provider that does not know this charges it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) hold: bool,
 }
 
 /// What it is sent to give money back.
@@ -97,6 +100,8 @@ pub(crate) enum State {
     Open,
     /// The person has done all they can, and their bank takes its time.
     Processing,
+    /// Their card holds the money.
+    Held,
     Paid,
     Declined,
     Lapsed,
@@ -111,6 +116,7 @@ impl From<State> for Standing {
         match state {
             State::Open | State::WithBank | State::NoFunds => Self::Open,
             State::Processing => Self::Promised,
+            State::Held => Self::Held,
             State::Paid => Self::Paid,
             State::Declined => Self::Declined,
             State::Lapsed => Self::Lapsed,
@@ -121,7 +127,7 @@ impl From<State> for Standing {
 impl From<State> for Back {
     fn from(state: State) -> Self {
         match state {
-            State::Open | State::Processing => Self::NotYet,
+            State::Open | State::Processing | State::Held => Self::NotYet,
             State::WithBank => Self::WithBank,
             State::NoFunds => Self::NoFunds,
             State::Paid => Self::Sent,
@@ -179,12 +185,14 @@ impl Plain {
             currency: money.currency.to_string(),
             what: what.to_owned(),
             may_take_days: false,
+            hold: false,
         }
     }
 
     pub(crate) async fn open(&self, opening: &Opening<'_>) -> Result<Page, Trouble> {
         let asked = Asked {
             may_take_days: opening.may_take_days,
+            hold: opening.is_hold,
             ..Self::asked(opening.mark, opening.money, opening.what)
         };
         let request = self.0.post("/payments");
@@ -205,10 +213,26 @@ impl Plain {
         Ok(self.told(reference).await?.state.into())
     }
 
-    pub(crate) async fn close(&self, reference: &str) -> Result<(), Trouble> {
-        let request = self.0.post(&format!("/payments/{reference}/close"));
-        let _: Told = self.0.ask("close", request, String::new()).await?;
+    async fn order(&self, reference: &str, what: &'static str) -> Result<(), Trouble> {
+        let request = self.0.post(&format!("/payments/{reference}/{what}"));
+        let _: Told = self.0.ask(what, request, String::new()).await?;
         Ok(())
+    }
+
+    pub(crate) async fn close(&self, reference: &str) -> Result<(), Trouble> {
+        self.order(reference, "close").await
+    }
+
+    pub(crate) async fn end_hold(
+        &self,
+        (_, reference): (Mark<'_>, &str),
+        end: HoldEnd,
+    ) -> Result<(), Trouble> {
+        let what = match end {
+            HoldEnd::Capture => "capture",
+            HoldEnd::Release => "release",
+        };
+        self.order(reference, what).await
     }
 
     pub(crate) async fn send_back(&self, returning: &Returning<'_>) -> Result<Back, Trouble> {

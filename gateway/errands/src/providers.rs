@@ -60,10 +60,22 @@ pub(crate) enum Standing {
     Open,
     /// The person has done all they can, and their bank takes its time.
     Promised,
+    /// Their card holds the money.
+    Held,
     Paid,
     Declined,
     Lapsed,
 }
+
+/// What becomes of money that a card holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum HoldEnd {
+    Capture,
+    Release,
+}
+
+/// What a provider is given with a payment that is only to be held, and says again in each answer.
+pub(crate) const HOLD_MARK: &str = "hold";
 
 /// What a provider says to a refund.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -103,10 +115,20 @@ pub(crate) struct Opening<'a> {
     pub(crate) items: &'a [Item],
     pub(crate) until: Option<Timestamp>,
     pub(crate) may_take_days: bool,
+    /// Whether a card is only to hold the money, where the house takes cards.
+    pub(crate) is_hold: bool,
     /// The buyer's, where a receipt goes there.
     pub(crate) address: Option<&'a str>,
     /// Where the person goes afterwards.
     pub(crate) return_url: &'a str,
+}
+
+/// Whose matter a payment is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Matter {
+    Wallet,
+    Order,
+    Sale,
 }
 
 /// By what a provider knows whose a payment is, and a repetition.
@@ -147,7 +169,7 @@ pub(crate) struct Try {
 /// Whose a payment is, as the grid said when it was opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Whose {
-    /// An event, or a person who pays into their wallet.
+    /// An event, a sale, or a person who pays into their wallet.
     pub entity: Uuid,
     /// The payment's number there.
     pub payment_id: Uuid,

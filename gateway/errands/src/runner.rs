@@ -22,7 +22,7 @@ use crate::daily;
 use crate::mail::Mailer;
 use crate::phones::Phones;
 use crate::progress::Progress;
-use crate::providers::{Attempt, Providers, Try};
+use crate::providers::{Attempt, Matter, Providers, Try};
 use crate::schedule::{BANKS, Course, ErrandId, Next, PEOPLE, Schedule, Word};
 use crate::signals::{Sent, Signals};
 use crate::tasks::Waited;
@@ -34,7 +34,7 @@ use crate::writing;
 const PAGES_AT_A_TIME: usize = 1_024;
 /// ... payments that are watched, ...
 const WATCHES_AT_A_TIME: usize = 16_384;
-/// ... and money that goes back, which holds up nobody who buys.
+/// ... and money that goes back or is held no more, which holds up nobody who buys.
 const REFUNDS_AT_A_TIME: usize = 256;
 /// Mails do hold a connection each. No payment waits for a slow mail server.
 const MAILS_AT_A_TIME: usize = 8;
@@ -206,6 +206,8 @@ impl Queues {
                 payment::Task::Refund { .. }
                 | payment::Task::Follow { .. }
                 | payment::Task::Review { .. }
+                | payment::Task::Capture { .. }
+                | payment::Task::Release { .. }
                 | payment::Task::Receipt { .. } => &mut self.refunds,
                 _ => &mut self.pages,
             },
@@ -369,23 +371,20 @@ async fn attempt(
         failures: course.failures,
         now: Timestamp::from_millis(now_ms),
     };
-    let owner = UserId(errand.entity);
+    let (owner, when) = (UserId(errand.entity), (this, errand.at));
     let writer = (client, outside.mailer.as_ref());
     let step = match read_task(&errand.body) {
         None => Step::Refused("this build does not know what it is".to_owned()),
-        Some(Task::Wallet(task)) => {
-            pay(client, outside, (this, errand.at), (&task, Some(owner))).await
-        }
-        Some(Task::Order(task) | Task::Saleroom(task)) => {
-            pay(client, outside, (this, errand.at), (&task, None)).await
-        }
+        Some(Task::Wallet(task)) => pay(client, outside, when, (Matter::Wallet, &task)).await,
+        Some(Task::Order(task)) => pay(client, outside, when, (Matter::Order, &task)).await,
+        Some(Task::Saleroom(task)) => pay(client, outside, when, (Matter::Sale, &task)).await,
         Some(Task::Mail(mail)) => {
             after_writing(writing::mail(writer, (owner, this.key), &mail).await)
         }
         Some(Task::Push(push)) => {
             after_writing(writing::push(writer, (owner, this.key), &push).await)
         }
-        Some(Task::Signal(signal)) => tell_receiver(outside, (this, errand.at), &signal).await,
+        Some(Task::Signal(signal)) => tell_receiver(outside, when, &signal).await,
         Some(Task::Passes(event_id)) => match &outside.phones {
             None => Step::Done(Vec::new()),
             Some(phones) => match phones.tell(event_id).await {
@@ -433,12 +432,12 @@ async fn attempt(
     }
 }
 
-/// Has a provider do its part of a payment. `owner` is whose wallet it is for, if it is for one.
+/// Has a provider do its part of a payment.
 async fn pay(
     client: &GridClient<Unit>,
     outside: &Outside,
     (this, since): (Try, Timestamp),
-    (task, owner): (&payment::Task, Option<UserId>),
+    (matter, task): (Matter, &payment::Task),
 ) -> Step {
     let providers = &outside.providers;
     let is_followed = client.rules() >= RULES_MONEY;
@@ -476,6 +475,7 @@ async fn pay(
         }
         _ => {}
     }
+    let owner = (matter == Matter::Wallet).then_some(UserId(this.entity));
     let address = match providers.addressee(task, owner) {
         None => None,
         Some(user) => match writing::addressee(client, person::Question::Payer { user }).await {
@@ -483,7 +483,9 @@ async fn pay(
             Err(why) => return Step::Away(None, why),
         },
     };
-    let attempted = providers.attempt_for(this, task, address.as_deref()).await;
+    let attempted = providers
+        .attempt_for(this, (matter, task), address.as_deref())
+        .await;
     let attempted = match attempted {
         Attempt::Done(result) if !is_followed => as_before(result),
         attempted => attempted,

@@ -5,10 +5,12 @@ use std::time::{Duration, Instant};
 use grid_core::Timestamp;
 use processing_unit::payment::{Gone, SentBack, SentBackState, Task, TaskResult};
 use processing_unit::{Money, UserId};
+use uuid::Uuid;
 
 use crate::budget::Urgency;
 use crate::providers::{
-    Attempt, Back, Known, Mark, Opening, Page, Provider, Providers, Returning, Standing, Try, each,
+    Attempt, Back, HoldEnd, Known, Mark, Matter, Opening, Page, Provider, Providers, Returning,
+    Standing, Try, each,
 };
 use crate::web::Trouble;
 
@@ -36,6 +38,7 @@ impl Standing {
     fn result(self) -> Option<TaskResult> {
         match self {
             Self::Open | Self::Promised => None,
+            Self::Held => Some(TaskResult::Held),
             Self::Paid => Some(TaskResult::Paid),
             Self::Declined => Some(TaskResult::Declined),
             Self::Lapsed => Some(TaskResult::Lapsed),
@@ -88,6 +91,25 @@ impl Known {
         Ok(standing.result().unwrap_or(TaskResult::Left))
     }
 
+    /// Takes what a card holds, or lets it go. A provider says no where that was done before, or the hold has lapsed: so
+    /// what counts is how the payment stands afterwards.
+    async fn end_hold(
+        &self,
+        (mark, reference): (Mark<'_>, &str),
+        end: HoldEnd,
+    ) -> Result<Option<TaskResult>, Trouble> {
+        let provider = &self.provider.at(Urgency::Back);
+        let answered = match each!(provider, one => one.end_hold((mark, reference), end).await) {
+            answered @ (Ok(()) | Err(Trouble::Refused { .. })) => answered,
+            Err(trouble) => return Err(trouble),
+        };
+        match each!(provider, one => one.standing(reference).await)? {
+            Standing::Paid => Ok(Some(TaskResult::Paid)),
+            Standing::Declined | Standing::Lapsed => Ok(Some(TaskResult::Lapsed)),
+            Standing::Open | Standing::Promised | Standing::Held => answered.map(|()| None),
+        }
+    }
+
     async fn watch(
         &self,
         reference: &str,
@@ -125,7 +147,7 @@ impl Known {
     async fn follow(
         &self,
         reference: &str,
-        refund_id: uuid::Uuid,
+        refund_id: Uuid,
     ) -> Result<Option<TaskResult>, Trouble> {
         let provider = &self.provider.at(Urgency::Review);
         let refunds = each!(provider, one => one.refunds(reference).await)?;
@@ -158,7 +180,7 @@ impl Known {
             return Err(Trouble::refused("nobody pays out"));
         };
         Ok(match provider.pay_out(mark, money).await? {
-            Standing::Open | Standing::Promised => None,
+            Standing::Open | Standing::Promised | Standing::Held => None,
             Standing::Paid => Some(TaskResult::Paid),
             Standing::Declined | Standing::Lapsed => Some(TaskResult::Declined),
         })
@@ -178,6 +200,7 @@ impl Known {
                 until,
                 items,
                 may_take_days,
+                is_hold,
                 ..
             } => {
                 let opening = Opening {
@@ -187,6 +210,7 @@ impl Known {
                     items,
                     until: *until,
                     may_take_days: *may_take_days,
+                    is_hold: *is_hold,
                     address,
                     return_url,
                 };
@@ -213,9 +237,9 @@ impl Known {
                 let is_over = until.is_some_and(|until| until <= now);
                 self.watch(reference, *is_promised, is_over).await
             }
-            Task::Close { .. } | Task::Capture { .. } | Task::Release { .. } => {
-                self.end(reference).await.map(Some)
-            }
+            Task::Close { .. } => self.end(reference).await.map(Some),
+            Task::Capture { .. } => self.end_hold((mark, reference), HoldEnd::Capture).await,
+            Task::Release { .. } => self.end_hold((mark, reference), HoldEnd::Release).await,
             Task::Look { .. } => self.look(reference).await,
             Task::Refund {
                 refund_id,
@@ -325,17 +349,35 @@ impl Providers {
         buyer.filter(|_| provider.gives_receipts())
     }
 
-    /// Attempts a task once.
+    /// Where a person goes after paying: for a sale, to its page at the host of `payments.return_url`.
+    fn way_back(&self, (matter, entity): (Matter, Uuid), task: &Task) -> String {
+        let page = match (matter, task) {
+            (
+                Matter::Sale,
+                Task::Open {
+                    may_take_days: true,
+                    ..
+                },
+            ) => "invoice",
+            (Matter::Sale, _) => "catalogue",
+            _ => return self.return_url.clone(),
+        };
+        let (scheme, rest) = self.return_url.split_once("://").unwrap_or_default();
+        let host = rest.split(['/', '?', '#']).next().unwrap_or_default();
+        format!("{scheme}://{host}/{page}/{entity}")
+    }
+
+    /// Attempts a task of an order once.
     #[cfg(test)]
     pub(crate) async fn attempt(&self, this: Try, task: &Task) -> Attempt {
-        self.attempt_for(this, task, None).await
+        self.attempt_for(this, (Matter::Order, task), None).await
     }
 
     /// Attempts a task once, with the buyer's mail address where it needs one.
     pub(crate) async fn attempt_for(
         &self,
         this: Try,
-        task: &Task,
+        (matter, task): (Matter, &Task),
         address: Option<&str>,
     ) -> Attempt {
         let (known, reference) = match self.whose_task(task) {
@@ -349,7 +391,8 @@ impl Providers {
             errand: this.key,
             key: &key,
         };
-        let to = (self.return_url.as_str(), address);
+        let way_back = self.way_back((matter, this.entity), task);
+        let to = (way_back.as_str(), address);
         let began = Instant::now();
         let done = known
             .carry_out((task, reference), (mark, this.now), to)
@@ -415,7 +458,6 @@ impl Providers {
 #[cfg(test)]
 mod tests {
     use processing_unit::Currency;
-    use uuid::Uuid;
 
     use super::*;
 

@@ -1,4 +1,4 @@
-//! What mails say of events and tickets, and the way to stop them.
+//! What mails say of events, tickets and sales, and the way to stop them.
 //!
 //! Whoever sends mails asks here for all that a text may name, as JSON, and for the tickets to attach. Names and mail
 //! addresses are not among it: those are asked of the person's own partition.
@@ -15,6 +15,7 @@ use grid::Read;
 use jiff::tz::TimeZone;
 use processing_unit::domains::{self, Command};
 use processing_unit::person::{self, AccountPart, Mail, MailKind, Mute, Subject};
+use processing_unit::saleroom::{self, AskInvoice, AskOwnSale, Wanted};
 use processing_unit::{Moment, Money, Named, UserId, box_office};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -66,6 +67,7 @@ pub(crate) async fn facts(
     let seats = mail.seats.iter().map(|seat| seats::seat_name(seat));
     facts["seats"] = seats.collect::<Vec<_>>().into();
     facts["money"] = mail.money.map(money).into();
+    add_of_sale(shared, user, mail, &mut facts).await?;
     let Some(event_id) = mail.event_id else {
         return Ok((facts, Vec::new()));
     };
@@ -81,6 +83,56 @@ pub(crate) async fn facts(
         files.push(calendar(&shared.house, &event).await?);
     }
     Ok((facts, files))
+}
+
+/// What an invoice is called and when it is due, or until when a lot is offered.
+async fn add_of_sale(
+    shared: &Shared,
+    user: UserId,
+    mail: &Mail,
+    facts: &mut Value,
+) -> Result<(), Failure> {
+    let sale_id = mail.about.unwrap_or_default();
+    let wanted = match (mail.invoice, mail.kind) {
+        (Some(number), _) => Wanted::Invoice(AskInvoice { sale_id, number }),
+        (None, MailKind::SecondOffer) => Wanted::Own(AskOwnSale { sale_id }),
+        _ => return Ok(()),
+    };
+    let by = calls::on_own_behalf(user);
+    let question = saleroom::Question { by, wanted }.into();
+    let asked = calls::answer(&shared.grid, sale_id, question, Read::Linearizable);
+    let until = match asked.await?.0 {
+        domains::Answer::Saleroom(saleroom::Answer::Invoice(page)) => {
+            let invoice = page.invoice;
+            facts["invoice"] = json!({"reference": invoice.reference, "reason": invoice.reason});
+            invoice.due_at
+        }
+        domains::Answer::Saleroom(saleroom::Answer::Own(own)) => {
+            let mut lots = own.lots.iter();
+            let offered = lots.find(|one| Some(one.lot.now.lot) == mail.lot);
+            offered.and_then(|one| one.offered_until)
+        }
+        _ => {
+            return Err(Failure::unexpected(
+                "somebody's part in a sale was asked for",
+            ));
+        }
+    };
+    let zone = shared.house.time_zone();
+    facts["until"] = until.map(|at| zoned(at, &zone)).into();
+    Ok(())
+}
+
+/// The page that news of a sale or of a single auction lead to. None of them logs anybody in: invoices get passed on.
+fn page_of_lots(id: Uuid, mail: &Mail) -> String {
+    match (mail.kind, mail.invoice, mail.lot) {
+        (MailKind::SecondOffer, ..) => "/bids".to_owned(),
+        (MailKind::ProceedsPaid, ..) => format!("/selling/{id}"),
+        (MailKind::NothingWon, ..) => format!("/catalogue/{id}"),
+        (_, Some(number), _) => format!("/invoice/{id}?number={number}"),
+        (_, None, Some(lot)) => format!("/catalogue/{id}?lot={lot}"),
+        (_, None, None) => format!("/auction/{id}"),
+    }
 }
 
 /// The link that does what the code of a handle does, if it has one.
@@ -120,7 +172,7 @@ async fn own_pages(shared: &Shared, user: UserId, mail: &Mail) -> Result<Value, 
         (MailKind::RequestAnswered, ..) => "/requests".to_owned(),
         (MailKind::GiftAccepted | MailKind::GiftReturned, _, None) => "/wallets".to_owned(),
         (MailKind::HoldEnding, _, Some(event_id)) => format!("/event/{event_id}"),
-        (_, Some(auction_id), None) => format!("/auction/{auction_id}"),
+        (_, Some(id), None) => page_of_lots(id, mail),
         _ => page("orders"),
     };
     let subject = mail.kind.subject();

@@ -91,6 +91,8 @@ const TROUBLES: [Trouble; 8] = [
 ];
 /// Of those who leave a page that is closed while they could have paid, every so many have paid just then.
 const PAID_JUST_THEN: u128 = 4;
+/// Of the holds that are to be taken, every so many have lapsed by then.
+const HOLD_LAPSED: u128 = 8;
 
 /// One of a table, always the same for a number.
 fn drawn<T: Copy>(table: &[T], number: Uuid) -> T {
@@ -103,7 +105,9 @@ pub(crate) struct Payment {
     /// What it is for, in the grid's words.
     pub(crate) payment_id: Uuid,
     money: Money,
-    /// What was said of it for certain: it stays so.
+    /// Whether a card only holds what is paid.
+    is_hold: bool,
+    /// What was said of it for certain: it stays so, but for a hold.
     end: Option<TaskResult>,
     /// By the grid's number: how much, and how far it is.
     refunds: BTreeMap<Uuid, (Money, SentBackState)>,
@@ -144,7 +148,20 @@ impl Payment {
 
     /// Says how it ends, and keeps to that.
     fn end(&mut self, end: TaskResult) -> TaskResult {
+        let end = match end {
+            TaskResult::Paid if self.is_hold => TaskResult::Held,
+            end => end,
+        };
         self.end.get_or_insert(end).clone()
+    }
+
+    /// Takes what its card holds, or lets that go.
+    fn end_hold(&mut self, reference: Uuid, is_taken: bool) -> TaskResult {
+        let has_lapsed = (reference.as_u128() / 256).is_multiple_of(HOLD_LAPSED);
+        if self.end == Some(TaskResult::Held) {
+            self.end = (is_taken && !has_lapsed).then_some(TaskResult::Paid);
+        }
+        self.end(TaskResult::Lapsed)
     }
 
     /// How it stands. `has_until`: its page is to be closed; `is_promised`: that a bank takes its time is no news.
@@ -277,12 +294,16 @@ impl Book {
     /// What the provider says when it is asked; `errand` is the same each time that it is asked the same.
     pub(crate) fn answer(&mut self, errand: Uuid, task: &Task) -> TaskResult {
         if let Task::Open {
-            payment_id, money, ..
+            payment_id,
+            money,
+            is_hold,
+            ..
         } = task
         {
             self.0.entry(errand).or_insert(Payment {
                 payment_id: *payment_id,
                 money: *money,
+                is_hold: *is_hold,
                 end: None,
                 refunds: BTreeMap::new(),
                 elsewhere: None,
@@ -298,6 +319,8 @@ impl Book {
         let (Task::Watch { reference, .. }
         | Task::Look { reference, .. }
         | Task::Close { reference, .. }
+        | Task::Capture { reference, .. }
+        | Task::Release { reference, .. }
         | Task::Refund { reference, .. }
         | Task::Follow { reference, .. }
         | Task::Review { reference, .. }) = task
@@ -321,6 +344,8 @@ impl Book {
                 said => said,
             },
             Task::Close { .. } => payment.closed(reference),
+            Task::Capture { .. } => payment.end_hold(reference, true),
+            Task::Release { .. } => payment.end_hold(reference, false),
             Task::Refund {
                 refund_id,
                 money,

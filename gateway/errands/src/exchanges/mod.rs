@@ -1,6 +1,7 @@
 //! Exchanges with payment providers, made up after their documents: what each is sent, what it answers, and what comes of
 //! that.
 
+mod holds;
 mod plain;
 mod stripe;
 mod yookassa;
@@ -21,7 +22,7 @@ use processing_unit::{Currency, Money};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::providers::{Attempt, Providers, Try, Whose};
+use crate::providers::{Attempt, Matter, Providers, Try, Whose};
 
 /// A request that came: method and address, body, and the headers that count.
 #[derive(Clone, Debug)]

@@ -4,7 +4,7 @@ use processing_unit::payment::{DisputeState, SentBackState};
 
 use super::*;
 
-async fn scene() -> Scene {
+pub(super) async fn scene() -> Scene {
     Scene::with(None, |settings| {
         settings.stripe = None;
         settings.yookassa = None;
@@ -13,7 +13,7 @@ async fn scene() -> Scene {
     .await
 }
 
-fn told(state: &str) -> (u16, Value) {
+pub(super) fn told(state: &str) -> (u16, Value) {
     let told = json!({"reference": "p1", "state": state, "url": "https://pay.example/p1"});
     (200, told)
 }

@@ -7,7 +7,7 @@ use crate::providers::{Provider, Standing};
 
 const REFERENCE: &str = "stripe:cs_test_a1";
 
-fn session(status: &str, payment_status: &str) -> (u16, Value) {
+pub(super) fn session(status: &str, payment_status: &str) -> (u16, Value) {
     let session = json!({
         "id": "cs_test_a1", "object": "checkout.session", "status": status, "payment_status": payment_status,
         "payment_intent": "pi_1", "url": "https://checkout.stripe.com/c/pay/cs_test_a1", "livemode": false,
@@ -15,7 +15,7 @@ fn session(status: &str, payment_status: &str) -> (u16, Value) {
     (200, session)
 }
 
-fn stripe_error(kind: &str, code: &str) -> Value {
+pub(super) fn stripe_error(kind: &str, code: &str) -> Value {
     json!({"error": {"type": kind, "code": code, "message": "No such thing", "doc_url": "https://stripe.com/docs"}})
 }
 
@@ -24,7 +24,7 @@ fn list(data: &Value) -> (u16, Value) {
     (200, list)
 }
 
-fn intent(status: &str) -> (u16, Value) {
+pub(super) fn intent(status: &str) -> (u16, Value) {
     (
         200,
         json!({"id": "pi_1", "object": "payment_intent", "status": status}),

@@ -26,7 +26,7 @@ fn sent_back(status: &str, errand: Option<u128>, reason: Option<&str>) -> Value 
     refund
 }
 
-fn payment(status: &str, reason: Option<&str>) -> (u16, Value) {
+pub(super) fn payment(status: &str, reason: Option<&str>) -> (u16, Value) {
     let mut payment = json!({
         "id": "23d93cac-000f-5000-8000-126628f15141", "status": status, "paid": status == "succeeded",
         "amount": {"value": "120.50", "currency": "RUB"}, "test": true,
@@ -201,7 +201,9 @@ async fn receipts_have_the_buyers_address_and_add_up() {
     assert_eq!(attempt, done(TaskResult::Declined), "without an address");
 
     let address = Some("ann@example.com");
-    let asking = scene.providers.attempt_for(a_try(2), &task, address);
+    let asking = scene
+        .providers
+        .attempt_for(a_try(2), (Matter::Order, &task), address);
     let (attempt, came) = scene.exchange(&[payment("pending", None)], asking).await;
     let owes = |attempt| matches!(attempt, Attempt::Done(TaskResult::Opened { receipt_due, .. }) if receipt_due);
     assert!(owes(attempt), "a second one when it takes place");
@@ -229,7 +231,9 @@ async fn receipts_have_the_buyers_address_and_add_up() {
         money: money("RUB", 12_050),
         items: seats,
     };
-    let asking = scene.providers.attempt_for(a_try(5), &second, address);
+    let asking = scene
+        .providers
+        .attempt_for(a_try(5), (Matter::Order, &second), address);
     let taken = (200, json!({"id": "rt-1", "status": "pending"}));
     let (attempt, came) = scene.exchange(&[taken], asking).await;
     assert_eq!(

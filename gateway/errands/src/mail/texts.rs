@@ -243,7 +243,7 @@ fn write_date(at: &Zoned, format: &str) -> Option<String> {
     Some(format!("{text} {utc}{zone}"))
 }
 
-/// Writes the moments of an event or a gift as the language does.
+/// Writes the moments of an event, a gift or an invoice as the language does.
 fn write_dates(facts: &mut Value, format: &str) {
     for field in ["/event/starts_at", "/event/return_until", "/until"] {
         if let Some(value) = facts.pointer_mut(field) {
@@ -276,6 +276,7 @@ mod tests {
             "money": "378.00 EUR",
             "has_files": true,
             "title": "A piano",
+            "invoice": {"reference": "3F2A9C41D07E-0012", "reason": "unpaid"},
             "change": "mail",
             "until": "2026-12-31T21:15:00+01:00[Europe/Berlin]",
             "pages": {"about": "/about", "account": "/account", "gift": "/gift#1", "login": "/login#1",
@@ -315,9 +316,20 @@ mod tests {
                     MailKind::AccountChanged => &["/account"],
                     MailKind::GiftOffered => &["seat 2", "21:15", "/gift#1"],
                     MailKind::GiftAccepted | MailKind::GiftReturned => &["seat 2", "/about"],
-                    MailKind::Outbid | MailKind::Won | MailKind::Lost | MailKind::LotSoon => {
-                        &["A piano", "378.00 EUR", "/about"]
+                    MailKind::InvoiceIssued | MailKind::InvoiceReminder => {
+                        &["A piano", "378.00 EUR", "D07E-0012", "21:15", "/about"]
                     }
+                    MailKind::InvoiceCredited | MailKind::InvoicePaid => {
+                        &["A piano", "378.00 EUR", "D07E-0012", "/about"]
+                    }
+                    MailKind::NothingWon | MailKind::LotWithdrawn => &["A piano", "/about"],
+                    MailKind::SecondOffer => &["A piano", "378.00 EUR", "21:15", "/about"],
+                    MailKind::Outbid
+                    | MailKind::Won
+                    | MailKind::Lost
+                    | MailKind::LotSoon
+                    | MailKind::BidDoubled
+                    | MailKind::ProceedsPaid => &["A piano", "378.00 EUR", "/about"],
                     MailKind::HoldEnding | MailKind::RequestAnswered => &["/about"],
                 };
                 for part in wanted {

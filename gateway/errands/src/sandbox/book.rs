@@ -19,6 +19,8 @@ use crate::plain::{Asked, State};
 
 /// A payment that nobody has paid ends after this.
 const LAPSE_MS: i64 = 3_600_000;
+/// And a card holds money for so long.
+const HOLD_MS: i64 = 7 * 86_400_000;
 
 /// How something stands from a time on.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -72,6 +74,9 @@ pub(super) struct Kept {
     /// Whether the house takes payments that a bank confirms later.
     #[serde(default)]
     pub(super) may_take_days: bool,
+    /// Whether a card is only to hold the money.
+    #[serde(default)]
+    pub(super) is_hold: bool,
     #[serde(default)]
     pub(super) refunds: Vec<Sent>,
     #[serde(default)]
@@ -118,8 +123,11 @@ impl Kept {
     /// The same with everything that has become of it since.
     fn grown(mut self, now_ms: i64) -> Self {
         Next::carry_out(&mut self.state, &mut self.next, now_ms);
-        if self.state == State::Open && now_ms - self.opened_at_s * 1_000 > LAPSE_MS {
-            self.state = State::Lapsed;
+        let age_ms = now_ms - self.opened_at_s * 1_000;
+        match self.state {
+            State::Open if age_ms > LAPSE_MS => self.state = State::Lapsed,
+            State::Held if age_ms > HOLD_MS => self.state = State::Lapsed,
+            _ => {}
         }
         let refunds = self.refunds.iter_mut();
         let refunds = refunds.map(|sent| Next::carry_out(&mut sent.state, &mut sent.next, now_ms));
@@ -235,6 +243,7 @@ impl Book {
             stays_open: false,
             was_slow: false,
             may_take_days: asked.may_take_days,
+            is_hold: asked.hold,
             refunds: Vec::new(),
             disputes: Vec::new(),
             went_back_at_ms: 0,

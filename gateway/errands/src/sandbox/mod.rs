@@ -3,6 +3,7 @@
 //!
 //! ```text
 //!   POST /payments ─► GET /payments/R ─► POST /payments/R/close │ /payments/R/refunds      POST /payouts
+//!   POST /payments/R/capture │ /payments/R/release: of what a card holds
 //!   GET /changes?since=S: where money went or came back
 //!   /pay/R for the person who pays      /book: all there is, as a page or JSON
 //!   POST /payments/R/refunds-elsewhere │ /payments/R/disputes: what the grid has no part in
@@ -81,6 +82,8 @@ pub async fn start(file: &Path) -> io::Result<Sandbox> {
         .route("/payments", post(open))
         .route("/payments/{reference}", get(show))
         .route("/payments/{reference}/close", post(close))
+        .route("/payments/{reference}/capture", post(capture))
+        .route("/payments/{reference}/release", post(release))
         .route("/payments/{reference}/refunds", post(aftermath::send_back))
         .route("/payouts", post(pay_out))
         .route("/changes", get(aftermath::changes))
@@ -169,6 +172,7 @@ impl Provider {
                 return false;
             }
             match choice.bank_ms {
+                None if kept.is_hold && choice.state == State::Paid => kept.state = State::Held,
                 None => kept.state = choice.state,
                 Some(bank_ms) => {
                     kept.state = State::Processing;
@@ -177,6 +181,21 @@ impl Provider {
                 }
             }
             true
+        })?;
+        if is_new {
+            self.went_on(reference, &kept);
+        }
+        Ok(kept)
+    }
+
+    /// What a card holds is paid, or lapses. Any other payment stays as it is.
+    fn end_hold(self: &Arc<Self>, reference: &str, end: State) -> Result<Kept, StatusCode> {
+        let (kept, is_new) = self.change(reference, |kept| {
+            let is_held = kept.state == State::Held;
+            if is_held {
+                kept.state = end;
+            }
+            is_held
         })?;
         if is_new {
             self.went_on(reference, &kept);
@@ -291,6 +310,22 @@ async fn close(
     Ok(provider.told(&reference, &kept, kept.state))
 }
 
+async fn capture(
+    Shared(provider): Shared<Arc<Provider>>,
+    At(reference): At<String>,
+) -> Result<Response, StatusCode> {
+    let kept = provider.end_hold(&reference, State::Paid)?;
+    Ok(provider.told(&reference, &kept, kept.state))
+}
+
+async fn release(
+    Shared(provider): Shared<Arc<Provider>>,
+    At(reference): At<String>,
+) -> Result<Response, StatusCode> {
+    let kept = provider.end_hold(&reference, State::Lapsed)?;
+    Ok(provider.told(&reference, &kept, kept.state))
+}
+
 /// A payment with what it is called here.
 #[derive(Serialize)]
 struct Entry<'a> {
@@ -374,6 +409,7 @@ async fn act(
 ) -> Result<Redirect, StatusCode> {
     let all = AtTheDesk::default();
     match choice.as_str() {
+        "lapse" => provider.end_hold(&reference, State::Lapsed),
         "send-back" => provider.send_elsewhere(&reference, &all),
         "dispute" => provider.dispute(&reference, &all),
         "won" => provider.dispute(&reference, &AtTheDesk::decided(DisputeState::Won)),

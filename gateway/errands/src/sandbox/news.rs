@@ -68,7 +68,7 @@ fn of_payment(reference: &str, kept: &Kept) -> (&'static str, Value) {
     let (kind, payment_status) = match kept.state {
         State::Paid if was_slow => ("checkout.session.async_payment_succeeded", "paid"),
         State::Paid => ("checkout.session.completed", "paid"),
-        State::Processing => ("checkout.session.completed", "unpaid"),
+        State::Processing | State::Held => ("checkout.session.completed", "unpaid"),
         State::Declined if was_slow => ("checkout.session.async_payment_failed", "unpaid"),
         _ => ("checkout.session.expired", "unpaid"),
     };

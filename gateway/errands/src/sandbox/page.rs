@@ -27,16 +27,23 @@ pub(super) fn written(kept: &Kept, back: &str) -> Response {
         true => TRANSFERS,
         false => "",
     };
+    let (deed, only_held) = match kept.is_hold {
+        true => ("Have your card hold", ONLY_HELD),
+        false => ("Pay", ""),
+    };
     let what = match kept.state {
         State::Processing | State::WithBank | State::NoFunds => {
             format!("<p role=\"status\">The bank takes its time.</p>{way_back}")
         }
         State::Open => format!(
-            "<form method=\"post\"><input type=\"hidden\" name=\"back\" value=\"{back}\">\
-             <button name=\"choice\" value=\"pay\">Pay {sum}</button>{transfers}\
+            "{only_held}<form method=\"post\"><input type=\"hidden\" name=\"back\" value=\"{back}\">\
+             <button name=\"choice\" value=\"pay\">{deed} {sum}</button>{transfers}\
              <button class=\"quiet\" name=\"choice\" value=\"decline\">Have it declined</button></form>\
              <p class=\"hint\">Leave this page, and the payment lapses by itself.</p>"
         ),
+        State::Held => {
+            format!("<p role=\"status\">Your card holds {sum}.</p>{ONLY_HELD}{way_back}")
+        }
         State::Paid => format!("<p role=\"status\">Paid: {sum}.</p>{way_back}"),
         State::Declined => format!("<p role=\"status\">Declined. Nothing was paid.</p>{way_back}"),
         State::Lapsed => format!("<p role=\"status\">This payment has lapsed.</p>{way_back}"),
@@ -44,6 +51,9 @@ pub(super) fn written(kept: &Kept, back: &str) -> Response {
     let main = format!("<h1>{sum}</h1><p>{for_what}</p>{what}");
     framed("Sandbox payment", "Sandbox: no money moves", &main)
 }
+
+const ONLY_HELD: &str =
+    "<p>The money is only held. Unless the shop takes it, it is yours again within seven days.</p>";
 
 /// Ways of paying that a bank confirms later.
 const TRANSFERS: &str = "<button class=\"quiet\" name=\"choice\" value=\"transfer\">Pay by bank transfer (takes a moment)</button>\
@@ -100,6 +110,7 @@ fn row(reference: &str, kept: &Kept) -> String {
             ("send-back", "Send it back"),
             ("dispute", "The bank wants it back"),
         ],
+        _ if kept.state == State::Held => &[("lapse", "The hold lapses")],
         _ => &[],
     };
     let buttons = choices.iter().map(|(choice, words)| {

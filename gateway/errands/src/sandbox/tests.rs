@@ -39,6 +39,7 @@ async fn opened(client: &Providers, payment_id: Uuid) -> (String, String) {
         buyer: None,
         items: Vec::new(),
         may_take_days: false,
+        is_hold: false,
     };
     let key = payment_id.as_u128();
     let first = client.attempt(a_try(key), &task).await;
@@ -141,6 +142,7 @@ async fn what_nobody_pays_is_closed_and_faults_come_as_ordered() {
         buyer: None,
         items: Vec::new(),
         may_take_days: false,
+        is_hold: false,
     };
     let lost = client.attempt(a_try(12), &task).await;
     assert!(matches!(lost, Attempt::Failed(_)), "{lost:?}");
@@ -401,4 +403,68 @@ async fn news_of_refunds_and_disputes_name_the_payment_only() {
         "refund.created",
     ];
     assert_eq!(kinds, once.map(|kind| [kind, kind]).concat());
+}
+
+#[tokio::test]
+async fn a_card_holds_money_until_it_is_taken_or_let_go_or_lapses() {
+    let directory = tempfile::tempdir().expect("temporary");
+    let sandbox = start(&directory.path().join("book"))
+        .await
+        .expect("started");
+    let (client, http) = (providers(&sandbox), reqwest::Client::new());
+    let choose = async |url: &str, choice: &str| {
+        let form = http
+            .post(url)
+            .header("content-type", "application/x-www-form-urlencoded");
+        let page = form.body(format!("choice={choice}")).send().await;
+        page.expect("there").text().await.expect("text")
+    };
+    for (number, first, result) in [
+        (1, "capture", TaskResult::Paid),
+        (2, "release", TaskResult::Lapsed),
+        (3, "lapse", TaskResult::Lapsed),
+    ] {
+        let payment_id = Uuid::from_u128(number);
+        let task = Task::Open {
+            payment_id,
+            money: money(5_000),
+            what: None,
+            until: None,
+            buyer: None,
+            items: Vec::new(),
+            may_take_days: false,
+            is_hold: true,
+        };
+        let opened = client.attempt(a_try(number), &task).await;
+        let Attempt::Done(TaskResult::Opened { reference, url, .. }) = opened else {
+            panic!("{opened:?}");
+        };
+        let page = choose(&url, "pay").await;
+        assert!(page.contains("Your card holds 50.00 EUR"), "{page}");
+        let held = client.attempt(a_try(9), &watch(&reference, 500)).await;
+        assert_eq!(held, Attempt::Done(TaskResult::Held));
+        let mut ends = [
+            Task::Capture {
+                payment_id,
+                reference: reference.clone(),
+            },
+            Task::Release {
+                payment_id,
+                reference: reference.clone(),
+            },
+        ];
+        match first {
+            "release" => ends.reverse(),
+            "lapse" => drop(choose(&format!("{}/book/{reference}", sandbox.url), first).await),
+            _ => {}
+        }
+        for task in ends.iter().chain(&ends) {
+            let ended = client.attempt(a_try(9), task).await;
+            assert_eq!(
+                ended,
+                Attempt::Done(result.clone()),
+                "{first}, then {task:?}"
+            );
+        }
+    }
 }

@@ -3,7 +3,8 @@
 //! What its documents say and counts here: amounts are in the smallest unit, with exceptions; a session lasts half an
 //! hour at least, so it is ended by us; an idempotency key repeats also errors for a day; a session is complete when the
 //! person has done their part, though banks may take days after that; refunds and disputes name the payment intent, and
-//! what we gave them ourselves.
+//! what we gave them ourselves; a card holds money for seven days, some for four and 18 hours, and then the intent is
+//! cancelled. What a session's `payment_status` is meanwhile they leave open, so of a hold only the intent is believed.
 
 mod amounts;
 mod gone;
@@ -15,7 +16,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::budget::{Budget, Limits, Urgency};
-use crate::providers::{Opening, Page, Standing};
+use crate::providers::{HOLD_MARK, HoldEnd, Mark, Opening, Page, Standing};
 use crate::web::{Service, Trouble, unknown};
 
 /// The version that requests and answers are written in. Accounts have one of their own, and later ones do not know
@@ -40,6 +41,8 @@ const LIMITS_OF_TESTS: Limits = Limits {
 const PAGES_MAX: usize = 100;
 /// And so many of open payments, which are asked for again and again.
 const PAGES_OF_ROLL_MAX: usize = 20;
+/// The way of paying that holds money; most others cannot.
+const CARD: &str = "card";
 
 /// See the module.
 #[derive(Clone, Debug)]
@@ -75,9 +78,15 @@ struct Intent {
 }
 
 impl Session {
+    fn is_hold(&self) -> bool {
+        !self.metadata[HOLD_MARK].is_null()
+    }
+
+    /// [`Standing::Promised`] where its intent knows more.
     fn standing(&self) -> Result<Standing, Trouble> {
         let status = self.status.as_deref().unwrap_or("open");
         Ok(match (status, self.payment_status.as_str()) {
+            ("complete", _) if self.is_hold() => Standing::Promised,
             (_, "paid" | "no_payment_required") => Standing::Paid,
             ("open", "unpaid") => Standing::Open,
             ("complete", "unpaid") => Standing::Promised,
@@ -194,6 +203,7 @@ impl Stripe {
         let back = opening.return_url.to_owned();
         let (entity, payment_id) = (opening.mark.entity, opening.mark.payment_id);
         let amount = amounts::to_charge(opening.money).map_err(Trouble::refused)?;
+        let hold_mark = format!("metadata[{HOLD_MARK}]");
         let mut fields = vec![
             ("mode", "payment".to_owned()),
             ("success_url", back.clone()),
@@ -218,8 +228,14 @@ impl Stripe {
                 payment_id.to_string(),
             ),
         ];
-        // Without any, people choose among all that are switched on in the account.
-        if !opening.may_take_days {
+        if opening.is_hold && self.ways.iter().any(|way| way == CARD) {
+            fields.extend([
+                ("payment_method_types[]", CARD.to_owned()),
+                ("payment_intent_data[capture_method]", "manual".to_owned()),
+                (&hold_mark, CARD.to_owned()),
+            ]);
+        } else if !opening.may_take_days {
+            // Without any, people choose among all that are switched on in the account.
             let ways = self.ways.iter();
             fields.extend(ways.map(|way| ("payment_method_types[]", way.clone())));
         }
@@ -243,7 +259,7 @@ impl Stripe {
 
     pub(crate) async fn standing(&self, reference: &str) -> Result<Standing, Trouble> {
         let session = self.session(reference).await?;
-        let standing = session.standing()?;
+        let (standing, is_hold) = (session.standing()?, session.is_hold());
         let Some(intent) = session
             .payment_intent
             .filter(|_| standing == Standing::Promised)
@@ -254,6 +270,7 @@ impl Stripe {
         let intent: Intent = self.get("intent", &path).await?;
         Ok(match intent.status.as_str() {
             "succeeded" => Standing::Paid,
+            "requires_capture" if is_hold => Standing::Held,
             // With vouchers and transfers the person has something left to do, away from here.
             "processing" | "requires_action" => Standing::Promised,
             "requires_payment_method" | "canceled" => Standing::Declined,
@@ -275,6 +292,22 @@ impl Stripe {
             Some((session.id, standing))
         });
         Ok(sessions.collect())
+    }
+
+    pub(crate) async fn end_hold(
+        &self,
+        (mark, reference): (Mark<'_>, &str),
+        end: HoldEnd,
+    ) -> Result<(), Trouble> {
+        let intent = self.session(reference).await?.payment_intent;
+        let intent = intent.ok_or_else(|| Trouble::refused("no card holds anything"))?;
+        let what = match end {
+            HoldEnd::Capture => "capture",
+            HoldEnd::Release => "cancel",
+        };
+        let path = format!("payment_intents/{intent}/{what}");
+        let _: Intent = self.post(what, &path, mark.key, &[]).await?;
+        Ok(())
     }
 
     pub(crate) async fn close(&self, reference: &str) -> Result<(), Trouble> {

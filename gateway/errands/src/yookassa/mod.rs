@@ -2,7 +2,9 @@
 //!
 //! What its documents say and counts here: amounts are decimal text; an idempotence key holds for a day; 202 means that
 //! it is still at work; a payment that waits for its payer cannot be cancelled, and runs out by itself; refunds beyond
-//! what the shop has taken that day are cancelled; it signs nothing that it sends, and tells of no disputes.
+//! what the shop has taken that day are cancelled; it signs nothing that it sends, and tells of no disputes; a
+//! card holds money for seven days, other ways for less or not at all; a hold has its receipt from the beginning, and
+//! needs none to be taken whole or cancelled.
 
 mod receipts;
 
@@ -18,7 +20,9 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::budget::{Budget, Limits, Urgency};
-use crate::providers::{Back, Change, Mark, Opening, Page, Returning, Standing, Whose};
+use crate::providers::{
+    Back, Change, HOLD_MARK, HoldEnd, Mark, Opening, Page, Returning, Standing, Whose,
+};
 use crate::web::{Service, Trouble, unknown};
 
 /// The longest description, in characters.
@@ -32,6 +36,8 @@ const LIMITS: Limits = Limits {
 const PAGES_MAX: usize = 100;
 /// And so many of open payments, which are asked for again and again.
 const PAGES_OF_ROLL_MAX: usize = 20;
+/// The way of paying that holds money long enough.
+const CARD: &str = "bank_card";
 
 /// See the module.
 #[derive(Clone, Debug)]
@@ -110,6 +116,7 @@ impl Payment {
         let why = self.cancellation_details["reason"].as_str();
         Ok(match (self.status.as_str(), why) {
             ("succeeded", _) => Standing::Paid,
+            ("waiting_for_capture", _) if !self.metadata[HOLD_MARK].is_null() => Standing::Held,
             ("pending" | "waiting_for_capture", _) => Standing::Open,
             ("canceled", Some("expired_on_confirmation" | "expired_on_capture")) => {
                 Standing::Lapsed
@@ -259,7 +266,11 @@ impl YooKassa {
             "description": what,
             "metadata": {"entity": mark.entity, "payment_id": mark.payment_id},
         });
-        if let Some(way) = self.way.as_ref().filter(|_| !opening.may_take_days) {
+        if opening.is_hold && self.way.as_ref().is_none_or(|way| way == CARD) {
+            body["capture"] = false.into();
+            body["payment_method_data"] = json!({"type": CARD});
+            body["metadata"][HOLD_MARK] = CARD.into();
+        } else if let Some(way) = self.way.as_ref().filter(|_| !opening.may_take_days) {
             body["payment_method_data"] = json!({"type": way});
         }
         let of = (opening.items, opening.what, opening.money);
@@ -282,6 +293,20 @@ impl YooKassa {
 
     pub(crate) async fn standing(&self, reference: &str) -> Result<Standing, Trouble> {
         self.payment(reference).await?.standing()
+    }
+
+    pub(crate) async fn end_hold(
+        &self,
+        (mark, reference): (Mark<'_>, &str),
+        end: HoldEnd,
+    ) -> Result<(), Trouble> {
+        let what = match end {
+            HoldEnd::Capture => "capture",
+            HoldEnd::Release => "cancel",
+        };
+        let path = format!("payments/{reference}/{what}");
+        let _: Payment = self.post(what, &path, mark.key, &json!({})).await?;
+        Ok(())
     }
 
     /// How far each payment is that was opened since a time in seconds.
