@@ -385,7 +385,7 @@ pub(crate) fn event_body(hold_seconds: u64) -> Value {
     })
 }
 
-fn in_hours(hours: i64) -> String {
+pub(crate) fn in_hours(hours: i64) -> String {
     let at = jiff::Timestamp::now() + jiff::SignedDuration::from_hours(hours);
     at.to_string()
 }

@@ -46,7 +46,7 @@ fn table() -> Vec<Row> {
     assert_eq!(people.len(), calls.len());
     let both = people.iter().zip(calls).skip(2);
     both.map(|(people, calls)| {
-        assert_eq!(people[0].trim_end_matches(" ¹"), calls[0]);
+        assert_eq!(people[0].trim_end_matches([' ', '¹', '²']), calls[0]);
         Row {
             cells: people[1..].to_vec(),
             calls: calls[1].split('`').skip(1).step_by(2).collect(),

@@ -19,7 +19,8 @@ pub(crate) const PASSWORD: &str = "three tired otters";
 /// A mail server, payments and pushes for a grid, as long as this lives.
 pub(crate) struct Post<'a> {
     pub(crate) grid: &'a Grid,
-    url: String,
+    /// Of the sandbox.
+    pub(crate) url: String,
     read: Mutex<BTreeSet<u64>>,
     _book: tempfile::TempDir,
     _stop: DropGuard,

@@ -9,10 +9,11 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::desk;
 use super::document::Document;
+use super::walk::{Asked, Walk, by, filled, nobody, served, with};
+use super::{desk, saleroom};
 use crate::accounts::post::{Post, code_in};
-use crate::harness::{ADMIN_TOKEN, Grid, auction_body, event_body, patiently, person, text};
+use crate::harness::{ADMIN_TOKEN, Grid, auction_body, event_body, person, text};
 use crate::orders::{hold, order_at};
 use crate::people::{link_to_stop, mail_code};
 use crate::wallets::{choose, euros, pay, pay_in, provider};
@@ -56,130 +57,7 @@ const METHODS: [Method; 5] = [
     Method::DELETE,
 ];
 
-/// One request by the document's own words.
-struct Asked<'a> {
-    user: Option<Uuid>,
-    roles: &'a str,
-    body: Option<Value>,
-    query: &'a str,
-}
-
-const fn nobody() -> Asked<'static> {
-    Asked {
-        user: None,
-        roles: "",
-        body: None,
-        query: "",
-    }
-}
-
-fn by(number: u128) -> Asked<'static> {
-    Asked {
-        user: Some(person(number)),
-        ..nobody()
-    }
-}
-
-fn with(number: u128, body: Value) -> Asked<'static> {
-    Asked {
-        body: Some(body),
-        ..by(number)
-    }
-}
-
-/// Uses the interface as the document says, and remembers what was used.
-struct Walk<'a> {
-    grid: &'a Grid,
-    document: Document,
-    done: BTreeSet<String>,
-    /// Of the account that asks, while one does.
-    token: Option<String>,
-}
-
 impl Walk<'_> {
-    /// Sends a request; the answer must be described and as described.
-    async fn ask(
-        &mut self,
-        method: Method,
-        address: &str,
-        ids: &[&str],
-        asked: Asked<'_>,
-        expected: u16,
-    ) -> Value {
-        let name = method.as_str().to_lowercase();
-        let operation = self.document.0["paths"][address][&name].clone();
-        assert!(operation.is_object(), "{name} {address} is not described");
-        let what = format!("{name} {address}");
-        if let Some(body) = &asked.body
-            && expected < 300
-        {
-            let schema = &operation["requestBody"]["content"]["application/json"]["schema"];
-            self.document.check(&what, schema, body);
-        }
-        let mut path = filled(address, ids);
-        path.push_str(asked.query);
-        let mut request = self.grid.http.request(method, self.grid.url(&path));
-        if let Some(user) = asked.user {
-            request = request.header("x-user-id", user.to_string());
-        }
-        if !asked.roles.is_empty() {
-            request = request.header("x-roles", asked.roles);
-        }
-        if address.starts_with("/admin/") {
-            request = request.bearer_auth(ADMIN_TOKEN);
-        }
-        if let Some(token) = &self.token {
-            request = request.bearer_auth(token);
-        }
-        if let Some(body) = asked.body {
-            request = request.json(&body);
-        }
-        let response = patiently("a response", request.send())
-            .await
-            .expect("a response");
-        let status = response.status();
-        let headers = response.headers().clone();
-        let bytes = response.bytes().await.expect("a body");
-        let body = String::from_utf8_lossy(&bytes);
-        assert_eq!(status.as_u16(), expected, "{what}: {body}");
-        let described = &operation["responses"][status.as_str()];
-        assert!(described.is_object(), "{what} answers {status} undescribed");
-        let described = self.document.resolve(described).clone();
-        if let Some(expected) = described["headers"].as_object() {
-            for (name, header) in expected {
-                let is_owed = self.document.resolve(header)["required"] != false;
-                let is_there = headers.contains_key(name);
-                assert!(is_there || !is_owed, "{what}: no header {name}");
-            }
-        }
-        if status.is_success() {
-            self.done.insert(text(&operation["operationId"]));
-        }
-        let kind = headers["content-type"].to_str().expect("text").to_owned();
-        let kind = kind.split(';').next().unwrap_or_default();
-        let contents = &described["content"];
-        if contents["*/*"].is_object() {
-            return Value::Null;
-        }
-        let content = &contents[kind];
-        assert!(content.is_object(), "{what}: {kind} is not described");
-        if !kind.ends_with("json") || kind == "application/x-ndjson" {
-            assert!(!bytes.is_empty(), "{what}: nothing");
-            return Value::Null;
-        }
-        let value: Value = serde_json::from_slice(&bytes).expect("JSON");
-        self.document.check(&what, &content["schema"], &value);
-        value
-    }
-
-    async fn get(&mut self, address: &str, ids: &[&str]) -> Value {
-        self.ask(Method::GET, address, ids, nobody(), 200).await
-    }
-
-    async fn post(&mut self, address: &str, ids: &[&str], asked: Asked<'_>) -> Value {
-        self.ask(Method::POST, address, ids, asked, 200).await
-    }
-
     async fn person(&mut self) {
         let set = json!({"name": "Ann", "mail": "ann@example.com", "language": "de", "muted": []});
         self.post("/v1/person/set", &[], with(1, set)).await;
@@ -502,21 +380,6 @@ impl Walk<'_> {
         self.ask(Method::GET, "/v1/desk", &[], stranger, 403).await;
     }
 
-    /// A call of the table by its name, which must be done.
-    async fn call(&mut self, by: Asked<'_>, name: &str, data: Value) -> Value {
-        let call = CALLS.iter().find(|call| call.name == name);
-        let call = call.expect("in the table");
-        if call.is_command() {
-            let body = Some(data);
-            return self.post(call.path, &[], Asked { body, ..by }).await;
-        }
-        let fields = data.as_object().into_iter().flatten();
-        let fields = fields.map(|(name, value)| format!("{name}={}", text(value)));
-        let query = &format!("?{}", fields.collect::<Vec<_>>().join("&"));
-        self.ask(Method::GET, call.path, &[], Asked { query, ..by }, 200)
-            .await
-    }
-
     async fn accounts(&mut self) {
         let post = Post::start(self.grid, &[]).await;
         let (giver, who) = (40, "walker@example.com");
@@ -654,32 +517,10 @@ impl Walk<'_> {
     }
 }
 
-/// An address with its `{…}` filled in.
-fn filled(address: &str, ids: &[&str]) -> String {
-    let mut ids = ids.iter();
-    let parts = address.split('/').map(|part| match part.starts_with('{') {
-        true => ids.next().copied().unwrap_or("0"),
-        false => part,
-    });
-    parts.collect::<Vec<_>>().join("/")
-}
-
-async fn served(grid: &Grid) -> Document {
-    let (status, document) = grid.get("/openapi.json").await;
-    assert_eq!(status, StatusCode::OK);
-    Document::read(&document.to_string())
-}
-
 #[tokio::test]
 async fn every_described_address_answers_as_described() {
     let grid = Grid::start().await;
-    let document = served(&grid).await;
-    let mut walk = Walk {
-        grid: &grid,
-        document,
-        done: BTreeSet::new(),
-        token: None,
-    };
+    let mut walk = Walk::through(&grid).await;
     let auction = walk.auctions().await;
     let event = walk.seats().await;
     walk.waiting_room().await;
@@ -689,9 +530,10 @@ async fn every_described_address_answers_as_described() {
     walk.accounts().await;
     walk.probes_and_pages().await;
     walk.operators(&auction, &event).await;
-    let described = walk.document.map("/paths").values();
+    let described = walk.document.map("/paths").iter();
     let missed: Vec<String> = described
-        .flat_map(|address| address.as_object().expect("methods").values())
+        .filter(|(address, _)| !saleroom::has_address(address))
+        .flat_map(|(_, address)| address.as_object().expect("methods").values())
         .map(|operation| text(&operation["operationId"]))
         .filter(|name| !walk.done.contains(name) && !REFUSED_HERE.contains(&name.as_str()))
         .collect();

@@ -4,4 +4,6 @@
 mod desk;
 mod document;
 mod http;
+mod saleroom;
 mod socket;
+mod walk;

@@ -6,21 +6,29 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::desk;
 use super::document::Document;
+use super::{desk, saleroom};
 use crate::accounts::post::{Post, code_in, number};
 use crate::harness::{Client, Grid, auction_body, event_body, person, text};
 use crate::orders::{hold, order_at};
 use crate::wallets::{choose, euros, pay, provider};
 
 /// What was said and told, checked by the description.
-struct Talk {
+pub(super) struct Talk {
     document: Document,
-    seen: BTreeSet<String>,
+    pub(super) seen: BTreeSet<String>,
 }
 
 impl Talk {
-    fn check(&mut self, message: &Value) {
+    pub(super) async fn with(grid: &Grid) -> Self {
+        let (_, document) = grid.get("/asyncapi.json").await;
+        Self {
+            document: Document::read(&document.to_string()),
+            seen: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn check(&mut self, message: &Value) {
         let kind = text(&message["type"]);
         let described = &self.document.0["components"]["messages"][&kind];
         assert!(described.is_object(), "{kind} is not described: {message}");
@@ -29,7 +37,7 @@ impl Talk {
     }
 
     /// Sends a request as described and returns the answer, which is as described.
-    async fn say(&mut self, client: &mut Client, request: Value) -> Value {
+    pub(super) async fn say(&mut self, client: &mut Client, request: Value) -> Value {
         let mut whole = request.clone();
         whole["id"] = json!(1);
         self.check(&whole);
@@ -525,11 +533,7 @@ async fn created(grid: &Grid, path: &str, user: Uuid, body: Value, id: &str) -> 
 #[tokio::test]
 async fn every_described_message_is_as_described() {
     let mut grid = Grid::start().await;
-    let (_, document) = grid.get("/asyncapi.json").await;
-    let mut talk = Talk {
-        document: Document::read(&document.to_string()),
-        seen: BTreeSet::new(),
-    };
+    let mut talk = Talk::with(&grid).await;
     talk.auction(&grid).await;
     talk.seats(&grid).await;
     talk.waiting_room(&grid).await;
@@ -552,6 +556,7 @@ async fn every_described_message_is_as_described() {
     talk.told(&mut client, "goodbye").await;
     drop(client);
     stopping.await.expect("it stops");
+    talk.seen.extend(saleroom::messages().map(str::to_owned));
     let described: BTreeSet<String> = talk
         .document
         .map("/components/messages")

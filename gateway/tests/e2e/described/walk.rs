@@ -1,0 +1,181 @@
+//! Requests as `/openapi.json` describes them, with their answers checked.
+
+use std::collections::BTreeSet;
+
+use reqwest::{Method, StatusCode};
+use serde_json::Value;
+use uuid::Uuid;
+
+use super::document::Document;
+use crate::harness::{ADMIN_TOKEN, Grid, patiently, person, text};
+
+/// One request by the document's own words.
+pub(super) struct Asked<'a> {
+    pub(super) user: Option<Uuid>,
+    pub(super) roles: &'a str,
+    pub(super) body: Option<Value>,
+    pub(super) query: &'a str,
+    /// By which a repetition is known.
+    pub(super) key: &'a str,
+}
+
+pub(super) const fn nobody() -> Asked<'static> {
+    Asked {
+        user: None,
+        roles: "",
+        body: None,
+        query: "",
+        key: "",
+    }
+}
+
+pub(super) fn by(number: u128) -> Asked<'static> {
+    Asked {
+        user: Some(person(number)),
+        ..nobody()
+    }
+}
+
+pub(super) fn with(number: u128, body: Value) -> Asked<'static> {
+    Asked {
+        body: Some(body),
+        ..by(number)
+    }
+}
+
+/// Uses the interface as the document says, and remembers what was used.
+pub(super) struct Walk<'a> {
+    pub(super) grid: &'a Grid,
+    pub(super) document: Document,
+    pub(super) done: BTreeSet<String>,
+    /// Of the account that asks, while one does.
+    pub(super) token: Option<String>,
+}
+
+impl<'a> Walk<'a> {
+    pub(super) async fn through(grid: &'a Grid) -> Self {
+        Self {
+            grid,
+            document: served(grid).await,
+            done: BTreeSet::new(),
+            token: None,
+        }
+    }
+
+    /// Sends a request; the answer must be described and as described.
+    pub(super) async fn ask(
+        &mut self,
+        method: Method,
+        address: &str,
+        ids: &[&str],
+        asked: Asked<'_>,
+        expected: u16,
+    ) -> Value {
+        let name = method.as_str().to_lowercase();
+        let operation = self.document.0["paths"][address][&name].clone();
+        assert!(operation.is_object(), "{name} {address} is not described");
+        let what = format!("{name} {address}");
+        if let Some(body) = &asked.body
+            && expected < 300
+        {
+            let schema = &operation["requestBody"]["content"]["application/json"]["schema"];
+            self.document.check(&what, schema, body);
+        }
+        let mut path = filled(address, ids);
+        path.push_str(asked.query);
+        let mut request = self.grid.http.request(method, self.grid.url(&path));
+        if let Some(user) = asked.user {
+            request = request.header("x-user-id", user.to_string());
+        }
+        if !asked.roles.is_empty() {
+            request = request.header("x-roles", asked.roles);
+        }
+        if !asked.key.is_empty() {
+            request = request.header("idempotency-key", asked.key);
+        }
+        if address.starts_with("/admin/") {
+            request = request.bearer_auth(ADMIN_TOKEN);
+        }
+        if let Some(token) = &self.token {
+            request = request.bearer_auth(token);
+        }
+        if let Some(body) = asked.body {
+            request = request.json(&body);
+        }
+        let response = patiently("a response", request.send())
+            .await
+            .expect("a response");
+        let status = response.status();
+        let headers = response.headers().clone();
+        let bytes = response.bytes().await.expect("a body");
+        let body = String::from_utf8_lossy(&bytes);
+        assert_eq!(status.as_u16(), expected, "{what}: {body}");
+        let described = &operation["responses"][status.as_str()];
+        assert!(described.is_object(), "{what} answers {status} undescribed");
+        let described = self.document.resolve(described).clone();
+        if let Some(expected) = described["headers"].as_object() {
+            for (name, header) in expected {
+                let is_owed = self.document.resolve(header)["required"] != false;
+                let is_there = headers.contains_key(name);
+                assert!(is_there || !is_owed, "{what}: no header {name}");
+            }
+        }
+        if status.is_success() {
+            self.done.insert(text(&operation["operationId"]));
+        }
+        let kind = headers["content-type"].to_str().expect("text").to_owned();
+        let kind = kind.split(';').next().unwrap_or_default();
+        let contents = &described["content"];
+        if contents["*/*"].is_object() {
+            return Value::Null;
+        }
+        let content = &contents[kind];
+        assert!(content.is_object(), "{what}: {kind} is not described");
+        if !kind.ends_with("json") || kind == "application/x-ndjson" {
+            assert!(!bytes.is_empty(), "{what}: nothing");
+            return Value::Null;
+        }
+        let value: Value = serde_json::from_slice(&bytes).expect("JSON");
+        self.document.check(&what, &content["schema"], &value);
+        value
+    }
+
+    pub(super) async fn get(&mut self, address: &str, ids: &[&str]) -> Value {
+        self.ask(Method::GET, address, ids, nobody(), 200).await
+    }
+
+    pub(super) async fn post(&mut self, address: &str, ids: &[&str], asked: Asked<'_>) -> Value {
+        self.ask(Method::POST, address, ids, asked, 200).await
+    }
+
+    /// A call of the table by its name, which must be done.
+    pub(super) async fn call(&mut self, by: Asked<'_>, name: &str, data: Value) -> Value {
+        let call = gateway::calls::named(name).expect("in the table");
+        if call.is_command() {
+            let body = Some(data);
+            return self.post(call.path, &[], Asked { body, ..by }).await;
+        }
+        let fields = data.as_object().into_iter().flatten();
+        let fields =
+            fields.map(|(name, value)| format!("{name}={}", value.to_string().trim_matches('"')));
+        let query = &format!("?{}", fields.collect::<Vec<_>>().join("&"));
+        self.ask(Method::GET, call.path, &[], Asked { query, ..by }, 200)
+            .await
+    }
+}
+
+/// An address with its `{…}` filled in.
+pub(super) fn filled(address: &str, ids: &[&str]) -> String {
+    let mut ids = ids.iter();
+    let parts = address.split('/').map(|part| match part.starts_with('{') {
+        true => ids.next().copied().unwrap_or("0"),
+        false => part,
+    });
+    parts.collect::<Vec<_>>().join("/")
+}
+
+pub(super) async fn served(grid: &Grid) -> Document {
+    let (status, document) = grid.get("/openapi.json").await;
+    assert_eq!(status, StatusCode::OK);
+    Document::read(&document.to_string())
+}
