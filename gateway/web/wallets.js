@@ -3,7 +3,8 @@
 /** @import { Login, Money, Spacegrid } from "./spacegrid.js" */
 import { at, announce, answerOf, failureText, grid, make, say, sayForNow, show, startPage, watchOwn } from "./page.js";
 import { askAddress } from "./about.js";
-import { digitsOf, show as money, typed, withoutSign } from "./money.js";
+import { catalogueAddress, invoiceAddress, sellingAddress } from "./addresses.js";
+import { digitsOf, show as money, typed, usualDigits, withoutSign } from "./money.js";
 import { description, isByLink, isKnown, isPassing } from "./identity.js";
 import { readPerson } from "./buyer.js";
 import { offerNumber, payAt } from "./paying.js";
@@ -44,6 +45,27 @@ const REASONS = {
   tickets_released: t("Not needed for tickets"),
   tickets_bought: t("Tickets bought"),
   tickets_refunded: t("Back for tickets"),
+  deposit_held: t("Set aside for a sale"),
+  deposit_released: t("Not needed for a sale"),
+  deposit_taken: t("Deposit or promoter's budget taken"),
+  invoice_paid: t("Invoice paid"),
+  sale_refunded: t("Back from a sale"),
+  proceeds: t("Proceeds of your lots"),
+  proceeds_reversed: t("Proceeds taken back"),
+  sale_charged: t("Paid for a sale"),
+  sale_earned: t("The house's part"),
+};
+/** Movements at whose other end is a sale, not a person, and where more is told of them. @type {Partial<Record<Movement, (saleId: string) => string>>} */
+const SALE_PAGES = {
+  deposit_held: catalogueAddress,
+  deposit_released: catalogueAddress,
+  deposit_taken: catalogueAddress,
+  invoice_paid: catalogueAddress,
+  sale_refunded: catalogueAddress,
+  proceeds: sellingAddress,
+  proceeds_reversed: sellingAddress,
+  sale_charged: sellingAddress,
+  sale_earned: sellingAddress,
 };
 /** What the house may not offer, and where it stands. @type {[NonNullable<Login["not_offered"]>[number], HTMLElement[]][]} */
 const PARTS = [
@@ -62,10 +84,7 @@ let begun = "";
 /** How many digits a currency has, as the wallet shows or else as the browser knows. @param {string} currency */
 function digits(currency) {
   const known = mine?.wallets.find(({ balance }) => balance.available.currency === currency);
-  if (known) {
-    return digitsOf(known.balance.available.amount);
-  }
-  return new Intl.NumberFormat("en", { style: "currency", currency }).resolvedOptions().maximumFractionDigits ?? 2;
+  return known ? digitsOf(known.balance.available.amount) : usualDigits(currency);
 }
 
 /** @param {HTMLSelectElement} select @param {string[]} currencies */
@@ -102,17 +121,31 @@ async function offerCurrencies() {
 /** A movement of a payment has its number. @param {string} id */
 const askAbout = (id) => make("a", { class: "ask", href: askAddress({ kind: "payment", id }) }, t("Ask about this"));
 
+/** The way to the sale that a movement is of, if it is of one. @param {Entry} entry */
+function saleLink({ movement, with: saleId, note = "" }) {
+  const page = SALE_PAGES[movement];
+  if (!page || !saleId) {
+    return null;
+  }
+  // The note is the invoice's reference, which ends in its number.
+  const isInvoice = movement === "invoice_paid";
+  return make("a", { class: "ask", href: isInvoice ? invoiceAddress(saleId, Number(note.split("-").at(-1))) : page(saleId) }, isInvoice ? t("To the invoice") : t("To the sale"));
+}
+
 /** @param {Entry} entry */
-function row({ movement_id, movement, change, with: other, note, at: time }) {
+function row(entry) {
+  const { movement_id, movement, change, with: other, note, at: time } = entry;
+  const sale = saleLink(entry);
   const isLoss = change.amount.startsWith("-");
   const number = `${other?.slice(0, 8)}…`;
-  const who = other && (isLoss ? t("to {number}", { number }) : t("from {number}", { number }));
+  const who = other && !sale && (isLoss ? t("to {number}", { number }) : t("from {number}", { number }));
   return make(
     "li",
     {},
     make("span", { class: "who" }, REASONS[movement]),
     make("span", { class: `amount ${isLoss ? "" : "gain"}` }, `${isLoss ? "" : "+"}${money(change)}`),
     make("span", { class: "hint note" }, [who, note, moment(time, grid.serverNow())].filter(Boolean).join(" · ")),
+    sale,
     askAbout(movement_id),
   );
 }
@@ -184,7 +217,7 @@ function take(posted, timeMs) {
   }
   draw();
   void readOffers();
-  if (posted.movement === "received" || posted.movement === "topped_up") {
+  if (["received", "topped_up", "proceeds"].includes(posted.movement)) {
     const text = t("{money} is in your wallet", { money: money(posted.change) });
     sayForNow(at("said"), "good", text);
     announce(text);

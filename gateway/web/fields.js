@@ -1,0 +1,118 @@
+/** Labelled fields for the forms of a sale's office. `read` throws a `Mistake` where something is typed that cannot be meant. */
+/**
+ * @import { Money } from "./calls.js"
+ * @typedef {{currency: string, digits: number}} Unit
+ * @typedef {{hint?: string, isFixed?: boolean}} Options
+ */
+import { make } from "./elements.js";
+import { Mistake } from "./forms.js";
+import { t } from "./language.js";
+import { inField, typed, withoutSign } from "./money.js";
+import { forField, fromField } from "./times.js";
+
+/** @template Value */
+export class Field {
+  /**
+   * @param {string} name
+   * @param {string} label
+   * @param {HTMLInputElement | HTMLTextAreaElement | HTMLSelectElement} input
+   * @param {Options} options
+   * @param {(text: string) => Value} parse of what is not empty
+   */
+  constructor(name, label, input, { hint, isFixed = false }, parse) {
+    this.label = label;
+    this.input = input;
+    this.parse = parse;
+    input.id = `field-${name}`;
+    input.disabled = isFixed;
+    this.element = make("div", {}, make("label", { for: input.id }, label), input);
+    if (hint) {
+      input.setAttribute("aria-describedby", `${input.id}-hint`);
+      this.element.append(make("p", { id: `${input.id}-hint`, class: "hint" }, hint));
+    }
+  }
+
+  /** @param {string} text @returns {never} */
+  refuse(text) {
+    this.input.closest("details")?.setAttribute("open", "");
+    throw new Mistake(this.input, `${this.label}: ${text}`);
+  }
+
+  /** Undefined where it is empty. */
+  read() {
+    const text = this.input.value.trim();
+    return text === "" ? undefined : this.parse(text);
+  }
+
+  needed() {
+    return this.read() ?? this.refuse(t("Please fill this in."));
+  }
+}
+
+/** @param {string} name @param {string} label @param {string | null | undefined} value @param {Options & {max?: number, rows?: number}} options `max` in letters */
+export function textField(name, label, value, { max = 300, rows, ...options } = {}) {
+  const input = rows ? make("textarea", { rows, maxlength: max, dir: "auto" }) : make("input", { maxlength: max, dir: "auto", autocomplete: "off" });
+  input.value = value ?? "";
+  return new Field(name, label, input, options, (text) => text);
+}
+
+/** @param {string | null | undefined} value */
+const decimalInput = (value) => make("input", { inputmode: "decimal", autocomplete: "off", value: inField(value ?? "") });
+
+/** @param {string} name @param {string} label @param {Money | null | undefined} value @param {() => Unit} unit @param {Options} options @returns {Field<Money>} */
+export function moneyField(name, label, value, unit, options = {}) {
+  /** @type {Field<Money>} */
+  const field = new Field(name, label, decimalInput(value?.amount), options, (text) => {
+    const { currency, digits } = unit();
+    return { amount: typed(withoutSign(text, currency), digits) ?? field.refuse(t("Please type an amount, such as 25.")), currency };
+  });
+  return field;
+}
+
+/** @param {string} name @param {string} label @param {string | null | undefined} value @param {Options & {max?: number}} options @returns {Field<string>} */
+export function percentField(name, label, value, { max = 100, ...options } = {}) {
+  /** @type {Field<string>} */
+  const field = new Field(name, label, decimalInput(value), options, (text) => {
+    const share = typed(text.replace("%", ""), 2);
+    return share !== null && Number(share) <= max ? share : field.refuse(t("Please type a number from {least} to {most}.", { least: 0, most: max }));
+  });
+  return field;
+}
+
+/** @param {string} name @param {string} label @param {number | undefined} value @param {[number, number]} range @param {Options} options @returns {Field<number>} */
+export function wholeField(name, label, value, [least, most], options = {}) {
+  /** @type {Field<number>} */
+  const field = new Field(name, label, make("input", { inputmode: "numeric", autocomplete: "off", value: value ?? "" }), options, (text) => {
+    const isRight = /^\d+$/.test(text) && Number(text) >= least && Number(text) <= most;
+    return isRight ? Number(text) : field.refuse(t("Please type a number from {least} to {most}.", { least, most }));
+  });
+  return field;
+}
+
+/** By the clocks of the house. @param {string} name @param {string} label @param {string | null | undefined} value @param {Options} options @returns {Field<string>} */
+export function timeField(name, label, value, options = {}) {
+  const shown = value ? forField(value) : "";
+  /** @type {Field<string>} */
+  const field = new Field(name, label, make("input", { type: "datetime-local", value: shown }), options, (text) =>
+    // The field has no seconds, and what is not touched keeps them.
+    (text === shown ? value : fromField(text)) ?? field.refuse(t("Please fill this in.")),
+  );
+  return field;
+}
+
+/**
+ * @template {string} Choice
+ * @param {string} name @param {string} label @param {Choice | null | undefined} value @param {Record<Choice, string>} choices
+ * @param {Options & {none?: string}} options
+ */
+export function choiceField(name, label, value, choices, { none, ...options } = {}) {
+  const all = Object.entries({ ...(none ? { "": none } : {}), ...choices });
+  const input = make("select", {}, ...all.map(([one, text]) => make("option", { value: one, selected: one === value }, String(text))));
+  return new Field(name, label, input, options, (text) => /** @type {Choice} */ (text));
+}
+
+/** Fields that stand side by side where there is room. @param {{element: HTMLElement}[]} fields */
+export const beside = (...fields) => make("div", { class: "filters" }, ...fields.map(({ element }) => element));
+
+/** Fields that few need. @param {string} title @param {(HTMLElement | null)[]} parts */
+export const folded = (title, ...parts) => make("details", {}, make("summary", {}, title), make("div", { class: "stack" }, ...parts));

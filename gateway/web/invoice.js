@@ -1,0 +1,217 @@
+/** The page of an invoice or a credit note, where its buyer pays it or has it corrected. */
+/** @import { Balance, Invoice, InvoicePage, InvoicePayment, OwnSale, Posted } from "./calls.js" */
+import { askAddress } from "./about.js";
+import { catalogueAddress, invoiceAddress, sellingAddress } from "./addresses.js";
+import { BillingFields, HandoverChoice } from "./billing.js";
+import { refill } from "./elements.js";
+import { attempt } from "./forms.js";
+import { handoverText, INVOICE_STATES, sheetParts } from "./invoicesheet.js";
+import { t } from "./language.js";
+import { isBelow, less, show as money, sum } from "./money.js";
+import { ask, sayProblem, startOwnPage, withRole } from "./ownpage.js";
+import { at, codeOf, grid, idInAddress, Said, say, setTitle, show, watchOwn } from "./page.js";
+import { payAt } from "./paying.js";
+import { askFirst } from "./question.js";
+import { rereading } from "./rereading.js";
+import { row } from "./standings.js";
+import { day, when } from "./times.js";
+
+const READ_PAUSE_MS = 200;
+/** @type {Record<InvoicePayment, ["info" | "error", string]>} */
+const PAYMENTS = {
+  under_way: ["info", t("A payment has begun. Once it has arrived, this page says so by itself.")],
+  promised: ["info", t("Your bank is sending the money, which may take days. There is nothing more to do.")],
+  too_little: ["error", t("There is not enough money in the wallet.")],
+  declined: ["error", t("The payment was declined, or not made in time. Nothing was taken.")],
+};
+
+const saleId = idInAddress();
+/** Payment providers lead back without one. */
+let number = Number(new URLSearchParams(location.search).get("number"));
+/** @type {{page: InvoicePage, own: OwnSale, corrected: Invoice | null} | null} */
+let known = null;
+let sheetShownAs = "";
+/** By currency; null until the wallet is heard of. @type {Map<string, Balance> | null} */
+let balances = null;
+/** Whether the visitor waits to be taken to the payment page. */
+let isLeaving = false;
+
+/** The deposit that a payment from the wallet would use. @param {OwnSale} own */
+function usableDeposit({ sale, paddle, invoices }) {
+  const isOnly = invoices.filter(({ state }) => state === "open").length === 1 && !invoices.some(({ reason }) => reason === "unpaid");
+  return paddle?.deposit === "in_wallet" && isOnly ? sale.terms.deposit : undefined;
+}
+
+/** @param {Invoice} invoice @param {OwnSale} own */
+function showWallet({ due }, own) {
+  const available = balances?.get(due.currency)?.available ?? less(due, due);
+  const deposit = usableDeposit(own);
+  const usable = sum([available, ...(deposit ? [deposit] : [])]) ?? available;
+  const isShort = balances !== null && isBelow(usable, due);
+  const words = [
+    t("Your wallet has {money}.", { money: money(available) }),
+    deposit ? t("Your deposit of {money} counts too.", { money: money(deposit) }) : "",
+    isShort ? t("That is {money} too little.", { money: money(less(due, usable)) }) : "",
+  ];
+  at("pay-balance-text").textContent = balances === null ? "" : words.filter(Boolean).join(" ");
+  at("pay-wallet").textContent = t("Pay {money} now from your wallet", { money: money(due) });
+  at("pay-wallet").disabled = isShort;
+  show(at("pay-top-up"), isShort);
+}
+
+/** The same words again would be read aloud again. @type {typeof say} */
+function sayOnce(element, kind, text) {
+  element.textContent === text || say(element, kind, text);
+}
+
+/** @param {InvoicePage} page @param {OwnSale} own */
+function showPaying({ invoice, payment }, own) {
+  const due = { money: money(invoice.due) };
+  at("pay-due").textContent = t("To pay: {money}", due);
+  const time = { time: when(invoice.due_at ?? invoice.issued_at) };
+  const until = isOverdue(invoice) ? t("It was due {time}. Please pay now.", time) : t("Please pay by {time}.", time);
+  at("pay-until").textContent = `${until} ${t("Who does not pay loses the lots and any deposit, and it counts against their reputation.")}`;
+  at("pay-provider").textContent = t("Pay {money} by card or bank", due);
+  const [kind, text] = isLeaving ? /** @type {const} */ (["info", t("You are taken to the payment page…")]) : payment ? PAYMENTS[payment] : /** @type {const} */ (["info", ""]);
+  sayOnce(at("pay-stand"), kind, text);
+  show(at("pay-until"), payment !== "promised");
+  show(at("pay-ways"), payment !== "promised");
+  showWallet(invoice, own);
+}
+
+/** @param {Invoice} invoice */
+const isOverdue = ({ due_at: dueAt }) => dueAt !== undefined && Date.parse(dueAt) <= grid.serverNow();
+
+/** What has become of one that is not to be paid. @param {InvoicePage} page */
+function standText(page) {
+  const { state, handed_over_at: handed, is_disputed: isDisputed } = page.invoice;
+  if (state !== "paid") {
+    return state === "credited" ? t("Credit notes have taken back all of this invoice. Nothing is to be paid for it.") : "";
+  }
+  const words = [
+    handed ? t("The lots were handed over or sent on {day}.", { day: day(handed) }) : `${t("The payment has arrived.")} ${handoverText(page)}`,
+    page.tracking ? `${t("Tracking number")}: ${page.tracking}` : "",
+  ];
+  return [isDisputed ? t("The payment is disputed.") : "", ...words].filter(Boolean).join(" ");
+}
+
+function draw() {
+  if (known === null) {
+    return;
+  }
+  const { page, own, corrected } = known;
+  const { invoice } = page;
+  const [isBuyer, isOpen, [kind, state]] = [own.paddle?.user === invoice.buyer, invoice.state === "open", INVOICE_STATES[invoice.state]];
+  at("invoice-title").textContent = invoice.state === "credit_note" ? t("Credit note") : t("Invoice");
+  setTitle(`${at("invoice-title").textContent} ${invoice.reference}`);
+  at("invoice-state").className = `badge ${kind}`;
+  at("invoice-state").textContent = state;
+  show(at("invoice-state"), invoice.state !== "credit_note");
+  show(at("pay-part"), isOpen && isBuyer);
+  isOpen && isBuyer && showPaying(page, own);
+  const isNameless = isOpen && isBuyer && !page.billing;
+  sayOnce(at("invoice-stand"), invoice.state === "paid" && !invoice.is_disputed ? "good" : "info", isNameless ? t("This invoice names nobody. If you need your name on it, change the address before you pay.") : standText(page));
+  if (sheetShownAs !== JSON.stringify(page)) {
+    sheetShownAs = JSON.stringify(page);
+    at("sheet").replaceChildren(...sheetParts(page, corrected));
+  }
+  show(at("correct"), isOpen && !(isBuyer && isOverdue(invoice)));
+  at("invoice-sale").href = isBuyer ? catalogueAddress(saleId) : withRole(sellingAddress(saleId));
+  const others = (isBuyer ? own.invoices : corrected ? [corrected] : []).filter((other) => other.number !== number);
+  refill(at("papers"), others.map((other) => row(withRole(invoiceAddress(saleId, other.number)), INVOICE_STATES[other.state], other.reference, `${day(other.issued_at)} · ${money(other.total)}`)));
+  show(at("papers-part"), others.length > 0);
+  [at("sheet"), at("invoice-deeds")].forEach((part) => show(part, true));
+}
+
+/** @param {number} wanted */
+function turnTo(wanted) {
+  number = wanted;
+  history.replaceState(null, "", withRole(invoiceAddress(saleId, number)));
+}
+
+/** @param {number} wanted @returns {Promise<InvoicePage>} */
+const askInvoice = (wanted) => ask("/v1/invoice", { sale_id: saleId, number: wanted });
+
+async function read() {
+  const own = await grid.call("my_sale", { sale_id: saleId });
+  if (!number) {
+    const newest = own.invoices.findLast(({ state }) => state !== "credit_note");
+    if (!newest) {
+      throw new Said(t("You have no such invoice. Are you logged in as its buyer?"));
+    }
+    turnTo(newest.number);
+  }
+  const wasLeaving = isLeaving;
+  const page = await askInvoice(number);
+  const { corrects } = page.invoice;
+  known = { page, own, corrected: corrects ? (await askInvoice(corrects)).invoice : null };
+  sayProblem();
+  if (wasLeaving && (page.url || page.payment !== "under_way")) {
+    isLeaving = false;
+    if (page.url && page.invoice.state === "open") {
+      location.assign(payAt(page.url, invoiceAddress(saleId, number)));
+      return;
+    }
+  }
+  draw();
+}
+
+/** @param {unknown} error */
+const failed = (error) => sayProblem(["not_found", "bad_request"].includes(codeOf(error)) ? new Said(t("You have no such invoice. Are you logged in as its buyer?")) : error);
+const look = rereading(read, failed, READ_PAUSE_MS);
+
+/** @param {"wallet" | "provider"} way */
+function pay(way) {
+  void attempt(at("pay-said"), async () => {
+    try {
+      await grid.call("pay_invoice", { sale_id: saleId, number, pay_with: way });
+      isLeaving = way === "provider";
+    } finally {
+      await look();
+    }
+  });
+}
+
+async function correct() {
+  const [billing, handover] = [new BillingFields("correct"), new HandoverChoice("correct")];
+  billing.fill(known?.page.billing);
+  handover.value = known?.page.invoice.handover ?? "pickup";
+  await askFirst({
+    title: t("Change address or shipping"),
+    text: t("An invoice is never changed: a credit note takes this one back, and a new one comes, due at the same time. Shipping may change the sum."),
+    parts: [billing.element, handover.element],
+    yes: t("Write a new invoice"),
+    deed: async () => {
+      const written = await grid.post("/v1/invoices/correct", { sale_id: saleId, number, billing: billing.read(), handover: handover.value });
+      turnTo(written.number);
+      await look();
+    },
+  });
+}
+
+startOwnPage(async () => {
+  at("pay-wallet").addEventListener("click", () => pay("wallet"));
+  at("pay-provider").addEventListener("click", () => pay("provider"));
+  at("print").addEventListener("click", () => print());
+  at("correct").addEventListener("click", correct);
+  at("invoice-ask").href = askAddress({ kind: "other", id: saleId });
+  // They may have paid in their bank's app, and nobody tells the staff.
+  document.addEventListener("visibilitychange", () => document.hidden || void look());
+  watchOwn({
+    onSnapshot: ({ wallets }) => {
+      balances = new Map(wallets.map(({ balance }) => [balance.available.currency, balance]));
+      void look();
+    },
+    onEvent: (type, data) => {
+      if (type === "wallet_posted") {
+        const { balance } = /** @type {Posted} */ (data);
+        balances?.set(balance.available.currency, balance);
+        draw();
+      } else if (type === "own_sale_changed") {
+        void look();
+      }
+    },
+    onError: sayProblem,
+  });
+  await look();
+});

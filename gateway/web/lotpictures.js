@@ -1,0 +1,93 @@
+/** A lot's pictures in its form: sending files to the house, choosing the first, and taking some away. */
+import { identity, renewingFetch } from "./identity.js";
+import { t } from "./language.js";
+import { failureText, make, Said, say } from "./page.js";
+import { photo } from "./photos.js";
+
+const PICTURES_MAX = 24;
+const FILE_MB_MAX = 25;
+const UPLOAD_MS_MAX = 180_000;
+
+/** Returns the picture's id. @param {File} file @returns {Promise<string>} */
+async function upload(file) {
+  if (file.size > FILE_MB_MAX * 1_000_000) {
+    throw new Said(t("A picture may have {size} MB at most.", { size: FILE_MB_MAX }));
+  }
+  const request = { method: "POST", headers: await identity().headers(), body: file, signal: AbortSignal.timeout(UPLOAD_MS_MAX) };
+  const response = await renewingFetch("/v1/pictures", request);
+  if (response.ok) {
+    return (await response.json()).picture_id;
+  }
+  if (response.status === 403) {
+    throw new Said(t("Only hosts and managers can add pictures."));
+  }
+  throw new Said([400, 413].includes(response.status) ? t("This cannot be read as a picture, or is too large. Please use a JPEG or PNG.") : t("Pictures cannot be stored just now. Please try again later."));
+}
+
+export class LotPictures {
+  /** @param {string[]} ids */
+  constructor(ids) {
+    this.ids = [...ids];
+    /** Files go one after another, so that they keep their order. Says whether all arrived. */
+    this.sending = Promise.resolve(true);
+    this.isSending = false;
+    this.list = make("ul", { class: "office-pictures" });
+    this.message = make("p", { class: "message", role: "status", hidden: true });
+    this.input = make("input", { id: "field-pictures", type: "file", accept: "image/*", multiple: true, change: () => this.take() });
+    this.element = make("div", {}, make("label", { for: this.input.id }, t("Add pictures")), this.input, this.message, this.list);
+    this.draw();
+  }
+
+  take() {
+    const files = [...(this.input.files ?? [])];
+    this.input.value = "";
+    this.sending = this.sending.then(() => this.send(files));
+  }
+
+  /** @param {File[]} files */
+  async send(files) {
+    const failures = [];
+    this.isSending = true;
+    for (const file of files) {
+      if (this.ids.length >= PICTURES_MAX) {
+        failures.push(t("A lot has {most} pictures at most.", { most: PICTURES_MAX }));
+        break;
+      }
+      say(this.message, "info", t("Sending {name}…", { name: file.name }));
+      try {
+        const id = await upload(file);
+        this.ids = [...new Set([...this.ids, id])];
+        this.draw();
+      } catch (error) {
+        failures.push(`${file.name}: ${failureText(error)}`);
+      }
+    }
+    this.isSending = false;
+    say(this.message, "error", failures.join(" "));
+    return failures.length === 0;
+  }
+
+  /** @param {string[]} ids */
+  arrange(ids) {
+    this.ids = ids;
+    this.draw();
+    this.input.focus();
+  }
+
+  draw() {
+    const items = this.ids.map((id, place) => {
+      const others = () => this.ids.filter((other) => other !== id);
+      const first = place === 0 ? null : make("button", { type: "button", click: () => this.arrange([id, ...others()]) }, t("Show first"));
+      return make("li", {}, photo(id, "small", t("Picture {number}", { number: place + 1 })), first, make("button", { type: "button", click: () => this.arrange(others()) }, t("Remove")));
+    });
+    this.list.replaceChildren(...items);
+  }
+
+  /** Waits for those on their way. Whoever has not seen yet that one failed is told before the lot is saved without it. */
+  async read() {
+    if (this.isSending && !(await this.sending)) {
+      throw new Said(this.message.textContent ?? "");
+    }
+    return this.ids;
+  }
+}

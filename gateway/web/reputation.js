@@ -1,0 +1,136 @@
+/** One's reputation mark by mark, and objecting to one; for managers, deciding the objections of others. */
+/** @import { Mark, MarkKind, ObjectionGround, ObjectionState, Objections, Reputation } from "./calls.js" */
+import { askAddress } from "./about.js";
+import { invoiceAddress, lotAddress } from "./addresses.js";
+import { choiceField } from "./fields.js";
+import { locale, t } from "./language.js";
+import { isManager, offerToManage, sayProblem, startOwnPage, withRole } from "./ownpage.js";
+import { announce, at, codeOf, grid, make, Said, show, watchOwn } from "./page.js";
+import { askFirst } from "./question.js";
+import { rereading } from "./rereading.js";
+import { day } from "./times.js";
+
+/** An objection that nobody has decided by then strikes its mark. */
+const OBJECTION_MS = 30 * 86_400_000;
+/** @type {Record<MarkKind, {counted: string, name: string, why: string}>} */
+const KINDS = {
+  paid: { counted: t("Paid invoices"), name: t("Paid"), why: t("You paid an invoice. That counts for you.") },
+  unpaid: { counted: t("Unpaid invoices"), name: t("Not paid"), why: t("An invoice was not paid after two reminders, so its lots were taken back.") },
+  withdrawn: { counted: t("Withdrawn bids"), name: t("Bid withdrawn"), why: t("You took a binding bid off a lot.") },
+  disputed: { counted: t("Disputed payments"), name: t("Disputed"), why: t("Your bank was asked to take a payment back, or the house noted that you dispute it.") },
+};
+/** @type {Record<ObjectionGround, string>} */
+const GROUNDS = {
+  paid: t("It was paid"),
+  not_me: t("Somebody else used the account"),
+  not_as_described: t("The lot was not as described"),
+  mistyped: t("The amount was mistyped"),
+  other: t("Something else"),
+};
+/** @type {Record<ObjectionState, (lastDay: string) => string>} */
+const OBJECTIONS = {
+  open: (day) => t("You have objected. The mark is struck unless a manager decides otherwise by {day}.", { day }),
+  struck: () => t("You have objected, and the mark is struck: it counts no more."),
+  stands: () => t("You have objected, and a manager has decided that the mark stays."),
+};
+
+const look = rereading(read, sayProblem);
+
+/** @param {{at: string}} objection */
+const lastDay = (objection) => day(Date.parse(objection.at) + OBJECTION_MS);
+
+/** @param {Parameters<typeof askFirst>[0]} question @param {HTMLElement} list where the button was, which is gone then */
+async function carryOut(question, list) {
+  if (await askFirst(question)) {
+    await look();
+    announce(t("Done."));
+    list.tabIndex = -1;
+    list.focus({ preventScroll: true });
+  }
+}
+
+/** @param {Mark} mark */
+function object({ mark_id }) {
+  const ground = choiceField("ground", t("Why is it wrong?"), undefined, GROUNDS, { none: t("Please choose") });
+  const question = {
+    title: t("Object to this mark"),
+    text: t("You can object once. A manager decides within thirty days, or else the mark is struck. Until then it counts."),
+    parts: [ground.element],
+    yes: t("Object"),
+    deed: async () => grid.call("object_to_mark", { mark_id, ground: ground.needed() }),
+  };
+  return carryOut(question, at("marks"));
+}
+
+/** @param {Mark} mark @param {boolean} isStruck */
+function decide({ user, mark_id, deed: { sale_title: title } }, isStruck) {
+  const deed = () =>
+    grid.post("/v1/reputation/decide", { user, mark_id, is_struck: isStruck }).catch((error) => {
+      throw codeOf(error) === "forbidden" ? new Said(t("Another manager must decide your own objection.")) : error;
+    });
+  return carryOut({ title, text: t("The decision is final, and the bidder sees it."), yes: isStruck ? t("Strike the mark") : t("Let it stand"), deed }, at("objections"));
+}
+
+/** @param {Mark} mark @param {string[]} lines @param {(HTMLElement | null)[]} deeds */
+function markRow({ deed: { kind, sale_id: saleId, sale_title: title, number }, at: since, objection }, lines, ...deeds) {
+  const look = objection?.state === "struck" ? "muted" : kind === "paid" ? "good" : "bad";
+  const [href, text] = kind === "withdrawn" ? [lotAddress(saleId, number), t("To the lot")] : [withRole(invoiceAddress(saleId, number)), t("To the invoice")];
+  return make(
+    "li",
+    { class: "card" },
+    make("p", { class: "kicker" }, make("span", { class: `badge ${look}` }, KINDS[kind].name), day(since)),
+    make("h3", { dir: "auto" }, title),
+    ...lines.filter(Boolean).map((line) => make("p", {}, line)),
+    make("div", { class: "row wrap" }, make("a", { class: "button", href }, text), ...deeds),
+  );
+}
+
+/** @param {string} text @param {() => Promise<void>} deed */
+const button = (text, deed) => make("button", { type: "button", "aria-haspopup": "dialog", click: () => void deed() }, text);
+
+/** @param {Mark} mark */
+function ownRow(mark) {
+  const { deed, objection, until, mark_id: id } = mark;
+  const lines = [KINDS[deed.kind].why, objection ? OBJECTIONS[objection.state](lastDay(objection)) : "", objection?.state === "struck" ? "" : t("It counts until {day}.", { day: day(until) })];
+  const words = objection && objection.state !== "struck" ? make("a", { class: "button", href: askAddress({ kind: "other", id }) }, t("Tell us more")) : null;
+  return markRow(mark, lines, deed.kind === "paid" || objection ? words : button(t("Object"), () => object(mark)));
+}
+
+/** @param {Mark} mark */
+function objectionRow(mark) {
+  const { objection, user } = mark;
+  const lines = objection ? [t("Bidder {number}", { number: user }), t("Their reason: {reason}", { reason: GROUNDS[objection.ground] }), t("Without a decision it is struck on {day}.", { day: lastDay(objection) })] : [];
+  return markRow(mark, lines, button(t("Strike the mark"), () => decide(mark, true)), button(t("Let it stand"), () => decide(mark, false)));
+}
+
+/** What lists were made of: one that is the same keeps the focus. @type {Map<Element, string>} */
+const drawn = new Map();
+
+/** @param {"marks" | "objections"} name @param {Mark[]} marks @param {(mark: Mark) => HTMLElement} row */
+function draw(name, marks, row) {
+  if (drawn.get(at(name)) !== JSON.stringify(marks)) {
+    drawn.set(at(name), JSON.stringify(marks));
+    at(name).replaceChildren(...marks.map(row));
+  }
+  show(at(`no-${name}`), marks.length === 0);
+  show(at(`${name}-part`), true);
+}
+
+async function read() {
+  /** @type {[Reputation, Objections | null]} */
+  const [{ counts, marks }, waiting] = await Promise.all([grid.get("/v1/reputation"), isManager() ? grid.get("/v1/reputation/objections") : null]);
+  const figures = Object.entries(KINDS).map(([kind, { counted }]) =>
+    make("div", {}, make("dt", { class: "label" }, counted), make("dd", { class: "time" }, counts[/** @type {MarkKind} */ (kind)].toLocaleString(locale))),
+  );
+  at("mark-counts").replaceChildren(...figures);
+  show(at("mark-counts"), true);
+  draw("marks", marks, ownRow);
+  waiting && draw("objections", waiting.marks, objectionRow);
+  sayProblem();
+}
+
+startOwnPage(async () => {
+  watchOwn({ onSnapshot: () => void look(), onEvent: (type) => type === "mark_changed" && void look() });
+  await look();
+  await offerToManage();
+});
