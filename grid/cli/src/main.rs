@@ -32,6 +32,7 @@ mod new_grid;
 mod open_files;
 mod replay;
 mod restore;
+mod saleroom;
 mod sample;
 mod secret_argument;
 mod setup;

@@ -28,6 +28,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 const ADMIN_PATHS: &str = "/admin/";
 /// Entries of a page.
 const PAGE_LIMIT: usize = 1_000;
+const JSON: &str = "application/json";
 
 /// Money on the wire.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -77,7 +78,8 @@ pub struct Problem {
 struct Request<'a> {
     method: Method,
     path: &'a str,
-    body: Option<&'a [u8]>,
+    /// With its media type.
+    body: Option<(&'static str, &'a [u8])>,
     key: Option<&'a str>,
     /// Of one attempt.
     timeout: Duration,
@@ -271,7 +273,7 @@ impl Api {
         self.request(Request {
             method,
             path,
-            body: Some(&body),
+            body: Some((JSON, &body)),
             key: Some(key.unwrap_or(&random)),
             timeout: ATTEMPT_TIMEOUT,
         })
@@ -291,11 +293,42 @@ impl Api {
         let order = Request {
             method: Method::POST,
             path,
-            body: Some(&body),
+            body: Some((JSON, &body)),
             key: None,
             timeout: OPERATION_TIMEOUT,
         };
         self.request(order).await
+    }
+
+    /// Sends a file as it is, to an address that takes it any number of times.
+    ///
+    /// # Errors
+    /// As [`Self::get`].
+    pub async fn send<T: DeserializeOwned>(&self, path: &str, file: &[u8]) -> anyhow::Result<T> {
+        self.request(Request {
+            method: Method::POST,
+            path,
+            body: Some(("application/octet-stream", file)),
+            key: None,
+            timeout: OPERATION_TIMEOUT,
+        })
+        .await
+    }
+
+    /// Whether there is something at an address, which is not fetched.
+    ///
+    /// # Errors
+    /// As [`Self::get`].
+    pub async fn has(&self, path: &str) -> anyhow::Result<bool> {
+        let asked = self.at_any_gateway(async |gateway| {
+            let asking = self.prepare(Method::HEAD, gateway, path);
+            match answer(asking.timeout(ATTEMPT_TIMEOUT).send().await, gateway, path).await {
+                Ok(_) => Ok(true),
+                Err(AskError::Denied { status: 404, .. }) => Ok(false),
+                Err(error) => Err(error.into()),
+            }
+        });
+        Ok(asked.await?.1)
     }
 
     /// Asks one gateway, once.
@@ -436,10 +469,8 @@ impl Api {
         let mut asking = self
             .prepare(request.method.clone(), gateway, request.path)
             .timeout(request.timeout);
-        if let Some(body) = request.body {
-            asking = asking
-                .header("content-type", "application/json")
-                .body(body.to_vec());
+        if let Some((kind, body)) = request.body {
+            asking = asking.header("content-type", kind).body(body.to_vec());
         }
         if let Some(key) = request.key {
             asking = asking.header("idempotency-key", key);

@@ -1,26 +1,55 @@
 //! `grid sample`: the files under `samples/`, written anew.
 
 use std::io::Write;
+use std::path::{Path, PathBuf};
 
+use anyhow::Context as _;
 use clap::Subcommand;
 
 use crate::output::Output;
 use crate::sample;
 
 /// `grid sample …`
-#[derive(Clone, Copy, Debug, Subcommand)]
+#[derive(Clone, Debug, Subcommand)]
 pub(crate) enum SampleCommand {
     /// An arena of 20,000 seats, for `grid import venue`
     Venue,
     /// An auction house's 500 lots, for `grid import lots`
-    Lots,
+    Lots {
+        /// Draw their pictures into this folder, as 12_1.jpg and so on, and print them as one sale with sections
+        #[arg(long, value_name = "DIR")]
+        pictures: Option<PathBuf>,
+        /// Only so many lots of that sale
+        #[arg(long, value_name = "LOTS", requires = "pictures")]
+        first: Option<usize>,
+    },
+}
+
+fn with_pictures(output: Output, folder: &Path, first: Option<usize>) -> anyhow::Result<String> {
+    let mut lots = sample::sale();
+    lots.truncate(first.unwrap_or(usize::MAX));
+    let unwritable = || format!("pictures cannot be written to {}", folder.display());
+    std::fs::create_dir_all(folder).with_context(unwritable)?;
+    let bar = output.bar(lots.len() as u64, "lots");
+    for lot in &lots {
+        for view in 0..sample::pictures::count(lot) {
+            let path = folder.join(format!("{}_{}.jpg", lot.number, view + 1));
+            std::fs::write(path, sample::pictures::draw(lot, view)?).with_context(unwritable)?;
+        }
+        bar.inc(1);
+    }
+    bar.finish_and_clear();
+    sample::table(&lots)
 }
 
 /// Prints it, as it is with and without `--json`.
-pub(crate) fn run(_output: Output, command: SampleCommand) -> anyhow::Result<()> {
+pub(crate) fn run(output: Output, command: SampleCommand) -> anyhow::Result<()> {
     let text = match command {
         SampleCommand::Venue => sample::venue()?,
-        SampleCommand::Lots => sample::lots()?,
+        SampleCommand::Lots { pictures, first } => match pictures {
+            Some(folder) => with_pictures(output, &folder, first)?,
+            None => sample::lots()?,
+        },
     };
     std::io::stdout().lock().write_all(text.as_bytes())?;
     Ok(())

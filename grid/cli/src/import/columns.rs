@@ -14,7 +14,7 @@ use crate::failure::Failure;
 const HEADING_BYTES_MAX: usize = 64;
 
 /// What a column can hold.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct Field {
     pub(crate) name: &'static str,
     /// How others head it, as [`bare`] has it.

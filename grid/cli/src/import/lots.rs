@@ -98,11 +98,11 @@ const NOTHING: [&str; 10] = [
 ];
 
 /// The currency of files that name none.
-fn euro() -> Currency {
+pub(crate) fn euro() -> Currency {
     Currency::from_code("EUR").expect("euros are known")
 }
 
-const fn field(name: &'static str, also: &'static [&'static str]) -> Field {
+pub(super) const fn field(name: &'static str, also: &'static [&'static str]) -> Field {
     Field { name, also }
 }
 
@@ -135,15 +135,19 @@ pub(crate) struct Lot {
     pub(crate) line: u64,
     pub(crate) number: String,
     pub(crate) name: String,
-    category: String,
-    description: String,
-    currency: Currency,
-    starting_price: i64,
-    reserve: Option<i64>,
-    estimate: Option<Estimate>,
-    images: Vec<String>,
+    pub(super) category: String,
+    pub(super) description: String,
+    pub(super) condition: Option<String>,
+    pub(super) currency: Currency,
+    pub(super) starting_price: i64,
+    pub(super) reserve: Option<i64>,
+    pub(super) estimate: Option<Estimate>,
+    pub(super) shipping: Option<i64>,
+    pub(crate) images: Vec<String>,
     start: Option<Timestamp>,
-    end: Option<Timestamp>,
+    pub(super) end: Option<Timestamp>,
+    /// The cells of fields beyond [`FIELDS`], as they are.
+    pub(super) more: BTreeMap<&'static str, String>,
 }
 
 impl Lot {
@@ -152,11 +156,19 @@ impl Lot {
         format!("Lot {}: {}", self.number, self.name)
     }
 
+    /// An auction has no place for the condition but the description.
+    fn described(&self) -> String {
+        let condition = self.condition.as_ref();
+        let condition = condition.map(|condition| format!("\n\nCondition: {condition}"));
+        let text = self.description.clone() + &condition.unwrap_or_default();
+        text.trim_start().to_owned()
+    }
+
     /// The body of `POST /v1/auctions`.
     fn body(&self, start: Timestamp, end: Timestamp) -> Value {
         let mut body = json!({
             "item": {
-                "name": self.name, "description": self.description, "category": self.category,
+                "name": self.name, "description": self.described(), "category": self.category,
                 "images": self.images,
             },
             "title": self.title(),
@@ -185,7 +197,7 @@ impl Lot {
         let item = NewItem {
             item_id: ItemId(Uuid::nil()),
             name: self.name.clone(),
-            description: self.description.clone(),
+            description: self.described(),
             category: self.category.clone(),
             images: self.images.clone(),
         };
@@ -300,11 +312,11 @@ impl Entry {
             let places = table.layout.places(name).iter();
             places.filter_map(|place| row.cells.get(*place).filter(|cell| !cell.is_empty()))
         };
-        let single = FIELDS.iter().filter(|field| field.name != PICTURES);
+        let single = table.layout.known().filter(|(name, _)| *name != PICTURES);
         Self {
             line: row.line,
             values: single
-                .filter_map(|field| Some((field.name, cells(field.name).next()?.clone())))
+                .filter_map(|(name, _)| Some((name, cells(name).next()?.clone())))
                 .collect(),
             images: cells(PICTURES).flat_map(|cell| addresses(cell)).collect(),
         }
@@ -326,12 +338,10 @@ impl Entry {
 
     /// Takes in another row about the same lot, or says what that has otherwise.
     fn add(&mut self, more: &Entry) -> Result<(), &'static str> {
-        let differs = |field: &&Field| {
-            let other = more.get(field.name);
-            other.is_some() && other != self.get(field.name)
-        };
-        if let Some(field) = FIELDS.iter().find(differs) {
-            return Err(field.name);
+        let differs = |name: &&str| more.get(name).is_some() && more.get(name) != self.get(name);
+        let names = FIELDS.iter().map(|field| field.name);
+        if let Some(name) = names.chain(more.values.keys().copied()).find(differs) {
+            return Err(name);
         }
         for image in &more.images {
             if !self.images.contains(image) {
@@ -505,6 +515,12 @@ impl<'a> Reader<'a> {
             })
         };
         let starting_price = minor("starting_price", starting_price);
+        let is_free = |text: &str| text.eq_ignore_ascii_case("free");
+        let shipping = entry.amount("shipping");
+        let shipping = minor(
+            "shipping",
+            shipping.map(|text| if is_free(text) { "0" } else { text }),
+        );
         // Programs write 0 where there is no reserve and no estimate.
         let mut other = |name: &str| minor(name, entry.amount(name)).filter(|minor| *minor > 0);
         let reserve = other("reserve");
@@ -540,10 +556,8 @@ impl<'a> Reader<'a> {
             return None;
         }
         let text = |name: &str| plain_text(entry.get(name).unwrap_or_default());
-        let mut description = text("description");
-        if entry.get("condition").is_some() {
-            description.push_str(&format!("\n\nCondition: {}", text("condition")));
-        }
+        let mut more = entry.values.clone();
+        more.retain(|name, _| FIELDS.iter().all(|field| field.name != *name));
         Some(Lot {
             line: entry.line,
             number: number.to_owned(),
@@ -552,14 +566,17 @@ impl<'a> Reader<'a> {
                 other => opening(entry.get(other).unwrap_or_default()),
             },
             category: text("category"),
-            description: description.trim_start().to_owned(),
+            description: text("description"),
+            condition: entry.get("condition").map(plain_text),
             currency,
             starting_price: starting_price?,
             reserve,
             estimate: (low.or(high).zip(high.or(low))).map(|(low, high)| Estimate { low, high }),
+            shipping,
             images: entry.images.clone(),
             start,
             end,
+            more,
         })
     }
 }

@@ -16,6 +16,7 @@ mod plain_text;
 pub(crate) mod rates;
 mod rates_prices;
 mod rates_xml;
+pub(crate) mod sale_lots;
 pub(crate) mod table;
 pub(crate) mod venue;
 

@@ -233,40 +233,92 @@ fn rounded(amount: u64) -> u64 {
     (amount / step).max(1) * step
 }
 
-/// The catalogue in CSV.
-pub(crate) fn lots() -> anyhow::Result<String> {
+/// A lot, with its amounts in whole euros.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sample {
+    pub(crate) number: u64,
+    /// Decides what the catalogue does not say, such as how it looks; it stays when the number changes.
+    pub(super) seed: u64,
+    pub(super) category: &'static str,
+    pub(super) maker: &'static str,
+    pub(super) thing: &'static str,
+    pub(super) remark: &'static str,
+    pub(super) year: u64,
+    pub(super) low: u64,
+    pub(super) high: u64,
+    pub(super) start: u64,
+    pub(super) reserve: Option<u64>,
+    /// To a charity.
+    pub(super) is_gift: bool,
+}
+
+impl Sample {
+    pub(super) fn title(&self) -> String {
+        format!("{}, {}", self.maker, self.thing)
+    }
+
+    pub(super) fn description(&self) -> String {
+        let (maker, thing, year, remark) = (self.maker, self.thing, self.year, self.remark);
+        format!("{maker} {thing}, about {year}, {remark}")
+    }
+
+    /// For [`COLUMNS`].
+    pub(super) fn cells(&self) -> [String; 9] {
+        let amount = |whole: u64| format!("{whole}.00");
+        [
+            self.number.to_string(),
+            self.title(),
+            self.category.to_owned(),
+            self.description(),
+            amount(self.low),
+            amount(self.high),
+            amount(self.start),
+            self.reserve.map(amount).unwrap_or_default(),
+            "EUR".to_owned(),
+        ]
+    }
+}
+
+/// All of them.
+pub(super) fn samples() -> Vec<Sample> {
     let mut sequence = Sequence::new(SEED);
-    let mut writer = csv::Writer::from_writer(Vec::new());
-    writer.write_record(COLUMNS.iter().chain(&["image"]))?;
-    for lot in 1..=LOTS {
-        let (category, makers, things, remarks, (least, most)) = sequence.pick(CATEGORIES);
+    let sample = |number| {
+        let (category, makers, things, remarks, (least, most)) = *sequence.pick(CATEGORIES);
         let (maker, thing, remark) = (
-            sequence.pick(makers),
-            sequence.pick(things),
-            sequence.pick(remarks),
+            *sequence.pick(makers),
+            *sequence.pick(things),
+            *sequence.pick(remarks),
         );
         let year = 1_780 + sequence.below(200);
         // Most lots are cheap: the product of two draws leans to the low end.
         let lean = sequence.below(1_000) * sequence.below(1_000) / 1_000;
         let low = rounded(least + (most - least) * lean / 1_000);
-        let high = rounded(low + low / 2).max(low + 5);
         let start = rounded(low * 2 / 3);
-        let reserve = match sequence.below(3) {
-            0 => String::new(),
-            _ => format!("{}.00", rounded(low * 9 / 10).max(start)),
-        };
-        writer.write_record([
-            &lot.to_string(),
-            &format!("{maker}, {thing}"),
-            *category,
-            &format!("{maker} {thing}, about {year}, {remark}"),
-            &format!("{low}.00"),
-            &format!("{high}.00"),
-            &format!("{start}.00"),
-            &reserve,
-            "EUR",
-            &format!("https://images.example/lots/{lot}.jpg"),
-        ])?;
+        Sample {
+            number,
+            seed: number,
+            category,
+            maker,
+            thing,
+            remark,
+            year,
+            low,
+            high: rounded(low + low / 2).max(low + 5),
+            start,
+            reserve: (sequence.below(3) > 0).then(|| rounded(low * 9 / 10).max(start)),
+            is_gift: false,
+        }
+    };
+    (1..=LOTS).map(sample).collect()
+}
+
+/// The catalogue in CSV.
+pub(crate) fn lots() -> anyhow::Result<String> {
+    let mut writer = csv::Writer::from_writer(Vec::new());
+    writer.write_record(COLUMNS.iter().chain(&["image"]))?;
+    for lot in samples() {
+        let image = format!("https://images.example/lots/{}.jpg", lot.number);
+        writer.write_record(lot.cells().into_iter().chain([image]))?;
     }
     Ok(String::from_utf8(writer.into_inner()?)?)
 }

@@ -1,10 +1,13 @@
-//! The sample files, made rather than drawn, so that they can be made again.
+//! The sample files, made by code, so that they can be made again.
 
 mod arena;
 mod catalogue;
+pub(crate) mod pictures;
+mod sale;
 
 pub(crate) use arena::venue;
-pub(crate) use catalogue::lots;
+pub(crate) use catalogue::{Sample, lots};
+pub(crate) use sale::{charity, sale, table};
 
 #[cfg(test)]
 mod tests {

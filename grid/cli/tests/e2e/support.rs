@@ -109,6 +109,14 @@ pub(crate) struct Grid {
     http: reqwest::Client,
 }
 
+/// A demo draws its pictures only for tests that say how many: the others have better use for the processor.
+fn undrawn(arguments: &[&str]) -> Option<&'static str> {
+    let is_said = arguments
+        .iter()
+        .any(|one| one.starts_with("--demo-pictures"));
+    (arguments.contains(&"--demo") && !is_said).then_some("--demo-pictures=0")
+}
+
 impl Grid {
     /// Starts a grid of three nodes and four partitions in a directory, or starts it again.
     pub(crate) fn up(data_dir: &Path) -> Self {
@@ -151,6 +159,7 @@ impl Grid {
         let mut up = program
             .args(["--json", "--data-dir", path, "up", "--port", "0"])
             .args(arguments)
+            .args(undrawn(arguments))
             .envs(environment.iter().copied())
             .stdin(Stdio::null())
             .stdout(Stdio::piped())

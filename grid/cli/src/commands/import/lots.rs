@@ -10,7 +10,8 @@ use processing_unit::Currency;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::{TableArgs, refuse};
+use super::sale::{self, SaleArgs};
+use super::{LOTS_SHOWN_MAX, TableArgs, lines, refuse};
 use crate::amount;
 use crate::api::Api;
 use crate::context::Context;
@@ -19,13 +20,11 @@ use crate::failure::Failure;
 use crate::import::earlier::{self, Auction, Item};
 use crate::import::lots::{self, Defaults, Hours, Lot};
 use crate::import::table::{self, Table};
-use crate::import::{Mistake, file};
+use crate::import::{Mistake, file, sale_lots};
 use crate::output;
 
 /// Requests under way while lots are imported.
 const REQUESTS_IN_FLIGHT_MAX: usize = 16;
-/// Lots that a dry run shows.
-const LOTS_SHOWN_MAX: usize = 20;
 
 /// `grid import lots`
 #[derive(Debug, Args)]
@@ -47,20 +46,27 @@ pub(crate) struct LotsArgs {
     #[arg(long, value_name = "TIME")]
     start: Option<String>,
     /// When the first auction ends; a day is not always 24 hours
-    #[arg(long, value_name = "TIME", conflicts_with = "duration")]
+    #[arg(
+        long,
+        visible_alias = "first-end",
+        value_name = "TIME",
+        conflicts_with = "duration"
+    )]
     end: Option<String>,
     /// How long they are open, such as 10m or 2h
     #[arg(long, default_value = "24h")]
     duration: SignedDuration,
-    /// How much later each auction ends than the one before
-    #[arg(long, value_name = "DURATION", default_value = "0s")]
-    stagger: SignedDuration,
+    /// How much later each auction ends than the one before [default: 0s; 30s in one sale]
+    #[arg(long, visible_alias = "pace", value_name = "DURATION")]
+    stagger: Option<SignedDuration>,
     /// Names the sale: each lot number is in it once. Lots may be imported again under another name
     #[arg(long, default_value = "")]
     batch: String,
     /// Put corrected lots in the place of those on sale, as long as nobody has bid on them
     #[arg(long, conflicts_with = "batch")]
     replace: bool,
+    #[command(flatten)]
+    sale: SaleArgs,
     #[command(flatten)]
     table: TableArgs,
 }
@@ -83,7 +89,7 @@ impl LotsArgs {
         Ok(Hours {
             start,
             end,
-            stagger: self.stagger,
+            stagger: self.stagger.unwrap_or_default(),
         })
     }
 
@@ -126,12 +132,37 @@ struct Task<'a> {
 pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::Result<()> {
     let now = Timestamp::now();
     let bytes = file::read(&args.file)?;
-    let columns = args.table.columns(lots::FIELDS, lots::REPEATED)?;
+    let is_sale = args.sale.is_wanted();
+    let fields = if is_sale {
+        &sale_lots::FIELDS[..]
+    } else {
+        lots::FIELDS
+    };
+    let columns = args.table.columns(fields, lots::REPEATED)?;
     let refuse = |mistakes: Vec<Mistake>| refuse(&args.file, &mistakes);
     let mut table = table::read(&bytes, args.table.format(), &columns).map_err(refuse)?;
     let mut notes = std::mem::take(&mut table.notes);
-    let lots = lots::read(&table, &args.defaults(), &mut notes).map_err(refuse)?;
+    let mut defaults = args.defaults();
+    let api = (is_sale && !args.dry_run)
+        .then(|| context.api())
+        .transpose()?;
+    let earlier = match &api {
+        Some(api) => args.sale.earlier(api).await?,
+        None => None,
+    };
+    defaults.currency = defaults.currency.or_else(|| earlier.as_ref()?.currency());
+    let lots = lots::read(&table, &defaults, &mut notes).map_err(refuse)?;
     table.notes = notes;
+    if is_sale {
+        let read = sale::Read {
+            path: &args.file,
+            table,
+            lots,
+            hours: args.hours(now)?,
+            pace: args.stagger,
+        };
+        return sale::import(context, &args.sale, read, (api, earlier)).await;
+    }
     let requests = lots::requests(&lots, args.hours(now)?, now).map_err(refuse)?;
     if args.dry_run {
         return show(context, &table, &requests);
@@ -272,10 +303,6 @@ fn show(context: &Context, table: &Table, requests: &[Value]) -> anyhow::Result<
         let notes = lines(&table.notes);
         format!("{rows}\n{more}{notes}{count} lots are right; nothing was imported")
     })
-}
-
-fn lines(notes: &[String]) -> String {
-    notes.iter().map(|note| format!("{note}\n")).collect()
 }
 
 /// Says what became of the lots.

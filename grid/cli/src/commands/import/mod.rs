@@ -3,6 +3,7 @@
 
 mod lots;
 mod rates;
+mod sale;
 mod venue;
 
 use std::path::Path;
@@ -24,13 +25,15 @@ pub(crate) use venue::{VenueArgs, import_venue};
 
 /// Mistakes that are printed; the rest is counted.
 const MISTAKES_SHOWN_MAX: usize = 200;
+/// Lots that a dry run shows.
+const LOTS_SHOWN_MAX: usize = 20;
 
 /// `grid import …`
 #[derive(Debug, Subcommand)]
 pub(crate) enum ImportCommand {
     /// A venue, as a new sale: JSON, or a table of its rows or seats (CSV, .xlsx)
     Venue(Box<VenueArgs>),
-    /// Lots in a table (CSV, .xlsx), as auctions
+    /// Lots in a table (CSV, .xlsx), as auctions or as one sale with pictures
     Lots(Box<lots::LotsArgs>),
     /// What currencies are worth: the European Central Bank's daily file, or a table of one's own
     Rates(Box<rates::RatesArgs>),
@@ -84,6 +87,10 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> anyhow::Re
         ImportCommand::Lots(args) => lots::import_lots(context, &args).await,
         ImportCommand::Rates(args) => rates::import_rates(context, &args).await,
     }
+}
+
+fn lines(notes: &[String]) -> String {
+    notes.iter().map(|note| format!("{note}\n")).collect()
 }
 
 /// Every mistake of a file, in its order.

@@ -1,4 +1,4 @@
-//! The sample sale and auctions of `grid up --demo`.
+//! The sample sales and auctions of `grid up --demo`.
 
 use std::collections::BTreeMap;
 
@@ -6,6 +6,7 @@ use anyhow::Context as _;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::demo_sales::Sale;
 use crate::api::Api;
 use crate::data_dir::DataDir;
 use crate::failure::Failure;
@@ -40,14 +41,26 @@ const RATES_DATE: &str = "2025-01-02";
 /// How much of a ticket's price comes back, in percent, up to so many hours before the beginning.
 const RETURNS: [(u32, u8); 3] = [(240, 100), (120, 50), (72, 30)];
 
+/// What a demo has around it.
+#[derive(Debug)]
+pub(crate) struct Stage {
+    /// Where the mails are that nobody is sent.
+    pub(crate) mails: String,
+    /// Whether no other provider would be asked for money.
+    pub(crate) sandbox_pays: bool,
+    /// How many lots of each sale get pictures.
+    pub(crate) pictured: usize,
+}
+
 /// What was created.
 #[derive(Debug)]
 pub(crate) struct Demo {
     event_id: String,
     seats: u64,
     auctions: Vec<(String, &'static str)>,
-    /// Where the mails are that nobody is sent.
-    mails: String,
+    sale: Sale,
+    charity: Sale,
+    stage: Stage,
     /// Whether the gateways want tokens.
     wants_token: bool,
 }
@@ -81,9 +94,7 @@ async fn set_rates(api: &Api) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Creates the sale, the auctions and the exchange rates.
-pub(crate) async fn create(api: &Api, data_dir: &DataDir, mails: String) -> anyhow::Result<Demo> {
-    let login: Login = api.get("/v1/login").await?;
+async fn create_event(api: &Api, data_dir: &DataDir) -> anyhow::Result<CreatedEvent> {
     let now = jiff::Timestamp::now();
     let mut venue: Value = serde_json::from_str(&sample::venue()?)?;
     venue["on_sale_at"] = json!(now.to_string());
@@ -100,7 +111,11 @@ pub(crate) async fn create(api: &Api, data_dir: &DataDir, mails: String) -> anyh
         .post("/v1/sales/returns", &returns, None)
         .await
         .context("what comes back for tickets of the demo's sale")?;
-    set_rates(api).await.context("the demo's exchange rates")?;
+    Ok(event)
+}
+
+async fn create_auctions(api: &Api) -> anyhow::Result<Vec<(String, &'static str)>> {
+    let now = jiff::Timestamp::now();
     let steps = BID_STEPS.map(|(from, increment)| json!({"from": from, "increment": increment}));
     let mut auctions = Vec::new();
     for (minutes, title, category, price) in AUCTIONS {
@@ -118,16 +133,54 @@ pub(crate) async fn create(api: &Api, data_dir: &DataDir, mails: String) -> anyh
             .context("a demo auction")?;
         auctions.push((created.auction_id, *title));
     }
+    Ok(auctions)
+}
+
+/// Creates the sales, the auctions and the exchange rates.
+pub(crate) async fn create(api: &Api, data_dir: &DataDir, stage: Stage) -> anyhow::Result<Demo> {
+    let login: Login = api.get("/v1/login").await?;
+    let (event, auctions, sale, charity, ()) = tokio::try_join!(
+        create_event(api, data_dir),
+        create_auctions(api),
+        async { Sale::of_the_house(api).await.context("the demo's lots") },
+        async {
+            Sale::for_charity(api, stage.sandbox_pays)
+                .await
+                .context("the demo's silent lots")
+        },
+        async { set_rates(api).await.context("the demo's exchange rates") },
+    )?;
     Ok(Demo {
         event_id: event.event_id,
         seats: event.seats,
         auctions,
-        mails,
+        sale,
+        charity,
+        stage,
         wants_token: login.mode == "token",
     })
 }
 
 impl Demo {
+    /// Adds what nobody waits for. The grid is of use without it.
+    pub(crate) async fn complete(&self, api: &Api) {
+        let funding = async {
+            if self.stage.sandbox_pays
+                && let Err(error) = self.charity.fund(api).await
+            {
+                tracing::warn!("the demo's promoter has no money: {error:#}");
+            }
+        };
+        let drawing = async {
+            for sale in [&self.charity, &self.sale] {
+                if let Err(error) = sale.illustrate(api, self.stage.pictured).await {
+                    return tracing::warn!("lots of the demo stay without pictures: {error:#}");
+                }
+            }
+        };
+        tokio::join!(funding, drawing);
+    }
+
     /// For programs.
     pub(crate) fn document(&self) -> Value {
         let auctions: Vec<&str> = self.auctions.iter().map(|(id, _)| id.as_str()).collect();
@@ -135,7 +188,9 @@ impl Demo {
             "event_id": self.event_id,
             "seats": self.seats,
             "auctions": auctions,
-            "mails": self.mails,
+            "sale_id": self.sale.id,
+            "charity_sale_id": self.charity.id,
+            "mails": self.stage.mails,
         })
     }
 
@@ -146,7 +201,13 @@ impl Demo {
         for (id, title) in &self.auctions {
             text.push_str(&format!("An auction: {id}  {title}\n"));
         }
-        text.push_str(&format!("What is sent by mail: {}\n", self.mails));
+        for Sale { id, title, samples } in [&self.sale, &self.charity] {
+            text.push_str(&format!(
+                "A sale of {} lots: {id}  {title}\n",
+                samples.len()
+            ));
+        }
+        text.push_str(&format!("What is sent by mail: {}\n", self.stage.mails));
         let auction = self.auctions.first().map_or("", |(id, _)| id.as_str());
         // The role `cashier` says that its own seats are paid for.
         let buyer = match self.wants_token {

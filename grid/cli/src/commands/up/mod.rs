@@ -8,6 +8,7 @@
 mod clock;
 mod database;
 mod demo;
+mod demo_sales;
 mod memory;
 mod processes;
 mod ready;
@@ -92,9 +93,12 @@ pub(crate) struct UpArgs {
     /// them uses them from then on
     #[arg(long)]
     tls: bool,
-    /// Create a sample sale and a few auctions, and say how to take part
+    /// Create sample sales of seats and of lots and a few auctions, and say how to take part
     #[arg(long)]
     demo: bool,
+    /// How many lots of the demo's sales get pictures, which keeps a core busy for about a minute
+    #[arg(long, value_name = "LOTS", default_value_t = 500, requires = "demo")]
+    demo_pictures: usize,
 }
 
 /// Runs until a signal.
@@ -156,9 +160,14 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
     };
     let (stop_database, stopping) = watch::channel(false);
 
+    let stage = sandbox.as_ref().map(|sandbox| demo::Stage {
+        mails: format!("{}/mail", sandbox.url),
+        sandbox_pays: settings.payments.stripe.is_none() && settings.payments.yookassa.is_none(),
+        pictured: args.demo_pictures,
+    });
     let serving = async {
         let outcome = tokio::select! {
-            outcome = serve(&context, sandbox.as_ref(), (&grid, is_new, &tls), (&nodes, &gateways), database) => outcome,
+            outcome = serve(&context, stage, (&grid, is_new, &tls), (&nodes, &gateways), database) => outcome,
             name = signals.next() => {
                 tracing::info!(name, "stopping");
                 Ok(())
@@ -347,7 +356,7 @@ fn gateway_port(first: u16, place: usize) -> anyhow::Result<u16> {
 /// Waits until the grid is ready, says so, and stays.
 async fn serve(
     context: &Context,
-    sandbox: Option<&Sandbox>,
+    stage: Option<demo::Stage>,
     (grid, is_new, tls): (&GridFile, bool, &[SocketAddr]),
     (nodes, gateways): (&[NodeProcess], &[NodeProcess]),
     mut database: watch::Receiver<DatabaseState>,
@@ -359,10 +368,15 @@ async fn serve(
     let _ = tokio::time::timeout(DATABASE_WAIT, settled).await;
     let state = database.borrow().clone();
     let has_tables = has_tables(&state).await;
-    let demo = match sandbox {
-        Some(sandbox) => {
-            let mails = format!("{}/mail", sandbox.url);
-            Some(demo::create(&context.api()?, &context.data_dir, mails).await?)
+    let demo = match stage {
+        Some(mut stage) => {
+            if !matches!(
+                state,
+                DatabaseState::Running { .. } | DatabaseState::Starting
+            ) {
+                stage.pictured = 0;
+            }
+            Some(Box::pin(demo::create(&context.api()?, &context.data_dir, stage)).await?)
         }
         None => None,
     };
@@ -378,7 +392,14 @@ async fn serve(
         took: started.elapsed(),
     };
     report.print(context.output, demo.as_ref())?;
+    let completing = async {
+        if let Some(demo) = &demo {
+            Box::pin(demo.complete(&context.api()?)).await;
+        }
+        Ok(())
+    };
     tokio::try_join!(
+        completing,
         await_return(context, absent),
         renew_certificates(context, grid)
     )?;

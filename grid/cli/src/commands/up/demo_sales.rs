@@ -1,0 +1,133 @@
+//! The sales with lots of `grid up --demo`. What takes long follows when the grid is ready: pictures, and the promoter's money.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, bail};
+use jiff::{SignedDuration, Timestamp};
+use processing_unit::saleroom::NewLot;
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use crate::api::Api;
+use crate::import::sale_lots::moment;
+use crate::saleroom::{self, Sent};
+use crate::sample::{self, Sample};
+
+/// When the first lot of each sale ends.
+const FIRST_END: SignedDuration = SignedDuration::from_mins(10);
+const CHARITY_END: SignedDuration = SignedDuration::from_mins(30);
+/// Lots that get their pictures together.
+const PICTURED_AT_A_TIME: usize = 20;
+/// What the charity's promoter has to double bids with, in euros.
+const BUDGET: &str = "2000.00";
+/// How often the sandbox is looked at, for its page and then for the money, ...
+const LOOKS_MAX: u32 = 120;
+/// ... and the pause between two looks.
+const LOOK_PAUSE: Duration = Duration::from_millis(250);
+
+/// A sale, and what its lots are drawn from.
+#[derive(Debug)]
+pub(super) struct Sale {
+    pub(super) id: Uuid,
+    pub(super) title: &'static str,
+    pub(super) samples: Vec<Sample>,
+}
+
+fn euros(amount: &str) -> Value {
+    json!({"amount": amount, "currency": "EUR"})
+}
+
+impl Sale {
+    async fn create(
+        api: &Api,
+        title: &'static str,
+        mut terms: Value,
+        samples: Vec<Sample>,
+    ) -> anyhow::Result<Self> {
+        terms["title"] = json!(title);
+        terms["currency"] = json!("EUR");
+        terms["place"] = json!("Hamburg");
+        terms["issuer"] =
+            json!({"name": "Sample Auction House", "address": "Musterkai 1\n20457 Hamburg"});
+        let lots: Vec<NewLot> = samples.iter().map(Sample::lot).collect();
+        let id = saleroom::create(api, &terms).await?;
+        saleroom::set_lots(api, id, &lots).await?;
+        saleroom::publish(api, id).await?;
+        Ok(Self { id, title, samples })
+    }
+
+    /// The whole sample catalogue.
+    pub(super) async fn of_the_house(api: &Api) -> anyhow::Result<Self> {
+        let terms = json!({
+            "description": "Pictures, furniture, jewels and wine from private collections. Every lot is made up.",
+            "first_end": moment(Timestamp::now() + FIRST_END), "pace_s": 30, "extension_s": 60,
+            "premium": [{"from": euros("0"), "percent": "25"}, {"from": euros("5000"), "percent": "20"}],
+            "commission": "12", "tax": "19", "deposit": euros("100"), "limit": euros("20000"),
+        });
+        Self::create(api, "Art, antiques and collectables", terms, sample::sale()).await
+    }
+
+    /// A few silent lots; with a promoter where the sandbox can give them money.
+    pub(super) async fn for_charity(api: &Api, has_promoter: bool) -> anyhow::Result<Self> {
+        let mut terms = json!({
+            "description": "Bid what it is worth to you, also below the highest bid. Every lot is made up.",
+            "first_end": moment(Timestamp::now() + CHARITY_END), "pace_s": 60, "tax_rule": "included",
+        });
+        if has_promoter {
+            terms["promoter"] =
+                json!({"every_s": 60, "one_in": 2, "most": euros("200"), "budget": euros(BUDGET)});
+        }
+        Self::create(
+            api,
+            "Silent auction for the children's library",
+            terms,
+            sample::charity(),
+        )
+        .await
+    }
+
+    /// Pays the promoter's budget into the host's wallet, as a person would at the sandbox's page.
+    pub(super) async fn fund(&self, api: &Api) -> anyhow::Result<()> {
+        let money = json!({"money": euros(BUDGET)});
+        api.post::<Value>("/v1/wallets/top-up", &money, None)
+            .await?;
+        let browser = reqwest::Client::builder().no_proxy().build()?;
+        for _ in 0..LOOKS_MAX {
+            let wallets: Value = api.get("/v1/wallets").await?;
+            let payments = wallets["payments"].as_array().into_iter().flatten();
+            let Some(payment) = { payments }.find(|payment| payment["money"] == money["money"])
+            else {
+                return saleroom::publish(api, self.id).await;
+            };
+            if let Some(page) = payment["url"].as_str() {
+                let form = browser.post(page).timeout(LOOK_PAUSE * LOOKS_MAX);
+                let form = form.header("content-type", "application/x-www-form-urlencoded");
+                form.body("choice=pay&back=").send().await?;
+            }
+            tokio::time::sleep(LOOK_PAUSE).await;
+        }
+        bail!("the sandbox has not paid")
+    }
+
+    /// Draws the pictures of the first lots, one at a time.
+    pub(super) async fn illustrate(&self, api: &Api, count: usize) -> anyhow::Result<()> {
+        for samples in self.samples[..count.min(self.samples.len())].chunks(PICTURED_AT_A_TIME) {
+            let mut lots = Vec::new();
+            for sample in samples.iter().copied() {
+                let mut lot = sample.lot();
+                for view in 0..sample::pictures::count(&sample) {
+                    let drawn =
+                        tokio::task::spawn_blocking(move || sample::pictures::draw(&sample, view));
+                    match saleroom::send_picture(api, &drawn.await??).await? {
+                        Sent::New(id) | Sent::Known(id) => lot.pictures.push(id),
+                        Sent::Unfit(why) => bail!(why),
+                    }
+                }
+                lots.push(lot);
+            }
+            let set = saleroom::set_lots(api, self.id, &lots).await;
+            set.context(self.title)?;
+        }
+        Ok(())
+    }
+}

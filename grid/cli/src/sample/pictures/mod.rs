@@ -1,0 +1,103 @@
+//! Pictures of the sample lots. They are drawn here, so that they are nobody else's and git holds none.
+
+mod furniture;
+mod jewels;
+mod music;
+mod paper;
+mod pen;
+mod scenes;
+mod vessels;
+
+use anyhow::Context as _;
+use tiny_skia::Pixmap;
+
+use super::catalogue::Sample;
+use pen::{Ink, Pen, oval, panel, tone};
+
+const WIDTH_PX: u32 = 800;
+const HEIGHT_PX: u32 = 600;
+const BACKDROPS: [pen::Colour; 6] = [0xd9d4cb, 0xcfd4d8, 0xd8d0c0, 0xc9d0c8, 0xdad2d0, 0xc4c8d0];
+
+/// How many pictures a lot has: as a whole, from near, and for every other lot in a dark room.
+pub(crate) const fn count(lot: &Sample) -> u64 {
+    2 + lot.seed % 2
+}
+
+/// The JPEG of a lot's picture, from 0.
+pub(crate) fn draw(lot: &Sample, view: u64) -> anyhow::Result<Vec<u8>> {
+    let paper = Pixmap::new(WIDTH_PX, HEIGHT_PX).context("no room for a picture")?;
+    let mut pen = Pen::new(paper, lot.seed);
+    // Thrown for every view, so that the same dice are left for the thing itself.
+    let (backdrop, near) = (pen.pick(&BACKDROPS), pen.between(1.8, 2.3));
+    let (x, y) = (pen.between(-45., 45.), pen.between(-40., 40.));
+    // These have nothing in their middle.
+    let is_hollow = matches!(lot.thing, "pearl necklace" | "gold bracelet");
+    let y = if is_hollow { -65. * near } else { y };
+    let backdrop = if view == 2 {
+        tone(backdrop, -0.7)
+    } else {
+        backdrop
+    };
+    pen.fill(panel(200., 150.), Ink::Fade(backdrop, tone(backdrop, -0.1)));
+    pen.fill(
+        oval(0., -10., 230., 170.),
+        Ink::Glow(tone(backdrop, 0.6), 0.7),
+    );
+    match view {
+        0 => thing(&mut pen, lot),
+        1 => pen.at(x, y, near, |pen| thing(pen, lot)),
+        _ => pen.at(0., 0., 0.85, |pen| thing(pen, lot)),
+    }
+    Ok(pictures::jpeg(pen.paper.data(), WIDTH_PX, HEIGHT_PX)?.bytes)
+}
+
+fn thing(pen: &mut Pen, lot: &Sample) {
+    let Sample { thing, maker, .. } = *lot;
+    match lot.category {
+        "paintings" => paper::painting(pen, thing),
+        "prints" => paper::print(pen, thing, lot.remark),
+        "photographs" => paper::photograph(pen, thing),
+        "books" => paper::book(pen, thing),
+        "furniture" => furniture::draw(pen, thing, maker),
+        "jewellery" => jewels::jewel(pen, thing),
+        "watches" => jewels::watch(pen, thing),
+        "silver" => vessels::silver(pen, thing),
+        "ceramics" => vessels::ceramic(pen, thing, maker),
+        "wine" => vessels::wine(pen, thing, maker),
+        "music" => music::draw(pen, thing),
+        _ => paper::memorabilia(pen, thing, maker),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::{BTreeMap, BTreeSet};
+
+    use super::*;
+    use crate::sample::catalogue::samples;
+
+    /// An outline that cannot be read would panic.
+    #[test]
+    fn every_kind_of_thing_is_drawn_and_none_like_another() {
+        let kind = |lot: Sample| {
+            let is_by_maker = matches!(lot.thing, "poster" | "magnum");
+            ((lot.thing, is_by_maker.then_some(lot.maker)), lot)
+        };
+        let kinds: BTreeMap<_, _> = samples().into_iter().map(kind).collect();
+        let drawn = |lot| {
+            let mut pen = Pen::new(Pixmap::new(80, 60).expect("room"), 1);
+            thing(&mut pen, lot);
+            pen.paper.take()
+        };
+        let mut things: BTreeMap<Vec<u8>, BTreeSet<&str>> = BTreeMap::new();
+        for lot in kinds.values() {
+            things.entry(drawn(lot)).or_default().insert(lot.thing);
+        }
+        for (pixels, alike) in things {
+            assert!(
+                alike.len() == 1 && pixels.iter().any(|part| *part > 0),
+                "{alike:?}"
+            );
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! Sales with pictures: the demo's, and one that is imported from files as people have them.
+
+use std::path::Path;
+
+use axum::response::Redirect;
+use axum::routing::get;
+use reqwest::Client;
+use serde_json::{Value, json};
+
+use crate::support::{Grid, grid_command, person, text, wait_for};
+
+async fn catalogue(grid: &Grid, sale: &Value) -> Value {
+    let path = format!("/v1/saleroom/catalogue?sale_id={}", text(sale));
+    grid.get(&path, person(1)).await
+}
+
+async fn the_demo_has_its_sales(grid: &Grid, browser: &Client) {
+    let demo = &grid.ready["demo"];
+    assert_eq!(catalogue(grid, &demo["sale_id"]).await["total"], 500);
+    wait_for("the promoter has money", async || {
+        let sale = catalogue(grid, &demo["charity_sale_id"]).await;
+        (sale["sale"]["promotion"]["is_funded"] == true).then_some(())
+    })
+    .await;
+    let id = wait_for("the first lot has a picture", async || {
+        let sale = catalogue(grid, &demo["sale_id"]).await;
+        Some(sale["lots"][0]["picture"].as_str()?.to_owned())
+    })
+    .await;
+    for (size, pixels) in [("", (800, 600)), ("/small", (400, 300))] {
+        let address = format!("{}/v1/pictures/{id}{size}", grid.gateway(2));
+        let shown = browser.get(address).send().await.expect("an answer");
+        assert_eq!(shown.headers()["content-type"], "image/jpeg");
+        let caching = shown.headers()["cache-control"].to_str().expect("text");
+        assert!(caching.contains("immutable"), "{caching}");
+        let jpeg = pictures::prepare(&shown.bytes().await.expect("whole"));
+        let jpeg = jpeg.expect("a picture").large;
+        assert_eq!((jpeg.width, jpeg.height), pixels);
+    }
+}
+
+async fn what_is_unfit_is_refused_with_its_cause(grid: &Grid, browser: &Client) {
+    let address = format!("{}/v1/pictures", grid.gateway(0));
+    for (file, status, cause) in [
+        (vec![0; 50_000_000], 413, "25 MB"),
+        (b"\0\0\0\x18ftypheic".to_vec(), 400, "HEIC"),
+        (Vec::new(), 400, "no picture"),
+    ] {
+        let sending = browser
+            .post(&address)
+            .header("x-user-id", person(9).to_string());
+        let answer = sending.body(file).send().await.expect("an answer");
+        assert_eq!(answer.status(), status);
+        let problem: Value = answer.json().await.expect("a problem");
+        assert!(text(&problem["detail"]).contains(cause), "{problem}");
+    }
+    let unknown = browser.get(format!("{address}/{}", "0".repeat(32)));
+    let unknown = unknown.send().await.expect("an answer");
+    assert_eq!(unknown.status(), 404);
+    assert_eq!(unknown.headers()["cache-control"], "no-store");
+}
+
+/// A site whose `/moved` leads to a picture.
+async fn site() -> String {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0")
+        .await
+        .expect("a port");
+    let address = format!("http://{}", listener.local_addr().expect("bound"));
+    let jpeg = pictures::jpeg(&[200; 256], 8, 8).expect("a picture").bytes;
+    let routes = axum::Router::new()
+        .route("/moved", get(async || Redirect::temporary("/grey.jpg")))
+        .route("/grey.jpg", get(move || std::future::ready(jpeg.clone())));
+    tokio::spawn(axum::serve(listener, routes).into_future());
+    address
+}
+
+async fn a_catalogue_becomes_one_sale_once(grid: &Grid, folder: &Path) {
+    let (photos, table) = (folder.join("photos"), folder.join("lots.csv"));
+    let [photos_at, table_at] = [&photos, &table].map(|path| path.to_str().expect("plain"));
+    let sample = ["sample", "lots", "--pictures", photos_at, "--first=3"];
+    let sample = grid_command().args(sample).output().expect("runs");
+    std::fs::write(&table, sample.stdout).expect("written");
+    let drawn = std::fs::read_dir(&photos).expect("drawn").count();
+    let import = |more: &[&str]| {
+        let arguments = [&["import", "lots", table_at], more].concat();
+        tokio::task::block_in_place(|| grid.run(&arguments))
+    };
+    let counts = |done: &Value| {
+        ["created", "changed", "pictures", "pictures_sent"].map(|name| done[name].clone())
+    };
+    assert_eq!(import(&["--sale=Spring"]).code, 2, "without an issuer");
+    let sale = [
+        "--sale=Spring",
+        "--pictures",
+        photos_at,
+        "--issuer=House",
+        "--issuer-address=Quay 1",
+        "--premium=25",
+    ];
+    let first = import(&sale).done();
+    assert_eq!(counts(&first)[..3], [json!(3), json!(0), json!(drawn)]);
+    let before = catalogue(grid, &first["sale_id"]).await;
+    assert_eq!(before["sale"]["terms"]["premium"][0]["percent"], "25");
+    assert_eq!(
+        counts(&import(&sale).done()),
+        [0, 0, drawn, 0].map(Value::from)
+    );
+    assert_eq!(catalogue(grid, &first["sale_id"]).await, before);
+
+    let huge = std::fs::File::create(photos.join("huge.jpg")).expect("made");
+    huge.set_len(50_000_000).expect("long");
+    std::fs::write(photos.join("text.jpg"), "no picture").expect("written");
+    let site = site().await;
+    let corrected = format!(
+        "lot,title,starting_price,image 1,image 2,image 3\n1,Corrected,5,,,\n\
+         1A,Added,5,\"C:\\Eva\\PHOTOS\\3_1.JPG; lost.jpg, photos/huge; photos/text.jpg\",{site}/moved,{site}/gone\n"
+    );
+    std::fs::write(&table, corrected).expect("written");
+    let done = import(&["--sale-id", text(&first["sale_id"]), "--fetch-pictures"]).done();
+    let left_out = done["pictures_left_out"].as_array().expect("a list");
+    assert_eq!(left_out.len(), 4, "{done}");
+    for (one, cause) in left_out
+        .iter()
+        .zip(["no such file", "25 MB", "no picture", "404"])
+    {
+        assert!(
+            one["lot"] == "1A" && text(&one["reason"]).contains(cause),
+            "{one}"
+        );
+    }
+    assert_eq!(done["pictures_sent"], 1);
+    let after = catalogue(grid, &first["sale_id"]).await;
+    let (after, before) = (&after["lots"], &before["lots"]);
+    assert_eq!(
+        [0, 1].map(|place| text(&after[place]["title"])),
+        ["Corrected", "Added"]
+    );
+    assert_eq!(text(&after[0]["picture"]), text(&before[0]["picture"]));
+    assert_eq!(text(&after[1]["picture"]), text(&before[2]["picture"]));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_demo_and_an_imported_catalogue_are_sales_with_pictures() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let grid = Grid::up_with(
+        &folder.path().join("data"),
+        &["--demo", "--demo-pictures=1"],
+    );
+    if grid.has_database() {
+        let browser = Client::builder().no_proxy().build().expect("a client");
+        the_demo_has_its_sales(&grid, &browser).await;
+        what_is_unfit_is_refused_with_its_cause(&grid, &browser).await;
+        a_catalogue_becomes_one_sale_once(&grid, folder.path()).await;
+    }
+    grid.stop().await;
+}
