@@ -97,8 +97,11 @@ export class BidForm {
       at("bind-dialog").close();
       at("unbid-dialog").close();
     }
+    const { top, bottom } = at("offer-part").getBoundingClientRect();
     show(at("offer-part"), isOpen);
     if (!isOpen) {
+      // Whoever was looking at the form sees why it has gone.
+      before?.lot === now.lot && bottom > 0 && top < innerHeight && at("lot-standing").scrollIntoView({ block: "center" });
       return;
     }
     const isOwnShown = this.isChanging || this.isSilent;
@@ -188,7 +191,8 @@ export class BidForm {
   async submit() {
     const { intended: bid, isMaximum, sale } = this;
     const { lot } = this.lot.now;
-    if (!sale.mayBid && !(await this.paddle.register())) {
+    // The browser's own way back leads to another lot also while the dialog is open.
+    if ((!sale.mayBid && !(await this.paddle.register())) || lot !== this.lot.now.lot) {
       return;
     }
     if (bid === null) {

@@ -10,8 +10,15 @@ import { at, codeOf, failureText, idInAddress, onOld, say, sayForNow, setTitle, 
 import { asked, followLinks } from "./paging.js";
 import { showTerms } from "./saleterms.js";
 
+/** Whether something could not be read for a cut connection, of which the banner tells. */
+let isLacking = false;
+
 /** @param {unknown} error */
 function sayFailure(error) {
+  if (at("main").classList.contains("old")) {
+    isLacking = true;
+    return;
+  }
   const isAbsent = ["not_found", "bad_request"].includes(codeOf(error));
   // Without the sale there is nothing else to read.
   (sale.head ? sayForNow : say)(at("problem"), "error", isAbsent && !sale.head ? t("This is not the address of an auction.") : failureText(error));
@@ -30,10 +37,10 @@ function showSale() {
   if (!head) {
     return;
   }
-  const isLot = lot.isOpen;
+  const isLot = lot.isOpen || lotAsked() !== null;
   show(at("sale-head"), !isLot);
   show(at("list-view"), !isLot);
-  show(at("sale-rules"), !isLot || lot.page !== null);
+  show(at("sale-rules"), !isLot || lot.isOpen);
   at("sale-stand").replaceChildren(...saleStand(head));
   at("sale-title").textContent = head.terms.title;
   at("sale-facts").textContent = `${head.terms.issuer.name} · ${saleFacts(head)}`;
@@ -52,12 +59,21 @@ async function followAddress(link) {
   const [number, wasLot, isPaging] = [lotAsked(), lot.isOpen, at("lots-pages").contains(link)];
   // Somebody who leafs through by keyboard stays at the link that does it.
   const isLeafing = link === at("lot-next") || link === at("lot-previous");
-  const isThere = number !== null && (await lot.open(number));
+  try {
+    number === null || (await lot.open(number));
+  } catch (error) {
+    sayFailure(error);
+    if (codeOf(error) === "not_found") {
+      history.replaceState(null, "", location.pathname);
+      await followAddress(link);
+    }
+    return;
+  }
   if (number !== lotAsked()) {
     return;
   }
+  const isThere = number !== null;
   if (!isThere) {
-    number === null || history.replaceState(null, "", location.pathname);
     lot.close();
     showSale();
     at("lot-back").href = location.pathname + location.search;
@@ -83,7 +99,13 @@ sale.hearers.add({
 // A draft has no topic, and its staff sees it all the same.
 sale.watch(() => void sale.readHead().then(() => sale.head && followAddress(null)));
 followLinks(followAddress);
-onOld(showSale);
+onOld((isOld) => {
+  showSale();
+  if (!isOld && isLacking && sale.head) {
+    isLacking = false;
+    void Promise.all([followAddress(null), sale.readOwn()]);
+  }
+});
 document.addEventListener("visibilitychange", () => document.hidden || !sale.head || void sale.readOwn());
 isKnown().then((isSomebody) => {
   const readOwn = () => sale.head && void sale.readOwn();

@@ -47,6 +47,15 @@ export class LotView {
     this.form = new BidForm(sale, paddle);
     this.clock = new Countdown({ tick: (leftMs) => this.showClock(leftMs), speak: (leftMs) => announce(t("{time} left", { time: spokenDuration(leftMs) })) });
     this.readSoon = rereading(() => this.read(), sale.onError, READ_PAUSE_MS);
+    this.isFormSeen = false;
+    new IntersectionObserver((entries) => {
+      this.isFormSeen = Boolean(entries.at(-1)?.isIntersecting);
+      this.showBar();
+    }).observe(at("offer-form"));
+    at("offer-bar-go").addEventListener("click", () => {
+      at("offer-part").scrollIntoView({ block: "center" });
+      at("offer-go").focus({ preventScroll: true });
+    });
     at("lot-star").addEventListener("click", () => void sale.watchLot(this.page?.now.lot ?? 0, at("lot-star").ariaPressed !== "true").catch(sale.onError));
   }
 
@@ -54,11 +63,10 @@ export class LotView {
     return this.page !== null;
   }
 
-  /** Returns whether it is shown. @param {number} number */
-  async open(number) {
+  /** @param {number} number */
+  open(number) {
     this.number = number;
-    await this.read().catch(this.sale.onError);
-    return this.page?.now.lot === number;
+    return this.read();
   }
 
   close() {
@@ -66,6 +74,12 @@ export class LotView {
     this.clock.at = null;
     grid.isUrgent = false;
     show(at("lot-view"), false);
+    this.showBar();
+  }
+
+  /** On a phone the picture fills the first screen. */
+  showBar() {
+    show(at("offer-bar"), this.isOpen && !at("offer-part").hidden && !this.isFormSeen);
   }
 
   async read() {
@@ -117,6 +131,7 @@ export class LotView {
     refill(at("silent-bids"), (page.silent_bids ?? []).map((bid) => silentRow(bid, sale.paddle)));
     show(at("silent-part"), Boolean(page.silent_bids?.length));
     this.form.show(about, now, now.state === "open" && !this.isWaitingToOpen);
+    this.showBar();
   }
 
   /** @param {LotPage} page @param {LotNow} now */
@@ -163,6 +178,8 @@ export class LotView {
     write(at("lot-end"), isOpen ? `${t("Ends {time}", { time: moment(now.ends_at, grid.serverNow()) })} · ${rule}` : "");
     const own = sale.ownLots.get(now.lot);
     const [kind, text] = standingText(now, { paddle: sale.paddle, own, isSilent, isCurrent: sale.isCurrent });
+    write(at("offer-bar-price"), price);
+    write(at("offer-bar-note"), sale.ownPart(now.lot).standing?.[1] ?? t("{count} bids", { count: now.bids }));
     at("lot-standing").className = `standing ${kind}`;
     const invoice = sale.own?.invoices.findLast((one) => one.state !== "credit_note" && one.lines.some((line) => line.lot === now.lot));
     const isWon = now.state === "sold" && kind === "good";

@@ -95,7 +95,7 @@ export function stepRow({ at, event, paddle, price, why, leader }, own, isSilent
     "li",
     { class: paddle !== undefined && paddle === own ? "own" : "" },
     make("span", { class: "who" }, EVENTS[event](nameOf(paddle, own))),
-    isOfBids && price ? make("span", { class: "amount" }, money(price)) : null,
+    isOfBids && price ? make("span", { class: "amount" }, t("Price: {money}", { money: money(price) })) : null,
     make("span", { class: "hint note" }, make("time", { datetime: at }, `${dayHere(at, grid.serverNow())}, ${clockTime(at)}`), note ? ` · ${note}` : ""),
   );
 }

@@ -3,6 +3,7 @@
 /** @import { Subscription } from "./spacegrid.js" */
 import { catalogueAddress, invoiceAddress } from "./addresses.js";
 import { refill } from "./elements.js";
+import { INVOICE_STATES } from "./invoicesheet.js";
 import { t } from "./language.js";
 import { LiveSale } from "./livesale.js";
 import { isUnfinished, listed, LotCards } from "./lots.js";
@@ -20,10 +21,8 @@ const READ_PAUSE_MS = 500;
 
 /** @param {OwnSale} own @param {Invoice} invoice */
 function invoiceRow({ sale }, { state, number, reference, total, due, due_at: dueAt }) {
-  /** @type {Record<Invoice["state"], [string, string]>} */
-  const badges = { open: ["bad", t("To pay: {money}", { money: money(due) })], paid: ["good", t("Paid")], credited: ["muted", t("Taken back")], credit_note: ["muted", t("Credit note")] };
-  const detail = state === "open" && dueAt ? t("Due {time}", { time: moment(dueAt, grid.serverNow()) }) : money(total);
-  return row(invoiceAddress(sale.sale_id, number), badges[state], sale.terms.title, `${reference} · ${detail}`);
+  const detail = state === "open" && dueAt ? `${money(due)} · ${t("Due {time}", { time: moment(dueAt, grid.serverNow()) })}` : money(total);
+  return row(invoiceAddress(sale.sale_id, number), INVOICE_STATES[state], sale.terms.title, `${detail} · ${reference}`);
 }
 
 /** @param {OwnLot} own @param {boolean} isLeading */
@@ -65,7 +64,8 @@ class Part {
       const now = sale.latest(one.lot.now);
       return { ...listed(sale.id, one.lot, now), note: noteOf(one, isUnfinished(now) && now.leader === paddle), ...sale.ownPart(now.lot) };
     });
-    lots.sort((a, b) => Number(isUnfinished(b)) - Number(isUnfinished(a)) || Date.parse(a.ends_at) - Date.parse(b.ends_at));
+    const rank = (/** @type {typeof lots[0]} */ lot) => (isUnfinished(lot) ? 0 : lot.standing?.[0] === "good" ? 1 : 2);
+    lots.sort((a, b) => rank(a) - rank(b) || Date.parse(a.ends_at) - Date.parse(b.ends_at));
     this.link.textContent = own.sale.terms.title;
     this.words.textContent = paddle === undefined ? "" : [`${t("Your paddle: {number}", { number: paddle })}.`, ...paddleWords(own)].join(" ");
     this.cards.show(lots.slice(0, this.lotsMax));
