@@ -24,6 +24,7 @@ const PAYMENTS = {
   too_little: ["error", t("There is not enough money in the wallet.")],
   declined: ["error", t("The payment was declined, or not made in time. Nothing was taken.")],
 };
+const NOT_THEIRS = new Said(t("You have no such invoice. Are you logged in as its buyer?"));
 
 const saleId = idInAddress();
 /** Payment providers lead back without one. */
@@ -119,6 +120,9 @@ function draw() {
   at("invoice-sale").href = isBuyer ? catalogueAddress(saleId) : withRole(sellingAddress(saleId));
   const others = (isBuyer ? own.invoices : corrected ? [corrected] : []).filter((other) => other.number !== number);
   refill(at("papers"), others.map((other) => row(withRole(invoiceAddress(saleId, other.number)), INVOICE_STATES[other.state], other.reference, `${day(other.issued_at)} · ${money(other.total)}`)));
+  const stillOpen = isOpen ? undefined : others.find((other) => isBuyer && other.state === "open");
+  at("still-open").href = stillOpen ? invoiceAddress(saleId, stillOpen.number) : "";
+  show(at("still-open-part"), stillOpen !== undefined);
   show(at("papers-part"), others.length > 0);
   [at("sheet"), at("invoice-deeds")].forEach((part) => show(part, true));
 }
@@ -137,7 +141,7 @@ async function read() {
   if (!number) {
     const newest = own.invoices.findLast(({ state }) => state !== "credit_note");
     if (!newest) {
-      throw new Said(t("You have no such invoice. Are you logged in as its buyer?"));
+      throw NOT_THEIRS;
     }
     turnTo(newest.number);
   }
@@ -157,7 +161,7 @@ async function read() {
 }
 
 /** @param {unknown} error */
-const failed = (error) => sayProblem(["not_found", "bad_request"].includes(codeOf(error)) ? new Said(t("You have no such invoice. Are you logged in as its buyer?")) : error);
+const failed = (error) => sayProblem(["not_found", "bad_request"].includes(codeOf(error)) ? NOT_THEIRS : error);
 const look = rereading(read, failed, READ_PAUSE_MS);
 
 /** @param {"wallet" | "provider"} way */

@@ -75,8 +75,8 @@ function sums({ lines, total, state, due, credited = [] }, groups) {
 function table({ lines, credited = [] }, groups) {
   /** @param {LotCost} cost */
   const taxText = (cost) => {
-    const shown = { margin: "–", included: `(${money(cost.tax)})`, premium_only: money(cost.tax), standard: money(cost.tax) }[cost.tax_rule];
-    return `${shown} ${groups.get(taxKey(cost))?.letter}`;
+    const shown = { margin: t("not shown"), included: `(${money(cost.tax)})`, premium_only: money(cost.tax), standard: money(cost.tax) }[cost.tax_rule];
+    return `${groups.get(taxKey(cost))?.letter} · ${shown}`;
   };
   /** @param {string} name @param {"hammer" | "premium" | "shipping" | "total"} part */
   const column = (name, part) => (lines.every(({ cost }) => isNothing(cost[part])) ? [] : [{ name, text: (/** @type {LotCost} */ cost) => money(cost[part]) }]);

@@ -61,7 +61,7 @@ function rulesPart(lot, unit, isFixed) {
     whose && !isNumber(whose) && seller.refuse(t("Please copy the whole number."));
     return { start: least, reserve: floor, seller: whose, shipping: shipping.read(), closing: closing.read(), tax: tax.read(), tax_rule: rule.read() };
   };
-  return { parts: [beside(start, reserve), folded(t("Seller, shipping and tax"), seller.element, shipping.element, closing.element, beside(tax, rule))], read };
+  return { parts: [beside(start, reserve), folded(t("Seller, shipping and tax"), seller.element, shipping.element, closing.element, tax.element, rule.element)], read };
 }
 
 /** @param {SaleHead} sale @param {Unit} unit @param {LotPage} [known] the lot to change */

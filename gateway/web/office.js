@@ -20,7 +20,7 @@ import { invoiceListing } from "./officeinvoices.js";
 import { lotListing } from "./officelots.js";
 import { paddleListing } from "./officepaddles.js";
 import { ask, offerToManage, sayProblem, startOwnPage, withRole } from "./ownpage.js";
-import { at, codeOf, failureText, grid, idInAddress, Said, sayForNow, setTitle, show, watchOwn } from "./page.js";
+import { at, codeOf, failureText, grid, idInAddress, Said, say, sayForNow, setTitle, show, watchOwn } from "./page.js";
 import { askFirst } from "./question.js";
 import { rereading } from "./rereading.js";
 import { askTerms } from "./saleform.js";
@@ -62,6 +62,7 @@ const TABS = /** @type {const} */ (["lots", "paddles", "invoices"]);
 
 /** @param {() => Promise<boolean>} question */
 async function run(question) {
+  say(at("office-said"), "info", "");
   if (await question()) {
     await look();
     sayForNow(at("office-said"), "good", t("Done."));
@@ -90,7 +91,7 @@ function showSums() {
     at(`account-${part}`).textContent = account[part] ? money(account[part]) : "";
   }
   at("sums-title").textContent = office.isStaff() ? t("What the lots have brought") : t("What your lots have brought");
-  show(at("house-part"), office.isStaff());
+  show(at("house-part"), office.isStaff() && account.sale.stage !== "open");
   show(at("office-sums"), account.sale.stage !== "draft");
 }
 

@@ -51,7 +51,7 @@ function moneyPart({ lot: { now }, settlement }) {
 
 /** @param {Row} row */
 function standing({ lot: { now, start }, reserve, stage }) {
-  const price = now.price ? [make("strong", {}, money(now.price)), t("{count} bids", { count: now.bids })] : [t("Starts at {money}", { money: money(start) })];
+  const price = now.price ? [make("strong", {}, money(now.price)), t("{count} bids", { count: now.bids })] : [t("Starting price {money}", { money: money(start) })];
   const floor = reserve && { money: money(reserve) };
   const notes = [
     !floor ? t("No reserve") : now.reserve_met ? t("Reserve of {money} met", floor) : t("Reserve of {money} not met", floor),

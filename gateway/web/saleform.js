@@ -67,7 +67,7 @@ function rulesPart(terms, hasLots) {
       ...issuer.read(),
     };
   };
-  return { parts: [beside(firstEnd, currency), beside(premium, commission), beside(tax, rule), more, issuer.element], read };
+  return { parts: [firstEnd.element, beside(premium, commission), beside(currency, tax), rule.element, more, issuer.element], read };
 }
 
 /** @param {Partial<SaleTerms>} usual what it begins with @param {(sale: SaleHead) => void} onMade */
