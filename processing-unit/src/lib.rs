@@ -55,6 +55,7 @@ pub mod wallet;
 
 pub mod domains;
 pub mod inquiry;
+pub mod payment_news;
 mod subject;
 mod unit;
 mod unpacked;

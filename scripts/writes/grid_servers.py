@@ -87,7 +87,7 @@ def running_grid(
     words = ["up", "--nodes", str(NODES), "--port", "0"]
     words += ["--partitions", str(partitions)] if partitions else []
     # The demonstration has a sandbox for them.
-    words += ["--demo"] if takes_payments else []
+    words += ["--demo", "--demo-pictures=0"] if takes_payments else []
     words += [] if has_database else ["--no-database"]
     # A database that somebody uses is not for measurements: with one, it is the grid's own.
     environment = {name: value for name, value in os.environ.items() if name != "DATABASE_URL"}

@@ -10,6 +10,7 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use super::deposits::NOTE;
+use super::invoices::sum;
 use super::messages::{DepositState, InvoicePayment, InvoiceState, PayWith, Refusal};
 use super::state::{Charge, ChargeStage, Review, Sale};
 use crate::messages::{self, Context};
@@ -81,6 +82,7 @@ impl Sale {
             opened_at: context.now(),
             reference: None,
             url: None,
+            receipt_due: false,
             refunds: BTreeMap::new(),
             lost: 0,
             set_off: 0,
@@ -162,6 +164,24 @@ impl Sale {
         );
     }
 
+    /// Has the receipt given that is due when the lots of a paid invoice are handed over, if one is.
+    pub(super) fn give_receipt(&self, context: Context, number: u32) {
+        let kept = self.kept(number);
+        if let Some(payment_id) = kept.charge
+            && let Some(charge) = self.charges.get(&payment_id).filter(|it| it.receipt_due)
+        {
+            let minor = sum(&self.standing_lines(number));
+            let receipt = Task::Receipt {
+                payment_id,
+                reference: charge.reference.clone().unwrap_or_default(),
+                buyer: kept.invoice.buyer,
+                money: self.money(minor),
+                items: self.items(Some(number), minor),
+            };
+            self.entrust(context, receipt);
+        }
+    }
+
     /// Whether its deposit or invoice waits for just this payment.
     fn wants(&self, payment_id: Uuid, charge: &Charge) -> bool {
         match charge.invoice.map(|number| self.kept(number)) {
@@ -195,7 +215,17 @@ impl Sale {
             }
             (Task::Review { .. }, _) => self.hear_review(context, payment_id, result),
             _ if charge.stage == ChargeStage::Paid => {}
-            (Task::Open { until, .. }, Some(Opened { reference, url, .. })) => {
+            (
+                Task::Open { until, .. },
+                Some(Opened {
+                    reference,
+                    url,
+                    receipt_due,
+                }),
+            ) => {
+                if let Some(charge) = self.charge_mut(payment_id) {
+                    charge.receipt_due = *receipt_due;
+                }
                 self.watch_charge(context, payment_id, (reference, Some(url)), (*until, false));
                 match is_wanted {
                     true => self.nudge(context, charge.paddle),

@@ -167,7 +167,11 @@ pub(super) fn terms(terms: &SaleTerms) -> Result<(), Refusal> {
     )
 }
 
-pub(super) fn lot(lot: &NewLot, currency: Currency) -> Result<(), Refusal> {
+/// Checks a lot by itself, for a sale in this currency.
+///
+/// # Errors
+/// The first field that is wrong.
+pub fn lot(lot: &NewLot, currency: Currency) -> Result<(), Refusal> {
     text("label", Some(&lot.label), LABEL_BYTES_MAX)?;
     text("title", Some(&lot.title), LINE_BYTES_MAX)?;
     text("description", lot.description.as_ref(), TEXT_BYTES_MAX)?;

@@ -358,6 +358,9 @@ impl Sale {
         if noted.is_disputed {
             self.dispute(context, number);
         }
+        if noted.is_handed_over && self.kept(number).invoice.handed_over_at.is_none() {
+            self.give_receipt(context, number);
+        }
         let kept = self.kept_mut(number);
         if noted.is_handed_over {
             kept.invoice.handed_over_at.get_or_insert(now.into());

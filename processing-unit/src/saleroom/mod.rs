@@ -41,6 +41,7 @@ mod telling;
 mod timed;
 mod words;
 
+pub use checks::lot as check_lot;
 pub use finding::Search;
 pub use messages::*;
 pub use space::SaleroomSpace;

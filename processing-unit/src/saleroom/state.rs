@@ -181,6 +181,8 @@ pub(super) struct Charge {
     pub(super) reference: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) url: Option<String>,
+    /// Whether the law wants a second receipt when the lots are handed over.
+    pub(super) receipt_due: bool,
     /// By their ids, but for those that went into a wallet or were set off.
     pub(super) refunds: BTreeMap<Uuid, Refund>,
     /// What a bank took back, or somebody sent back at the provider's own page ...

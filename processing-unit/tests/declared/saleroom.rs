@@ -186,7 +186,7 @@ impl Room {
                 TaskResult::Opened {
                     reference,
                     url,
-                    receipt_due: false,
+                    receipt_due: true,
                 }
             }
             (
@@ -346,6 +346,10 @@ fn an_invoice_paid_twice_and_a_deposit_charged_late_go_back() {
     room.provider_says("Watch", TaskResult::Paid);
     assert_eq!((room.has(1), room.cash), (50_000, 12_975));
     assert_eq!(room.invoice(1)["invoice"]["paid_with"], "provider");
+    for _ in 0..2 {
+        room.does(HOST, "Note", json!({"number": 1, "is_handed_over": true}));
+    }
+    room.provider_says("Receipt", TaskResult::Paid);
     room.check_settled();
 }
 
