@@ -15,9 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, ensure};
+use anyhow::ensure;
 use futures_util::future::try_join_all;
-use grid_core::SlotLayout;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use spacegrid_client::{Client, Gateways};
@@ -26,11 +25,9 @@ use uuid::Uuid;
 use crate::api::Api;
 use crate::data_dir::DataDir;
 use crate::failure::Failure;
-use crate::fault::kill_node;
+use crate::fault::{kill_until_back, leader_of};
 use crate::output::{Output, grouped, table};
-use crate::rolling::{BACK_WAIT, await_back, await_whole};
 use crate::sequence::Sequence;
-use crate::view::ClusterView;
 use receiver::Receiver;
 
 /// How long the desk may take until nothing moves there.
@@ -199,27 +196,8 @@ impl Desk<'_> {
 
     /// Kills the node that leads the desk, and waits until it is back.
     async fn kill_leader(&self, plan: &DeskPlan) -> anyhow::Result<()> {
-        let layout = SlotLayout::new(plan.partitions).context("the grid has no partitions")?;
-        let partition = layout.partition_of(self.id).0;
-        let status = ClusterView::ask(self.api).await?;
-        let mut reports = status.nodes.iter().filter_map(|node| node.status.as_ref());
-        let leader = reports.find_map(|node| {
-            let mut replicas = node.replicas.iter();
-            replicas
-                .find(|replica| replica.partition == partition)?
-                .leader
-        });
-        let leader = leader.context("the desk's partition has no leader")?;
-        let pid = kill_node(&plan.data_dir, leader)?;
-        let nodes = plan
-            .data_dir
-            .read()?
-            .context("there is no grid here")?
-            .nodes;
-        let node = nodes.iter().find(|node| node.id == leader);
-        let node = node.with_context(|| format!("node {leader} is not of this machine"))?;
-        await_back(&plan.data_dir, self.api, node, pid).await?;
-        await_whole(self.api, BACK_WAIT).await
+        let leader = leader_of(self.api, plan.partitions, self.id).await?;
+        kill_until_back(&plan.data_dir, self.api, leader).await
     }
 }
 

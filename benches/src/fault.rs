@@ -5,14 +5,16 @@ use std::sync::PoisonError;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use grid_core::SlotLayout;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde::Serialize;
+use uuid::Uuid;
 
 use crate::api::Api;
 use crate::data_dir::DataDir;
 use crate::failure::Failure;
-use crate::rolling::process;
+use crate::rolling::{await_back, process};
 use crate::view::{ClusterView, NodeId};
 
 /// How long it is watched which partition is the busiest.
@@ -95,6 +97,30 @@ pub(crate) async fn busiest(
     let now: ClusterView = api.get("/admin/v1/status").await?;
     now.busiest_since(&before)
         .context("no partition has a leader")
+}
+
+/// The node that leads the partition of an entity, in a grid of so many.
+pub(crate) async fn leader_of(api: &Api, partitions: u32, entity: Uuid) -> anyhow::Result<NodeId> {
+    let layout = SlotLayout::new(partitions).context("the grid has no partitions")?;
+    let partition = layout.partition_of(entity).0;
+    let status = ClusterView::ask(api).await?;
+    let mut replicas = status.statuses().flat_map(|node| &node.replicas);
+    let leader =
+        replicas.find_map(|replica| replica.leader.filter(|_| replica.partition == partition));
+    leader.with_context(|| format!("partition {partition} has no leader"))
+}
+
+/// Kills a node, and waits until it is back and the grid is whole.
+pub(crate) async fn kill_until_back(
+    data_dir: &DataDir,
+    api: &Api,
+    node: NodeId,
+) -> anyhow::Result<()> {
+    let pid = kill_node(data_dir, node)?;
+    let nodes = data_dir.read()?.context("there is no grid here")?.nodes;
+    let entry = nodes.iter().find(|entry| entry.id == node);
+    let entry = entry.with_context(|| format!("node {node} is not of this machine"))?;
+    await_back(data_dir, api, entry, pid).await.map(drop)
 }
 
 /// Kills the process of a node on this machine, as by `kill -9`, and returns which it was.

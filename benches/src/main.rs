@@ -19,6 +19,7 @@
 mod accounts;
 mod bidding;
 mod check;
+mod closing;
 mod commands;
 mod crowd;
 mod database;
@@ -29,6 +30,7 @@ mod idle;
 mod kills;
 mod ledger;
 mod lines;
+mod lots;
 mod machine;
 mod neighbours;
 mod onsale;

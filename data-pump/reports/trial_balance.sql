@@ -26,7 +26,7 @@ ORDER BY a.currency, a.account;
 COMMENT ON VIEW report_trial_balance IS
     'What every account of the books has; in each currency they are together zero.';
 COMMENT ON COLUMN report_trial_balance.account IS
-    'available and held are people''s; clearing is on its way, cash is with payment providers, position is what was exchanged, sales is what was paid for tickets';
+    'available and held are people''s; clearing is on its way, cash is with payment providers, position is what was exchanged, sales is what was paid for tickets; of sales with lots, escrow is not passed on yet, fees and tax are the house''s, owed is what banks and sellers owe it';
 COMMENT ON COLUMN report_trial_balance.balance IS 'what it has; below zero for what it owes';
 COMMENT ON COLUMN report_trial_balance.off_wallets IS
     'by how much the postings of people''s accounts differ from their wallets: zero, or something is missing';

@@ -2,7 +2,7 @@ CREATE OR REPLACE VIEW report_wallet_turnover AS
 SELECT date_trunc('day', at AT TIME ZONE 'UTC')::date       AS day,
        movement,
        count(*)                                             AS movements,
-       count(DISTINCT person)                               AS people,
+       count(DISTINCT person) FILTER (WHERE person IS DISTINCT FROM other_person) AS people,
        major_units(sum(amount)::bigint, min(minor_digits))  AS amount,
        currency
 FROM postings
@@ -13,7 +13,7 @@ COMMENT ON VIEW report_wallet_turnover IS
     'What moved in wallets, by day and reason; latest first.';
 COMMENT ON COLUMN report_wallet_turnover.day IS 'the day, UTC';
 COMMENT ON COLUMN report_wallet_turnover.movement IS
-    'why money moved: sent, received, returned, topped_up, withdrawal_held, withdrawn, withdrawal_returned, exchanged, tickets_held, tickets_released, tickets_bought, tickets_refunded, gift_held, gift_released';
+    'why money moved: sent, received, returned, topped_up, withdrawal_held, withdrawn, withdrawal_returned, exchanged, tickets_held, tickets_released, tickets_bought, tickets_refunded, gift_held, gift_released, deposit_held, deposit_released, deposit_taken, invoice_paid, sale_refunded, proceeds, proceeds_reversed; and between accounts of the house sale_charged, sale_earned';
 COMMENT ON COLUMN report_wallet_turnover.movements IS 'how often';
 COMMENT ON COLUMN report_wallet_turnover.people IS 'in how many people''s wallets';
 COMMENT ON COLUMN report_wallet_turnover.amount IS 'how much in all';

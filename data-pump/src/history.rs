@@ -1,4 +1,4 @@
-//! Reads everything that happened to one auction or event back from the database.
+//! Reads everything that happened to one auction, event or sale with lots back from the database.
 //!
 //! ```text
 //!   changes ─────────────┐
@@ -113,6 +113,7 @@ impl StoredHistory {
             "SELECT c.grid_id, c.partition, c.applied_index FROM pump_checkpoint c WHERE c.partition = (
                  SELECT partition FROM auctions WHERE auction_id = $1
                  UNION SELECT partition FROM events WHERE event_id = $1
+                 UNION SELECT partition FROM records WHERE kind = 'sale' AND entity = $1
                  UNION SELECT partition FROM dead_letter WHERE entity = $1
                  UNION SELECT partition FROM dead_letter_dropped WHERE entity = $1
                  LIMIT 1)",
@@ -136,6 +137,15 @@ impl StoredHistory {
         .bind(entity)
         .fetch_one(&mut connection)
         .await?;
+        // The kinds are those of the index `changes_saleroom`. An auction has such changes after its end, for its invoice.
+        let (first, last): (Option<i64>, Option<i64>) = sqlx::query_as(
+            "SELECT min(log_index), max(log_index) FROM changes WHERE entity = $1
+             AND kind IN ('sale_set', 'sale_changed', 'lot_listed', 'lot_opened', 'lot_step', 'promoter_drew',
+                          'paddle_changed', 'invoice_changed', 'lot_settled')",
+        )
+        .bind(entity)
+        .fetch_one(&mut connection)
+        .await?;
         Ok(Some(Self {
             connection,
             entity,
@@ -144,7 +154,10 @@ impl StoredHistory {
                 partition: PartitionId(u32::try_from(partition).unwrap_or(0)),
                 upto_index: u64::try_from(applied_index).unwrap_or(0),
             },
-            life: (begin.unwrap_or(0), end.unwrap_or(i64::MAX)),
+            life: (
+                begin.or(first).unwrap_or(0),
+                end.max(last).unwrap_or(i64::MAX),
+            ),
         }))
     }
 

@@ -3,9 +3,11 @@
 //! Read-only. Whoever compares waits first until the checkpoints have reached the grid's positions.
 
 mod facts;
+mod money;
 mod rows;
 
 pub use facts::SaleFacts;
+pub use money::{SaleOff, WrittenMoney};
 pub use rows::{WrittenBid, WrittenEvent, WrittenHold, WrittenItem, WrittenSeat, as_written};
 
 use async_recursion::async_recursion as boxed;

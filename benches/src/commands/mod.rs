@@ -1,6 +1,7 @@
 //! What `grid load` can measure: the command line, and which script each command plays.
 
 mod accounts;
+mod closing;
 mod desk;
 mod neighbours;
 mod payments;
@@ -35,6 +36,7 @@ use crate::venue::{EventView, create};
 use crate::view::NodeId;
 use crate::{bidding, idle, onsale};
 use accounts::AccountsArgs;
+use closing::ClosingArgs;
 use desk::DeskArgs;
 use neighbours::NeighboursArgs;
 use payments::PaymentsArgs;
@@ -42,7 +44,7 @@ use pump_loads::{DatabaseAwayArgs, PumpFaultsArgs, PumpLagArgs};
 use rush::RushArgs;
 use scenarios::{FaultsArgs, RecoveryArgs, RestartArgs, ScaleArgs, SnapshotArgs};
 use transfers::TransfersArgs;
-use watch::{BareWriterArgs, StormArgs, WatchArgs, WatchersArgs};
+use watch::{BareWriterArgs, StormArgs, WatchArgs, WatchSaleArgs, WatchersArgs};
 use year::YearArgs;
 
 /// `grid load …`
@@ -77,6 +79,9 @@ pub(crate) enum LoadCommand {
     /// Buyers of seats while the node that leads the busiest partition is killed (kill -9), again and
     /// again: how long nothing succeeds, and whether anything is lost
     Faults(FaultsArgs),
+    /// Bidders with deposits while the node that leads their sale is killed (kill -9) in the last second of a lot, again and
+    /// again: whether a bid is lost, a lot ends against its rule, a deposit stays held (needs the sandbox of `grid up --demo`)
+    Closing(ClosingArgs),
     /// Buyers of seats while every node is restarted, one after another
     Restart(RestartArgs),
     /// Buyers of seats while a node joins the grid, to stay, and another is removed
@@ -99,6 +104,9 @@ pub(crate) enum LoadCommand {
     Recovery(RecoveryArgs),
     /// Many who watch one auction: how soon each update is with everybody, and what that costs the gateways
     Watch(WatchArgs),
+    /// Many who watch a sale whose lots close every two seconds, by turns with as many who watch one auction: whether
+    /// everybody has every step, and what a message of either costs
+    WatchSale(WatchSaleArgs),
     /// Many who watch one auction are cut off at once and come back: how soon all are, and whether anybody
     /// misses anything
     Storm(StormArgs),
@@ -253,7 +261,7 @@ impl LoadCommand {
             Self::Payments(args) => args.common.threads,
             Self::Idle(_) | Self::Rush(_) | Self::Watch(_) | Self::Storm(_) => 1,
             Self::Neighbours(_) | Self::Transfers(_) | Self::Desk(_) | Self::Year(_) => 1,
-            Self::Watchers(_) | Self::BareWriter(_) => 1,
+            Self::Closing(_) | Self::WatchSale(_) | Self::Watchers(_) | Self::BareWriter(_) => 1,
             Self::Snapshot(args) => args.common.threads,
             Self::Recovery(args) => args.threads,
             Self::PumpLag(args) => args.common.threads,
@@ -311,6 +319,7 @@ pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Resu
         LoadCommand::Transfers(args) => transfers::run(context, args).await,
         LoadCommand::Payments(args) => payments::run(context, args).await,
         LoadCommand::Desk(args) => desk::run(context, args).await,
+        LoadCommand::Closing(args) => closing::run(context, args).await,
         LoadCommand::Faults(args) => scenarios::faults(context, args).await,
         LoadCommand::Restart(args) => scenarios::restart(context, args).await,
         LoadCommand::Scale(args) => scenarios::scale(context, args).await,
@@ -320,6 +329,7 @@ pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Resu
         LoadCommand::PumpFaults(args) => pump_loads::faults(context, args).await,
         LoadCommand::DatabaseAway(args) => pump_loads::away(context, args).await,
         LoadCommand::Watch(args) => watch::watch(context, args).await,
+        LoadCommand::WatchSale(args) => watch::watch_sale(context, args).await,
         LoadCommand::Storm(args) => watch::storm(context, args).await,
         LoadCommand::Watchers(args) => watch::watchers(args).await,
         LoadCommand::BareWriter(args) => watch::bare_writer(args),

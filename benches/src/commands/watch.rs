@@ -1,4 +1,4 @@
-//! `grid load watch` and `grid load storm`, and the processes that they start.
+//! `grid load watch`, `grid load watch-sale` and `grid load storm`, and the processes that they start.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
@@ -10,6 +10,7 @@ use uuid::Uuid;
 use super::positive;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::watch::sale::{self, Turns};
 use crate::watch::watchers::{self, Greeting, Watching};
 use crate::watch::{self, Peer, WatchPlan, bare, storm};
 
@@ -44,6 +45,26 @@ pub(crate) struct WatchArgs {
     /// Then one update at a time, in turn with another server: uws=COMMAND or nats=COMMAND (see scripts/peers)
     #[arg(long = "peer", value_name = "NAME=COMMAND")]
     peers: Vec<Peer>,
+}
+
+/// `grid load watch-sale`
+#[derive(Debug, Args)]
+pub(crate) struct WatchSaleArgs {
+    /// Watchers of the sale; as many again watch the auction
+    #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..=500_000))]
+    watchers: u32,
+    /// Gateways to watch at, separated by commas [default: all that are asked]
+    #[arg(long, value_name = "URL", value_delimiter = ',')]
+    at: Vec<String>,
+    /// In each of them the sale and the auction have a turn
+    #[arg(long, value_name = "N", default_value_t = 6, value_parser = clap::value_parser!(u32).range(1..=40))]
+    rounds: u32,
+    /// Lots that close in a turn
+    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=100))]
+    lots: u32,
+    /// Bids from one lot's end to the next
+    #[arg(long, value_name = "N", default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    bids: u32,
 }
 
 /// `grid load storm`
@@ -119,6 +140,28 @@ pub(crate) async fn watch(context: &Context, args: &WatchArgs) -> anyhow::Result
     let watched = watch::run(context.output, &plan, &context.api()?).await?;
     watched.print(context.output)?;
     Failure::reported_unless(watched.ok)
+}
+
+/// Has many watch a sale, and as many an auction.
+pub(crate) async fn watch_sale(context: &Context, args: &WatchSaleArgs) -> anyhow::Result<()> {
+    let room = RoomArgs {
+        watchers: args.watchers,
+        at: args.at.clone(),
+        rate: f64::from(args.bids + 1) / sale::PACE.as_secs_f64(),
+    };
+    let turns = Turns {
+        rounds: args.rounds,
+        lots: args.lots,
+        bids: args.bids,
+    };
+    let compared = sale::run(
+        context.output,
+        (&room.plan(context)?, turns),
+        &context.api()?,
+    )
+    .await?;
+    compared.print(context.output)?;
+    Failure::reported_unless(compared.ok)
 }
 
 /// Cuts many off.

@@ -19,9 +19,9 @@ pub(super) enum Heard<'a> {
         replayed: Option<bool>,
     },
     Bid {
-        /// The bids of the auction so far.
+        /// The bids of the auction so far, or the steps of the sale.
         number: u64,
-        /// When it was to be made, as its amount says.
+        /// When it was to be made, as its amount says; of a step, when it was made, since 1970.
         offset_ms: u64,
         cursor: &'a str,
         bytes: usize,
@@ -157,6 +157,17 @@ fn read(text: &str, head: usize) -> Heard<'_> {
             })
         };
         return bid().unwrap_or(Heard::Other);
+    }
+    if kind.starts_with("lot_step") {
+        let step = || {
+            Some(Heard::Bid {
+                number: digits(after(text, r#""step":"#)?)?,
+                offset_ms: digits(after(text, r#""timestamp":"#)?)?,
+                cursor: quoted(after(text, r#""cursor":""#)?)?,
+                bytes: head + text.len(),
+            })
+        };
+        return step().unwrap_or(Heard::Other);
     }
     if kind.starts_with("snapshot") {
         return Heard::Opened {

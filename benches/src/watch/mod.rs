@@ -19,6 +19,7 @@ mod frames;
 mod publisher;
 mod report;
 mod rivals;
+pub(crate) mod sale;
 pub(crate) mod storm;
 pub(crate) mod watchers;
 

@@ -21,6 +21,7 @@ use std::time::{Duration, Instant, SystemTime};
 use futures_util::{StreamExt, stream};
 use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use spacegrid_client::{Request, Topic};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpSocket, TcpStream};
@@ -48,6 +49,8 @@ const LATENCY_US_MAX: u64 = 120_000_000;
 pub(crate) enum Greeting {
     /// A gateway: upgrade, subscription.
     Gateway,
+    /// The same for a sale with lots.
+    Saleroom,
     /// Somebody who just writes: nothing.
     Nothing,
     /// A WebSocket server that sends everything to everybody: upgrade.
@@ -297,7 +300,7 @@ impl Watcher {
         let mut stream = socket.connect(gateway).await?;
         let (path, first) = match watching.greeting {
             Greeting::Nothing => return Ok(stream),
-            Greeting::Gateway => self.gateway_greeting(watching),
+            Greeting::Gateway | Greeting::Saleroom => self.gateway_greeting(watching),
             Greeting::Websocket => ("/v1/ws".to_owned(), String::new()),
             Greeting::Nats => {
                 let text = "CONNECT {\"verbose\":false}\r\nSUB updates 1\r\nPING\r\n";
@@ -336,13 +339,18 @@ impl Watcher {
         let user = Uuid::from_u128(
             (0xf4_u128 << 96) | u128::from(watching.local.to_bits()) << 64 | self.number as u128,
         );
+        let path = format!("/v1/ws?user_id={user}");
+        if watching.greeting == Greeting::Saleroom {
+            let subscribe = json!({"type": "subscribe", "id": 1, "topic": "saleroom", "topic_id": watching.auction});
+            return (path, subscribe.to_string());
+        }
         let subscribe = Request::Subscribe {
             topic: Topic::Auction(watching.auction),
             from: Some(self.cursor.as_str()).filter(|cursor| !cursor.is_empty()),
             epoch: None,
             updates_per_s: None,
         };
-        (format!("/v1/ws?user_id={user}"), subscribe.write(1))
+        (path, subscribe.write(1))
     }
 
     async fn watch(

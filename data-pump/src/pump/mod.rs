@@ -65,6 +65,8 @@ mod report_view_tests;
 #[cfg(test)]
 mod served_tests;
 #[cfg(test)]
+mod shill_tests;
+#[cfg(test)]
 mod waiting_room_tests;
 #[cfg(test)]
 mod writer_tests;

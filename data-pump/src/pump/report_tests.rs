@@ -71,7 +71,11 @@ fn short(value: Option<&str>) -> String {
     }
 }
 
-async fn rows(database: &TestDatabase, name: &str, selection: &Selection) -> Vec<String> {
+pub(super) async fn rows(
+    database: &TestDatabase,
+    name: &str,
+    selection: &Selection,
+) -> Vec<String> {
     let table = run(&database.database.url, name, selection)
         .await
         .unwrap_or_else(|error| panic!("{name}: {error}"));
@@ -91,6 +95,22 @@ pub(super) fn expected() -> BTreeMap<&'static str, Vec<&'static str>> {
     let mut rows = expected_sales();
     rows.append(&mut expected_auctions());
     rows.append(&mut expected_wallets());
+    rows.insert(
+        "all_lots",
+        vec![
+            "||Lot 6|things|open|1|||10.00|50.00|EUR|11:30:00|#104|#2|||#36",
+            "||Lot 5|things|passed|0|||10.00||EUR|10:28:20||#2|||#35",
+            "||Lot 4|things|passed|2|||10.00|120.00|EUR|10:11:40|#102|#2|||#34",
+            "||Lot 3|things|sold|8|||10.00|160.00|EUR|09:51:10|#104|#1|||#33",
+            "||Lot 2|things|sold|6|190.00|200.00|10.00|180.00|EUR|09:35:20|#103|#1|||#32",
+            "||Lot 1|things|sold|5|||10.00|140.00|EUR|09:21:40|#101|#1|||#31",
+        ],
+    );
+    // The history has no sale with lots: see `shill_tests`, and the tests of `grid`.
+    let of_sales = REPORTS
+        .iter()
+        .filter(|report| report.by_sale && !report.by_auction);
+    rows.extend(of_sales.map(|report| (report.name, Vec::new())));
     rows.insert("slo_by_day", expected_service());
     rows
 }

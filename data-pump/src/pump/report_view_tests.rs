@@ -42,6 +42,7 @@ async fn every_view_and_column_says_what_it_is() {
         let has = |column: &str| columns.contains(column);
         assert_eq!(has("event_id"), report.by_event, "{}", report.name);
         assert_eq!(has("auction_id"), report.by_auction, "{}", report.name);
+        assert_eq!(has("sale_id"), report.by_sale, "{}", report.name);
         assert!(report.time_column.is_none_or(has), "{}", report.name);
         let drawn = match report.chart {
             Some(Chart::Timeline {

@@ -11,6 +11,8 @@ pub struct Report {
     pub by_event: bool,
     /// Whether it can be narrowed to an auction: its view has a column `auction_id`.
     pub by_auction: bool,
+    /// Whether it can be narrowed to a sale with lots: its view has a column `sale_id`.
+    pub by_sale: bool,
     /// The column that [`Selection::since_ms`](super::Selection::since_ms) compares with.
     pub time_column: Option<&'static str>,
     /// The picture it makes, where a picture says more than rows.
@@ -67,6 +69,7 @@ macro_rules! plain {
             description: "",
             by_event: false,
             by_auction: false,
+            by_sale: false,
             time_column: None,
             chart: None,
             sql: include_str!(concat!("../../reports/", $name, ".sql")),
@@ -194,6 +197,41 @@ pub const REPORTS: &[Report] = &[
         by_auction: true,
         time_column: Some("at"),
         ..plain!("suspicious_bidding")
+    },
+    Report {
+        description: "the lots of sales and single auctions together, latest end first",
+        by_sale: true,
+        by_auction: true,
+        time_column: Some("ends_at"),
+        ..plain!("all_lots")
+    },
+    Report {
+        description: "every sale with lots: how many sold, for how much, to how many",
+        by_sale: true,
+        time_column: Some("ends_at"),
+        ..plain!("sale_results")
+    },
+    Report {
+        description: "what every seller's lots brought, by sale",
+        by_sale: true,
+        ..plain!("seller_accounts")
+    },
+    Report {
+        description: "a sale's money by its postings, against its invoices and settlements",
+        by_sale: true,
+        ..plain!("sale_books")
+    },
+    Report {
+        description: "tax on invoices and commission by month, sale, rule and rate",
+        by_sale: true,
+        time_column: Some("month"),
+        ..plain!("tax_by_rate")
+    },
+    Report {
+        description: "bidders of sales whom a person should look at, with the reason and the replay; no proof of anything",
+        by_sale: true,
+        time_column: Some("at"),
+        ..plain!("shills_and_rings")
     },
     Report {
         description: "how many came to each waiting room, got in, bought and gave up",

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! A view's file also holds the comments of the view and of its columns: what they say is what a
-//! reader in `psql` sees. Columns named `event_id` and `auction_id` mean the same everywhere.
+//! reader in `psql` sees. Columns named `event_id`, `auction_id` and `sale_id` mean the same everywhere.
 //!
 //! What it deliberately does not do: cache or precompute. Every report is a plain view, so it is as
 //! fresh as the tables.

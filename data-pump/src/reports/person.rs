@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::query::{ReportError, connect};
 
 /// What there is, by what it is called in the answer. `$` is the person's id.
-const PARTS: [(&str, &str); 9] = [
+const PARTS: [(&str, &str); 16] = [
     ("tickets", "SELECT * FROM tickets WHERE buyer = $"),
     (
         "ended_tickets",
@@ -17,6 +17,23 @@ const PARTS: [(&str, &str); 9] = [
     ("orders", "SELECT * FROM orders WHERE buyer = $"),
     ("holds", "SELECT * FROM holds WHERE buyer = $"),
     ("bids", "SELECT * FROM bids WHERE bidder = $"),
+    ("paddles", "SELECT * FROM paddles WHERE person = $"),
+    (
+        "lot_steps",
+        "SELECT s.* FROM paddles p, LATERAL (SELECT * FROM lot_steps WHERE sale_id = p.sale_id \
+         AND paddle = p.paddle ORDER BY step) AS s WHERE p.person = $",
+    ),
+    ("invoices", "SELECT * FROM invoices WHERE buyer = $"),
+    (
+        "invoice_lines",
+        "SELECT * FROM invoice_lines WHERE buyer = $",
+    ),
+    ("marks", "SELECT * FROM marks WHERE person = $"),
+    (
+        "own_lots",
+        "SELECT sale_id, lot, label, title, state, price, currency FROM lots WHERE seller = $",
+    ),
+    ("settlements", "SELECT * FROM settlements WHERE seller = $"),
     ("wallets", "SELECT * FROM wallets WHERE person = $"),
     ("postings", "SELECT * FROM postings WHERE person = $"),
     ("purchases", "SELECT * FROM purchases WHERE person = $"),

@@ -35,6 +35,8 @@ pub struct Selection {
     pub event_id: Option<Uuid>,
     /// Rows of this auction only.
     pub auction_id: Option<Uuid>,
+    /// Rows of this sale with lots only.
+    pub sale_id: Option<Uuid>,
     /// Rows from this time on, in milliseconds since the Unix epoch.
     pub since_ms: Option<i64>,
     /// At most so many rows.
@@ -101,7 +103,7 @@ pub enum ReportError {
     FilterNotTaken {
         /// Which.
         report: &'static Report,
-        /// By what: an event, an auction, a time.
+        /// By what: an event, an auction, a sale, a time.
         filter: &'static str,
     },
     /// The database has no such view: no node of this build has written to it yet.
@@ -141,6 +143,7 @@ fn takes(report: &Report) -> String {
     let filters = [
         (report.by_event, "an event"),
         (report.by_auction, "an auction"),
+        (report.by_sale, "a sale"),
         (report.time_column.is_some(), "a time"),
     ];
     let taken: Vec<&str> = filters
@@ -174,6 +177,12 @@ fn statement(
             return Err(refused("an auction"));
         }
         conditions.push(format!("auction_id = '{auction_id}'::uuid"));
+    }
+    if let Some(sale_id) = selection.sale_id {
+        if !report.by_sale {
+            return Err(refused("a sale"));
+        }
+        conditions.push(format!("sale_id = '{sale_id}'::uuid"));
     }
     if let Some(since_ms) = selection.since_ms {
         let column = report.time_column.ok_or_else(|| refused("a time"))?;

@@ -38,6 +38,7 @@ const FILES: &[(&str, &str)] = files![
     "0029_requests",
     "0030_packs",
     "0031_pictures",
+    "0032_saleroom",
 ];
 
 pub(super) static MIGRATOR: LazyLock<Migrator> = LazyLock::new(|| {

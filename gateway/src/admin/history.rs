@@ -1,4 +1,4 @@
-//! Everything that happened to one auction or event, from the log, as it comes.
+//! Everything that happened to one auction, event or sale with lots, from the log, as it comes.
 //!
 //! The log is read on a thread that gives way to all others, by one request a node at a time; the next
 //! is asked to come again. What has been read waits for the client in a few chunks, and a client that
@@ -14,11 +14,12 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use grid::{FeedError, Read};
 use grid_core::{Cursor, PartitionId};
-use processing_unit::{AuctionId, Change, EventId, auction, box_office};
+use processing_unit::{AuctionId, Change, EventId, auction, box_office, domains, saleroom};
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
 use super::history_line::{HistoryChange, HistoryEnd, HistoryLine};
+use crate::calls;
 use crate::connection::http::{self, Problem};
 use crate::failure::Failure;
 use crate::grid::Grid;
@@ -100,8 +101,16 @@ async fn position_of(grid: &Grid, id: Uuid) -> Result<Cursor, Failure> {
     let query = box_office::Query::Overview {
         event_id: EventId(id),
     };
-    match grid.ask_box_office(partition, query, read).await? {
-        (box_office::Answer::Overview(Some(_)), reflected) => Ok(reflected.position),
+    if let (box_office::Answer::Overview(Some(_)), reflected) =
+        grid.ask_box_office(partition, query, read).await?
+    {
+        return Ok(reflected.position);
+    }
+    let mut head = saleroom::Question::from(saleroom::Wanted::Head { sale_id: id });
+    // Operators are told of drafts too.
+    head.by.is_manager = true;
+    match calls::answer(grid, id, head.into(), read).await? {
+        (domains::Answer::Saleroom(saleroom::Answer::Head(_)), position) => Ok(position),
         _ => Err(Failure::not_found("there is no such auction or event")),
     }
 }

@@ -1,4 +1,4 @@
-//! The events of one auction or one event with seats, made again from its changes.
+//! The events of one auction, event with seats or sale with lots, made again from its changes.
 //!
 //! The messages are made by the functions that make those of the subscribers on this node, from the
 //! same changes. For auctions they are therefore the messages that a subscriber got, byte for byte. Seat
@@ -14,12 +14,16 @@ use std::sync::Arc;
 use bytes::Bytes;
 use grid_core::{Cursor, PartitionId, Timestamp};
 use processing_unit::box_office::{self, SeatIndex, SeatStates};
-use processing_unit::{Change, Currency, UserId, auction};
+use processing_unit::domains::{Audience, Fact};
+use processing_unit::{Change, Currency, Named, UserId, auction};
 
 use super::board::Board;
 use super::messages::{auction_message, hold_expired_message, seats_message};
 use crate::auctions;
+use crate::calls::plain;
 use crate::grid::EventLayout;
+use crate::protocol::message;
+use crate::protocol::topic::Topic;
 use crate::seats;
 
 /// The changes do not begin with the one that made the auction or event, so the messages cannot be made.
@@ -62,14 +66,16 @@ impl Retelling {
         let mut messages = Vec::new();
         let mut touched = None;
         for (seq, change) in changes {
+            let cursor = Cursor {
+                partition,
+                index,
+                seq,
+            };
             match change {
-                Change::Auction(change) => {
-                    let cursor = Cursor {
-                        partition,
-                        index,
-                        seq,
-                    };
-                    messages.extend(self.auction(change, cursor, at)?);
+                Change::Auction(change) => messages.extend(self.auction(change, cursor, at)?),
+                // Those who watch a single auction hear nothing of its invoice.
+                Change::Domain(Named(fact)) if self.of.is_none() => {
+                    messages.extend(of_sale(fact, cursor, at));
                 }
                 Change::BoxOffice(change) => {
                     let (event_id, seats) =
@@ -138,6 +144,17 @@ impl Retelling {
         let expired = hold_expired_message(change, layout);
         Ok(expired.and_then(|(buyer, message)| (Some(buyer) == self.viewer).then_some(message)))
     }
+}
+
+/// What those are told of a fact who watch a sale with lots.
+fn of_sale(fact: &Fact, cursor: Cursor, at: Timestamp) -> Option<Bytes> {
+    let kind = fact.kind();
+    let (Fact::Saleroom(_), Audience::Everybody { topic, entity }) = (fact, kind.audience) else {
+        return None;
+    };
+    let (of, cursor) = (Topic::Declared(topic, entity), Some(cursor.to_string()));
+    let at_ms = Some(at.as_millis());
+    Some(message::topic(kind.name, of, &plain(fact), cursor, at_ms))
 }
 
 #[cfg(test)]

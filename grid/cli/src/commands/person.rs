@@ -8,6 +8,7 @@ use data_pump::reports;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use crate::api::Api;
 use crate::context::Context;
 use crate::failure::Failure;
 
@@ -58,7 +59,7 @@ pub(crate) async fn run(context: &Context, command: PersonCommand) -> anyhow::Re
             let _: Value = api.post("/v1/person/forget", &wanted, None).await?;
             let done = json!({"forgotten": user});
             context.output.result(&done, || {
-                format!("{user} is a number now; the last copy goes within the time that docs/people.md says.\nOrders, payments and bids stay under that number: they are the books, which tax law has the house keep")
+                format!("{user} is a number now; the last copy goes within the time that docs/people.md says.\nOrders, payments and bids stay under that number: they are the books, which tax law has the house keep.\nFor the same reason an invoice keeps its name and address until its `kept_until`; a paddle keeps them until its sale ends")
             })
         }
     }
@@ -83,6 +84,32 @@ async fn export(
             Failure::Database(format!("the person's rows cannot be read: {error}"))
         })?;
         all["database"] = rows.into();
+        all["billing"] = billing(&api, &all["database"]).await?.into();
     }
     Ok(all)
+}
+
+/// The names and addresses that sales keep for a person's paddles and invoices, which no table has.
+async fn billing(api: &Api, tables: &Value) -> anyhow::Result<Vec<Value>> {
+    let rows = |table: &str| tables[table].as_array().into_iter().flatten();
+    let mut kept = Vec::new();
+    for row in rows("paddles") {
+        let sale_id = row["sale_id"].as_str().unwrap_or_default();
+        let after = row["paddle"].as_u64().unwrap_or_default().saturating_sub(1);
+        let path = format!("/v1/saleroom/paddles?sale_id={sale_id}&after={after}");
+        let line = &api.get::<Value>(&path).await?["paddles"][0];
+        if line["paddle"]["user"] == row["person"] {
+            kept.push(
+                json!({"sale_id": sale_id, "paddle": row["paddle"], "billing": line["billing"]}),
+            );
+        }
+    }
+    for row in rows("invoices") {
+        let (sale_id, number) = (row["sale_id"].as_str().unwrap_or_default(), &row["number"]);
+        let path = format!("/v1/invoice?sale_id={sale_id}&number={number}");
+        let page: Value = api.get(&path).await?;
+        kept.push(json!({"sale_id": sale_id, "invoice": number, "billing": page["billing"], "tracking": page["tracking"]}));
+    }
+    kept.retain(|one| !one["billing"].is_null() || !one["tracking"].is_null());
+    Ok(kept)
 }

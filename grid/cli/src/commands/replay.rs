@@ -24,9 +24,12 @@ use crate::replay::{Entry, From, Picture, Sources, Telling, Text, Wire};
 /// `grid replay`
 #[derive(Debug, Args)]
 pub(crate) struct ReplayArgs {
-    /// The auction or event
+    /// The auction, event or sale with lots
     #[arg(value_name = "ID")]
     id: Uuid,
+    /// Of a sale with lots only this one, by its number as it was added, with its invoices
+    #[arg(long, value_name = "N")]
+    lot: Option<u32>,
     /// As it stood then, that moment included: a time (2026-03-01T09:00Z; UTC without a zone), a day, or
     /// an age (90m, 7d)
     #[arg(long, value_name = "TIME", value_parser = Moment::from_str)]
@@ -137,7 +140,9 @@ pub(crate) async fn run(context: &Context, args: ReplayArgs) -> anyhow::Result<(
     let viewer = args.viewer.map(UserId);
     let mut telling: Box<dyn Telling> = match format {
         Format::Json => Box::new(Wire::new(viewer, out.writer()?)),
-        Format::Text => Box::new(Text::new(args.private, out.writer()?)),
+        Format::Text => {
+            Box::new(Text::new(args.private, out.writer()?).of_one_lot(args.lot.is_some()))
+        }
         Format::Svg => Box::new(Picture::new(args.private, out.writer()?)),
     };
     let bar = if out.is_terminal() {
@@ -146,7 +151,9 @@ pub(crate) async fn run(context: &Context, args: ReplayArgs) -> anyhow::Result<(
         context.output.bar(0, "reading")
     };
     let mut beginning = None;
-    let mut take = |entry: Entry| {
+    let mut is_listed = false;
+    let mut take = |mut entry: Entry| {
+        is_listed |= args.lot.is_some_and(|lot| entry.narrow_to(lot));
         beginning.get_or_insert(entry.at);
         part.tell(&mut *telling, &entry)
     };
@@ -167,6 +174,10 @@ pub(crate) async fn run(context: &Context, args: ReplayArgs) -> anyhow::Result<(
         }
     }
     let told = match read {
+        Ok(_) if args.lot.is_some() && !is_listed && part.until.is_none() => Err(Failure::Usage(
+            "--lot: this is no sale with a lot of that number".to_owned(),
+        )
+        .into()),
         Ok(came) => telling.finish().map(|told| (told, came)),
         Err(error) => Err(error),
     };

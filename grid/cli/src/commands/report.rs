@@ -39,6 +39,9 @@ pub(crate) struct ReportArgs {
     /// Only this auction's rows
     #[arg(long, value_name = "ID", requires = "name")]
     auction: Option<Uuid>,
+    /// Only the rows of this sale with lots
+    #[arg(long, value_name = "ID", requires = "name")]
+    sale: Option<Uuid>,
     /// Only rows from then on: a time (2026-03-01T09:00Z; UTC without a zone), a day, or an age (90m, 7d)
     #[arg(long, value_name = "TIME", requires = "name", value_parser = Moment::from_str)]
     since: Option<Moment>,
@@ -82,6 +85,7 @@ pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<(
     let mut selection = Selection {
         event_id: args.event,
         auction_id: args.auction,
+        sale_id: args.sale,
         since_ms: since.map(Timestamp::as_millisecond),
         limit: args.limit,
     };
@@ -256,6 +260,7 @@ fn list(context: &Context) -> anyhow::Result<()> {
         [
             (report.by_event, "--event"),
             (report.by_auction, "--auction"),
+            (report.by_sale, "--sale"),
             (report.time_column.is_some(), "--since"),
             (report.chart.is_some(), "--chart"),
         ]

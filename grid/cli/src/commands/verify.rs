@@ -1,4 +1,4 @@
-//! `grid verify`: do the replicas agree, and does the database say what the grid says?
+//! `grid verify`: do the replicas agree, does the database say what the grid says, and does money add up?
 
 use std::time::{Duration, Instant};
 
@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::api::Api;
 use crate::cluster::ClusterStatus;
 use crate::comparison::entities::{Compared, entities};
+use crate::comparison::money::{Sums, add_up};
 use crate::comparison::records::compare_records;
 use crate::comparison::{await_written, compare, database};
 use crate::context::Context;
@@ -76,6 +77,8 @@ struct Verdict {
     database: &'static str,
     #[serde(flatten)]
     compared: Compared,
+    /// The accounts of the house are read from the database.
+    money: Option<Sums>,
     differences: Vec<String>,
 }
 
@@ -99,11 +102,12 @@ pub(crate) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<(
         true => None,
         false => context.database_url(args.database_url.as_deref())?,
     };
-    let mut compared = Compared::default();
+    let (mut compared, mut money) = (Compared::default(), None);
     let database = match &url {
         None => "not compared",
         Some(url) => {
-            compared = compare_database(context, &api, url, deadline, &mut differences).await?;
+            let found = compare_database(context, &api, url, deadline, &mut differences).await?;
+            (compared, money) = (found.0, Some(found.1));
             "compared"
         }
     };
@@ -112,6 +116,7 @@ pub(crate) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<(
         replicas,
         database,
         compared,
+        money,
         differences,
     };
     context.output.result(&verdict, || text(&verdict))?;
@@ -141,14 +146,14 @@ async fn compare_replicas(
     Ok(all)
 }
 
-/// Compares everything that both have, and returns how much that was.
+/// Compares everything that both have, and returns how much that was, and what the money comes to.
 async fn compare_database(
     context: &Context,
     api: &Api,
     url: &str,
     deadline: Instant,
     differences: &mut Vec<String>,
-) -> anyhow::Result<Compared> {
+) -> anyhow::Result<(Compared, Sums)> {
     let mut verifier = Verifier::connect(url)
         .await
         .map_err(|error| database(&error))?;
@@ -163,6 +168,9 @@ async fn compare_database(
     }
     bar.finish_and_clear();
     differences.extend(compare_records(api, &mut verifier, deadline).await?);
+    let added = add_up(&mut verifier, deadline).await;
+    let (sums, wrong) = added.map_err(|error| database(&error))?;
+    differences.extend(wrong);
     for letter in verifier
         .dead_letters(100)
         .await
@@ -180,7 +188,7 @@ async fn compare_database(
         ));
     }
     verifier.pause().await;
-    Ok(Compared::of(&entities))
+    Ok((Compared::of(&entities), sums))
 }
 
 fn text(verdict: &Verdict) -> String {
@@ -209,6 +217,9 @@ fn text(verdict: &Verdict) -> String {
         "compared" => format!("database: compared {}\n", verdict.compared),
         other => format!("database: {other}\n"),
     });
+    if let Some(sums) = &verdict.money {
+        text.push_str(&format!("money: {sums}\n"));
+    }
     for difference in &verdict.differences {
         text.push_str(&format!("DIFFERENCE {difference}\n"));
     }

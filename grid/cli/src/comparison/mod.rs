@@ -4,6 +4,7 @@
 
 pub(crate) mod entities;
 pub(crate) mod facts;
+pub(crate) mod money;
 pub(crate) mod records;
 
 use std::time::{Duration, Instant};

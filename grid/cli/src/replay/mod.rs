@@ -8,12 +8,13 @@
 //!
 //! Invariants: changes come in the log's order, each once, wherever they are read; what is told is made
 //! of the changes alone, so both sources tell the same; nothing grows with the length of the history
-//! but what a picture is drawn from, which is bounded.
+//! but what a picture is drawn from and what is kept of a sale's lots, paddles and invoices, which are bounded.
 //!
 //! What it deliberately does not do: decide what is public. The wire is the gateway's own; in text and
 //! pictures, people are their public aliases and reserves are hidden, unless the operator asks.
 
 mod entries;
+mod lot;
 mod picture;
 #[cfg(test)]
 mod sample;

@@ -14,7 +14,9 @@ use std::io::Write;
 
 use processing_unit::Change;
 
+use super::lot::of_sale;
 use super::{Entry, Telling};
+use crate::failure::Failure;
 use auction::AuctionPicture;
 use event::EventPicture;
 
@@ -64,6 +66,10 @@ impl<W: Write> Telling for Picture<W> {
                 (Change::BoxOffice(change), Some(Of::Event(picture))) => {
                     picture.step(entry.at, change, is_shown);
                     self.told += u64::from(is_shown);
+                }
+                (_, None) if of_sale(change).is_some() => {
+                    let text = "a sale with lots makes no picture: take --format text or json";
+                    return Err(Failure::Usage(text.to_owned()).into());
                 }
                 (Change::WaitingRoom(_) | Change::Domain(_), _) => {}
                 (Change::Auction(_) | Change::BoxOffice(_), _) => {

@@ -2,22 +2,28 @@
 
 mod auction;
 mod event;
+mod invoices;
+mod sale;
 
 use std::io::Write;
 
+use processing_unit::saleroom::{Fact, SaleStage};
 use processing_unit::{Change, Named};
 
+use super::lot::of_sale;
 use super::{Entry, Telling};
 use crate::output::plain;
 use auction::AuctionText;
 pub(crate) use auction::alias_of;
 pub(super) use auction::count;
 use event::EventText;
+use sale::SaleText;
 
 /// Writes lines to `out`.
 pub(crate) struct Text<W> {
     /// Whether to show what only the host and staff may know.
     is_private: bool,
+    is_of_one_lot: bool,
     out: W,
     of: Option<Of>,
     /// What was told first, and is shown above the first line.
@@ -28,6 +34,7 @@ pub(crate) struct Text<W> {
 enum Of {
     Auction(AuctionText),
     Event(EventText),
+    Sale(SaleText),
 }
 
 impl<W: Write> Text<W> {
@@ -35,6 +42,7 @@ impl<W: Write> Text<W> {
     pub(crate) fn new(is_private: bool, out: W) -> Self {
         Self {
             is_private,
+            is_of_one_lot: false,
             out,
             of: None,
             heading: String::new(),
@@ -42,9 +50,35 @@ impl<W: Write> Text<W> {
         }
     }
 
+    /// Whether the entries are narrowed to one lot of a sale.
+    pub(crate) fn of_one_lot(mut self, is_of_one_lot: bool) -> Self {
+        self.is_of_one_lot = is_of_one_lot;
+        self
+    }
+
+    fn sale_line(&mut self, entry: &Entry, fact: &Fact) -> anyhow::Result<Option<String>> {
+        match (fact, &mut self.of) {
+            (Fact::Set(sale), None) if sale.stage == SaleStage::Draft => {
+                let text = SaleText::new(self.is_private, self.is_of_one_lot);
+                self.heading = text.heading(sale);
+                self.of = Some(Of::Sale(text));
+                Ok(None)
+            }
+            (_, None) => Err(gateway::NoBeginning.into()),
+            (_, Some(Of::Sale(text))) => Ok(text.line(entry.at, fact)),
+            (Fact::Invoice(invoice), Some(Of::Auction(text))) => {
+                Ok(text.invoice(entry.at, invoice))
+            }
+            (_, Some(Of::Auction(_) | Of::Event(_))) => Ok(None),
+        }
+    }
+
     fn line(&mut self, entry: &Entry, change: &Change) -> anyhow::Result<Option<String>> {
         use processing_unit::{auction::Change as A, box_office::Change as B};
 
+        if let Some(fact) = of_sale(change) {
+            return self.sale_line(entry, fact);
+        }
         match (change, &mut self.of) {
             (Change::Auction(A::AuctionCreated { host, auction, .. }), of) => {
                 let text = AuctionText::new(auction, self.is_private);

@@ -4,8 +4,10 @@ use std::fmt::Write as _;
 
 use grid_core::Timestamp;
 use processing_unit::auction::{Change, NewAuction, NotSoldReason, Outcome};
+use processing_unit::saleroom::Invoice;
 use processing_unit::{Currency, UserId};
 
+use super::invoices::Invoices;
 use crate::clock;
 use crate::output::grouped;
 
@@ -15,6 +17,7 @@ pub(super) struct AuctionText {
     is_private: bool,
     end_time: Timestamp,
     reserve_was_met: bool,
+    invoices: Invoices,
 }
 
 impl AuctionText {
@@ -24,6 +27,7 @@ impl AuctionText {
             terms: terms.clone(),
             is_private,
             reserve_was_met: false,
+            invoices: Invoices::default(),
         }
     }
 
@@ -166,6 +170,12 @@ impl AuctionText {
             Change::AuctionEnded { outcome, .. } => self.ended(at, outcome),
             Change::AuctionCancelled { .. } => self.step(at, "", "is cancelled"),
         })
+    }
+
+    /// What has happened to the winner's invoice, if anything.
+    pub(super) fn invoice(&mut self, at: Timestamp, invoice: &Invoice) -> Option<String> {
+        let what = self.invoices.news(invoice)?;
+        Some(self.step(at, "the winner", &what))
     }
 
     fn ended(&self, at: Timestamp, outcome: &Outcome) -> String {

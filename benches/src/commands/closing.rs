@@ -1,0 +1,32 @@
+//! `grid load closing`
+
+use clap::Args;
+
+use crate::closing::{self, ClosingPlan};
+use crate::context::Context;
+use crate::failure::Failure;
+
+/// `grid load closing`
+#[derive(Debug, Args)]
+pub(crate) struct ClosingArgs {
+    /// How often the node is killed that leads the sale, each time with a lot of its own
+    #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    kills: u32,
+    /// People who leave a deposit, and bid some five times a second each
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u32).range(2..=200))]
+    bidders: u32,
+    /// Withdraw the lots that go on after the last kill, instead of waiting half a minute or more for their ends
+    #[arg(long)]
+    hurry: bool,
+}
+
+pub(super) async fn run(context: &Context, args: &ClosingArgs) -> anyhow::Result<()> {
+    let plan = ClosingPlan {
+        kills: args.kills,
+        bidders: args.bidders,
+        is_hurried: args.hurry,
+    };
+    let closed = closing::run(context, plan).await?;
+    closed.print(context.output)?;
+    Failure::reported_unless(closed.ok)
+}

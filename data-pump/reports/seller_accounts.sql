@@ -1,0 +1,45 @@
+CREATE OR REPLACE VIEW report_seller_accounts AS
+WITH by_lot AS (
+    SELECT sale_id, seller, 1 AS lots, (state = 'sold')::integer AS sold, CASE state WHEN 'sold' THEN price END AS hammer,
+           0 AS paid, 0 AS paid_hammer, 0 AS hammer_tax, 0 AS commission, 0 AS commission_tax, 0 AS proceeds, start * 0 AS zero
+    FROM lots
+    WHERE state IS NOT NULL
+    UNION ALL
+    SELECT sale_id, seller, 0, 0, 0, 1, hammer, hammer_tax, commission, commission_tax, proceeds, 0
+    FROM settlements
+    WHERE NOT is_reversed
+), by_seller AS (
+    -- `zero` has the digits of the currency, and gives them to every sum.
+    SELECT sale_id, seller, sum(lots) AS lots, sum(sold) AS sold, sum(paid) AS paid,
+           sum(coalesce(hammer, 0) + zero)               AS hammer,
+           sum(coalesce(hammer, 0) - paid_hammer + zero) AS awaited,
+           sum(hammer_tax + zero)                        AS hammer_tax,
+           sum(commission + zero)                        AS commission,
+           sum(commission_tax + zero)                    AS commission_tax,
+           sum(proceeds + zero)                          AS proceeds
+    FROM by_lot
+    GROUP BY sale_id, seller
+)
+SELECT s.title AS sale, a.seller, a.lots, a.sold, a.paid, a.hammer, a.awaited, a.hammer_tax, a.commission, a.commission_tax,
+       a.proceeds, s.currency, sale_id
+FROM by_seller a
+JOIN sales_with_lots s USING (sale_id)
+ORDER BY s.first_end DESC, sale_id, a.hammer DESC, a.seller;
+
+COMMENT ON VIEW report_seller_accounts IS
+    'What the lots of every seller brought, by sale; the latest sale first.';
+COMMENT ON COLUMN report_seller_accounts.sale IS 'the sale''s title';
+COMMENT ON COLUMN report_seller_accounts.seller IS 'whose lots they are';
+COMMENT ON COLUMN report_seller_accounts.lots IS 'how many';
+COMMENT ON COLUMN report_seller_accounts.sold IS 'of them sold';
+COMMENT ON COLUMN report_seller_accounts.paid IS 'of those paid for';
+COMMENT ON COLUMN report_seller_accounts.hammer IS 'the prices of the sold ones, with what a promoter added';
+COMMENT ON COLUMN report_seller_accounts.awaited IS 'of that, what buyers have not paid yet';
+COMMENT ON COLUMN report_seller_accounts.hammer_tax IS
+    'the tax that buyers paid on top of hammer prices, and the seller owes';
+COMMENT ON COLUMN report_seller_accounts.commission IS 'what the house kept of those that are paid';
+COMMENT ON COLUMN report_seller_accounts.commission_tax IS 'the tax on that';
+COMMENT ON COLUMN report_seller_accounts.proceeds IS
+    'what went into the seller''s wallet: hammer less awaited, with hammer_tax, less commission and its tax';
+COMMENT ON COLUMN report_seller_accounts.currency IS 'ISO 4217 code of the amounts, which are in its major unit';
+COMMENT ON COLUMN report_seller_accounts.sale_id IS 'the sale';

@@ -1,0 +1,136 @@
+CREATE OR REPLACE VIEW report_shills_and_rings AS
+WITH steps AS (
+    SELECT sale_id, lot, paddle, event, at,
+           event = 'bid' AND lag(leader) OVER of_lot <> paddle AND price > lag(price) OVER of_lot AS is_push
+    FROM lot_steps
+    WINDOW of_lot AS (PARTITION BY sale_id, lot ORDER BY step)
+), listed AS MATERIALIZED (
+    SELECT sale_id, lot, seller, coalesce(category, '') AS category, closing, state, leader
+    FROM lots
+), by_paddle AS (
+    SELECT sale_id, lot, paddle, max(at) AS at,
+           bool_or(is_push) AS pushed,
+           max(at) FILTER (WHERE event = 'bid_withdrawn') >= min(at) FILTER (WHERE is_push) AS withdrew
+    FROM steps
+    WHERE event IN ('bid', 'bid_withdrawn')
+    GROUP BY sale_id, lot, paddle
+), took AS MATERIALIZED (
+    SELECT b.sale_id, b.lot, b.at, l.seller, l.category, CASE WHEN b.lot IS NOT NULL THEN p.person END AS bidder,
+           coalesce(b.pushed, false)                           AS pushed,
+           coalesce(b.withdrew AND l.closing = 'timed', false) AS withdrew,
+           l.state IN ('sold', 'passed', 'unpaid')             AS has_ended,
+           l.state = 'sold' AND l.leader = b.paddle            AS won
+    FROM by_paddle b
+    -- A full join is never a loop in a loop, however few rows the plan expects of JSON.
+    FULL JOIN listed l USING (sale_id, lot)
+    FULL JOIN paddles p USING (sale_id, paddle)
+), with_seller AS MATERIALIZED (
+    SELECT bidder, seller,
+           count(*)                                  AS lots,
+           sum(count(*)) OVER (PARTITION BY bidder)  AS lots_in_all,
+           count(*) FILTER (WHERE pushed)            AS pushed,
+           count(*) FILTER (WHERE withdrew)          AS withdrew,
+           count(*) FILTER (WHERE has_ended)         AS ended,
+           count(*) FILTER (WHERE won)               AS won,
+           array_agg(DISTINCT sale_id)               AS sales,
+           max(at)                                   AS at,
+           (array_agg(sale_id ORDER BY withdrew DESC, pushed DESC, at DESC, sale_id, lot))[1] AS sale_id,
+           (array_agg(lot ORDER BY withdrew DESC, pushed DESC, at DESC, sale_id, lot))[1]     AS lot
+    FROM took
+    WHERE bidder IS NOT NULL
+    GROUP BY bidder, seller
+), offered AS MATERIALIZED (
+    SELECT sale_id, seller, count(*) AS lots FROM listed GROUP BY sale_id, seller
+), keen AS MATERIALIZED (
+    -- The pairs of a sale's category are bounded: those of its 50 keenest bidders.
+    SELECT *
+    FROM (SELECT sale_id, category, bidder, count(*) AS lots, max(at) AS at, max(contested) AS contested,
+                 row_number() OVER (PARTITION BY sale_id, category ORDER BY count(*) DESC, bidder) AS place
+          FROM (SELECT *, max(nth) OVER (PARTITION BY sale_id, category) AS contested
+                FROM (SELECT sale_id, category, bidder, at,
+                             dense_rank() OVER (PARTITION BY sale_id, category ORDER BY lot) AS nth
+                      FROM took WHERE bidder IS NOT NULL) AS numbered) AS counted
+          GROUP BY sale_id, category, bidder) AS ranked
+    WHERE place <= 50 AND lots >= 3
+), fields AS (
+    SELECT sale_id, contested, array_agg(bidder ORDER BY place) AS bidders, array_agg(lots ORDER BY place) AS lots,
+           array_agg(at ORDER BY place) AS ats
+    FROM keen
+    GROUP BY sale_id, category, contested
+), neighbours AS (
+    -- Who bid for m and n of N lots by chance meet on m * n / N.
+    SELECT a.bidder, b.bidder AS other, count(DISTINCT f.sale_id) AS sales, sum(a.lots * b.lots::numeric / f.contested) AS chance,
+           max(a.at) AS at, (array_agg(f.sale_id ORDER BY a.at DESC, f.sale_id))[1] AS sale_id
+    FROM fields f, unnest(f.bidders, f.lots, f.ats) AS a (bidder, lots, at), unnest(f.bidders, f.lots) AS b (bidder, lots)
+    WHERE a.bidder <> b.bidder
+    GROUP BY a.bidder, b.bidder
+    HAVING count(DISTINCT f.sale_id) >= 2 AND sum(a.lots * b.lots::numeric / f.contested) >= 5
+), met AS (
+    SELECT DISTINCT a.bidder, b.bidder AS other
+    FROM (SELECT array_agg(bidder) AS bidders FROM took
+          WHERE bidder = ANY (ARRAY(SELECT DISTINCT bidder FROM neighbours)) GROUP BY sale_id, lot) AS at_lot,
+         unnest(at_lot.bidders) AS a (bidder), unnest(at_lot.bidders) AS b (bidder)
+), rings AS (
+    SELECT DISTINCT ON (members) *
+    FROM (SELECT bidder, array_agg(other ORDER BY other) AS others, min(sales) AS sales, sum(chance) AS chance, max(at) AS at,
+                 (array_agg(sale_id ORDER BY at DESC, sale_id))[1] AS sale_id
+          FROM (SELECT *, count(*) OVER (PARTITION BY bidder, other) = 1 AND sales > 0 AS never_met
+                FROM (TABLE neighbours UNION ALL SELECT bidder, other, 0, NULL, NULL, NULL FROM met) AS either) AS pairs
+          WHERE never_met
+          GROUP BY bidder) AS apart,
+         LATERAL (SELECT array_agg(member ORDER BY member) AS members FROM unnest(others || bidder) AS member) AS whole
+    ORDER BY members, bidder
+), flags AS (
+    SELECT 'one_seller' AS flag,
+           format('%s of the %s lots that this bidder bid for are this seller''s, who had %s of %s in those sales; '
+                  'raised the price of %s, and won %s of the %s that have ended',
+                  w.lots, w.lots_in_all, o.own, o.lots, w.pushed, w.won, w.ended) AS reason,
+           w.at, w.bidder, w.seller, NULL::uuid[] AS others, w.sale_id, w.lot
+    FROM with_seller w,
+         LATERAL (SELECT sum(lots) AS lots, sum(lots) FILTER (WHERE seller = w.seller) AS own
+                  FROM offered WHERE sale_id = ANY (w.sales)) AS o
+    WHERE w.ended >= 5 AND w.lots * 10 >= w.lots_in_all * 9 AND w.pushed >= 3 AND w.won * 5 <= w.ended AND o.own * 2 <= o.lots
+    UNION ALL
+    SELECT 'pushes_and_withdraws',
+           format('raised the price of %s timed lots of this seller, and then the bids were withdrawn', withdrew),
+           at, bidder, seller, NULL, sale_id, lot
+    FROM with_seller
+    WHERE withdrew >= 2
+    UNION ALL
+    SELECT 'money_with_seller',
+           format('bid for %s of this seller''s lots and raised the price of %s; transfers between their wallets: %s',
+                  w.lots, w.pushed, sent.times),
+           w.at, w.bidder, w.seller, NULL, w.sale_id, w.lot
+    FROM with_seller w,
+         LATERAL (SELECT count(*) AS times FROM postings
+                  WHERE person = w.bidder AND other_person = w.seller AND movement IN ('sent', 'received')) AS sent
+    WHERE sent.times > 0
+    UNION ALL
+    SELECT 'ring',
+           format('bid in the same categories of at least %s sales as each of the others, and never for the same lot; '
+                  'by chance that would have happened %s times', sales, round(chance)),
+           at, bidder, NULL, others, sale_id, NULL
+    FROM rings
+)
+SELECT f.flag, f.reason, f.at, s.title AS sale, f.bidder, f.seller, array_to_string(f.others, ' ') AS others,
+       'grid replay ' || sale_id || coalesce(' --lot ' || f.lot, '') || ' --private' AS replay,
+       '/catalogue/' || sale_id || coalesce('?lot=' || f.lot, '')                     AS page,
+       sale_id
+FROM flags f
+JOIN sales_with_lots s USING (sale_id)
+ORDER BY f.at DESC, f.flag, f.bidder, f.seller;
+
+COMMENT ON VIEW report_shills_and_rings IS
+    'Bidders of sales with lots whom a person should look at, with the reason in words, latest first. A flag proves nothing. Rules, each over all sales: one_seller, bid for at least 5 ended lots of one seller who had at most half of those sales'' lots, for at most a tenth elsewhere, raised the price of at least 3 and won at most a fifth; pushes_and_withdraws, bids that had raised the price were withdrawn from at least 2 timed lots of one seller; money_with_seller, a transfer between the wallets of a bidder and of the seller of a lot that they bid for; ring, bidders who were among the 50 keenest of the same categories in at least 2 sales and never bid for the same lot, though by chance each two would have at least 5 times.';
+COMMENT ON COLUMN report_shills_and_rings.flag IS
+    'which rule: one_seller, pushes_and_withdraws, money_with_seller or ring';
+COMMENT ON COLUMN report_shills_and_rings.reason IS 'what was found, in words';
+COMMENT ON COLUMN report_shills_and_rings.at IS 'when it was last seen: the last of the bids or withdrawals';
+COMMENT ON COLUMN report_shills_and_rings.sale IS 'the title of the sale that shows it';
+COMMENT ON COLUMN report_shills_and_rings.bidder IS 'whom to look at; of a ring, the one with the lowest id';
+COMMENT ON COLUMN report_shills_and_rings.seller IS 'whose lots it is about';
+COMMENT ON COLUMN report_shills_and_rings.others IS 'the others of a ring, separated by spaces';
+COMMENT ON COLUMN report_shills_and_rings.replay IS
+    'the command that tells a lot that shows it, step by step; of a ring, the sale';
+COMMENT ON COLUMN report_shills_and_rings.page IS 'the address of that lot or sale at a gateway';
+COMMENT ON COLUMN report_shills_and_rings.sale_id IS 'that sale';

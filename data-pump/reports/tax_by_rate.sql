@@ -1,0 +1,50 @@
+CREATE OR REPLACE VIEW report_tax_by_rate AS
+WITH taxed AS (
+    SELECT sale_id, issued_at AS at, tax_rule, tax_percent, CASE state WHEN 'credit_note' THEN -1 ELSE 1 END AS sign,
+           CASE tax_rule WHEN 'premium_only' THEN premium + shipping
+                         WHEN 'margin' THEN premium + shipping - hidden
+                         ELSE total - tax END AS net,
+           tax + hidden AS tax
+    FROM invoice_lines,
+         -- Each part was rounded by itself.
+         LATERAL (SELECT CASE tax_rule WHEN 'margin'
+                         THEN round(premium * tax_percent / (100 + tax_percent), scale(total))
+                            + round(shipping * tax_percent / (100 + tax_percent), scale(total))
+                         ELSE 0 END AS hidden) AS margin
+    UNION ALL
+    SELECT t.sale_id, told.at, 'commission', s.tax_percent, told.sign, t.commission, t.commission_tax
+    FROM settlements t
+    JOIN sales_with_lots s USING (sale_id)
+    CROSS JOIN LATERAL (
+        SELECT (data ->> 'paid_at')::timestamptz AS at, 1 AS sign
+        FROM records
+        WHERE kind = 'invoice' AND entity = t.sale_id AND part = t.invoice::text
+        UNION ALL
+        SELECT issued_at, -1
+        FROM invoice_lines
+        WHERE t.is_reversed AND sale_id = t.sale_id AND lot = t.lot AND state = 'credit_note' AND number > t.invoice
+    ) told
+    WHERE t.commission > 0
+)
+SELECT date_trunc('month', t.at AT TIME ZONE 'UTC')::date AS month, s.issuer, s.title AS sale, t.tax_rule, t.tax_percent,
+       sum(t.sign) AS lots, sum(t.sign * t.net) AS net, sum(t.sign * t.tax) AS tax, s.currency, sale_id
+FROM taxed t
+JOIN sales_with_lots s USING (sale_id)
+GROUP BY 1, s.issuer, s.title, t.tax_rule, t.tax_percent, s.currency, sale_id
+ORDER BY month DESC, s.issuer, sale_id, t.tax_rule, t.tax_percent;
+
+COMMENT ON VIEW report_tax_by_rate IS
+    'Tax on invoices less credit notes, and on commission, by month, sale, rule and rate; latest first.';
+COMMENT ON COLUMN report_tax_by_rate.month IS
+    'its first day, UTC: when the invoice or credit note was written; of commission, when the lot was paid or taken back';
+COMMENT ON COLUMN report_tax_by_rate.issuer IS 'in whose name the invoices are';
+COMMENT ON COLUMN report_tax_by_rate.sale IS 'the sale''s title';
+COMMENT ON COLUMN report_tax_by_rate.tax_rule IS
+    'premium_only, standard, margin or included as on the invoices; or commission, which sellers pay';
+COMMENT ON COLUMN report_tax_by_rate.tax_percent IS 'the rate';
+COMMENT ON COLUMN report_tax_by_rate.lots IS 'how many were invoiced, less those that were credited';
+COMMENT ON COLUMN report_tax_by_rate.net IS 'what is taxed, without the tax';
+COMMENT ON COLUMN report_tax_by_rate.tax IS
+    'the tax on it; of margin what no invoice shows, of standard and included also that on hammer prices';
+COMMENT ON COLUMN report_tax_by_rate.currency IS 'ISO 4217 code of the amounts, which are in its major unit';
+COMMENT ON COLUMN report_tax_by_rate.sale_id IS 'the sale';

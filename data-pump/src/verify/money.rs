@@ -1,0 +1,92 @@
+//! Whether money adds up: people's wallets against all postings, and each sale's postings against its invoices.
+
+use async_recursion::async_recursion as boxed;
+use serde::Serialize;
+use uuid::Uuid;
+
+use super::Verifier;
+
+read_by_name! {
+    /// All money of a currency. Amounts are in its major unit.
+    #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+    pub struct WrittenMoney {
+        /// Its code.
+        pub currency: String,
+        /// What people have, as their wallets say.
+        pub wallets: String,
+        /// What the accounts of the house have, as postings say.
+        pub house: String,
+        /// Both together.
+        pub sum: String,
+        /// Whether that is nothing.
+        pub is_zero: bool,
+        /// How many wallets have something else than their postings say.
+        pub wallets_off: i64,
+    }
+}
+
+read_by_name! {
+    /// A sale with lots whose postings are not what its invoices and settlements say.
+    #[derive(Clone, Debug, PartialEq, Eq)]
+    pub struct SaleOff {
+        /// Which.
+        pub sale_id: Uuid,
+        /// By how much, with the currency.
+        pub off: String,
+    }
+}
+
+impl Verifier {
+    /// All money, by currency. A posting and its wallet are written together, so this holds while money moves.
+    ///
+    /// # Errors
+    /// As [`Self::checkpoints`].
+    #[boxed]
+    pub async fn money(&mut self) -> Result<Vec<WrittenMoney>, sqlx::Error> {
+        sqlx::query_as(
+            "WITH booked AS (
+                 SELECT person, currency, account, major_units(sum(gain)::bigint, min(minor_digits)) AS gain
+                 FROM postings, LATERAL (VALUES (to_account, amount), (from_account, -amount)) AS side (account, gain)
+                 GROUP BY person, currency, account
+             ), by_person AS (
+                 SELECT currency, sum(wallet) AS wallet, sum(house) AS house, sum(available) <> 0 OR sum(held) <> 0 AS is_off
+                 FROM (SELECT person, currency, available + held AS wallet, available * 0 AS house, available, held FROM wallets
+                       UNION ALL
+                       SELECT person, currency, gain * 0, gain * (account NOT IN ('available', 'held'))::integer,
+                              -gain * (account = 'available')::integer, -gain * (account = 'held')::integer
+                       FROM booked) AS either
+                 GROUP BY person, currency
+             )
+             SELECT currency, sum(wallet)::text AS wallets, sum(house)::text AS house, sum(wallet + house)::text AS sum,
+                    sum(wallet + house) = 0 AS is_zero, count(*) FILTER (WHERE is_off) AS wallets_off
+             FROM by_person GROUP BY currency ORDER BY currency",
+        )
+        .fetch_all(self.connected().await?)
+        .await
+    }
+
+    /// Some of the sales that do not add up. One is among them for the moment in which its money is on its way to a wallet.
+    ///
+    /// # Errors
+    /// As [`Self::checkpoints`].
+    #[boxed]
+    pub async fn sales_off(&mut self, limit: i64) -> Result<Vec<SaleOff>, sqlx::Error> {
+        sqlx::query_as(
+            "SELECT sale_id, off || ' ' || currency AS off FROM report_sale_books WHERE off <> 0 LIMIT $1",
+        )
+        .bind(limit)
+        .fetch_all(self.connected().await?)
+        .await
+    }
+
+    /// Whether tables were filled from memory after a gap, whose postings nobody has.
+    ///
+    /// # Errors
+    /// As [`Self::checkpoints`].
+    #[boxed]
+    pub async fn has_gap(&mut self) -> Result<bool, sqlx::Error> {
+        sqlx::query_scalar("SELECT EXISTS (SELECT FROM pump_checkpoint WHERE filled_index > 0)")
+            .fetch_one(self.connected().await?)
+            .await
+    }
+}

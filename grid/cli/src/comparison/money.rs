@@ -1,0 +1,77 @@
+//! Whether money adds up to zero: the grid's wallets, which SQL was found to have as they are, and the accounts of the house.
+
+use std::time::Instant;
+
+use data_pump::verify::{DatabaseError, Verifier, WrittenMoney};
+use serde::Serialize;
+
+use super::{EXAMPLES_MAX, RETRY_PAUSE};
+
+/// What came of adding up.
+#[derive(Debug, Serialize)]
+pub(crate) struct Sums {
+    /// Not known where postings are missing that nobody has.
+    adds_up: Option<bool>,
+    currencies: Vec<WrittenMoney>,
+}
+
+/// Adds up, and says what is wrong. Sales have until the deadline, since their money may be on its way.
+pub(crate) async fn add_up(
+    verifier: &mut Verifier,
+    deadline: Instant,
+) -> Result<(Sums, Vec<String>), DatabaseError> {
+    let has_gap = verifier.has_gap().await?;
+    let sales = loop {
+        let sales = verifier.sales_off(EXAMPLES_MAX as i64).await?;
+        if sales.is_empty() || has_gap || Instant::now() > deadline {
+            break sales;
+        }
+        verifier.pause().await;
+        tokio::time::sleep(RETRY_PAUSE).await;
+    };
+    let currencies = verifier.money().await?;
+    let wrong = currencies
+        .iter()
+        .filter(|of| !of.is_zero || of.wallets_off > 0);
+    let wrong = wrong.map(|of| {
+        format!(
+            "money in {} adds up to {}, and {} wallets are not what their postings say: see `grid report trial_balance`",
+            of.currency, of.sum, of.wallets_off
+        )
+    });
+    let sales = sales.iter().map(|sale| {
+        format!(
+            "the books of sale {0} are off by {1}: see `grid report sale_books --sale {0}`",
+            sale.sale_id, sale.off
+        )
+    });
+    let mut wrong: Vec<String> = wrong.chain(sales).collect();
+    let adds_up = Some(wrong.is_empty()).filter(|is_right| *is_right || !has_gap);
+    if adds_up.is_none() {
+        wrong.clear();
+    }
+    Ok((
+        Sums {
+            adds_up,
+            currencies,
+        },
+        wrong,
+    ))
+}
+
+impl std::fmt::Display for Sums {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self.adds_up {
+            Some(true) => "adds up to zero",
+            Some(false) => "does NOT add up",
+            None => "cannot be added up: the tables were filled from memory, and lack the postings from before",
+        })?;
+        self.currencies.iter().try_for_each(|of| {
+            write!(
+                f,
+                "\n  {}: {} in wallets, {} in the accounts of the house",
+                of.currency, of.wallets, of.house
+            )
+        })
+    }
+}

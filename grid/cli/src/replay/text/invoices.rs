@@ -1,0 +1,69 @@
+//! Invoices and credit notes in words. Each fact has a whole invoice, so what happened is how it differs from the one before.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use processing_unit::saleroom::{CreditReason, Invoice, InvoiceState, PayWith};
+
+use crate::clock;
+
+/// How each invoice stood last, by its number, without its lines.
+#[derive(Default)]
+pub(super) struct Invoices(BTreeMap<u32, Invoice>);
+
+impl Invoices {
+    /// What has happened to it; `None` for what its credit note will say, or only its buyer is told.
+    pub(super) fn news(&mut self, now: &Invoice) -> Option<String> {
+        let mut kept = now.clone();
+        kept.lines = Vec::new();
+        let Some(before) = self.0.insert(now.number, kept) else {
+            return Some(self.written(now));
+        };
+        let what = if now.paid_with != before.paid_with {
+            match now.paid_with {
+                Some(PayWith::Provider) => "is paid at the provider",
+                Some(PayWith::Wallet) | None => "is paid from the wallet",
+            }
+        } else if now.reminders > before.reminders {
+            "is not paid: a reminder is sent"
+        } else if now.is_disputed && !before.is_disputed {
+            "is disputed"
+        } else if now.handed_over_at != before.handed_over_at {
+            "has its lots handed over"
+        } else {
+            return None;
+        };
+        Some(format!("invoice {} {what}", now.reference))
+    }
+
+    fn written(&self, new: &Invoice) -> String {
+        let kind = match new.state {
+            InvoiceState::CreditNote => "credit note",
+            _ => "invoice",
+        };
+        let mut text = format!("gets {kind} {} over {}", new.reference, new.total);
+        if let Some(due_at) = new.due_at {
+            let _ = write!(text, ", due {}", clock::full(due_at.0));
+        }
+        if let Some(corrected) = new.corrects.and_then(|number| self.0.get(&number)) {
+            let why = match new.reason {
+                Some(CreditReason::Unpaid) => "was not paid in time",
+                Some(CreditReason::Corrected) => "is written anew",
+                Some(CreditReason::TakenBack) | None => "has lots taken back",
+            };
+            let _ = write!(text, ": {} {why}", corrected.reference);
+        }
+        for line in &new.lines {
+            let cost = &line.cost;
+            let _ = write!(
+                text,
+                "\n    lot {}: hammer {}, premium {}, shipping {}, tax {}, in all {}",
+                line.lot, cost.hammer, cost.premium, cost.shipping, cost.tax, cost.total
+            );
+            if let Some(promoter) = line.promoter {
+                let _ = write!(text, "; the promoter's part is {promoter}");
+            }
+        }
+        text
+    }
+}

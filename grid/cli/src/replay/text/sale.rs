@@ -1,0 +1,246 @@
+//! The steps of a sale with lots in words: when, which lot, which paddle, what, and why the price is what it is.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use grid_core::Timestamp;
+use processing_unit::UserId;
+use processing_unit::saleroom::{
+    Closing, DepositState, Fact, LotEvent, LotListed, LotNow, LotState, LotStep, Paddle,
+    PriceReason, PromoterDraw, SaleSet, SaleStage, Settlement,
+};
+
+use super::count;
+use super::invoices::Invoices;
+use crate::clock;
+
+/// A sale on its way through its history. It grows with its lots, paddles and invoices, not with its steps.
+pub(super) struct SaleText {
+    is_private: bool,
+    /// Whether one lot is told, to which registrations are nothing.
+    is_of_one_lot: bool,
+    stage: SaleStage,
+    people: BTreeMap<u32, UserId>,
+    ends: BTreeMap<u32, Timestamp>,
+    invoices: Invoices,
+}
+
+/// What a line is about and says.
+struct Told {
+    lot: Option<u32>,
+    paddle: Option<u32>,
+    what: String,
+}
+
+impl SaleText {
+    pub(super) fn new(is_private: bool, is_of_one_lot: bool) -> Self {
+        Self {
+            is_private,
+            is_of_one_lot,
+            stage: SaleStage::Draft,
+            people: BTreeMap::new(),
+            ends: BTreeMap::new(),
+            invoices: Invoices::default(),
+        }
+    }
+
+    /// The terms, and what the columns are.
+    pub(super) fn heading(&self, sale: &SaleSet) -> String {
+        let terms = &sale.terms;
+        let mut text = format!("{}\nsale {}", terms.title, sale.sale_id);
+        if self.is_private {
+            let _ = write!(text, ", host {}", sale.host);
+        }
+        let _ = write!(
+            text,
+            "\n\n{:<24}  {:>17}  {:>4}  {:<13} what",
+            "time", "to the close", "lot", "who"
+        );
+        text
+    }
+
+    /// A fact as a line, if it says anything new.
+    pub(super) fn line(&mut self, at: Timestamp, fact: &Fact) -> Option<String> {
+        let told = |lot, paddle, what| Told { lot, paddle, what };
+        let told = match fact {
+            Fact::Set(sale) => told(None, None, self.stage_of(sale)?),
+            Fact::Listed(listed) => told(Some(listed.lot), None, self.listed(listed)),
+            Fact::Opened(stands) => {
+                self.ends.insert(stands.now.lot, stands.now.ends_at.0);
+                let what = format!("is to end at {}", clock::full(stands.now.ends_at.0));
+                told(Some(stands.now.lot), None, what)
+            }
+            Fact::Step(step) => {
+                let buyer = step.now.leader.filter(|_| step.event == LotEvent::Ended);
+                let buyer = buyer.filter(|_| step.now.state == LotState::Sold);
+                told(Some(step.now.lot), step.paddle.or(buyer), self.step(step)?)
+            }
+            Fact::Drawn(draw) => told(None, None, drawn(draw)),
+            Fact::Paddle(paddle) => told(None, Some(paddle.paddle), self.paddle(paddle)?),
+            Fact::Invoice(invoice) => {
+                told(None, Some(invoice.paddle), self.invoices.news(invoice)?)
+            }
+            Fact::Settled(settled) if self.is_private => {
+                told(Some(settled.lot), None, shared(settled))
+            }
+            Fact::Settled(_) | Fact::Changed(_) | Fact::Own(_) => return None,
+        };
+        Some(self.columns(at, &told))
+    }
+
+    fn columns(&self, at: Timestamp, Told { lot, paddle, what }: &Told) -> String {
+        let end = lot.and_then(|lot| self.ends.get(&lot));
+        let person = paddle.and_then(|paddle| self.people.get(&paddle));
+        let person = person.filter(|_| self.is_private);
+        let (first, rest) = what.split_at(what.find('\n').unwrap_or(what.len()));
+        format!(
+            "{}  {:>17}  {:>4}  {:<13} {first}{}{rest}",
+            clock::full(at),
+            end.map_or_else(String::new, |end| clock::offset(at, *end)),
+            lot.map_or_else(String::new, |lot| lot.to_string()),
+            paddle.map_or_else(String::new, |paddle| format!("paddle {paddle}")),
+            person.map_or_else(String::new, |user| format!("  ({user})")),
+        )
+    }
+
+    fn stage_of(&mut self, sale: &SaleSet) -> Option<String> {
+        if std::mem::replace(&mut self.stage, sale.stage) == sale.stage {
+            return None;
+        }
+        let mut what = match sale.stage {
+            SaleStage::Draft => return None,
+            SaleStage::Open => format!(
+                "the sale is published; a timed lot ends no sooner than {} s after its last bid",
+                sale.terms.extension_s
+            ),
+            SaleStage::Ended => "the sale has ended".to_owned(),
+            SaleStage::Cancelled => "the sale is cancelled".to_owned(),
+        };
+        if let Some(promotion) = &sale.promotion {
+            let _ = match &promotion.seed {
+                Some(seed) => write!(what, "; the promoter's seed was {seed}"),
+                None => write!(
+                    what,
+                    "; the promoter's seed has the hash {}",
+                    promotion.seed_hash
+                ),
+            };
+        }
+        Some(what)
+    }
+
+    fn listed(&self, LotListed { about, .. }: &LotListed) -> String {
+        let mut what = format!(
+            "is listed as {}: {}, from {}",
+            about.label, about.title, about.start
+        );
+        if about.closing == Closing::Silent {
+            what.push_str(", silent");
+        }
+        if let Some(seller) = about.seller.filter(|_| self.is_private) {
+            let _ = write!(what, "  (seller {seller})");
+        }
+        what
+    }
+
+    fn paddle(&mut self, paddle: &Paddle) -> Option<String> {
+        let is_new = self.people.insert(paddle.paddle, paddle.user).is_none();
+        if self.is_of_one_lot || !(is_new || self.is_private) {
+            return None;
+        }
+        let mut what = if is_new { "registers" } else { "stands so" }.to_owned();
+        if self.is_private {
+            let deposit = match paddle.deposit {
+                DepositState::NotNeeded => "not needed",
+                DepositState::Asked | DepositState::Paying => "awaited",
+                DepositState::InWallet => "held by the wallet",
+                DepositState::OnCard => "held by a card",
+                DepositState::Charged => "charged",
+                DepositState::Failed => "not left",
+                DepositState::Returned => "returned",
+                DepositState::Forfeited => "kept by the house",
+            };
+            let _ = write!(what, ": deposit {deposit}");
+            if let Some(limit) = paddle.limit {
+                let _ = write!(what, ", limit {limit}");
+            }
+        }
+        Some(what)
+    }
+
+    fn step(&mut self, step: &LotStep) -> Option<String> {
+        let now = &step.now;
+        let before = self.ends.insert(now.lot, now.ends_at.0);
+        let price = now
+            .price
+            .map_or_else(String::new, |price| price.to_string());
+        let amount = step
+            .amount
+            .map_or_else(String::new, |own| format!(" {own}"));
+        let mut what = match (step.event, now.state) {
+            // What is listed has said it.
+            (LotEvent::Changed, _) if before == Some(now.ends_at.0) => return None,
+            (LotEvent::Changed, _) => "is changed".to_owned(),
+            (LotEvent::Added, _) => "is added".to_owned(),
+            (LotEvent::Bid, _) => format!("bids{amount}: {}", standing(now)),
+            (LotEvent::BidWithdrawn, _) => format!("has the bid withdrawn: {}", standing(now)),
+            (LotEvent::Doubled, _) => format!("has the bid doubled, to{amount}: {}", standing(now)),
+            (LotEvent::EndedLate, _) => "could not be ended on time, and goes on".to_owned(),
+            (LotEvent::Ended, LotState::Sold) => format!("the hammer falls: sold for {price}"),
+            (LotEvent::Ended, _) if now.leader.is_none() => "ends unsold: no bids".to_owned(),
+            (LotEvent::Ended, _) => "ends unsold: the reserve was not met".to_owned(),
+            (LotEvent::HeldBack, _) => "is held back".to_owned(),
+            (LotEvent::Released, _) => "takes bids again".to_owned(),
+            (LotEvent::Withdrawn, _) => "is withdrawn by the house".to_owned(),
+            (LotEvent::Unpaid, _) => "was not paid for".to_owned(),
+            (LotEvent::SecondOffer, _) => format!("takes the second offer, for {price}"),
+        };
+        if now.state == LotState::Open && before != Some(now.ends_at.0) {
+            let _ = write!(what, "; it ends at {}", clock::full(now.ends_at.0));
+        }
+        Some(what)
+    }
+}
+
+/// Who leads, for how much, and why.
+fn standing(now: &LotNow) -> String {
+    let (Some(leader), Some(price), Some(why)) = (now.leader, now.price, now.why) else {
+        return "nobody leads".to_owned();
+    };
+    let why = match why {
+        PriceReason::Start => "the start",
+        PriceReason::Bid | PriceReason::SecondOffer => "their own bid",
+        PriceReason::AboveNext => "at most a step above the next bid",
+        PriceReason::Earlier => "the earlier of equal bids",
+        PriceReason::Reserve => "the reserve",
+        PriceReason::Doubled => "with the promoter's part",
+    };
+    let reserve = match now.reserve_met {
+        Some(false) => ", below the reserve",
+        Some(true) | None => "",
+    };
+    format!("paddle {leader} leads at {price}, {why}{reserve}")
+}
+
+fn drawn(draw: &PromoterDraw) -> String {
+    let what = match draw.doubled {
+        Some([lot, paddle]) => format!("that of paddle {paddle} for lot {lot}"),
+        None => "none".to_owned(),
+    };
+    let among = count(draw.bids, "bid");
+    format!(
+        "the promoter's draw {} among {among} doubles {what}",
+        draw.draw
+    )
+}
+
+fn shared(settled: &Settlement) -> String {
+    let (verb, way) = match settled.is_reversed {
+        true => ("is reversed", "from"),
+        false => ("is settled", "to"),
+    };
+    format!(
+        "{verb}: {} {way} the seller, {} {way} the house, {} of tax",
+        settled.proceeds, settled.fees, settled.tax
+    )
+}
