@@ -1,0 +1,182 @@
+//! What went into the partitions, out of the archive of their logs: a line of JSON an entry.
+//!
+//! Of a letter only the envelope is written: its kind, from whom and to whom. A provider's result names its errand by a number, so the
+//! entries are also applied here, for nothing but to say whose payment that is, and to see when nothing is under way any more.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use data_pump::archive::{ArchiveKey, ArchiveReader};
+use grid_core::courier::errands::{Errand, ErrandNews};
+use grid_core::{Delivery, Entry, PartitionState, SlotLayout, codec};
+use processing_unit::domains::{Notice, Task, read_task};
+use processing_unit::payment::{self, TaskResult};
+use processing_unit::{Command, Named, Unit};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+struct Log {
+    state: PartitionState<Unit>,
+    /// By whose they are, in the order of opening.
+    payments: BTreeMap<Uuid, Vec<Uuid>>,
+}
+
+pub(super) struct Inputs {
+    archive: ArchiveReader,
+    logs: Vec<Log>,
+    pub(super) lines: Vec<String>,
+    pub(super) commands: usize,
+    /// The name of the last command to the sale.
+    last_of_the_sale: String,
+}
+
+fn stored<T: DeserializeOwned>(bytes: &[u8]) -> T {
+    let framed = codec::encode(&bytes).expect("plain");
+    codec::decode::<Named<T>>(&framed).expect("readable").0
+}
+
+/// The name and the fields of a variant.
+fn variant(value: &Value) -> (String, &Value) {
+    match value.as_object().and_then(|fields| fields.iter().next()) {
+        Some((name, fields)) => (name.clone(), fields),
+        None => (value.as_str().unwrap_or_default().to_owned(), &Value::Null),
+    }
+}
+
+fn for_a_provider(errand: &Errand) -> Option<payment::Task> {
+    match read_task(&errand.body)? {
+        Task::Wallet(task) | Task::Saleroom(task) => Some(task),
+        _ => None,
+    }
+}
+
+impl Log {
+    fn arrivals(&self, deliveries: &[Delivery]) -> Vec<Value> {
+        let (post, mut arrivals, mut taken) = (self.state.post(), Vec::new(), BTreeMap::new());
+        for delivery in deliveries {
+            match delivery {
+                Delivery::Parcel(parcel) => {
+                    let before = post.letters().taken(parcel.from).mark.number;
+                    let taken = taken.entry(parcel.from).or_insert(before);
+                    for sent in &parcel.letters {
+                        if sent.number > *taken {
+                            *taken = sent.number;
+                            let notice = json!(stored::<Notice>(&sent.letter.body));
+                            let (kind, _) = variant(variant(&notice).1);
+                            let envelope = (kind, sent.letter.from, sent.letter.to);
+                            arrivals.push(json!({"letter": envelope}));
+                        }
+                    }
+                }
+                Delivery::Errand(ErrandNews::Done { number, result }) => {
+                    if let Some(errand) = post.errands().get(*number)
+                        && let Some(task) = for_a_provider(errand)
+                    {
+                        let mut payments = self.payments[&errand.entity].iter();
+                        arrivals.push(json!({
+                            "of": errand.entity,
+                            "payment": payments.position(|id| *id == task.payment_id()),
+                            "result": variant(&json!(stored::<TaskResult>(result))).0,
+                        }));
+                    }
+                }
+                _ => {}
+            }
+        }
+        arrivals
+    }
+
+    fn apply(&mut self, index: u64, bytes: &[u8]) {
+        let before = self.state.post().errands().opened();
+        self.state.apply(index, bytes).expect("as on the nodes");
+        for errand in self.state.post().errands().after(before) {
+            if let Some(payment::Task::Open { payment_id, .. }) = for_a_provider(errand) {
+                let payments = self.payments.entry(errand.entity).or_default();
+                payments.push(payment_id);
+            }
+        }
+    }
+}
+
+impl Inputs {
+    pub(super) async fn open(data_dir: &Path, database_url: &str, partitions: u32) -> Self {
+        let hex = std::fs::read_to_string(data_dir.join("ticket.key")).expect("written");
+        let byte = |at: usize| u8::from_str_radix(&hex[2 * at..][..2], 16).expect("hexadecimal");
+        let key = ArchiveKey::of(&std::array::from_fn(byte));
+        let archive = ArchiveReader::connect(database_url, vec![key]).await;
+        let layout = SlotLayout::new(partitions).expect("in range");
+        let logs = layout.iter().map(|partition| Log {
+            state: PartitionState::new(partition),
+            payments: BTreeMap::new(),
+        });
+        Self {
+            archive: archive.expect("an archive"),
+            logs: logs.collect(),
+            lines: Vec::new(),
+            commands: 0,
+            last_of_the_sale: String::new(),
+        }
+    }
+
+    pub(super) async fn read_on(&mut self) {
+        for at in 0..self.logs.len() {
+            let state = &self.logs[at].state;
+            let (partition, read) = (state.partition(), state.applied_index());
+            let blocks = self.archive.blocks(partition, read).await.expect("blocks");
+            let entries = blocks.iter().flat_map(|it| it.entries().expect("opens"));
+            for logged in entries.filter(|logged| logged.index > read) {
+                match logged.payload {
+                    Some(bytes) => self.take(at, logged.index, &bytes),
+                    None => (self.logs[at].state.apply_blank(logged.index)).expect("the next"),
+                }
+            }
+        }
+    }
+
+    fn take(&mut self, partition: usize, index: u64, bytes: &[u8]) {
+        let entry = Entry::decode(bytes).expect("an entry");
+        let mut commands = Vec::new();
+        for record in &entry.commands {
+            let Command::Domain(Named(issued)) = codec::decode(record.body).expect("a command")
+            else {
+                continue;
+            };
+            let command = json!(issued.command);
+            let (domain, command) = variant(&command);
+            let (name, sent) = variant(command);
+            if domain == "Saleroom" {
+                self.last_of_the_sale.clone_from(&name);
+            } else if domain != "Wallet" {
+                continue;
+            }
+            let key = record.key.0.to_string();
+            commands.push(json!({"key": key, "by": issued.by, "name": name, "sent": sent}));
+        }
+        self.commands += commands.len();
+        let log = &mut self.logs[partition];
+        let line = json!({
+            "partition": partition,
+            "at": entry.now.max(log.state.clock()).as_millis(),
+            "arrivals": log.arrivals(&entry.deliveries),
+            "commands": commands,
+        });
+        self.lines.push(line.to_string());
+        log.apply(index, bytes);
+    }
+
+    /// Whether it has the sale up to that command, with every letter and payment that followed from it.
+    pub(super) fn is_complete_with(&self, last: &str) -> bool {
+        let is_quiet = |from: &Log| {
+            let post = from.state.post();
+            let has_arrived = |to: &Log| {
+                let taken = to.state.post().letters().taken(from.state.partition());
+                taken.mark == post.letters().acknowledged(to.state.partition()).mark
+            };
+            post.letters().waiting() == 0
+                && self.logs.iter().all(has_arrived)
+                && post.errands().iter().all(|it| for_a_provider(it).is_none())
+        };
+        self.last_of_the_sale == last && self.logs.iter().all(is_quiet)
+    }
+}

@@ -1,0 +1,70 @@
+//! What shows that the sequences are worth running: the cases that they must reach, and the mistakes that they must find.
+
+macro_rules! listed {
+    ($(#[$doc:meta])* $Name:ident { $($Variant:ident,)* }) => {
+        $(#[$doc])*
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub(crate) enum $Name { $($Variant,)* }
+
+        impl $Name {
+            pub(crate) const ALL: &[Self] = &[$(Self::$Variant,)*];
+        }
+    };
+}
+
+listed! {
+    /// What is counted.
+    Case {
+        Act,
+        Refusal,
+        Tie,
+        SilentTie,
+        OverLimit,
+        LeaderStoppedByLimit,
+        LimitBelowUse,
+        MaximumRaised,
+        MaximumLowered,
+        RaisedToReserve,
+        PriceFell,
+        NextBidLeads,
+        SpentBidCut,
+        LedLotWithdrawn,
+        SoldLotWithdrawn,
+        ReleasedAfterItsEnd,
+        HeldBackForAWeek,
+        Added,
+        Extended,
+        EndedLate,
+        LateTooOften,
+        Sold,
+        PassedBelowReserve,
+        SaleEnded,
+        RunWithOtherMaximums,
+    }
+}
+
+listed! {
+    /// What the model gets wrong on request.
+    Mistake {
+        TiesGoToTheLater,
+        LeadersIgnoreTheirLimit,
+        WonLotsAreFree,
+        ReservesLiftNoPrice,
+        PricesNeverFall,
+        SpentBidsAreNotCut,
+        LateComesSooner,
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Cases([u64; Case::ALL.len()]);
+
+impl Cases {
+    pub(crate) const fn note(&mut self, case: Case) {
+        self.0[case as usize] += 1;
+    }
+
+    pub(crate) fn counts(&self) -> Vec<(Case, u64)> {
+        Case::ALL.iter().copied().zip(self.0).collect()
+    }
+}

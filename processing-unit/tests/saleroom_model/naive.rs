@@ -1,0 +1,600 @@
+//! The rules of `docs/saleroom.md`, the slow way: a list of bids a lot, and everything else counted from those lists each time.
+
+use grid_core::Timestamp;
+use processing_unit::Moment;
+use processing_unit::saleroom::{LotAct, LotEvent, LotNow, LotState, PriceReason, Refusal};
+
+use crate::cases::{Case, Cases, Mistake};
+use crate::story::{Act, BEGIN_MS, HOUR_MS, Offer, Said, Step, Terms, WEEK_MS};
+
+const LATE_MS: u64 = 500;
+const GOES_ON_MS: u64 = 30_000;
+const LATE_ENDS_MAX: u32 = 10;
+
+/// Every refusal that applies: the docs give them no order.
+pub(crate) type Verdict = Result<Said, Vec<Refusal>>;
+
+#[derive(Clone, Copy, Debug)]
+struct Bid {
+    paddle: u32,
+    /// What it binds to whatever others do; 0 of a maximum.
+    amount: i64,
+    /// The leader's maximum; of the others, how far they went.
+    most: i64,
+    /// The place in the sequence of the act that said `most`.
+    said_at: usize,
+}
+
+#[derive(Debug)]
+pub(crate) struct Lot {
+    pub(crate) offer: Offer,
+    pub(crate) state: LotState,
+    pub(crate) ends_at: u64,
+    late_ends: u32,
+    taken: u32,
+    /// The earliest first.
+    bids: Vec<Bid>,
+    lead: Option<Lead>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Lead {
+    paddle: u32,
+    price: i64,
+    why: PriceReason,
+}
+
+impl Lot {
+    pub(crate) const fn is_unfinished(&self) -> bool {
+        matches!(self.state, LotState::Open | LotState::HeldBack)
+    }
+
+    pub(crate) fn leader(&self) -> Option<u32> {
+        self.lead.map(|lead| lead.paddle)
+    }
+
+    pub(crate) fn price(&self) -> Option<i64> {
+        self.lead.map(|lead| lead.price)
+    }
+
+    /// Who has a bid here, and how far it goes.
+    pub(crate) fn bidders(&self) -> Vec<(u32, i64)> {
+        self.bids.iter().map(|bid| (bid.paddle, bid.most)).collect()
+    }
+
+    fn bid_of(&self, paddle: u32) -> Option<Bid> {
+        self.bids.iter().find(|bid| bid.paddle == paddle).copied()
+    }
+
+    fn bid_of_mut(&mut self, paddle: u32) -> &mut Bid {
+        let found = self.bids.iter_mut().find(|bid| bid.paddle == paddle);
+        found.expect("it was put")
+    }
+
+    /// The highest bid but for that paddle's, the earlier of equals.
+    fn best_without(&self, paddle: Option<u32>) -> Option<Bid> {
+        let others = self.bids.iter().filter(|bid| Some(bid.paddle) != paddle);
+        others.rev().max_by_key(|bid| bid.most).copied()
+    }
+
+    fn put(&mut self, bid: Bid) {
+        self.bids.retain(|other| other.paddle != bid.paddle);
+        self.bids.push(bid);
+    }
+}
+
+pub(crate) struct Sale<'a> {
+    pub(crate) terms: &'a Terms,
+    pub(crate) now: u64,
+    pub(crate) lots: Vec<Lot>,
+    /// The latest that was planned.
+    last_end: u64,
+    limits: Vec<Option<i64>>,
+    /// What watchers were told since somebody took these.
+    pub(crate) steps: Vec<Step>,
+    /// The places of the maximums that were taken, and that no price and no other bid has reached.
+    pub(crate) unspent: Vec<usize>,
+    cases: &'a mut Cases,
+    mistake: Option<Mistake>,
+}
+
+impl<'a> Sale<'a> {
+    pub(crate) fn new(terms: &'a Terms, cases: &'a mut Cases, mistake: Option<Mistake>) -> Self {
+        let mut sale = Self {
+            terms,
+            now: BEGIN_MS,
+            lots: Vec::new(),
+            last_end: terms.first_end,
+            limits: vec![terms.limit; terms.paddles as usize],
+            steps: Vec::new(),
+            unspent: Vec::new(),
+            cases,
+            mistake,
+        };
+        let mut turn = terms.first_end;
+        for offer in &terms.lots {
+            sale.list(*offer, offer.ends_at.unwrap_or(turn));
+            if offer.ends_at.is_none() {
+                turn += u64::from(terms.pace_s) * 1_000;
+            }
+        }
+        sale
+    }
+
+    fn list(&mut self, offer: Offer, ends_at: u64) {
+        self.last_end = self.last_end.max(ends_at);
+        self.lots.push(Lot {
+            offer,
+            state: LotState::Open,
+            ends_at,
+            late_ends: 0,
+            taken: 0,
+            bids: Vec::new(),
+            lead: None,
+        });
+    }
+
+    fn errs(&self, mistake: Mistake) -> bool {
+        self.mistake == Some(mistake)
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        !self.lots.iter().any(Lot::is_unfinished)
+    }
+
+    pub(crate) fn step_at(&self, price: i64) -> i64 {
+        if let Some((_, step)) = self.terms.steps.iter().rfind(|(from, _)| *from <= price) {
+            return *step;
+        }
+        let one = 10_i64.pow(self.terms.currency.minor_digits());
+        let (mut step, mut decade) = (one, one);
+        while decade * 10 <= price {
+            for times in [1, 2, 5] {
+                if times * decade * 10 <= price {
+                    step = times * decade;
+                }
+            }
+            decade *= 10;
+        }
+        step
+    }
+
+    pub(crate) fn ask(&self, at: usize) -> i64 {
+        let lot = &self.lots[at];
+        match lot.lead {
+            Some(Lead { price, .. }) if !lot.offer.is_silent => price + self.step_at(price),
+            _ => lot.offer.start,
+        }
+    }
+
+    /// What a paddle uses of its limit, leaving one lot out.
+    pub(crate) fn used(&self, paddle: u32, but: Option<usize>) -> i64 {
+        let mut sum = 0;
+        for (at, lot) in self.lots.iter().enumerate() {
+            let is_won = lot.state == LotState::Sold && !self.errs(Mistake::WonLotsAreFree);
+            if Some(at) == but {
+                continue;
+            } else if lot.offer.is_silent && lot.is_unfinished() {
+                sum += lot.bid_of(paddle).map_or(0, |bid| bid.most);
+            } else if let Some(lead) = lot.lead
+                && lead.paddle == paddle
+                && (lot.is_unfinished() || is_won)
+            {
+                sum += lead.price;
+            }
+        }
+        sum
+    }
+
+    pub(crate) fn room(&self, paddle: u32, at: usize) -> i64 {
+        let limit = self.limits[paddle as usize - 1];
+        limit.map_or(i64::MAX, |limit| {
+            (limit - self.used(paddle, Some(at))).max(0)
+        })
+    }
+
+    /// The leader's bid and its reach.
+    fn leading(&self, at: usize) -> Option<(Bid, i64)> {
+        let lead = self.lots[at].lead?;
+        let bid = self.lots[at].bid_of(lead.paddle)?;
+        let reach = match self.errs(Mistake::LeadersIgnoreTheirLimit) {
+            true => bid.most,
+            false => bid.most.min(self.room(lead.paddle, at)),
+        };
+        Some((bid, reach.max(lead.price)))
+    }
+
+    /// Rules 2 and 3.
+    fn priced(&self, at: usize, leader: Bid, reach: i64) -> Lead {
+        let lot = &self.lots[at];
+        let (mut price, mut why) = match lot.best_without(Some(leader.paddle)) {
+            None => (lot.offer.start, PriceReason::Start),
+            Some(beaten) if beaten.most >= reach => (reach, PriceReason::Earlier),
+            Some(beaten) => {
+                let above = beaten.most + self.step_at(beaten.most);
+                (above.min(reach), PriceReason::AboveNext)
+            }
+        };
+        if leader.amount >= price && why != PriceReason::Earlier {
+            (price, why) = (leader.amount, PriceReason::Bid);
+        }
+        if let Some(reserve) = lot.offer.reserve
+            && (price + 1..=reach).contains(&reserve)
+            && !self.errs(Mistake::ReservesLiftNoPrice)
+        {
+            (price, why) = (reserve, PriceReason::Reserve);
+        }
+        let paddle = leader.paddle;
+        Lead { paddle, price, why }
+    }
+
+    pub(crate) fn stands(&self, at: usize) -> LotNow {
+        let lot = &self.lots[at];
+        LotNow {
+            lot: at as u32 + 1,
+            step: 0,
+            state: lot.state,
+            price: lot.price().map(|price| self.terms.money(price)),
+            why: lot.lead.map(|lead| lead.why),
+            leader: lot.leader(),
+            ask: lot.is_unfinished().then(|| self.terms.money(self.ask(at))),
+            bids: lot.taken,
+            ends_at: Moment(Timestamp::from_millis(lot.ends_at)),
+            reserve_met: lot.offer.reserve.map(|it| lot.price() >= Some(it)),
+        }
+    }
+
+    fn tell(&mut self, at: usize, event: LotEvent, paddle: Option<u32>) {
+        let lot = &self.lots[at];
+        let silent = paddle.filter(|_| lot.offer.is_silent);
+        let amount = silent.and_then(|paddle| lot.bid_of(paddle));
+        let step = Step {
+            event,
+            paddle,
+            amount: amount.map(|bid| self.terms.money(bid.most)),
+            now: self.stands(at),
+        };
+        if let Some(lead) = lot.lead
+            && let Some(bid) = lot.bid_of(lead.paddle)
+            && bid.most <= lead.price
+        {
+            self.unspent.retain(|place| *place != bid.said_at);
+        }
+        self.steps.push(step);
+    }
+
+    fn extend(&mut self, at: usize) {
+        let end = self.now + u64::from(self.terms.extension_s) * 1_000;
+        let lot = &mut self.lots[at];
+        if !lot.offer.is_silent && end > lot.ends_at {
+            lot.ends_at = end;
+            self.cases.note(Case::Extended);
+        }
+    }
+
+    pub(crate) fn does(&mut self, place: usize, act: Act) -> Verdict {
+        match act {
+            Act::Bid {
+                paddle,
+                lot,
+                minor,
+                is_maximum,
+            } => {
+                let bid = Bid {
+                    paddle,
+                    amount: if is_maximum { 0 } else { minor },
+                    most: minor,
+                    said_at: place,
+                };
+                self.bid(lot as usize - 1, bid)
+            }
+            Act::WithdrawBid {
+                paddle,
+                lot,
+                by_staff,
+            } => self.withdraw_bid(lot as usize - 1, paddle, by_staff),
+            Act::SetLimit { paddle, limit } => {
+                if limit.is_some_and(|limit| limit < self.used(paddle, None)) {
+                    self.cases.note(Case::LimitBelowUse);
+                }
+                self.limits[paddle as usize - 1] = limit;
+                Ok(Said::Limit(limit.map(|it| self.terms.money(it))))
+            }
+            Act::Run { lot, act, ends_at } => self.run(lot as usize - 1, act, ends_at),
+            Act::Add(offer) => self.add(offer),
+            Act::Cancel => {
+                self.refuse_unless(!self.has_ended(), Refusal::SaleNotOpen {})?;
+                for at in 0..self.lots.len() {
+                    if self.lots[at].is_unfinished() {
+                        self.withdraw_lot(at);
+                    }
+                }
+                Ok(Said::Nothing)
+            }
+            Act::WaitUntil(now) => {
+                self.wait_until(now);
+                Ok(Said::Nothing)
+            }
+        }
+    }
+
+    fn refuse_unless(&self, is_allowed: bool, refusal: Refusal) -> Result<(), Vec<Refusal>> {
+        match (is_allowed, self.has_ended()) {
+            (true, _) => Ok(()),
+            (false, true) => Err(vec![refusal, Refusal::SaleNotOpen {}]),
+            (false, false) => Err(vec![refusal]),
+        }
+    }
+
+    fn bid(&mut self, at: usize, bid: Bid) -> Verdict {
+        let lot = &self.lots[at];
+        let (is_silent, is_maximum) = (lot.offer.is_silent, bid.amount == 0);
+        if is_silent && is_maximum {
+            return Err(vec![Refusal::Invalid(String::new())]);
+        }
+        self.refuse_unless(lot.state == LotState::Open, Refusal::LotNotOpen {})?;
+        let leads = !is_silent && lot.leader() == Some(bid.paddle);
+        let room = self.room(bid.paddle, at);
+        let least = match (lot.bid_of(bid.paddle), lot.price()) {
+            (Some(own), _) if is_silent => own.most + 1,
+            (_, Some(price)) if leads => price,
+            _ => self.ask(at),
+        };
+        let mut refusals = Vec::new();
+        if leads && !is_maximum {
+            refusals.push(Refusal::LeadingAlready {});
+        }
+        if bid.most < least {
+            let ask = self.terms.money(least);
+            refusals.push(Refusal::BelowAsk { ask });
+        }
+        if !leads && room < if is_maximum { least } else { bid.amount } {
+            self.cases.note(Case::OverLimit);
+            let room = self.terms.money(room);
+            refusals.push(Refusal::OverLimit { room });
+        }
+        if !refusals.is_empty() {
+            return Err(refusals);
+        }
+        if is_maximum {
+            self.unspent.push(bid.said_at);
+        }
+        let is_step = if is_silent {
+            self.lots[at].put(bid);
+            self.rank_silent(at);
+            true
+        } else if leads {
+            self.change_maximum(at, bid)
+        } else {
+            self.challenge(at, bid, room);
+            true
+        };
+        if is_step {
+            self.lots[at].taken += 1;
+            self.extend(at);
+            self.tell(at, LotEvent::Bid, Some(bid.paddle));
+        }
+        Ok(Said::Bid {
+            now: self.stands(at),
+            is_leading: self.lots[at].leader() == Some(bid.paddle),
+            is_limited: room < bid.most,
+        })
+    }
+
+    fn rank_silent(&mut self, at: usize) {
+        let lot = &mut self.lots[at];
+        lot.lead = lot.best_without(None).map(|best| Lead {
+            paddle: best.paddle,
+            price: best.most,
+            why: PriceReason::Bid,
+        });
+        let next = lot.best_without(lot.leader());
+        if next.is_some_and(|next| Some(next.most) == lot.price()) {
+            self.cases.note(Case::SilentTie);
+        }
+    }
+
+    /// Says whether that is a step.
+    fn change_maximum(&mut self, at: usize, new: Bid) -> bool {
+        let (old, _) = self.leading(at).expect("it leads");
+        self.cases.note(match new.most < old.most {
+            true => Case::MaximumLowered,
+            false => Case::MaximumRaised,
+        });
+        let own = self.lots[at].bid_of_mut(new.paddle);
+        (own.most, own.said_at) = (new.most, new.said_at);
+        let (_, reach) = self.leading(at).expect("it still leads");
+        let lot = &mut self.lots[at];
+        let lead = lot.lead.as_mut().expect("it leads");
+        if new.most == lead.price {
+            self.unspent.pop();
+        }
+        match lot.offer.reserve {
+            Some(reserve) if (lead.price + 1..=reach).contains(&reserve) => {
+                (lead.price, lead.why) = (reserve, PriceReason::Reserve);
+                self.cases.note(Case::RaisedToReserve);
+                true
+            }
+            _ => false,
+        }
+    }
+
+    /// Rule 1.
+    fn challenge(&mut self, at: usize, bid: Bid, room: i64) {
+        let challenger = (bid, bid.most.min(room));
+        let leader = self.leading(at);
+        self.lots[at].put(bid);
+        let mut winner = challenger;
+        if let Some(leader) = leader {
+            let is_tie = leader.1 == challenger.1;
+            let holds = leader.1 > challenger.1 || is_tie && !self.errs(Mistake::TiesGoToTheLater);
+            let (loser, reach) = if holds { challenger } else { leader };
+            if holds {
+                winner = leader;
+            }
+            if is_tie {
+                self.cases.note(Case::Tie);
+            }
+            if reach == loser.most {
+                self.unspent.retain(|place| *place != loser.said_at);
+            } else if !holds {
+                self.cases.note(Case::LeaderStoppedByLimit);
+            }
+            self.lots[at].bid_of_mut(loser.paddle).most = reach;
+        }
+        self.lots[at].lead = Some(self.priced(at, winner.0, winner.1));
+    }
+
+    fn withdraw_bid(&mut self, at: usize, paddle: u32, by_staff: bool) -> Verdict {
+        let lot = &self.lots[at];
+        let is_open = lot.state == LotState::Open || by_staff && lot.is_unfinished();
+        let mut refusals =
+            (self.refuse_unless(is_open, Refusal::LotNotOpen {}).err()).unwrap_or_default();
+        if lot.bid_of(paddle).is_none() {
+            refusals.push(Refusal::NotFound(String::new()));
+        }
+        if !by_staff && !lot.offer.is_silent && self.now + HOUR_MS > lot.ends_at {
+            refusals.push(Refusal::BidBinds {});
+        }
+        if !refusals.is_empty() {
+            return Err(refusals);
+        }
+        let led = lot.leader() == Some(paddle);
+        self.lots[at].bids.retain(|bid| bid.paddle != paddle);
+        if self.lots[at].offer.is_silent {
+            self.rank_silent(at);
+        } else if led {
+            self.find_next_leader(at);
+        } else {
+            let (leader, reach) = self.leading(at).expect("somebody has beaten it");
+            let lead = self.priced(at, leader, reach);
+            if Some(lead.price) < self.lots[at].price() && !self.errs(Mistake::PricesNeverFall) {
+                self.lots[at].lead = Some(lead);
+                self.cases.note(Case::PriceFell);
+            }
+        }
+        self.extend(at);
+        self.tell(at, LotEvent::BidWithdrawn, Some(paddle));
+        Ok(Said::Lot(self.stands(at)))
+    }
+
+    fn find_next_leader(&mut self, at: usize) {
+        let mut bids = std::mem::take(&mut self.lots[at].bids);
+        for bid in &mut bids {
+            let room = self.room(bid.paddle, at);
+            if room < bid.most && !self.errs(Mistake::SpentBidsAreNotCut) {
+                bid.most = room;
+                self.cases.note(Case::SpentBidCut);
+            }
+        }
+        let lot = &mut self.lots[at];
+        bids.retain(|bid| bid.most >= bid.amount.max(lot.offer.start));
+        lot.bids = bids;
+        let best = lot.best_without(None);
+        if best.is_some() {
+            self.cases.note(Case::NextBidLeads);
+        }
+        self.lots[at].lead = best.map(|best| self.priced(at, best, best.most));
+    }
+
+    fn withdraw_lot(&mut self, at: usize) {
+        let lot = &mut self.lots[at];
+        if lot.lead.is_some() {
+            self.cases.note(match lot.state {
+                LotState::Sold => Case::SoldLotWithdrawn,
+                _ => Case::LedLotWithdrawn,
+            });
+        }
+        (lot.state, lot.ends_at) = (LotState::Withdrawn, lot.ends_at.min(self.now));
+        self.tell(at, LotEvent::Withdrawn, None);
+    }
+
+    fn end_of_an_added_lot(&self) -> u64 {
+        let Terms {
+            pace_s,
+            extension_s,
+            ..
+        } = *self.terms;
+        let soonest = self.now + u64::from(pace_s.max(extension_s).max(1)) * 1_000;
+        soonest.max(self.last_end + u64::from(pace_s) * 1_000)
+    }
+
+    fn run(&mut self, at: usize, act: LotAct, ends_at: Option<u64>) -> Verdict {
+        let Lot { state, .. } = self.lots[at];
+        let is_allowed = match act {
+            LotAct::Withdraw => {
+                self.lots[at].is_unfinished() || state == LotState::Sold && !self.has_ended()
+            }
+            LotAct::HoldBack => state == LotState::Open,
+            LotAct::Release => state == LotState::HeldBack,
+        };
+        let refusal = match state {
+            LotState::Open => Refusal::Invalid(String::new()),
+            _ => Refusal::LotNotOpen {},
+        };
+        self.refuse_unless(is_allowed, refusal)?;
+        match act {
+            LotAct::Withdraw => self.withdraw_lot(at),
+            LotAct::HoldBack => {
+                self.lots[at].state = LotState::HeldBack;
+                self.tell(at, LotEvent::HeldBack, None);
+            }
+            LotAct::Release => {
+                let is_over = self.lots[at].ends_at <= self.now;
+                let new_end = ends_at.or_else(|| is_over.then(|| self.end_of_an_added_lot()));
+                let lot = &mut self.lots[at];
+                lot.ends_at = new_end.unwrap_or(lot.ends_at);
+                self.last_end = self.last_end.max(lot.ends_at);
+                if is_over {
+                    self.cases.note(Case::ReleasedAfterItsEnd);
+                }
+                lot.state = LotState::Open;
+                self.tell(at, LotEvent::Released, None);
+            }
+        }
+        Ok(Said::Lot(self.stands(at)))
+    }
+
+    fn add(&mut self, offer: Offer) -> Verdict {
+        self.refuse_unless(!self.has_ended(), Refusal::SaleNotOpen {})?;
+        let beside = offer.after.map(|lot| self.lots[lot as usize - 1].ends_at);
+        let wanted = offer.ends_at.or(beside.filter(|end| *end > self.now));
+        self.list(offer, wanted.unwrap_or_else(|| self.end_of_an_added_lot()));
+        self.tell(self.lots.len() - 1, LotEvent::Added, None);
+        self.cases.note(Case::Added);
+        Ok(Said::Added(self.lots.len() as u32))
+    }
+
+    fn wait_until(&mut self, now: u64) {
+        self.now = now;
+        let late_ms = LATE_MS - u64::from(self.errs(Mistake::LateComesSooner));
+        for at in 0..self.lots.len() {
+            let lot = &mut self.lots[at];
+            if lot.state == LotState::HeldBack && lot.ends_at + WEEK_MS <= now {
+                self.cases.note(Case::HeldBackForAWeek);
+                self.withdraw_lot(at);
+            } else if lot.state != LotState::Open || now < lot.ends_at {
+                continue;
+            } else if now > lot.ends_at + late_ms && lot.late_ends < LATE_ENDS_MAX {
+                (lot.ends_at, lot.late_ends) = (now + GOES_ON_MS, lot.late_ends + 1);
+                self.cases.note(Case::EndedLate);
+                self.tell(at, LotEvent::EndedLate, None);
+            } else {
+                if now > lot.ends_at + late_ms {
+                    self.cases.note(Case::LateTooOften);
+                }
+                let is_sold = lot.price() >= Some(lot.offer.reserve.unwrap_or(0));
+                match (is_sold, lot.lead) {
+                    (true, _) => self.cases.note(Case::Sold),
+                    (false, Some(_)) => self.cases.note(Case::PassedBelowReserve),
+                    (false, None) => {}
+                }
+                lot.state = match is_sold {
+                    true => LotState::Sold,
+                    false => LotState::Passed,
+                };
+                self.tell(at, LotEvent::Ended, None);
+            }
+        }
+    }
+}

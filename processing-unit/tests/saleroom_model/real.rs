@@ -1,0 +1,285 @@
+//! The unit, given the acts of a sequence as commands.
+
+use grid_core::{ApplyContext, PartitionId, Space as _, Timestamp};
+use processing_unit::auction::Actor;
+use processing_unit::saleroom::{
+    Answer, AskCatalogue, AskLot, AskPaddles, AskSaleAccount, BidOnLot, BidStep, CancelSale,
+    Closing, Command, Create, Done, Enrol, NewLot, Party, PublishSale, Question, Refusal,
+    RegisterToBid, RunLot, SaleTerms, SetLimit, SetLots, Wanted, WithdrawLotBid,
+};
+use processing_unit::{Change, Moment, Named, Query, Reply, Unit, UserId, domains};
+use uuid::Uuid;
+
+use crate::story::{Act, BEGIN_MS, Offer, Terms};
+
+const SALE: Uuid = Uuid::from_u128(0x5a1e);
+/// The others are known by their paddles.
+const HOST: u32 = 0;
+
+/// All that came of an act.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Came {
+    pub(crate) reply: Option<Result<Done, Refusal>>,
+    pub(crate) changes: Vec<Change>,
+}
+
+pub(crate) struct Real<'a> {
+    pub(crate) unit: Unit,
+    terms: &'a Terms,
+    now: u64,
+    entries: u64,
+    lots: u32,
+}
+
+fn actor(who: u32) -> Actor {
+    Actor {
+        user: UserId(Uuid::from_u128(u128::from(who) + 1)),
+        is_manager: false,
+    }
+}
+
+const fn moment(ms: u64) -> Moment {
+    Moment(Timestamp::from_millis(ms))
+}
+
+fn party() -> Party {
+    Party {
+        name: "Hall".to_owned(),
+        address: "York".to_owned(),
+        tax_id: None,
+    }
+}
+
+impl<'a> Real<'a> {
+    /// A published sale with its paddles.
+    pub(crate) fn new(terms: &'a Terms) -> Self {
+        let mut real = Self {
+            unit: Unit::default(),
+            terms,
+            now: BEGIN_MS,
+            entries: 0,
+            lots: 0,
+        };
+        let create = Create {
+            sale_id: SALE,
+            terms: Box::new(real.sale_terms()),
+            seed: [0; 32],
+        };
+        real.must(HOST, Command::Create(create));
+        real.must(HOST, real.set_lots(&terms.lots));
+        real.must(HOST, Command::Publish(PublishSale { sale_id: SALE }));
+        for paddle in 1..=terms.paddles {
+            let sent = RegisterToBid {
+                sale_id: SALE,
+                billing: party(),
+                handover: Default::default(),
+                deposit_with: Default::default(),
+                agrees_to_promoter: false,
+            };
+            let reputation = Default::default();
+            real.must(paddle, Command::Enrol(Enrol { sent, reputation }));
+        }
+        real
+    }
+
+    fn sale_terms(&self) -> SaleTerms {
+        let terms = self.terms;
+        let steps = terms.steps.iter().map(|(from, step)| BidStep {
+            from: terms.money(*from),
+            step: terms.money(*step),
+        });
+        SaleTerms {
+            title: "Sale".to_owned(),
+            description: None,
+            place: None,
+            currency: terms.currency,
+            opens_at: None,
+            first_end: moment(terms.first_end),
+            pace_s: terms.pace_s,
+            extension_s: terms.extension_s,
+            steps: steps.collect(),
+            premium: Vec::new(),
+            commission: Default::default(),
+            tax: Default::default(),
+            tax_rule: Default::default(),
+            deposit: None,
+            limit: terms.limit.map(|limit| terms.money(limit)),
+            least_reputation: None,
+            pay_s: 604_800,
+            keep_years: 10,
+            issuer: party(),
+            promoter: None,
+            staff: Vec::new(),
+        }
+    }
+
+    fn set_lots(&self, offers: &[Offer]) -> Command {
+        let lots = offers.iter().zip(self.lots + 1..);
+        let lots = lots.map(|(offer, number)| NewLot {
+            label: number.to_string(),
+            title: "Jug".to_owned(),
+            description: None,
+            condition: None,
+            category: None,
+            section: None,
+            pictures: Vec::new(),
+            estimate_low: None,
+            estimate_high: None,
+            start: self.terms.money(offer.start),
+            reserve: offer.reserve.map(|reserve| self.terms.money(reserve)),
+            seller: None,
+            closing: match offer.is_silent {
+                true => Closing::Silent,
+                false => Closing::Timed,
+            },
+            shipping: None,
+            tax: None,
+            tax_rule: None,
+            after: offer.after.map(|lot| lot.to_string()),
+            ends_at: offer.ends_at.map(moment),
+        });
+        Command::SetLots(SetLots {
+            sale_id: SALE,
+            lots: lots.collect(),
+        })
+    }
+
+    fn must(&mut self, who: u32, command: Command) {
+        let came = self.entry(Some((who, command)));
+        assert!(
+            matches!(came.reply, Some(Ok(_))),
+            "{came:?} {:?}",
+            self.terms
+        );
+    }
+
+    fn entry(&mut self, command: Option<(u32, Command)>) -> Came {
+        self.entries += 1;
+        let (now, mut changes) = (Timestamp::from_millis(self.now), Vec::new());
+        let context = &mut ApplyContext::new(
+            Unit::RULES,
+            now,
+            PartitionId(0),
+            self.entries,
+            0,
+            &mut changes,
+        );
+        let Some((who, command)) = command else {
+            self.unit.fire_due(context, usize::MAX);
+            let reply = None;
+            return Came { reply, changes };
+        };
+        let issued = domains::Issued {
+            by: actor(who),
+            command: domains::Command::Saleroom(command),
+        };
+        let command = processing_unit::Command::Domain(Named(issued));
+        let reply = match self.unit.apply(context, command) {
+            Reply::Domain(Named(Ok(domains::Done::Saleroom(done)))) => Ok(done),
+            Reply::Domain(Named(Err(domains::Refusal::Saleroom(refusal)))) => Err(refusal),
+            other => panic!("{other:?}"),
+        };
+        // What a cancelled sale does to its lots is due at once.
+        self.unit.fire_due(context, usize::MAX);
+        if let Ok(Done::Lots(set)) = &reply {
+            self.lots += set.added;
+        }
+        let reply = Some(reply);
+        Came { reply, changes }
+    }
+
+    pub(crate) fn does(&mut self, act: Act) -> Came {
+        let (sale_id, terms) = (SALE, self.terms);
+        let command = match act {
+            Act::Bid {
+                paddle,
+                lot,
+                minor,
+                is_maximum,
+            } => {
+                let bid = BidOnLot {
+                    sale_id,
+                    lot,
+                    amount: (!is_maximum).then_some(terms.money(minor)),
+                    maximum: is_maximum.then_some(terms.money(minor)),
+                };
+                (paddle, Command::Bid(bid))
+            }
+            Act::WithdrawBid {
+                paddle,
+                lot,
+                by_staff,
+            } => {
+                let who = if by_staff { HOST } else { paddle };
+                let paddle = by_staff.then_some(paddle);
+                let withdraw = WithdrawLotBid {
+                    sale_id,
+                    lot,
+                    paddle,
+                };
+                (who, Command::WithdrawBid(withdraw))
+            }
+            Act::SetLimit { paddle, limit } => {
+                let set = SetLimit {
+                    sale_id,
+                    paddle,
+                    limit: limit.map(|limit| terms.money(limit)),
+                };
+                (HOST, Command::SetLimit(set))
+            }
+            Act::Run { lot, act, ends_at } => {
+                let run = RunLot {
+                    sale_id,
+                    lot,
+                    act,
+                    ends_at: ends_at.map(moment),
+                };
+                (HOST, Command::RunLot(run))
+            }
+            Act::Add(offer) => (HOST, self.set_lots(&[offer])),
+            Act::Cancel => (HOST, Command::Cancel(CancelSale { sale_id })),
+            Act::WaitUntil(now) => {
+                self.now = now;
+                return self.entry(None);
+            }
+        };
+        self.entry(Some(command))
+    }
+
+    fn tells_staff(&self, wanted: Wanted) -> Answer {
+        let by = actor(HOST);
+        let question = domains::Question::Saleroom(Question { by, wanted });
+        match self.unit.query(&Query::Domain(Named(question))) {
+            processing_unit::Answer::Domain(Named(domains::Answer::Saleroom(answer))) => answer,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    pub(crate) fn paddles(&self) -> Answer {
+        let (sale_id, after) = (SALE, 0);
+        self.tells_staff(Wanted::Paddles(AskPaddles { sale_id, after }))
+    }
+
+    pub(crate) fn catalogue(&self) -> Answer {
+        self.tells_staff(Wanted::Catalogue(AskCatalogue {
+            sale_id: SALE,
+            section: None,
+            unfinished: false,
+            skip: 0,
+            limit: None,
+        }))
+    }
+
+    /// What the staff can see of the bidding.
+    pub(crate) fn all_answers(&self) -> Vec<Answer> {
+        let sale_id = SALE;
+        let account = Wanted::Account(AskSaleAccount {
+            sale_id,
+            seller: None,
+            skip: 0,
+        });
+        let lots = (1..=self.lots).map(|lot| Wanted::Lot(AskLot { sale_id, lot }));
+        let answers = lots.chain([account]).map(|it| self.tells_staff(it));
+        answers.chain([self.paddles()]).collect()
+    }
+}

@@ -1,0 +1,89 @@
+//! What a sequence consists of, in minor units and milliseconds: the model and the unit are both given this.
+
+use processing_unit::saleroom::{LotAct, LotEvent, LotNow};
+use processing_unit::{Currency, Money};
+
+/// When a sale is published.
+pub(crate) const BEGIN_MS: u64 = 1_000_000;
+pub(crate) const HOUR_MS: u64 = 3_600_000;
+pub(crate) const WEEK_MS: u64 = 7 * 24 * HOUR_MS;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Terms {
+    pub(crate) currency: Currency,
+    pub(crate) first_end: u64,
+    pub(crate) pace_s: u32,
+    pub(crate) extension_s: u32,
+    /// From which price on, and how much.
+    pub(crate) steps: Vec<(i64, i64)>,
+    pub(crate) limit: Option<i64>,
+    pub(crate) paddles: u32,
+    pub(crate) lots: Vec<Offer>,
+}
+
+impl Terms {
+    pub(crate) const fn money(&self, minor: i64) -> Money {
+        let currency = self.currency;
+        Money { minor, currency }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Offer {
+    pub(crate) start: i64,
+    pub(crate) reserve: Option<i64>,
+    pub(crate) is_silent: bool,
+    pub(crate) ends_at: Option<u64>,
+    pub(crate) after: Option<u32>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Act {
+    Bid {
+        paddle: u32,
+        lot: u32,
+        minor: i64,
+        is_maximum: bool,
+    },
+    WithdrawBid {
+        paddle: u32,
+        lot: u32,
+        by_staff: bool,
+    },
+    SetLimit {
+        paddle: u32,
+        limit: Option<i64>,
+    },
+    Run {
+        lot: u32,
+        act: LotAct,
+        ends_at: Option<u64>,
+    },
+    Add(Offer),
+    Cancel,
+    /// The next entry is of that time.
+    WaitUntil(u64),
+}
+
+/// A reply that is no refusal, as far as the model has an opinion. `step` is always 0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Said {
+    Bid {
+        now: LotNow,
+        is_leading: bool,
+        is_limited: bool,
+    },
+    Lot(LotNow),
+    Limit(Option<Money>),
+    Added(u32),
+    Nothing,
+}
+
+/// A `lot_step` without its number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Step {
+    pub(crate) event: LotEvent,
+    pub(crate) paddle: Option<u32>,
+    pub(crate) amount: Option<Money>,
+    pub(crate) now: LotNow,
+}
