@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::people::phone::House;
+use super::saleroom::Sale;
 use super::tickets::click;
 use super::{Browser, Grid, PHONE, Page, arena, auction, says, stage};
 use crate::support::{person, text};
@@ -26,10 +27,17 @@ fn read(path: &str) -> String {
     std::fs::read_to_string(in_project(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-async fn open(page: &mut Page, path: &str) {
+pub(super) async fn open(page: &mut Page, path: &str) {
     let leave = format!("isLeft = true; void setTimeout(() => location.replace({path:?}))");
     page.eval(&leave).await;
     page.until(IS_SHOWN).await;
+}
+
+/// Who the browser is where callers are believed.
+pub(super) async fn user_of(page: &mut Page) -> Uuid {
+    let id = "JSON.parse(localStorage.getItem('spacegrid.visitor')).id";
+    page.until(id).await;
+    text(&page.eval(id).await).parse().expect("a UUID")
 }
 
 /// Somebody with two tickets and a leading bid.
@@ -44,9 +52,7 @@ impl Visitor {
     async fn come(grid: &Grid, browser: &Browser) -> Self {
         let (auction, event) = (auction(grid).await, arena(grid).await);
         let mut page = browser.page(grid.gateway(0), PHONE).await;
-        let id = "JSON.parse(localStorage.getItem('spacegrid.visitor')).id";
-        page.until(id).await;
-        let user = text(&page.eval(id).await).parse().expect("a UUID");
+        let user = user_of(&mut page).await;
         let holds = format!("/v1/events/{event}/holds");
         let two = json!({"quantity": 2, "best_available": true});
         let hold = grid.post(&holds, user, two).await;
@@ -68,18 +74,31 @@ impl Visitor {
         grid.post(&bids, bidder, json!({"amount": amount})).await;
     }
 
-    /// Those of all pages, and one that there is not.
-    fn addresses(&self) -> Vec<String> {
+    /// Those of all pages, and one that there is not. For those of sales they have won in one, lead in another and run a third.
+    async fn addresses(&self, grid: &Grid) -> Vec<String> {
+        let sale = async |host| Sale::open(grid, host, json!({}), json!({})).await;
+        let (won, led) = (sale(person(99)).await, sale(person(99)).await);
+        won.lead(self.user).await;
+        won.end().await;
+        led.lead(self.user).await;
+        let run = sale(self.user).await;
+        run.lead(person(1)).await;
+        won.wait_for_invoice(self.user).await;
         let pages: Vec<Value> =
             serde_json::from_str(&read("gateway/web/pages.json")).expect("JSON");
         let addresses = pages.iter().map(|page| {
             let address = page["at"].as_str().unwrap_or("/nowhere");
-            match address.starts_with("/auction/") {
-                true => address.replace("{id}", &self.auction),
-                false => address.replace("{id}", &self.event),
-            }
+            let id = match address.split('/').nth(1) {
+                Some("auction") => &self.auction,
+                Some("catalogue") => &led.id,
+                Some("invoice") => &won.id,
+                Some("selling") => &run.id,
+                _ => &self.event,
+            };
+            address.replace("{id}", id)
         });
-        addresses.collect()
+        let lot = format!("/catalogue/{}?lot=1", led.id);
+        addresses.chain([lot]).collect()
     }
 }
 
@@ -94,7 +113,7 @@ async fn no_page_has_a_barrier_in_any_language() {
     };
     let mut visitor = Visitor::come(&grid, &house.browser).await;
     let (mut member, members_addresses) = member(&house, &grid, &visitor).await;
-    let addresses = visitor.addresses();
+    let addresses = visitor.addresses(&grid).await;
     let mut found = barriers(&mut member, &members_addresses).await;
     member.close().await;
     found.extend(barriers(&mut visitor.page, &addresses).await);
