@@ -37,6 +37,7 @@ const kinds = () => ({
   second_offer: [t("You can still have a lot that you bid for"), "/bids"],
   bid_doubled: [t("The promoter has doubled your bid"), "/catalogue/"],
   lot_withdrawn: [t("A lot that you led is withdrawn"), "/catalogue/"],
+  leading_again: [t("You lead again: a higher bid is withdrawn"), "/catalogue/"],
   proceeds_paid: [t("What your lots brought is in your wallet"), "/selling/"],
 });
 

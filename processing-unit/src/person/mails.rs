@@ -188,11 +188,13 @@ pub enum MailKind {
     LotWithdrawn,
     /// What their lots brought is in their wallet.
     ProceedsPaid,
+    /// The bid that led is withdrawn, so theirs does.
+    LeadingAgain,
 }
 
 impl MailKind {
     /// All of them.
-    pub const ALL: [Self; 36] = [
+    pub const ALL: [Self; 37] = [
         Self::Code,
         Self::TicketsReady,
         Self::TicketCame,
@@ -229,6 +231,7 @@ impl MailKind {
         Self::BidDoubled,
         Self::LotWithdrawn,
         Self::ProceedsPaid,
+        Self::LeadingAgain,
     ];
 
     /// Whether it is about something that the person bought. Then it does not wait until they have confirmed their
@@ -260,7 +263,12 @@ impl MailKind {
     pub const fn is_passing(self) -> bool {
         matches!(
             self,
-            Self::Outbid | Self::Lost | Self::LotSoon | Self::HoldEnding | Self::RequestAnswered
+            Self::Outbid
+                | Self::LeadingAgain
+                | Self::Lost
+                | Self::LotSoon
+                | Self::HoldEnding
+                | Self::RequestAnswered
         )
     }
 
@@ -277,7 +285,7 @@ impl MailKind {
             | Self::InvoiceIssued
             | Self::InvoiceReminder
             | Self::InvoiceCredited => None,
-            Self::Outbid => Some(Subject::Outbid),
+            Self::Outbid | Self::LeadingAgain => Some(Subject::Outbid),
             Self::Won
             | Self::Lost
             | Self::InvoicePaid

@@ -107,7 +107,7 @@ impl Sale {
         let (lot, least_ms) = (self.lot(number), u64::from(self.terms.extension_s) * 1_000);
         let ends_at = context.now() + least_ms;
         if !lot.is_silent() && lot.ends_at < ends_at {
-            self.change_end(number, |lot| lot.ends_at = ends_at);
+            self.change_end(number, context.now(), |lot| lot.ends_at = ends_at);
         }
     }
 
@@ -131,6 +131,7 @@ impl Sale {
             .or(own)
             .filter(|paddle| lot.offers.contains_key(paddle));
         let paddle = paddle.ok_or_else(|| Refusal::NotFound("bid".to_owned()))?;
+        let before = lot.leader();
         if lot.is_silent() {
             self.delete_silent(number, paddle);
         } else {
@@ -145,6 +146,11 @@ impl Sale {
             self.extend(context, number);
         }
         self.step(context, number, LotEvent::BidWithdrawn, Some(paddle));
+        // They were told to be outbid, and are bound again.
+        if let Some(leader) = self.lot(number).leader().filter(|it| Some(*it) != before) {
+            let news = self.lot_news(MailKind::LeadingAgain, number);
+            self.tell(context, self.bidder(leader).user, news);
+        }
         Ok(())
     }
 

@@ -217,6 +217,7 @@ impl Sale {
             state: LotState::Open,
             step: 0,
             ends_at,
+            look_at: None,
             lead: None,
             offers: BTreeMap::new(),
             bids: 0,
@@ -285,10 +286,12 @@ impl Sale {
             return Ok(());
         }
         self.turns
-            .retain(|(_, turn)| !matches!(turn, Turn::End(_) | Turn::Soon(..) | Turn::Draw));
-        let unfinished = (1..).zip(&self.lots).filter(|(_, lot)| lot.is_unfinished());
-        self.turns
-            .extend(unfinished.map(|(number, _)| (context.now(), Turn::End(number))));
+            .retain(|(_, turn)| !matches!(turn, Turn::Soon(..) | Turn::Draw));
+        for number in 1..=self.lots.len() as u32 {
+            if self.lot(number).is_unfinished() {
+                self.plan_look(number, Some(context.now()));
+            }
+        }
         Ok(())
     }
 
@@ -303,7 +306,7 @@ impl Sale {
                 self.withdraw_lot(context, number);
             }
             (LotAct::HoldBack, LotState::Open) => {
-                self.change_end(number, |lot| lot.state = LotState::HeldBack);
+                self.change_end(number, now, |lot| lot.state = LotState::HeldBack);
                 self.step_if_open(context, number, LotEvent::HeldBack);
             }
             (LotAct::Release, LotState::HeldBack) => {
@@ -311,7 +314,7 @@ impl Sale {
                 let ends_at = asked.ends_at.map(|at| at.0).or(planned);
                 let ends_at = ends_at.unwrap_or_else(|| self.end_of_last(now));
                 require(ends_at > now, "ends_at", "in the future")?;
-                self.change_end(number, |lot| lot.state = LotState::Open);
+                self.change_end(number, now, |lot| lot.state = LotState::Open);
                 if self.stage == SaleStage::Open {
                     self.plan_end(number, ends_at, now);
                 }

@@ -11,8 +11,11 @@ use crate::ids::UserId;
 use crate::messages::Context;
 use crate::person::messages::MailKind;
 
-/// An end that fires later than this was not watched by any leader, and bids may have waited, in ms.
+/// A look at a lot that comes later than this found no leader in time, and bids may have waited, in ms.
 const LATE_MS: u64 = 500;
+/// So long before its end a lot is looked at, in ms. A leader that is replaced just in time for the end has still kept bids waiting, and
+/// in a partition where nothing else happens only these looks show that.
+const LOOKS_MS: [u64; 3] = [1_000, 500, 0];
 /// For how long such a lot goes on, in ms ...
 const GOES_ON_MS: u64 = 30_000;
 /// ... and how often at most.
@@ -24,9 +27,11 @@ pub(super) const AGAIN_MS: u64 = 1_000;
 /// Watchers of a lot who are told in one turn.
 const WATCHERS_A_TURN: usize = 64;
 
-fn end_turn(lot: &Lot) -> Option<Timestamp> {
+/// When a lot is next looked at.
+fn next_look(lot: &Lot, now: Timestamp) -> Option<Timestamp> {
+    let mut looks = LOOKS_MS.into_iter().map(|before| lot.ends_at - before);
     match lot.state {
-        LotState::Open => Some(lot.ends_at),
+        LotState::Open => Some(looks.find(|at| *at > now).unwrap_or(lot.ends_at)),
         LotState::HeldBack => Some(lot.ends_at + HELD_BACK_MS_MAX),
         _ => None,
     }
@@ -34,20 +39,27 @@ fn end_turn(lot: &Lot) -> Option<Timestamp> {
 
 impl Sale {
     /// Changes a lot's state or end, and its turn with them.
-    pub(super) fn change_end(&mut self, number: u32, change: impl FnOnce(&mut Lot)) {
-        let turn = |lot: &Lot| end_turn(lot).map(|at| (at, Turn::End(number)));
-        if let Some(before) = turn(self.lot(number)) {
-            self.turns.remove(&before);
-        }
+    pub(super) fn change_end(
+        &mut self,
+        number: u32,
+        now: Timestamp,
+        change: impl FnOnce(&mut Lot),
+    ) {
         change(self.lot_mut(number));
-        let after = turn(self.lot(number));
-        self.turns
-            .extend(after.filter(|_| self.stage == SaleStage::Open));
+        let at = next_look(self.lot(number), now).filter(|_| self.stage == SaleStage::Open);
+        self.plan_look(number, at);
+    }
+
+    pub(super) fn plan_look(&mut self, number: u32, at: Option<Timestamp>) {
+        if let Some(before) = std::mem::replace(&mut self.lot_mut(number).look_at, at) {
+            self.turns.remove(&(before, Turn::End(number)));
+        }
+        self.turns.extend(at.map(|at| (at, Turn::End(number))));
     }
 
     /// Gives a lot of an open sale an end of which its watchers are told beforehand.
     pub(super) fn plan_end(&mut self, number: u32, ends_at: Timestamp, now: Timestamp) {
-        self.change_end(number, |lot| lot.ends_at = ends_at);
+        self.change_end(number, now, |lot| lot.ends_at = ends_at);
         self.last_end = self.last_end.max(ends_at);
         if ends_at > now + LOT_SOON_MS {
             let soon = Turn::Soon(number, UserId(Uuid::nil()));
@@ -61,7 +73,7 @@ impl Sale {
             return;
         };
         match turn {
-            Turn::End(number) => self.end_lot(context, number),
+            Turn::End(number) => self.look_at_lot(context, number, at),
             Turn::Draw => self.draw(context, at),
             Turn::Forget(number) => {
                 let kept = self.kept_mut(number);
@@ -79,16 +91,20 @@ impl Sale {
         }
     }
 
-    fn end_lot(&mut self, context: Context, number: u32) {
+    fn look_at_lot(&mut self, context: Context, number: u32, at: Timestamp) {
         let (now, lot) = (context.now(), self.lot(number));
         if self.is_cancelled || lot.state == LotState::HeldBack {
             return self.withdraw_lot(context, number);
         }
-        if now.millis_since(lot.ends_at) > LATE_MS && lot.late < LATE_MAX {
-            self.change_end(number, |lot| {
+        if now.millis_since(at) > LATE_MS && lot.late < LATE_MAX {
+            self.change_end(number, now, |lot| {
                 (lot.ends_at, lot.late) = (now + GOES_ON_MS, lot.late + 1);
             });
             return self.step(context, number, LotEvent::EndedLate, None);
+        }
+        if at < lot.ends_at {
+            // Also where that is due already, so that lots end in the order of their ends.
+            return self.plan_look(number, next_look(lot, now));
         }
         let reserve = lot.about.reserve.map_or(0, |reserve| reserve.minor);
         let state = match lot.lead {
@@ -108,9 +124,7 @@ impl Sale {
 
     fn finish(&mut self, context: Context, number: u32, state: LotState, event: LotEvent) {
         self.unfinished -= u32::from(self.lot(number).is_unfinished());
-        if let Some(at) = end_turn(self.lot(number)) {
-            self.turns.remove(&(at, Turn::End(number)));
-        }
+        self.plan_look(number, None);
         self.change_lot(number, |lot| {
             // What a maximum had left is nobody's business any more.
             if let Some(lead) = lot.lead

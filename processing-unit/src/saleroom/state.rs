@@ -86,6 +86,9 @@ pub(super) struct Lot {
     pub(super) ends_at: Timestamp,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) lead: Option<Lead>,
+    /// When it has its [`Turn::End`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) look_at: Option<Timestamp>,
     /// By paddle. On a timed lot all but the leader's are spent, and none is above the price.
     pub(super) offers: BTreeMap<u32, Offer>,
     pub(super) bids: u32,

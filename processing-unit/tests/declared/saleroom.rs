@@ -140,8 +140,10 @@ impl Room {
     }
 
     fn end(&mut self) {
-        let ms = 2 * HOUR_MS - self.house.now;
-        wait(&mut self.house, ms);
+        for before in [1_000, 500, 0] {
+            let ms = 2 * HOUR_MS - before - self.house.now;
+            wait(&mut self.house, ms);
+        }
         assert_eq!(self.asks(1, "Head", json!({}))["stage"], "ended");
     }
 
@@ -571,6 +573,19 @@ fn the_promoter_pays_what_it_added_if_the_bid_wins_and_is_paid() {
 }
 
 #[test]
+fn a_lot_goes_on_if_its_last_second_had_no_leader_though_its_end_is_on_time() {
+    let mut room = Room::new(&json!({}), &[json!({})]);
+    room.with_wallet(1, 5_000);
+    room.house.now = 2 * HOUR_MS - 1_000;
+    room.post();
+    room.house.now = 2 * HOUR_MS + 100;
+    room.bid(1, 1, 10_000);
+    let lot = room.asks(1, "Lot", json!({"lot": 1}));
+    assert_eq!(lot["steps"][1]["event"], "ended_late");
+    assert_eq!(lot["now"]["ends_at"], "1970-01-01T02:00:30.101Z");
+}
+
+#[test]
 fn what_cannot_be_is_refused_with_its_cause() {
     let mut room = Room::new(&json!({"staff": [user(9)]}), &[json!({})]);
     room.with_wallet(1, 5_000);
@@ -720,8 +735,12 @@ fn whatever_happens_in_whichever_order_no_money_is_left_behind() {
         let paid_in = room.booked(Account::Cash);
         for round in 0..12 {
             (0..if round < 2 { 45 } else { 12 }).for_each(|_| room.anything(&mut dice));
+            if round == 1 {
+                room.end();
+            }
             room.house.now = match round {
-                0 | 1 => (round + 1) * HOUR_MS,
+                0 => HOUR_MS,
+                1 => room.house.now,
                 _ => room.house.now + 2 * DAY_MS,
             };
         }

@@ -325,6 +325,7 @@ mod tests {
                     MailKind::NothingWon | MailKind::LotWithdrawn => &["A piano", "/about"],
                     MailKind::SecondOffer => &["A piano", "378.00 EUR", "21:15", "/about"],
                     MailKind::Outbid
+                    | MailKind::LeadingAgain
                     | MailKind::Won
                     | MailKind::Lost
                     | MailKind::LotSoon
