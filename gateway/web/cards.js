@@ -49,7 +49,8 @@ export function saleStand(sale) {
   const next = {
     scheduled: terms.opens_at ? t("Starts {time}", { time: moment(terms.opens_at, now) }) : "",
     open: isClosing ? t("Last lot ends {time}", { time: moment(sale.last_end, now) }) : t("First lot ends {time}", { time: moment(terms.first_end, now) }),
-    ended: moment(sale.last_end, now),
+    // Its last lots may have been withdrawn before their time.
+    ended: Date.parse(sale.last_end) <= now ? moment(sale.last_end, now) : "",
     cancelled: "",
   };
   const [text, kind] = STATUS[status];
