@@ -18,9 +18,28 @@ use crate::{FILE_BYTES_MAX, PIXELS_MAX, Unfit};
 const UNPACKED_BYTES_MAX: u64 = 256 << 20;
 /// What a PNG's texts and colour profile may be unpacked to, in bytes.
 const PNG_EXTRAS_BYTES_MAX: u64 = 16 << 20;
+/// Marks in a JPEG.
+const PIXELS_BEGIN: u8 = 0xda;
+const END: [u8; 2] = [0xff, 0xd9];
 
 fn damaged(error: &ImageError) -> Unfit {
     Unfit::Damaged(error.to_string().trim().to_owned())
+}
+
+/// Whether a JPEG lacks its end; a decoder fills the rest with grey. The preview among its notes has an end too.
+fn is_cut_off(jpeg: &[u8]) -> bool {
+    let mut rest = &jpeg[2..];
+    while let [0xff, kind, high, low, ..] = *rest {
+        match kind {
+            PIXELS_BEGIN => return !rest.windows(2).any(|mark| mark == END),
+            0xff => rest = &rest[1..],
+            _ => {
+                let length = 2 + usize::from(u16::from_be_bytes([high, low]));
+                rest = rest.get(length..).unwrap_or_default();
+            }
+        }
+    }
+    false
 }
 
 /// By its first bytes, whatever the file is called.
@@ -31,6 +50,9 @@ fn decoder(file: &[u8]) -> Result<Box<dyn ImageDecoder + '_>, Unfit> {
     let has = |at: usize, mark: &[u8]| file.get(at..).is_some_and(|rest| rest.starts_with(mark));
     let source = Cursor::new(file);
     let decoder = if has(0, b"\xff\xd8\xff") {
+        if is_cut_off(file) {
+            return Err(Unfit::Damaged("its end is missing".to_owned()));
+        }
         JpegDecoder::new(source).map(boxed)
     } else if has(0, b"\x89PNG") {
         let mut limits = Limits::default();

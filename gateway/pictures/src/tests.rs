@@ -122,5 +122,9 @@ fn a_refusal_names_its_cause() {
     assert_eq!(refusal(b"\0\0\0\x18ftypheic"), Unfit::OtherKind("HEIC"));
     assert_eq!(refusal(b""), Unfit::NoPicture);
     assert_eq!(refusal(b"<html>"), Unfit::NoPicture);
-    assert!(matches!(refusal(&bomb[..30]), Unfit::Damaged(_)));
+    let preview = photograph(8, 8, |_| ());
+    let whole = photograph(64, 64, |to| to.add_exif_metadata(&preview).expect("fits"));
+    for length in [30, whole.len() - 20] {
+        assert!(matches!(refusal(&whole[..length]), Unfit::Damaged(_)));
+    }
 }

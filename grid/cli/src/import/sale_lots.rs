@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use jiff::Timestamp;
-use processing_unit::saleroom::{Closing, LOTS_MAX, NewLot, Percent, TaxRule};
+use processing_unit::saleroom::{Closing, LOTS_MAX, NewLot, Percent, TaxRule, check_lot};
 use processing_unit::{Moment, Money, UserId};
 use uuid::Uuid;
 
@@ -103,7 +103,7 @@ fn new_lot(lot: &Lot, mistakes: &mut Vec<Mistake>) -> NewLot {
     }
 }
 
-/// The lots without their pictures, or every mistake.
+/// The lots without their pictures, once all of them would be accepted.
 pub(crate) fn new_lots(lots: &[Lot]) -> Result<Vec<NewLot>, Vec<Mistake>> {
     let mut mistakes = Vec::new();
     if let Some(lot) = lots.get(LOTS_MAX) {
@@ -117,7 +117,11 @@ pub(crate) fn new_lots(lots: &[Lot]) -> Result<Vec<NewLot>, Vec<Mistake>> {
             let reason = format!("{own}, and the first lot is in {first}: a sale has one currency");
             mistakes.push(Mistake::at(lot.line, "currency", reason));
         }
-        made.push(new_lot(lot, &mut mistakes));
+        let new = new_lot(lot, &mut mistakes);
+        if let Err(refusal) = check_lot(&new, own) {
+            mistakes.push(Mistake::of_line(lot.line, refusal.to_string()));
+        }
+        made.push(new);
     }
     unless(made, mistakes)
 }
@@ -157,10 +161,16 @@ mod tests {
     #[test]
     fn every_mistake_is_named_with_its_line() {
         let text = "lot,title,starting_price,currency,seller,tax,closing\n\
-                    1,Jug,5,EUR,Mrs Smith,119,\n2,Map,5,USD,,,tomorrow\n";
+                    1,Jug,5,EUR,Mrs Smith,119,\n2,Map,5,USD,,,tomorrow\n3,Bed,0,EUR,,,\n";
         let mistakes = read(text).expect_err("wrong");
         let places = mistakes.iter().map(|one| (one.line, one.place.as_str()));
-        let expected = [(2, "seller"), (2, "tax"), (3, "currency"), (3, "closing")];
+        let expected = [
+            (2, "seller"),
+            (2, "tax"),
+            (3, "currency"),
+            (3, "closing"),
+            (4, ""),
+        ];
         assert_eq!(places.collect::<Vec<_>>(), expected);
     }
 }

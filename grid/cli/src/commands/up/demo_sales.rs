@@ -113,7 +113,7 @@ impl Sale {
     pub(super) async fn illustrate(&self, api: &Api, count: usize) -> anyhow::Result<()> {
         for samples in self.samples[..count.min(self.samples.len())].chunks(PICTURED_AT_A_TIME) {
             let mut lots = Vec::new();
-            for sample in samples.iter().copied() {
+            for &sample in samples {
                 let mut lot = sample.lot();
                 for view in 0..sample::pictures::count(&sample) {
                     let drawn =
