@@ -96,7 +96,7 @@ pub(crate) struct UpArgs {
     /// Create sample sales of seats and of lots and a few auctions, and say how to take part
     #[arg(long)]
     demo: bool,
-    /// How many lots of the demo's sales get pictures, which keeps a core busy for about a minute
+    /// How many lots of the demo's sales get pictures, which keeps a core busy for a minute or two
     #[arg(long, value_name = "LOTS", default_value_t = 500, requires = "demo")]
     demo_pictures: usize,
 }
