@@ -134,9 +134,9 @@ async function readSales() {
   const query = at("query").value.trim();
   const wanted = new URLSearchParams({ q: query });
   /** @type {Partial<SaleList & FoundLots>} */
-  const { sales = [], total = 0 } = await grid.get(query ? `/v1/saleroom/find?${wanted}&limit=1` : "/v1/saleroom/sales").catch(() => ({}));
+  const { sales = [], total = 0 } = await grid.get(query ? `/v1/saleroom/find?${wanted}&limit=1` : `/v1/saleroom/sales?limit=${SALES_MAX}`).catch(() => ({}));
   if (query === at("query").value.trim()) {
-    refill(at("sales"), sales.slice(0, SALES_MAX).map(saleCard));
+    refill(at("sales"), sales.map(saleCard));
     at("all-lots").href = query ? `/auctions?${wanted}` : "/auctions";
     at("all-lots").textContent = query ? t("{count} lots", { count: total }) : t("All catalogues and lots");
     show(at("sales-part"), sales.length + total > 0);

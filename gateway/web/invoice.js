@@ -183,7 +183,7 @@ async function correct() {
   await askFirst({
     title: t("Change address or shipping"),
     text: t("An invoice is never changed: a credit note takes this one back, and a new one comes, due at the same time. Shipping may change the sum."),
-    parts: [billing.element, handover.element],
+    parts: known?.page.is_single ? [billing.element] : [billing.element, handover.element],
     yes: t("Write a new invoice"),
     deed: async () => {
       const written = await grid.post("/v1/invoices/correct", { sale_id: saleId, number, billing: billing.read(), handover: handover.value });

@@ -114,7 +114,10 @@ function facts({ invoice, sale_title: title, tracking }) {
 }
 
 /** How the lots reach their buyer. @param {InvoicePage} page */
-export function handoverText({ invoice, place }) {
+export function handoverText({ invoice, place, is_single: isSingle }) {
+  if (isSingle) {
+    return "";
+  }
   const way = invoice.handover === "shipping" ? t("Lots that can be sent go to the buyer's address. The others are picked up.") : t("The lots are picked up.");
   return place ? `${way} ${t("Place: {place}", { place })}` : way;
 }

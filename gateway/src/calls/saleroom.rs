@@ -187,7 +187,7 @@ async fn list(asked: Asked<'_>, (): (), which: AskSales) -> Result<SaleList, Fai
         domains::Answer::Saleroom(Answer::Sales(list)) => Some(list.sales),
         _ => None,
     });
-    let sales = first(all.await?, SALES_TOLD_MAX, |sale| {
+    let sales = first(all.await?, which.most(), |sale| {
         which.place_of(sale.last_end)
     });
     Ok(SaleList { sales })

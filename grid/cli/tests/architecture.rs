@@ -174,8 +174,15 @@ fn the_pure_crates_have_no_way_to_the_outside() {
 #[test]
 fn no_domain_knows_the_list_of_them() {
     let folder = root().join("processing-unit/src");
-    // The last two ask a whole unit about what is archived.
-    let above = ["lib", "domains", "unit", "unpacked", "inquiry"];
+    // The last three say what a whole unit is asked: about what is archived, and about a payment.
+    let above = [
+        "lib",
+        "domains",
+        "unit",
+        "unpacked",
+        "inquiry",
+        "payment_news",
+    ];
     let above = above.map(|name| folder.join(format!("{name}.rs")));
     for path in sources(&folder) {
         let text = fs::read_to_string(&path).expect("a source file");

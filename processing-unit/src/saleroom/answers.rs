@@ -237,6 +237,7 @@ impl Sale {
             invoice: kept.invoice.clone(),
             sale_title: self.terms.title.clone(),
             place: self.terms.place.clone(),
+            is_single: self.is_single,
             issuer: self.terms.issuer.clone(),
             billing: kept.billing.clone(),
             tracking: kept.tracking.clone(),

@@ -142,6 +142,7 @@ impl Sale {
     }
 
     pub(super) fn end(&mut self, context: Context) {
+        self.last_end = context.now();
         self.stage = match self.is_cancelled {
             true => SaleStage::Cancelled,
             false => SaleStage::Ended,

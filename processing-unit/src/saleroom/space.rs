@@ -220,7 +220,7 @@ impl SaleroomSpace {
         sales.sort_by_key(|sale| asked.place_of(sale.last_end.into()));
         let sales = sales
             .into_iter()
-            .take(SALES_TOLD_MAX)
+            .take(asked.most())
             .map(|sale| sale.head(asked.own));
         SaleList {
             sales: sales.collect(),

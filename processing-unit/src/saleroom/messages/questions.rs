@@ -353,6 +353,9 @@ pub struct InvoicePage {
     /// Where the lots are.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub place: Option<String>,
+    /// Whether it is that of a single auction, whose host says how its lot reaches the buyer.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_single: bool,
     /// In whose name it is written.
     pub issuer: Party,
     /// Whom it names: nobody after `kept_until`, nor for a single auction until its buyer says.
@@ -532,9 +535,19 @@ pub struct AskSales {
     /// Only those that the asker runs, with drafts.
     #[serde(default, skip_serializing_if = "is_default")]
     pub own: bool,
+    /// At most so many, and at most 100.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit: Option<u32>,
 }
 
 impl AskSales {
+    /// How many sales the list has at most.
+    #[must_use]
+    pub fn most(&self) -> usize {
+        let limit = self.limit.map(|limit| limit as usize);
+        limit.unwrap_or(SALES_TOLD_MAX).min(SALES_TOLD_MAX)
+    }
+
     /// Where a sale with this last end stands in the list.
     #[must_use]
     pub fn place_of(&self, last_end: Moment) -> i128 {

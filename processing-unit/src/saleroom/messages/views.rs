@@ -37,7 +37,7 @@ pub struct SaleHead {
     pub lots: u32,
     /// How many of them have not ended.
     pub unfinished: u32,
-    /// When the last one is to end, extensions aside.
+    /// When the last one is to end, extensions aside; then when the sale did.
     pub last_end: Moment,
     /// The number of its latest step.
     pub step: u64,
