@@ -7,11 +7,9 @@ use std::time::{Duration, Instant};
 
 use grid::{CommandRequest, GridClient};
 use grid_core::IdempotencyKey;
-use processing_unit::auction::Actor;
-use processing_unit::domains::{self, Command};
-use processing_unit::order::{LookAgain, OrderCommand, Refusal};
+use processing_unit::Unit;
+use processing_unit::payment_news::{self, Heard};
 use processing_unit::rates::RATES_ID;
-use processing_unit::{EventId, HoldId, Named, Reply, Unit, UserId};
 use uuid::Uuid;
 
 use crate::budget::Urgency;
@@ -100,32 +98,23 @@ async fn go_through(
     Ok(())
 }
 
-/// Has the provider asked about an order. What comes of it is told to whom it concerns.
+/// Has the provider asked about a payment. What comes of it is told to whom it concerns.
 async fn tell(client: &GridClient<Unit>, whose: Whose) -> Result<(), Trouble> {
-    let order = OrderCommand::LookAgain(LookAgain {
-        event_id: EventId(whose.entity),
-        order_id: HoldId(whose.payment_id),
-    });
-    let by = Actor {
-        user: UserId(Uuid::nil()),
-        is_manager: true,
-    };
-    let order = Command::Tickets(order);
-    let request = CommandRequest {
-        key: IdempotencyKey(Uuid::new_v4().as_u128()),
-        fingerprint: 0,
-        command: processing_unit::Command::Domain(Named(domains::Issued { by, command: order })),
-    };
     let partition = client.layout().partition_of(whose.entity);
-    let deadline = Instant::now() + TELL_TIMEOUT;
-    let told = client.execute(partition, request, deadline).await;
-    tokio::time::sleep(PAUSE).await;
-    match told.map(|executed| executed.reply) {
-        Ok(Reply::Domain(Named(Err(domains::Refusal::Tickets(Refusal::Busy {}))))) => {
-            Err(Trouble::Busy)
+    for command in payment_news::commands((whose.entity, whose.payment_id), client.rules()) {
+        let request = CommandRequest {
+            key: IdempotencyKey(Uuid::new_v4().as_u128()),
+            fingerprint: 0,
+            command,
+        };
+        let deadline = Instant::now() + TELL_TIMEOUT;
+        let told = client.execute(partition, request, deadline).await;
+        tokio::time::sleep(PAUSE).await;
+        match told.map_or(Heard::Busy, |executed| Heard::from(&executed.reply)) {
+            Heard::Taken => break,
+            Heard::Busy => return Err(Trouble::Busy),
+            Heard::Unknown => {}
         }
-        // A payment of something else than an order, or of one that has gone.
-        Ok(_) => Ok(()),
-        Err(_) => Err(Trouble::Busy),
     }
+    Ok(())
 }

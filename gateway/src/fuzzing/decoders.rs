@@ -3,6 +3,7 @@
 
 use processing_unit::auction::ItemChoice;
 use processing_unit::person::ShowAccessCode;
+use processing_unit::saleroom::{SaleTerms, SetLots, SetSale};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
@@ -35,7 +36,7 @@ fn act<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<T, Failure> {
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// By a name that is fit for a folder.
-pub(crate) const BODIES: [(&str, Decoder); 17] = [
+pub(crate) const BODIES: [(&str, Decoder); 20] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Purpose::Create)?;
         drop(auctions::new_item(Uuid::nil(), body));
@@ -68,6 +69,9 @@ pub(crate) const BODIES: [(&str, Decoder); 17] = [
     }),
     ("open", |bytes| act::<OpenBody>(bytes).map(drop)),
     ("rate", |bytes| act::<RateBody>(bytes).map(drop)),
+    ("sale_terms", |bytes| act::<SaleTerms>(bytes).map(drop)),
+    ("set_sale", |bytes| act::<SetSale>(bytes).map(drop)),
+    ("set_lots", |bytes| act::<SetLots>(bytes).map(drop)),
     ("grant", |bytes| act::<Grant>(bytes).map(drop)),
     ("returning", |bytes| act::<Returning>(bytes).map(drop)),
     ("access_code", |bytes| {

@@ -13,10 +13,8 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use axum::routing::post;
 use futures_util::StreamExt;
-use processing_unit::auction::Actor;
-use processing_unit::domains::{self, Command};
-use processing_unit::order::{self, LookAgain, OrderCommand};
-use processing_unit::{EventId, HoldId, Named, Reply, UserId};
+use processing_unit::UserId;
+use processing_unit::payment_news::{self, Heard};
 use ring::hmac;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -85,15 +83,15 @@ async fn hear(
 async fn look_at_all(grid: Arc<Grid>, concerned: Concerned) -> bool {
     let looks = concerned
         .into_iter()
-        .map(|(event_id, order_id)| look_patiently(&grid, event_id, order_id));
+        .map(|(entity, payment_id)| look_patiently(&grid, entity, payment_id));
     let looks = futures_util::stream::iter(looks).buffer_unordered(LOOKS_AT_A_TIME);
     let told: Vec<bool> = looks.collect().await;
     told.into_iter().all(|is_told| is_told)
 }
 
-async fn look_patiently(grid: &Grid, event_id: Uuid, order_id: Uuid) -> bool {
+async fn look_patiently(grid: &Grid, entity: Uuid, payment_id: Uuid) -> bool {
     for pause_ms in LOOK_PAUSES_MS {
-        if look(grid, event_id, order_id).await {
+        if look(grid, entity, payment_id).await {
             return true;
         }
         tokio::time::sleep(Duration::from_millis(pause_ms)).await;
@@ -102,28 +100,18 @@ async fn look_patiently(grid: &Grid, event_id: Uuid, order_id: Uuid) -> bool {
 }
 
 /// Has the provider asked. What comes of it is told to whom it concerns. Returns whether the grid has taken that.
-async fn look(grid: &Grid, event_id: Uuid, order_id: Uuid) -> bool {
-    let nobody = UserId(Uuid::nil());
-    let order = OrderCommand::LookAgain(LookAgain {
-        event_id: EventId(event_id),
-        order_id: HoldId(order_id),
-    });
-    let by = Actor {
-        user: nobody,
-        is_manager: true,
-    };
-    let order = Command::Tickets(order);
-    let command = processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
-    let Ok(key) = grid.command_key(nobody, None) else {
-        return false;
-    };
-    let looking = Operation::create(grid, key, "payment_news", event_id, "").execute(command);
-    match looking.await {
-        Ok(Reply::Domain(Named(Err(domains::Refusal::Tickets(order::Refusal::Busy {}))))) => false,
-        // Perhaps a payment of something else than an order: whoever watches it asks anyhow.
-        Ok(_) => true,
-        Err(_) => false,
+async fn look(grid: &Grid, entity: Uuid, payment_id: Uuid) -> bool {
+    for command in payment_news::commands((entity, payment_id), grid.client.rules()) {
+        let Ok(key) = grid.command_key(UserId(Uuid::nil()), None) else {
+            return false;
+        };
+        let looking = Operation::create(grid, key, "payment_news", entity, "").execute(command);
+        match looking.await.as_ref().map_or(Heard::Busy, Heard::from) {
+            Heard::Unknown => {}
+            heard => return heard == Heard::Taken,
+        }
     }
+    true
 }
 
 /// Which payment news are about: where Stripe and YooKassa put what the grid gave them.

@@ -4,6 +4,7 @@
 mod desk;
 mod document;
 mod http;
+mod routes;
 mod saleroom;
 mod socket;
 mod walk;

@@ -1,6 +1,7 @@
 //! A sale with lots, from its draft to its paid invoice. Each call is made over HTTP and again, under the same key, on a
 //! WebSocket: so one story holds both descriptions against the gateway.
 
+use gateway::TakesPayments;
 use gateway::calls::{CALLS, named};
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -315,7 +316,8 @@ impl Story<'_> {
         let page = self.when(ann, ("invoice", invoice.clone()), |page| {
             page["url"].is_string()
         });
-        choose(self.post.grid, &page.await, "pay").await;
+        let page = page.await;
+        choose(self.post.grid, &page, "pay").await;
         self.mail(ANN, "is paid: 132.00 EUR", "/invoice/SALE?number=3")
             .await;
         self.mail(SELLER, "99.00 EUR", "/selling/SALE").await;
@@ -328,6 +330,8 @@ impl Story<'_> {
         let paid = self.ask(ann, "invoice", invoice).await;
         assert_eq!(paid["invoice"]["paid_with"], "provider");
         assert_eq!(self.ask(HOST, "sale_invoices", json!({})).await["total"], 3);
+
+        self.dispute(&page).await;
 
         // No invoice lapses within a minute and a half, so there is no offer.
         let declined = self.about(json!({"lot": 1}));
@@ -346,12 +350,40 @@ impl Story<'_> {
         );
     }
 
+    /// Ann's bank wants the money back, and the provider's news say which payment that is.
+    async fn dispute(&self, page: &Value) {
+        let (grid, at) = (
+            self.post.grid,
+            text(&page["url"]).replace("/pay/", "/payments/"),
+        );
+        grid.http
+            .post(format!("{at}/disputes"))
+            .send()
+            .await
+            .expect("taken");
+        let changes = grid
+            .http
+            .get(format!("{}/changes", self.post.url))
+            .send()
+            .await;
+        let changes: Value = changes.expect("there").json().await.expect("JSON");
+        grid.gateway
+            .as_ref()
+            .expect("it runs")
+            .takes_payments(TakesPayments::default());
+        let news = json!({"object": {"metadata": changes["payments"][0]}});
+        grid.post("/v1/payment-news/plain", person(1), news).await;
+        let is_disputed = |page: &Value| page["invoice"]["is_disputed"] == true;
+        self.when(self.ann, ("invoice", json!({"number": 3})), is_disputed)
+            .await;
+    }
+
     /// It lasts too long for a card to hold its deposit.
     async fn second_sale(&mut self) {
         let (ann, ben) = (self.ann, self.ben);
         let terms = json!({
             "title": "Spring sale", "currency": "EUR", "first_end": in_hours(240), "issuer": party("Hall & Sons"),
-            "deposit": euros("30.00"), "least_reputation": {"paid": 1, "faults": 0},
+            "deposit": euros("30.00"), "least_reputation": {"paid": 1, "faults": 1},
         });
         self.sale = text(
             &self

@@ -1,0 +1,72 @@
+//! The routes in the gateway's sources, and those that `/openapi.json` describes.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use gateway::calls::CALLS;
+use serde_json::Value;
+
+use super::document::Document;
+
+/// The addresses in a file's calls of `.route(`.
+fn routes_in(source: &str) -> Vec<String> {
+    let calls = source.split(".route(").skip(1);
+    calls
+        .filter_map(|rest| rest.trim_start().strip_prefix('"')?.split('"').next())
+        // Other text that looks like a call, such as a test's.
+        .filter(|address| address.starts_with('/'))
+        .map(|address| address.replace("{*", "{"))
+        .collect()
+}
+
+/// The addresses of the pages.
+pub(super) fn pages() -> Vec<String> {
+    let pages: Vec<Value> =
+        serde_json::from_str(include_str!("../../../web/pages.json")).expect("JSON");
+    let addresses = pages.iter().filter_map(|page| page["at"].as_str());
+    addresses.map(str::to_owned).collect()
+}
+
+fn routes_under(folder: &Path, found: &mut BTreeSet<String>) {
+    for entry in std::fs::read_dir(folder).expect("a folder") {
+        let path = entry.expect("an entry").path();
+        if path.is_dir() {
+            routes_under(&path, found);
+            continue;
+        }
+        if path.extension().is_none_or(|ending| ending != "rs") {
+            continue;
+        }
+        let source = std::fs::read_to_string(&path).expect("a source file");
+        let prefix = match path.components().any(|part| part.as_os_str() == "admin") {
+            true => "/admin/v1",
+            false => "",
+        };
+        let routes = routes_in(&source);
+        found.extend(routes.iter().map(|route| format!("{prefix}{route}")));
+    }
+}
+
+#[test]
+fn every_route_is_described_and_every_description_has_a_route() {
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let mut routes = BTreeSet::new();
+    routes_under(&source, &mut routes);
+    routes.extend(CALLS.iter().map(|call| call.path.to_owned()));
+    routes.extend(pages());
+    // One a format of tickets.
+    routes.extend(
+        ["qr", "pdf", "ics", "pkpass", "google-wallet"]
+            .map(|format| format!("/v1/me/tickets/{{ticket_id}}/{format}")),
+    );
+    assert!(routes.contains("/v1/events/{id}/holds"), "{routes:?}");
+    assert!(routes.contains("/admin/v1/members"), "{routes:?}");
+    let document = Document::read(include_str!("../../../web/openapi.json"));
+    let described: BTreeSet<String> = document.map("/paths").keys().cloned().collect();
+    let undescribed: Vec<_> = routes.difference(&described).collect();
+    let gone: Vec<_> = described.difference(&routes).collect();
+    assert!(
+        undescribed.is_empty() && gone.is_empty(),
+        "describe {undescribed:?} in gateway/web/openapi.json; no route leads to {gone:?}"
+    );
+}
