@@ -251,6 +251,8 @@ export type AskSaleAccount = {
 export type AskSales = {
   /** Those that have ended, the latest first; else the others, by their last end. */
   ended?: boolean;
+  /** At most so many, and at most 100. */
+  limit?: number | null;
   /** Only those that the asker runs, with drafts. */
   own?: boolean;
 };
@@ -1109,6 +1111,8 @@ export type InvoicePage = {
   billing?: Party;
   /** See there. */
   invoice: Invoice;
+  /** Whether it is that of a single auction, whose host says how its lot reaches the buyer. */
+  is_single?: boolean;
   /** In whose name it is written. */
   issuer: Party;
   /** How the buyer's last try to pay it stands, while it is open. */
@@ -2590,7 +2594,7 @@ export type SaleChanged = {
 
 /** A sale without its lots. */
 export type SaleHead = {
-  /** When the last one is to end, extensions aside. */
+  /** When the last one is to end, extensions aside; then when the sale did. */
   last_end: string;
   /** How many lots it has. */
   lots: number;
