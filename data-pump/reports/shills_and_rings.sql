@@ -1,8 +1,10 @@
 CREATE OR REPLACE VIEW report_shills_and_rings AS
-WITH steps AS (
+WITH unpacked AS MATERIALIZED (
+    SELECT sale_id, lot, step, paddle, event, at, leader, price FROM lot_steps
+), steps AS (
     SELECT sale_id, lot, paddle, event, at,
            event = 'bid' AND lag(leader) OVER of_lot <> paddle AND price > lag(price) OVER of_lot AS is_push
-    FROM lot_steps
+    FROM unpacked
     WINDOW of_lot AS (PARTITION BY sale_id, lot ORDER BY step)
 ), listed AS MATERIALIZED (
     SELECT sale_id, lot, seller, coalesce(category, '') AS category, closing, state, leader

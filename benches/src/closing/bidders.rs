@@ -202,10 +202,12 @@ impl Person {
 
     /// Pays their invoice, if they get one. Returns what their wallet has and holds once the deposit is back, or time is up.
     pub(super) async fn pay(&mut self, own: &Api) -> anyhow::Result<(i64, i64)> {
+        let mut is_paying = false;
         comes_true(async || {
             let Own { paddle, invoices } = self.own().await?;
             let open = invoices.iter().find(|invoice| invoice.state == "open");
-            if let Some(OwnInvoice { number, .. }) = open {
+            if let Some(OwnInvoice { number, .. }) = open.filter(|_| !is_paying) {
+                is_paying = true;
                 let order = json!({"sale_id": self.bidder.sale_id, "number": number});
                 let _: Value = self.bidder.client.call("pay_invoice", &order).await?;
             }

@@ -179,7 +179,8 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
         .iter()
         .flat_map(|person| person.accepted.clone())
         .collect();
-    let mut judged = judge(&steps, &accepted);
+    let times: Vec<i64> = kills.iter().map(|(_, at)| *at).collect();
+    let mut judged = judge(&steps, &accepted, &times);
     for (person, (available, held)) in people.iter().zip(&wallets) {
         let won = judged
             .sold

@@ -8,9 +8,13 @@ use crate::lots::{LotNow, STEP_MINOR};
 
 /// A lot ends no sooner than this after its last bid, in ms. While bids come it is therefore always in its last second.
 pub(super) const EXTENSION_MS: i64 = 1_000;
-/// An end that is reached later than this does not count, in ms ...
+/// So long before its end a lot is looked at, as far as that is ahead when the end is set, in ms.
+const LOOKS_MS: [i64; 3] = [1_000, 500, 0];
+/// From noting a kill's time until the node is surely dead, in ms.
+const DYING_MS: i64 = 50;
+/// After a look that comes later than this, in ms ...
 const LATE_MS: i64 = 500;
-/// ... but the lot goes on for so long, in ms ...
+/// ... the lot goes on for so long, in ms ...
 pub(super) const GOES_ON_MS: i64 = 30_000;
 /// ... at most so often.
 const LATE_MAX: u32 = 10;
@@ -45,11 +49,18 @@ struct Lot {
     /// The leading bid, and the price.
     lead: Option<(Accepted, u64)>,
     ends_at: i64,
+    first_look: i64,
     late: u32,
     is_over: bool,
 }
 
 impl Lot {
+    fn set_end(&mut self, ends_at: i64, now: i64) {
+        let mut looks = LOOKS_MS.into_iter().map(|before| ends_at - before);
+        self.first_look = looks.find(|look| *look > now).unwrap_or(ends_at);
+        self.ends_at = ends_at;
+    }
+
     fn take(&mut self, new: Accepted) {
         let (leader, next) = match self.lead {
             None => (new, 0),
@@ -74,12 +85,13 @@ pub(super) struct Judged {
     pub(super) wrong: Vec<String>,
 }
 
-/// Goes through all steps of a sale.
-pub(super) fn judge(steps: &[Step], accepted: &[Accepted]) -> Judged {
+/// Goes through all steps of a sale whose leader was killed at these times.
+pub(super) fn judge(steps: &[Step], accepted: &[Accepted], kills: &[i64]) -> Judged {
     let mut judged = Judged::default();
     let mut left: BTreeMap<u64, Accepted> = accepted.iter().map(|bid| (bid.step, *bid)).collect();
     let same_step = accepted.len() - left.len();
     let mut lots: BTreeMap<u32, Lot> = BTreeMap::new();
+    let mut last_bid_at = 0;
     for (
         number,
         Step {
@@ -97,12 +109,12 @@ pub(super) fn judge(steps: &[Step], accepted: &[Accepted]) -> Judged {
             }
         };
         require(now.step == number, "steps are not counted without gaps");
-        let is_late = at - lot.ends_at > LATE_MS && lot.late < LATE_MAX;
+        let may_go_on = lot.late < LATE_MAX;
         if data.event != "withdrawn" {
             require(!lot.is_over, "it had ended");
         }
         match data.event.as_str() {
-            "added" => lot.ends_at = now.ends_at,
+            "added" => lot.set_end(now.ends_at, *at),
             "bid" => {
                 let is_it = |bid: &Accepted| (bid.lot, Some(bid.paddle)) == (now.lot, data.paddle);
                 let bid = left.get(&now.step).copied().filter(is_it);
@@ -112,16 +124,33 @@ pub(super) fn judge(steps: &[Step], accepted: &[Accepted]) -> Judged {
                     left.remove(&now.step);
                     lot.take(bid);
                 }
-                lot.ends_at = lot.ends_at.max(at + EXTENSION_MS);
+                if lot.ends_at < at + EXTENSION_MS {
+                    lot.set_end(at + EXTENSION_MS, *at);
+                }
+                last_bid_at = *at;
             }
             "ended_late" => {
-                require(is_late, "it goes on though its end was on time");
-                (lot.ends_at, lot.late) = (at + GOES_ON_MS, lot.late + 1);
+                let is_late = at - lot.first_look > LATE_MS;
+                require(
+                    may_go_on && is_late,
+                    "it goes on though every look was on time",
+                );
+                lot.set_end(at + GOES_ON_MS, *at);
+                lot.late += 1;
                 judged.late_ends += 1;
             }
             "ended" => {
                 require(*at >= lot.ends_at, "it ended too soon");
-                require(!is_late, "it ended though its end was late");
+                let is_late = at - lot.ends_at > LATE_MS;
+                require(!(may_go_on && is_late), "it ended though its end was late");
+                let last_second = (lot.ends_at - EXTENSION_MS).max(last_bid_at)..lot.ends_at;
+                let was_shut = kills
+                    .iter()
+                    .any(|kill| last_second.contains(&(kill + DYING_MS)));
+                require(
+                    !(may_go_on && was_shut),
+                    "it ended though nobody could bid since a kill in its last second",
+                );
                 let state = if lot.lead.is_some() { "sold" } else { "passed" };
                 require(now.state == state, "it is not sold as its bids say");
                 let sold = lot.lead.map(|(bid, price)| (now.lot, (bid.paddle, price)));
@@ -184,7 +213,7 @@ mod tests {
         }
     }
 
-    fn judged(lines: &[Line], more: &[Accepted]) -> Judged {
+    fn judged(lines: &[Line], more: &[Accepted], kills: &[i64]) -> Judged {
         let step = |(step, &(at, event, paddle, lead, end)): (u64, &Line)| {
             let now = json!({
                 "lot": 2, "step": step, "state": if event == "ended" { "sold" } else { "open" },
@@ -199,24 +228,27 @@ mod tests {
         judge(
             &steps,
             &[&[bid(2, 1, 9, true), bid(3, 2, 5, false)], more].concat(),
+            kills,
         )
     }
 
     #[test]
     fn steps_by_the_rules_pass_and_each_other_one_is_found() {
-        let right = judged(&LINES, &[]);
+        let right = judged(&LINES, &[], &[2_600]);
         assert_eq!(
             (right.wrong, right.lost_bids, right.late_ends),
             (vec![], 0, 1)
         );
         assert_eq!(right.sold, BTreeMap::from([(2, (1, 6))]));
         for step in [3, 4] {
-            assert_eq!(
-                judged(&LINES, &[bid(step, 3, 7, false)]).lost_bids.min(1),
-                1
-            );
+            assert_eq!(judged(&LINES, &[bid(step, 3, 7, false)], &[]).lost_bids, 1);
         }
-        let broken: [(usize, Line, &str); 5] = [
+        let broken: [(usize, Line, &str); 6] = [
+            (
+                3,
+                (3_700, "ended", None, Some((1, 6)), 3_500),
+                "nobody could bid",
+            ),
             (
                 2,
                 (2_500, "bid", Some(2), Some((1, 9)), 3_500),
@@ -235,14 +267,14 @@ mod tests {
             ),
             (
                 3,
-                (4_000, "ended_late", None, Some((1, 6)), 34_000),
+                (3_500, "ended_late", None, Some((1, 6)), 33_500),
                 "was on time",
             ),
         ];
         for (place, line, found) in broken {
             let mut lines = LINES;
             lines[place] = line;
-            let wrong = judged(&lines, &[]).wrong;
+            let wrong = judged(&lines, &[], &[2_600]).wrong;
             assert!(wrong[0].contains(found), "{wrong:?}");
         }
     }

@@ -90,15 +90,19 @@ pub(crate) async fn top_up(api: &Api, minor: i64, choice: &str) -> anyhow::Resul
     }
     #[derive(Deserialize)]
     struct Open {
+        payment_id: Value,
         url: Option<String>,
     }
     let amount = format!("{}.{:02}", minor / 100, minor % 100);
     let sum = json!({"money": {"amount": amount, "currency": "EUR"}});
-    let _: Value = api.post("/v1/wallets/top-up", &sum, None).await?;
+    let own: Open = api.post("/v1/wallets/top-up", &sum, None).await?;
     let until = Instant::now() + TOP_UP_TIMEOUT;
     let mut paid_at: Option<String> = None;
     loop {
-        let wallets: Wallets = api.get("/v1/wallets").await?;
+        let mut wallets: Wallets = api.get("/v1/wallets").await?;
+        wallets
+            .payments
+            .retain(|open| open.payment_id == own.payment_id);
         let mut urls = wallets
             .payments
             .iter()

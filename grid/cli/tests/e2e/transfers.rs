@@ -23,12 +23,15 @@ async fn money_is_under_way(grid: &Grid, load: &mut Child) {
     .await;
 }
 
-/// What all people have.
+/// What all people have but the operator, who has the demo's money.
 async fn cents_in_wallets(grid: &Grid) -> i64 {
+    let operator = &grid.run(&["call", "wallets"]).done()["user"];
     let mut cents = 0;
     for partition in 0..PARTITIONS {
         let records = list(grid, &format!("/admin/v1/partitions/{partition}/records")).await;
-        let wallets = records.iter().filter(|record| record["kind"] == "wallet");
+        let wallets = records
+            .iter()
+            .filter(|record| record["kind"] == "wallet" && record["entity"] != *operator);
         let available = wallets.map(|wallet| amount(&wallet["data"]["available"]["amount"]));
         cents += available.sum::<i64>();
     }
@@ -62,6 +65,7 @@ async fn killed_leaders_neither_make_nor_lose_money() {
     let mut load = grid.spawn(&[
         "load",
         "transfers",
+        "--user=00000000-0000-4000-8000-000000000001",
         "--accounts=500",
         "--connections=4",
         "--alpha=1.5",

@@ -148,7 +148,7 @@ impl SaleText {
         if self.is_of_one_lot || !(is_new || self.is_private) {
             return None;
         }
-        let mut what = if is_new { "registers" } else { "stands so" }.to_owned();
+        let mut what = if is_new { "registers" } else { "registered" }.to_owned();
         if self.is_private {
             let deposit = match paddle.deposit {
                 DepositState::NotNeeded => "not needed",
