@@ -35,6 +35,7 @@ listed! {
         Added,
         Extended,
         EndedLate,
+        LateForALookAlone,
         LateTooOften,
         Sold,
         PassedBelowReserve,

@@ -14,6 +14,8 @@ pub(crate) struct Dice {
     grain: i64,
     /// Whether the grid reaches every end late, as often as it takes.
     is_always_late: bool,
+    /// Until when time passes with a leader that looks at every lot in time.
+    watched_until: u64,
 }
 
 impl Dice {
@@ -22,6 +24,7 @@ impl Dice {
             state: xxhash_rust::xxh3::xxh3_64(&seed.to_le_bytes()),
             grain: 1,
             is_always_late: false,
+            watched_until: 0,
         };
         dice.grain = dice.one_of(&[1, 100]);
         dice.is_always_late = dice.one_in(40);
@@ -94,7 +97,15 @@ impl Dice {
         found.filter(|_| !self.one_in(16)).unwrap_or(first)
     }
 
+    /// Whether the next act goes on with the last one's wait.
+    pub(crate) const fn is_waiting(&self, sale: &Sale<'_>) -> bool {
+        self.watched_until > sale.now
+    }
+
     pub(crate) fn act(&mut self, sale: &Sale<'_>) -> Act {
+        if self.is_waiting(sale) {
+            return self.next_look(sale);
+        }
         let paddle = 1 + self.below(sale.terms.paddles as usize) as u32;
         let at = self.lot(sale, LotState::Open);
         let lot = at as u32 + 1;
@@ -183,12 +194,23 @@ impl Dice {
             (_, Some(end)) if self.one_in(6) => end + WEEK_MS - self.one_of(&[0, 1]),
             (Some(end), _) | (_, Some(end)) => match self.below(8) {
                 0 => end.saturating_sub(HOUR_MS) + self.one_of(&[0, 1]),
-                1 | 2 => end - self.one_of(&[1, 5_000]),
+                1 | 2 => end - self.one_of(&[1, 499, 500, 501, 999, 1_000, 1_001, 5_000]),
                 3 => end + self.one_of(&[501, 40_000]),
                 _ => end + self.one_of(&[0, 0, 1, 500]),
             },
             (None, None) => sale.now + 1_000,
         };
-        Act::WaitUntil(until.max(sale.now))
+        if self.is_always_late || self.one_in(4) {
+            return Act::WaitUntil(until.max(sale.now));
+        }
+        self.watched_until = until.max(sale.now);
+        self.next_look(sale)
+    }
+
+    fn next_look(&mut self, sale: &Sale<'_>) -> Act {
+        let open = sale.lots.iter().filter(|lot| lot.state == LotState::Open);
+        let first = open.map(|lot| lot.look_after(sale.now)).min();
+        let in_time = first.map_or(u64::MAX, |look| look + self.one_of(&[0, 499, 500, 500]));
+        Act::WaitUntil(in_time.min(self.watched_until))
     }
 }

@@ -151,11 +151,13 @@ fn play(
 ) -> Result<Vec<Case>, String> {
     let mut real = Real::new(model.terms);
     let (mut all_came, mut last_step, mut cases) = (Vec::new(), None, Vec::new());
-    for place in 0..ACTS_MIN + dice.below(ACTS_MAX - ACTS_MIN + 1) {
-        let had_ended = model.has_ended();
+    let mut left = ACTS_MIN + dice.below(ACTS_MAX - ACTS_MIN + 1);
+    while left > 0 {
+        let (place, had_ended) = (acts.len(), model.has_ended());
         let act = dice.act(model);
         acts.push(act);
         let (came, verdict) = (real.does(act), model.does(place, act));
+        left -= usize::from(!dice.is_waiting(model));
         cases.push(Case::Act);
         cases.extend(verdict.is_err().then_some(Case::Refusal));
         check_reply(&came, &verdict)?;

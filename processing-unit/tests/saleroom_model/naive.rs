@@ -57,6 +57,12 @@ impl Lot {
         self.lead.map(|lead| lead.price)
     }
 
+    /// When the grid looks at it next, after an entry of that time.
+    pub(crate) fn look_after(&self, at: u64) -> u64 {
+        let mut looks = [self.ends_at - 1_000, self.ends_at - 500].into_iter();
+        looks.find(|look| *look > at).unwrap_or(self.ends_at)
+    }
+
     /// Who has a bid here, and how far it goes.
     pub(crate) fn bidders(&self) -> Vec<(u32, i64)> {
         self.bids.iter().map(|bid| (bid.paddle, bid.most)).collect()
@@ -566,21 +572,25 @@ impl<'a> Sale<'a> {
     }
 
     fn wait_until(&mut self, now: u64) {
-        self.now = now;
+        let before = std::mem::replace(&mut self.now, now);
         let late_ms = LATE_MS - u64::from(self.errs(Mistake::LateComesSooner));
         for at in 0..self.lots.len() {
             let lot = &mut self.lots[at];
+            let is_late = now > lot.look_after(before) + late_ms;
             if lot.state == LotState::HeldBack && lot.ends_at + WEEK_MS <= now {
                 self.cases.note(Case::HeldBackForAWeek);
                 self.withdraw_lot(at);
-            } else if lot.state != LotState::Open || now < lot.ends_at {
+            } else if lot.state != LotState::Open {
                 continue;
-            } else if now > lot.ends_at + late_ms && lot.late_ends < LATE_ENDS_MAX {
+            } else if is_late && lot.late_ends < LATE_ENDS_MAX {
+                if now <= lot.ends_at + late_ms {
+                    self.cases.note(Case::LateForALookAlone);
+                }
                 (lot.ends_at, lot.late_ends) = (now + GOES_ON_MS, lot.late_ends + 1);
                 self.cases.note(Case::EndedLate);
                 self.tell(at, LotEvent::EndedLate, None);
-            } else {
-                if now > lot.ends_at + late_ms {
+            } else if now >= lot.ends_at {
+                if is_late {
                     self.cases.note(Case::LateTooOften);
                 }
                 let is_sold = lot.price() >= Some(lot.offer.reserve.unwrap_or(0));

@@ -10,6 +10,8 @@ from typing import Any
 from figures import cents, cents_or_none, euros, moment, ms
 
 HOUR_MS = 3_600_000
+# So long before its end the grid looks at a lot.
+LOOKS_MS = (1000, 500, 0)
 LATE_MS = 500
 GOES_ON_MS = 30_000
 LATE_ENDS_MAX = 10
@@ -280,16 +282,17 @@ class Room:
 
     def pass_time(self, now: int) -> None:
         """Ends and draws that are due have their turns, the earliest first."""
-        self.now = now
+        before, self.now = self.now, now
         if self.opened_at is None:
             return
-        due = [lot for lot in self.lots if lot.state == "open" and lot.ends_at <= now]
+        due = [lot for lot in self.lots if lot.state == "open" and lot.ends_at - LOOKS_MS[0] <= now]
         for lot in sorted(due, key=lambda lot: lot.ends_at):
-            self.draw_until(lot.ends_at - 1)
-            if now - lot.ends_at > LATE_MS and lot.late_ends < LATE_ENDS_MAX:
+            look = min(lot.ends_at - early for early in LOOKS_MS if lot.ends_at - early > before)
+            if now - look > LATE_MS and lot.late_ends < LATE_ENDS_MAX:
                 self.seen["late ends"] += 1
                 lot.ends_at, lot.late_ends = now + GOES_ON_MS, lot.late_ends + 1
-            else:
+            elif lot.ends_at <= now:
+                self.draw_until(lot.ends_at - 1)
                 lot.state = "sold" if lot.leader and lot.price >= (lot.reserve or 0) else "passed"
                 self.seen[f"lots {lot.state}"] += 1
         self.draw_until(now)
