@@ -3,7 +3,7 @@
 //! Of a letter only the envelope is written: its kind, from whom and to whom. A provider's result names its errand by a number, so the
 //! entries are also applied here, for nothing but to say whose payment that is, and to see when nothing is under way any more.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use data_pump::archive::{ArchiveKey, ArchiveReader};
@@ -27,8 +27,8 @@ pub(super) struct Inputs {
     logs: Vec<Log>,
     pub(super) lines: Vec<String>,
     pub(super) commands: usize,
-    /// The name of the last command to the sale.
-    last_of_the_sale: String,
+    /// Of the commands to the sale.
+    names: BTreeSet<String>,
 }
 
 fn stored<T: DeserializeOwned>(bytes: &[u8]) -> T {
@@ -115,7 +115,7 @@ impl Inputs {
             logs: logs.collect(),
             lines: Vec::new(),
             commands: 0,
-            last_of_the_sale: String::new(),
+            names: BTreeSet::new(),
         }
     }
 
@@ -146,7 +146,7 @@ impl Inputs {
             let (domain, command) = variant(&command);
             let (name, sent) = variant(command);
             if domain == "Saleroom" {
-                self.last_of_the_sale.clone_from(&name);
+                self.names.insert(name.clone());
             } else if domain != "Wallet" {
                 continue;
             }
@@ -177,6 +177,6 @@ impl Inputs {
                 && self.logs.iter().all(has_arrived)
                 && post.errands().iter().all(|it| for_a_provider(it).is_none())
         };
-        self.last_of_the_sale == last && self.logs.iter().all(is_quiet)
+        self.names.contains(last) && self.logs.iter().all(is_quiet)
     }
 }

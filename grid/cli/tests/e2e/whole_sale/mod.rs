@@ -253,7 +253,12 @@ async fn a_model_in_python_computes_a_whole_sale_from_the_logs_inputs() {
     let [telltale, ..] = spellings(TELLTALE);
     assert!(inputs.lines.iter().any(|line| line.contains(&telltale)));
     let prices = column(&model["lots"], "/price/amount");
-    check_secrecy(&grid, &mut sql, &crowd.sale_id, text(&prices[0])).await;
+    // Below a thousand it is spelled in one way.
+    let price = prices
+        .iter()
+        .map(text)
+        .find(|it| it.len() <= "999.99".len());
+    check_secrecy(&grid, &mut sql, &crowd.sale_id, price.expect("a price")).await;
     let draws = list(&model["draws"]).len();
     stranger.checks_all(&crowd, draws).await;
     tokio::task::block_in_place(|| grid.run(&["verify"])).done();

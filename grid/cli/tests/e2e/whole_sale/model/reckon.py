@@ -77,7 +77,7 @@ def carry_out(office: Office, by: dict[str, Any], name: str, sent: dict[str, Any
         office.pay(office.invoices[sent["number"] - 1], sent["pay_with"])
     elif name == "Correct":
         office.correct(office.invoices[sent["number"] - 1], sent["handover"])
-    elif name == "Watch" or not is_staff:
+    elif name in ("Watch", "Review") or not is_staff:
         return
     elif name == "SetLots":
         for about in sent["lots"]:
