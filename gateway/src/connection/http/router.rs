@@ -38,7 +38,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .merge(payment_news::routes())
         .merge(mails::routes())
         .merge(phones::routes())
-        .merge(pictures::routes())
+        .merge(pictures::routes::routes())
         .fallback(no_route(Arc::clone(&pages)))
         .method_not_allowed_fallback(async || no_method())
         .layer(from_fn_with_state(Arc::clone(&shared), identify::identify))

@@ -1,0 +1,73 @@
+//! The addresses at which pictures are sent and shown.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{Path, Request, State};
+use axum::http::{HeaderName, Method, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{get, post};
+use processing_unit::inquiry::PictureSize;
+use serde_json::json;
+
+use crate::connection::http::{Known, Problem, created};
+use crate::failure::Failure;
+use crate::shared::Shared;
+
+const HEADERS: [(HeaderName, &str); 3] = [
+    (header::CONTENT_TYPE, "image/jpeg"),
+    (header::CACHE_CONTROL, "public, max-age=31536000, immutable"),
+    // The house's own site and its mails show them too.
+    (
+        HeaderName::from_static("cross-origin-resource-policy"),
+        "cross-origin",
+    ),
+];
+
+pub(crate) fn routes() -> Router<Arc<Shared>> {
+    let in_size = |size| move |shared, method, id| show(shared, method, id, size);
+    Router::new()
+        .route("/v1/pictures", post(add))
+        .route(
+            "/v1/pictures/{picture_id}",
+            get(in_size(PictureSize::Large)),
+        )
+        .route(
+            "/v1/pictures/{picture_id}/small",
+            get(in_size(PictureSize::Small)),
+        )
+}
+
+async fn add(
+    State(shared): State<Arc<Shared>>,
+    known: Known,
+    request: Request,
+) -> Result<Response, Problem> {
+    let (id, prepared) = shared.taking.take(request).await?;
+    let answer = json!({
+        "picture_id": pictures::written(id),
+        "width": prepared.large.width,
+        "height": prepared.large.height,
+    });
+    let sent_by = known.caller.user;
+    let showing = &shared.showing;
+    showing.keep(&shared.grid, id, sent_by, prepared).await?;
+    created(&answer)
+}
+
+async fn show(
+    State(shared): State<Arc<Shared>>,
+    method: Method,
+    Path(text): Path<String>,
+    size: PictureSize,
+) -> Result<Response, Problem> {
+    let id = u128::from_str_radix(&text, 16).map(u128::to_be_bytes).ok();
+    let id = id.filter(|id| pictures::written(*id) == text);
+    let id = id.ok_or_else(|| Failure::bad_request("a picture's id is 32 of 0-9 and a-f"))?;
+    let jpeg = match method {
+        // Whoever asks so wants to know whether to send it again, which only the database can say.
+        Method::HEAD => shared.showing.anew(&shared.grid, (id, size)).await?,
+        _ => shared.showing.jpeg(&shared.grid, (id, size)).await?,
+    };
+    Ok((HEADERS, jpeg).into_response())
+}
