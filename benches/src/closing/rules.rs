@@ -241,7 +241,7 @@ mod tests {
         );
         assert_eq!(right.sold, BTreeMap::from([(2, (1, 6))]));
         for step in [3, 4] {
-            assert_eq!(judged(&LINES, &[bid(step, 3, 7, false)], &[]).lost_bids, 1);
+            assert_eq!(judged(&LINES, &[bid(step, 2, 5, false)], &[]).lost_bids, 1);
         }
         let broken: [(usize, Line, &str); 6] = [
             (
