@@ -10,7 +10,6 @@ use processing_unit::saleroom::{
     PriceReason, PromoterDraw, SaleSet, SaleStage, Settlement,
 };
 
-use super::count;
 use super::invoices::Invoices;
 use crate::clock;
 
@@ -227,10 +226,9 @@ fn drawn(draw: &PromoterDraw) -> String {
         Some([lot, paddle]) => format!("that of paddle {paddle} for lot {lot}"),
         None => "none".to_owned(),
     };
-    let among = count(draw.bids, "bid");
     format!(
-        "the promoter's draw {} among {among} doubles {what}",
-        draw.draw
+        "the promoter's draw {} doubles {what}; bids to choose from: {}",
+        draw.draw, draw.bids
     )
 }
 
