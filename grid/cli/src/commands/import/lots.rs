@@ -56,9 +56,12 @@ pub(crate) struct LotsArgs {
     /// How long they are open, such as 10m or 2h
     #[arg(long, default_value = "24h")]
     duration: SignedDuration,
-    /// How much later each auction ends than the one before [default: 0s; 30s in one sale]
-    #[arg(long, visible_alias = "pace", value_name = "DURATION")]
-    stagger: Option<SignedDuration>,
+    /// How much later each auction ends than the one before
+    #[arg(long, default_value = "0s", value_name = "DURATION")]
+    stagger: SignedDuration,
+    /// The same for the lots of one sale; 30s unless this or --stagger says otherwise
+    #[arg(long, value_name = "DURATION", conflicts_with = "stagger")]
+    pace: Option<SignedDuration>,
     /// Names the sale: each lot number is in it once. Lots may be imported again under another name
     #[arg(long, default_value = "")]
     batch: String,
@@ -89,7 +92,7 @@ impl LotsArgs {
         Ok(Hours {
             start,
             end,
-            stagger: self.stagger.unwrap_or_default(),
+            stagger: self.pace.unwrap_or(self.stagger),
         })
     }
 
@@ -159,7 +162,7 @@ pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::R
             table,
             lots,
             hours: args.hours(now)?,
-            pace: args.stagger,
+            pace: args.pace.or(Some(args.stagger).filter(|it| !it.is_zero())),
         };
         return sale::import(context, &args.sale, read, (api, earlier)).await;
     }
