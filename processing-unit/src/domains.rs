@@ -30,6 +30,7 @@ use crate::rates::RatesSpace;
 use crate::reputation::ReputationSpace;
 use crate::saleroom::SaleroomSpace;
 use crate::sales::Sales;
+use crate::show::ShowSpace;
 use crate::wallet::{self, WalletSpace};
 use unread::Unread;
 
@@ -203,11 +204,13 @@ impl Domains {
         context: Context,
         command: box_office::Command,
     ) -> Result<box_office::Reply, box_office::Refusal> {
-        use box_office::Command::{HoldBestAvailable, HoldSeats, Release};
+        use box_office::Command::{Hold, HoldBestAvailable, HoldSeats, Release};
 
         let mut released = None;
         match &command {
-            HoldSeats { event_id, .. } | HoldBestAvailable { event_id, .. }
+            HoldSeats { event_id, .. }
+            | HoldBestAvailable { event_id, .. }
+            | Hold { event_id, .. }
                 if self.orders.is_cancelled(*event_id) =>
             {
                 return Err(box_office::Refusal::EventCancelled);
@@ -258,7 +261,11 @@ impl Domains {
     #[must_use]
     pub fn records(&self, slot: Slot) -> Vec<Record> {
         let named = self.named().into_iter();
-        named.flat_map(|(_, domain)| domain.records(slot)).collect()
+        let shows = self.sales.box_office.terms_in(slot).map(Record::Show);
+        named
+            .flat_map(|(_, domain)| domain.records(slot))
+            .chain(shows)
+            .collect()
     }
 
     fn records_from(&self, first: u16) -> Answer {

@@ -3,7 +3,7 @@
 //! One folder a domain: [`auction`] (timed English auctions), [`box_office`] (reserved seats) and
 //! [`waiting_room`] (who may hold seats, and when), then those of the table in `domain/table.rs`: [`wallet`], [`rates`],
 //! [`order`], [`person`], [`mailbox`], [`passes`], [`desk`], [`ended`], [`handle`], [`gift`], [`follow`],
-//! [`saleroom`] and [`reputation`]. The [`Unit`] composes them into the one [`grid_core::Space`] that a partition holds.
+//! [`saleroom`], [`reputation`] and [`show`]. The [`Unit`] composes them into the one [`grid_core::Space`] that a partition holds.
 //!
 //! ```text
 //!   rules, ids, money ◄── a domain's messages ◄── messages (of all) ◄── a domain's space ◄── domains ◄── unit
@@ -21,6 +21,8 @@
 
 mod rules;
 
+mod billing;
+mod checks;
 pub mod ids;
 mod moment;
 pub mod money;
@@ -50,6 +52,7 @@ pub mod rates;
 pub mod reputation;
 pub mod saleroom;
 mod sales;
+pub mod show;
 pub mod waiting_room;
 pub mod wallet;
 

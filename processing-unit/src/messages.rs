@@ -32,6 +32,7 @@ use crate::person::messages as person;
 use crate::rates::messages as rates;
 use crate::reputation::messages as reputation;
 use crate::saleroom::messages as saleroom;
+use crate::show::messages as show;
 use crate::signal;
 use crate::waiting_room::messages as waiting_room;
 use crate::wallet::messages as wallet;
@@ -159,8 +160,8 @@ macro_rules! messages {
 
         /// The codes of refusals that clients meet nowhere else.
         pub const REFUSAL_CODES: [&str; {
-            0 $($(+ <$Refusal>::CODES.len())?)*
-        }] = together(&[$($(<$Refusal>::CODES,)?)*]);
+            box_office::Refusal::CODES.len() $($(+ <$Refusal>::CODES.len())?)*
+        }] = together(&[$($(<$Refusal>::CODES,)?)* box_office::Refusal::CODES]);
 
         $($(impl From<$Question> for Question {
             fn from(asked: $Question) -> Self {

@@ -23,6 +23,17 @@ impl Moment {
     pub(crate) fn of_day(text: &str) -> Option<Self> {
         read(&format!("{text}T00:00:00Z"))
     }
+
+    /// What is as far from `to` as this is from `from`.
+    #[must_use]
+    pub fn shifted(self, from: Timestamp, to: Timestamp) -> Self {
+        Self(Timestamp::from_millis(
+            self.0
+                .as_millis()
+                .saturating_add(to.as_millis())
+                .saturating_sub(from.as_millis()),
+        ))
+    }
 }
 
 impl From<Timestamp> for Moment {

@@ -31,6 +31,9 @@ pub const RULES_ENDED: u16 = 12;
 pub const RULES_PEOPLE: u16 = 13;
 /// There are sales with lots, their invoices, and reputations.
 pub const RULES_SALEROOM: u16 = 14;
+/// Halls have aisles, standing places and tables; events are edited while they sell, and their sale ends; best available is in
+/// front where the front has room.
+pub const RULES_HALLS: u16 = 15;
 
 /// The newest that this build knows.
-pub(crate) const RULES_NEWEST: u16 = RULES_SALEROOM;
+pub(crate) const RULES_NEWEST: u16 = RULES_HALLS;

@@ -3,8 +3,9 @@
 use grid_core::Timestamp;
 
 use crate::box_office::{BoxOfficeSpace, Command, Refusal, Reply, TicketEnd, TicketView};
-use crate::ids::{EventId, HoldId, TicketId};
+use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
+use crate::show::messages::{Fact, Show, ShowEdited};
 use crate::waiting_room::WaitingRoomSpace;
 
 /// See the module.
@@ -25,6 +26,9 @@ impl Sales {
                 event_id, buyer, ..
             }
             | Command::HoldBestAvailable {
+                event_id, buyer, ..
+            }
+            | Command::Hold {
                 event_id, buyer, ..
             } => {
                 let now = context.now();
@@ -60,16 +64,22 @@ impl Sales {
         context: Context,
         (event_id, hold_id): (EventId, HoldId),
         reference: &str,
-        seats: &[String],
+        (seats, paid): (&[String], i64),
     ) -> Result<Vec<TicketView>, Refusal> {
-        let paid = Command::ConfirmPaid {
-            event_id,
-            hold_id,
-            payment_reference: reference.to_owned(),
-            seats: seats.to_vec(),
-        };
-        match self.apply(context, paid)? {
-            Reply::Confirmed { tickets, .. } => Ok(tickets),
+        let buyer = self.box_office.buyer_of(event_id, hold_id);
+        match self.box_office.confirm_paid(
+            context,
+            (event_id, hold_id),
+            reference,
+            (seats, Some(paid)),
+        )? {
+            Reply::Confirmed { tickets, .. } => {
+                if let Some(buyer) = buyer {
+                    self.waiting_rooms
+                        .bought(context, &self.box_office, event_id, buyer);
+                }
+                Ok(tickets)
+            }
             // For another payment: this one is one too many.
             _ => Err(Refusal::HoldNotFound),
         }
@@ -93,7 +103,27 @@ impl Sales {
     ) {
         self.box_office
             .end_tickets(context, (event_id, hold_id), tickets, end);
+        self.count_anew(event_id);
+    }
+
+    /// Tells the waiting room that more seats are left, or fewer.
+    pub(crate) fn count_anew(&mut self, event_id: EventId) {
         self.waiting_rooms.seats_left(&self.box_office, event_id);
+    }
+
+    /// Tells the log, all who watch and the waiting room how an event is after an edit.
+    pub(crate) fn tell_edit(
+        &mut self,
+        context: Context,
+        event_id: EventId,
+        by: UserId,
+    ) -> Option<Show> {
+        self.count_anew(event_id);
+        let terms = self.box_office.file(event_id)?.1.terms(event_id);
+        let show = self.box_office.show(event_id)?;
+        context.emit(Fact::Edited(Box::new(ShowEdited { by, terms })));
+        context.emit(Fact::Changed(Box::new(show.clone())));
+        Some(show)
     }
 
     /// When a hold runs out, or a room is to do something by itself.

@@ -2,6 +2,7 @@
 
 use uuid::Uuid;
 
+use crate::domain::message::Command as _;
 use crate::ended::{Away, EndedSpace};
 use crate::ids::{ItemId, UserId};
 use crate::messages::{self, Question};
@@ -31,12 +32,13 @@ impl EndedSpace {
 
     pub(crate) fn away_of_sale(&self, command: &box_office::Command) -> Option<Away> {
         use box_office::Command::{
-            Confirm, ConfirmPaid, CreateEvent, HoldBestAvailable, HoldSeats, Release,
+            Confirm, ConfirmPaid, CreateEvent, Hold, HoldBestAvailable, HoldSeats, Release,
         };
         match command {
             CreateEvent { event, .. } => self.away(event.event_id.0),
             HoldSeats { event_id, .. }
             | HoldBestAvailable { event_id, .. }
+            | Hold { event_id, .. }
             | Confirm { event_id, .. }
             | Release { event_id, .. }
             | ConfirmPaid { event_id, .. } => self.away(event_id.0),
@@ -46,6 +48,7 @@ impl EndedSpace {
     pub(crate) fn away_of_domain(&self, command: &messages::Command) -> Option<Away> {
         match command {
             messages::Command::Tickets(command) => self.away(command.event_id().0),
+            messages::Command::Show(command) => self.away(command.entity(UserId(Uuid::nil()))),
             messages::Command::Saleroom(saleroom::Command::InvoiceAuction(asked)) => {
                 self.away(asked.auction_id.0)
             }
@@ -64,11 +67,12 @@ impl EndedSpace {
 
     pub(crate) fn away_for_sale(&self, query: &box_office::Query) -> Option<Away> {
         use box_office::Query::{
-            Event, Events, Holds, HoldsOf, Layout, Overview, Sale, Seats, Tickets, TicketsOf,
+            Event, Events, Hall, Holds, HoldsOf, Layout, Overview, Sale, Seats, Tickets, TicketsOf,
         };
         match query {
             Event { event_id }
             | Layout { event_id }
+            | Hall { event_id, .. }
             | Overview { event_id }
             | Seats { event_id, .. }
             | Tickets { event_id, .. }
@@ -93,6 +97,7 @@ impl EndedSpace {
                 _ => None,
             },
             Question::Tickets(Own { .. }) => None,
+            Question::Show(asked) => self.away(asked.event_id()?.0),
             Question::Tickets(_) => self.away(question.entity(UserId(Uuid::nil()))),
             _ => None,
         }

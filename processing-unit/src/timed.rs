@@ -64,6 +64,14 @@ impl<T: Due> Timed<T> {
         all.map(|(_, kept)| &kept.0)
     }
 
+    /// All of the partition.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &T> {
+        self.slots
+            .iter()
+            .flat_map(|(_, slot)| slot.values())
+            .map(|kept| &kept.0)
+    }
+
     /// Keeps one in the place of what was there.
     pub(crate) fn put(&mut self, key: Key, value: T) {
         self.remove(key);

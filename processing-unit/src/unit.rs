@@ -123,10 +123,10 @@ impl Unit {
 
 /// What anybody may ask for does not bring an event back.
 fn reply_while_away(command: &Command, away: Away) -> Reply {
-    use box_office::Command::{CreateEvent, HoldBestAvailable, HoldSeats};
+    use box_office::Command::{CreateEvent, Hold, HoldBestAvailable, HoldSeats};
 
     match command {
-        Command::BoxOffice(HoldSeats { .. } | HoldBestAvailable { .. }) => {
+        Command::BoxOffice(HoldSeats { .. } | HoldBestAvailable { .. } | Hold { .. }) => {
             Reply::BoxOffice(Err(box_office::Refusal::EventOver))
         }
         Command::BoxOffice(CreateEvent { .. }) => {

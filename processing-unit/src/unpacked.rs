@@ -72,7 +72,8 @@ impl Unpacked {
         match self.query(&query) {
             Answer::Auction(auction::Answer::Auction(view)) => Some(Listed::Auction(view?)),
             Answer::BoxOffice(box_office::Answer::Event(view)) => {
-                let about = self.unit.domains().orders.about(event_id);
+                let domains = self.unit.domains();
+                let about = domains.orders.about(&domains.sales.box_office, event_id);
                 Some(Listed::Event(Box::new(view?), about))
             }
             _ => None,

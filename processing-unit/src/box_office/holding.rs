@@ -3,80 +3,61 @@
 use grid_core::Timestamp;
 use smallvec::SmallVec;
 
-use super::best_available;
-use super::index::{EventIndex, SeatMove};
-use super::messages::{Change, HoldView, Refusal, SEATS_PER_REQUEST_MAX, SeatIndex};
-use super::seat::Seat;
+use super::best_available::{self, Party, Seats};
+use super::extras::Agreed;
+use super::first_ladder;
+use super::index::{Counters, EventIndex, SeatMove};
+use super::messages::{
+    Change, HoldView, Refusal, RowKind, SEATS_PER_REQUEST_MAX, SeatIndex, SeatUse, Wish,
+};
+use super::pricing::Pricing;
+use super::seat::{Occupancy, Seat};
 use super::space::BoxOfficeSpace;
 use super::state::{Event, Hold};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
+use crate::rules::RULES_HALLS;
+use crate::show::model::SeatGroup;
+
+/// Who asks for seats.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Asker {
+    Buyer(UserId),
+    /// It knows no hours and no limit, and may name seats that are held back.
+    House,
+}
 
 impl BoxOfficeSpace {
-    /// Holds the named seats. Refused in this order: no such event, a senseless number of seats, not on
-    /// sale yet, unknown seats, a seat named twice, the buyer's limit, taken seats.
-    pub(super) fn hold_seats(
+    /// Holds seats: chosen and held in one step, so that nobody can take them in between.
+    pub(super) fn hold_wished(
         &mut self,
         context: Context,
         event_id: EventId,
         buyer: UserId,
-        labels: &[String],
+        wish: &Wish,
     ) -> Result<HoldView, Refusal> {
         let (event, index) = self.event(event_id).ok_or(Refusal::EventNotFound)?;
-        check_quantity("seats", labels.len())?;
-        event.check_on_sale(context.now())?;
-        let seats = find_seats(event, index, labels)?;
-        index.check_limit(event, buyer, seats.len() as u32)?;
-        let taken: Vec<_> = seats
-            .iter()
-            .filter(|seat| {
-                event
-                    .seats
-                    .get(**seat as usize)
-                    .is_none_or(|seat| !seat.is_free())
-            })
-            .map(|seat| index.layout.label(&event.terms, *seat))
-            .collect();
-        if !taken.is_empty() {
-            return Err(Refusal::SeatTaken { seats: taken });
+        let seats = event.find(
+            index,
+            (context.now(), context.rules()),
+            Asker::Buyer(buyer),
+            wish,
+        )?;
+        if wish.code.is_none() && wish.total.is_none() {
+            return self.hold(context, event_id, buyer, seats, Pricing::Usual);
         }
-        self.hold(context, event_id, buyer, seats)
+        let agreed = event.offer(index, context.now(), &seats, (wish, &[]))?;
+        self.hold(context, event_id, buyer, seats, Pricing::Agreed(&agreed))
     }
 
-    /// Chooses and holds in one step, so that nobody can take the seats in between.
-    pub(super) fn hold_best_available(
-        &mut self,
-        context: Context,
-        event_id: EventId,
-        buyer: UserId,
-        section: Option<&str>,
-        quantity: u32,
-    ) -> Result<HoldView, Refusal> {
-        let (event, index) = self.event(event_id).ok_or(Refusal::EventNotFound)?;
-        check_quantity("quantity", quantity as usize)?;
-        event.check_on_sale(context.now())?;
-        let sections = match section {
-            Some(name) => {
-                let number = index.layout.section(name).ok_or(Refusal::SectionNotFound)?;
-                number..number + 1
-            }
-            None => 0..index.layout.sections.len() as u32,
-        };
-        index.check_limit(event, buyer, quantity)?;
-        let counters = &index.sections[sections.start as usize..sections.end as usize];
-        let available = counters.iter().map(|section| section.free).sum();
-        let seats = best_available::choose(index, &event.seats, sections, quantity)
-            .ok_or(Refusal::NotEnoughSeats { available })?;
-        self.hold(context, event_id, buyer, seats.collect())
-    }
-
-    /// Holds free seats, ascending.
+    /// Holds seats that nobody has, ascending.
     pub(super) fn hold(
         &mut self,
         context: Context,
         event_id: EventId,
         buyer: UserId,
-        seats: SmallVec<[SeatIndex; 4]>,
+        seats: Seats,
+        pricing: Pricing<'_>,
     ) -> Result<HoldView, Refusal> {
         let writer = self.writer(event_id).ok_or(Refusal::EventNotFound)?;
         let (event, index) = (writer.event, writer.index);
@@ -85,14 +66,23 @@ impl BoxOfficeSpace {
         let number = event.holds.next_number();
         let mut labels = Vec::with_capacity(seats.len());
         let mut total = 0;
-        for seat in &seats {
+        event.free_kept(context, index, &seats);
+        for (place, seat) in seats.iter().enumerate() {
+            match pricing {
+                Pricing::Usual if event.has_fixed_prices() => {
+                    let full = event.full_price(&index.layout, *seat, context.now());
+                    event.agree(*seat, Agreed::at(full));
+                }
+                Pricing::Agreed(agreed) => event.agree(*seat, agreed[place]),
+                Pricing::Usual | Pricing::AsBefore => {}
+            }
             if let Some(state) = event.seats.get_mut(*seat as usize) {
                 *state = Seat::held(number);
             }
             let row_number = index.layout.row_of(*seat);
-            index.count(&event.seats, row_number, *seat, SeatMove::FreeToHeld);
+            index.count(event, row_number, *seat, SeatMove::FreeToHeld);
             labels.push(index.layout.label_in(&event.terms, row_number, *seat));
-            total += index.layout.row_price(row_number);
+            total += event.price_in(&index.layout, row_number, *seat);
         }
         context.emit(Change::SeatsHeld {
             event_id,
@@ -154,10 +144,172 @@ pub(super) fn find_seats(
 }
 
 impl Event {
-    fn check_on_sale(&self, now: Timestamp) -> Result<(), Refusal> {
+    /// The seats of a wish at a time, under some rules. Refused in this order: a senseless number of seats, an unknown code, not on
+    /// sale, unknown seats or sections, a seat named twice, the buyer's limit, taken seats, a part of a table.
+    pub(super) fn find(
+        &self,
+        index: &EventIndex,
+        (now, rules): (Timestamp, u16),
+        asker: Asker,
+        wish: &Wish,
+    ) -> Result<Seats, Refusal> {
+        match wish.quantity {
+            Some(quantity) if wish.seats.is_empty() => {
+                check_quantity("quantity", quantity as usize)?
+            }
+            Some(_) => return Err(Refusal::Invalid("seats: not with a quantity".to_owned())),
+            None => check_quantity("seats", wish.seats.len())?,
+        }
+        let code = self.code(wish.code.as_deref(), now)?;
+        if asker != Asker::House {
+            self.check_on_sale(now, code.is_some_and(|code| code.early))?;
+        }
+        let check_limit = |quantity| match asker {
+            Asker::Buyer(buyer) => index.check_limit(self, buyer, quantity),
+            Asker::House => Ok(()),
+        };
+        let Some(size) = wish.quantity else {
+            let seats = find_seats(self, index, &wish.seats)?;
+            check_limit(seats.len() as u32)?;
+            self.check_free(index, asker, &seats)?;
+            self.check_tables(index, &seats, |seat| {
+                self.occupancy(seat) == Some(Occupancy::Free)
+            })?;
+            return Ok(seats);
+        };
+        let section = wish
+            .section
+            .as_deref()
+            .map(|name| index.layout.section(name).ok_or(Refusal::SectionNotFound));
+        let section = section.transpose()?;
+        if wish.wheelchairs > size {
+            return Err(Refusal::Invalid(
+                "wheelchairs: at most the quantity".to_owned(),
+            ));
+        }
+        if wish
+            .price
+            .is_some_and(|price| price.currency != self.terms.currency)
+        {
+            return Err(Refusal::Invalid(
+                "price: in the event's currency".to_owned(),
+            ));
+        }
+        check_limit(size)?;
+        let chosen = if rules < RULES_HALLS {
+            let parts = section.map_or(0..index.parts.len() as u32, |part| part..part + 1);
+            first_ladder::choose(index, &self.seats, parts, size).map(Iterator::collect)
+        } else {
+            let party = Party {
+                size,
+                wheelchairs: wish.wheelchairs,
+                section,
+                prices: wish.price.map(|price| price.minor..=price.minor),
+                may_stand: true,
+                may_part: wish.apart,
+            };
+            best_available::choose(index, &self.seats, &party)
+        };
+        chosen.ok_or_else(|| {
+            let counters = section.map_or_else(
+                || Counters::sum(&index.parts),
+                |section| index.section(section),
+            );
+            Refusal::NotEnoughSeats {
+                available: counters.free,
+            }
+        })
+    }
+
+    /// What seats cost at a time, unless that is not what was shown.
+    pub(super) fn offer(
+        &self,
+        index: &EventIndex,
+        now: Timestamp,
+        seats: &[SeatIndex],
+        (wish, groups): (&Wish, &[SeatGroup]),
+    ) -> Result<Vec<Agreed>, Refusal> {
+        let full = seats
+            .iter()
+            .map(|seat| (*seat, self.full_price(&index.layout, *seat, now)));
+        let code = self.code(wish.code.as_deref(), now)?;
+        let agreed = self.reduced(index, &full.collect::<Vec<_>>(), groups, code)?;
+        let total = self.money(agreed.iter().map(|agreed| agreed.price).sum());
+        match wish.total.is_some_and(|shown| shown != total) {
+            true => Err(Refusal::PriceChanged { total }),
+            false => Ok(agreed),
+        }
+    }
+
+    fn check_on_sale(&self, now: Timestamp, is_early: bool) -> Result<(), Refusal> {
         let on_sale_at = self.terms.on_sale_at;
-        if now < on_sale_at {
+        if let Some(off_sale_at) = self.off_sale_at().filter(|at| *at <= now) {
+            return Err(Refusal::OffSale { off_sale_at });
+        }
+        if now < on_sale_at && !is_early {
             return Err(Refusal::OnSaleClosed { on_sale_at });
+        }
+        Ok(())
+    }
+
+    pub(super) fn occupancy(&self, seat: SeatIndex) -> Option<Occupancy> {
+        self.seats.get(seat as usize).map(|seat| seat.occupancy())
+    }
+
+    /// Whether somebody holds a seat, or has bought it.
+    pub(super) fn is_occupied(&self, seat: SeatIndex) -> bool {
+        matches!(
+            self.occupancy(seat),
+            Some(Occupancy::Held(_) | Occupancy::Sold(_))
+        )
+    }
+
+    pub(super) fn check_free(
+        &self,
+        index: &EventIndex,
+        asker: Asker,
+        seats: &[SeatIndex],
+    ) -> Result<(), Refusal> {
+        let is_theirs = |seat: SeatIndex| match self.occupancy(seat) {
+            Some(Occupancy::Free) => true,
+            Some(Occupancy::Kept) => {
+                asker == Asker::House && index.layout.use_of(seat) == SeatUse::HeldBack
+            }
+            _ => false,
+        };
+        let taken = seats.iter().filter(|seat| !is_theirs(**seat));
+        let taken: Vec<_> = taken
+            .map(|seat| index.layout.label(&self.terms, *seat))
+            .collect();
+        match taken.is_empty() {
+            true => Ok(()),
+            false => Err(Refusal::SeatTaken { seats: taken }),
+        }
+    }
+
+    /// Refuses seats that are a part of what `is_open` at their tables.
+    pub(super) fn check_tables(
+        &self,
+        index: &EventIndex,
+        seats: &[SeatIndex],
+        is_open: impl Fn(SeatIndex) -> bool,
+    ) -> Result<(), Refusal> {
+        let layout = &index.layout;
+        let rows = seats
+            .iter()
+            .take_while(|_| layout.has_tables)
+            .map(|seat| &layout.rows[layout.row_of(*seat)]);
+        for table in rows.filter(|row| row.kind == RowKind::Table) {
+            let missing = table
+                .seats
+                .clone()
+                .filter(|seat| is_open(*seat) && !seats.contains(seat));
+            let missing: Vec<_> = missing
+                .map(|seat| layout.label(&self.terms, seat))
+                .collect();
+            if !missing.is_empty() {
+                return Err(Refusal::WholeTable { seats: missing });
+            }
         }
         Ok(())
     }

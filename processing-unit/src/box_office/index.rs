@@ -1,13 +1,15 @@
 //! What is derived from an event's state and kept beside it for speed: never in a snapshot, rebuilt
 //! by a restore, compared with a recount by the invariants' check.
 
-use grid_core::{CowVec, ShardedMap};
+use std::collections::{BTreeMap, BTreeSet};
+
+use grid_core::ShardedMap;
 
 use super::buyers::Buyers;
 use super::free_runs::{FreeRuns, beside};
 use super::layout::Layout;
-use super::messages::SeatIndex;
-use super::seat::{Occupancy, Seat};
+use super::messages::{RowKind, SeatIndex, SeatUse};
+use super::seat::Occupancy;
 use super::state::{Event, Hold};
 use crate::ids::{HoldId, UserId};
 
@@ -17,9 +19,13 @@ pub(super) struct EventIndex {
     pub(super) layout: Layout,
     /// By row, so that rows without a place for a party are passed over.
     pub(super) row_runs: Vec<FreeRuns>,
-    /// By section, the sum of its rows'.
-    pub(super) section_runs: Vec<FreeRuns>,
-    pub(super) sections: Vec<SectionCounters>,
+    /// By part of a section, the sum of its rows'.
+    pub(super) part_runs: Vec<FreeRuns>,
+    pub(super) parts: Vec<Counters>,
+    /// The free places of each row in which people stand. Those have no runs.
+    pub(super) standing: BTreeMap<u32, BTreeSet<SeatIndex>>,
+    /// How many seats are held or sold with each code; none is 0.
+    pub(super) code_uses: BTreeMap<u16, u32>,
     /// Numbers in the event's slab.
     pub(super) holds: ShardedMap<HoldId, u32>,
     /// Confirmed holds with the numbers of their sales.
@@ -29,11 +35,17 @@ pub(super) struct EventIndex {
     pub(super) buyers: Buyers,
 }
 
-/// How many seats of a section are free and held; the rest is sold.
+/// How the seats of a part stand.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct SectionCounters {
+pub(super) struct Counters {
     pub(super) free: u32,
     pub(super) held: u32,
+    /// Those of the held ones that are not on sale when they come back.
+    pub(super) held_aside: u32,
+    pub(super) sold: u32,
+    pub(super) kept: u32,
+    /// What the sold ones cost, in minor units.
+    pub(super) takings: i128,
 }
 
 /// What happens to a seat, as the counters see it.
@@ -43,6 +55,8 @@ pub(super) enum SeatMove {
     HeldToFree,
     HeldToSold,
     SoldToFree,
+    FreeToKept,
+    KeptToFree,
 }
 
 impl EventIndex {
@@ -52,37 +66,18 @@ impl EventIndex {
         let layout = Layout::new(&event.terms);
         let mut index = Self {
             row_runs: vec![FreeRuns::default(); layout.rows.len()],
-            section_runs: vec![FreeRuns::default(); layout.sections.len()],
-            sections: vec![SectionCounters::default(); layout.sections.len()],
+            part_runs: vec![FreeRuns::default(); layout.parts.len()],
+            parts: vec![Counters::default(); layout.parts.len()],
+            standing: BTreeMap::new(),
+            code_uses: BTreeMap::new(),
             holds: ShardedMap::default(),
             sales: ShardedMap::default(),
             expired: event.expired.iter().copied().collect(),
             buyers: Buyers::default(),
             layout,
         };
-        let mut seats = event.seats.iter();
-        for (row, row_runs) in index.layout.rows.iter().zip(&mut index.row_runs) {
-            let section = &mut index.sections[row.section as usize];
-            let section_runs = &mut index.section_runs[row.section as usize];
-            let mut run = 0;
-            let mut end_run = |run: &mut u32| {
-                row_runs.add(*run);
-                section_runs.add(*run);
-                *run = 0;
-            };
-            for seat in seats.by_ref().take(row.seats.len()) {
-                match seat.occupancy() {
-                    Occupancy::Free => {
-                        section.free += 1;
-                        run += 1;
-                        continue;
-                    }
-                    Occupancy::Held(_) => section.held += 1,
-                    Occupancy::Sold(_) => {}
-                }
-                end_run(&mut run);
-            }
-            end_run(&mut run);
+        for row_number in 0..index.layout.rows.len() {
+            index.count_row(event, row_number);
         }
         for (number, hold) in event.holds.iter() {
             index.add_hold(number, hold);
@@ -93,6 +88,64 @@ impl EventIndex {
             index.sales.insert(sale.hold_id, number);
         }
         index
+    }
+
+    fn count_row(&mut self, event: &Event, row_number: usize) {
+        let row = &self.layout.rows[row_number];
+        let counters = &mut self.parts[row.part as usize];
+        let mut standing = (row.kind == RowKind::Standing)
+            .then(|| self.standing.entry(row_number as u32).or_default());
+        for stretch in row.stretches() {
+            let mut run = 0;
+            let mut end_run = |run: &mut u32| {
+                self.row_runs[row_number].add(*run);
+                self.part_runs[row.part as usize].add(*run);
+                *run = 0;
+            };
+            for (seat, state) in stretch
+                .clone()
+                .zip(event.seats.iter_from(stretch.start as usize))
+            {
+                match (state.occupancy(), &mut standing) {
+                    (Occupancy::Free, Some(standing)) => {
+                        counters.free += 1;
+                        standing.insert(seat);
+                    }
+                    (Occupancy::Free, None) => {
+                        counters.free += 1;
+                        run += 1;
+                        continue;
+                    }
+                    (Occupancy::Kept, _) => counters.kept += 1,
+                    (Occupancy::Held(_), _) => {
+                        counters.held += 1;
+                        counters.held_aside +=
+                            u32::from(self.layout.use_of(seat) != SeatUse::OnSale);
+                    }
+                    (Occupancy::Sold(_), _) => {
+                        counters.sold += 1;
+                        counters.takings +=
+                            i128::from(event.price_in(&self.layout, row_number, seat));
+                    }
+                }
+                if matches!(state.occupancy(), Occupancy::Held(_) | Occupancy::Sold(_)) {
+                    count_code(&mut self.code_uses, event.code_of(seat), true);
+                }
+                end_run(&mut run);
+            }
+            end_run(&mut run);
+        }
+    }
+
+    /// The sums of a section's parts.
+    pub(super) fn section(&self, section: u32) -> Counters {
+        let parts = self
+            .layout
+            .sections
+            .get(section as usize)
+            .into_iter()
+            .flat_map(|section| &section.parts);
+        Counters::sum(parts.map(|part| &self.parts[*part as usize]))
     }
 
     /// Notes an open hold.
@@ -113,39 +166,71 @@ impl EventIndex {
     /// of one hold may be moved and counted one after the other.
     pub(super) fn count(
         &mut self,
-        seats: &CowVec<Seat>,
+        event: &Event,
         row_number: usize,
         seat: SeatIndex,
         seat_move: SeatMove,
     ) {
+        use SeatMove::{FreeToHeld, FreeToKept, HeldToFree, HeldToSold, KeptToFree, SoldToFree};
+
         let Some(row) = self.layout.rows.get(row_number) else {
             return;
         };
-        let section_number = row.section as usize;
-        let section = &mut self.sections[section_number];
+        let counters = &mut self.parts[row.part as usize];
+        let is_aside = u32::from(self.layout.use_of(seat) != SeatUse::OnSale);
+        let price = || i128::from(event.price_in(&self.layout, row_number, seat));
         match seat_move {
-            SeatMove::FreeToHeld => {
-                section.free -= 1;
-                section.held += 1;
+            FreeToHeld => {
+                counters.held += 1;
+                counters.held_aside += is_aside;
             }
-            SeatMove::HeldToFree => {
-                section.held -= 1;
-                section.free += 1;
+            HeldToFree | HeldToSold => {
+                counters.held -= 1;
+                counters.held_aside -= is_aside;
             }
-            SeatMove::HeldToSold => {
-                section.held -= 1;
-                return;
+            SoldToFree => {
+                counters.sold -= 1;
+                counters.takings -= price();
             }
-            SeatMove::SoldToFree => section.free += 1,
+            FreeToKept => counters.kept += 1,
+            KeptToFree => counters.kept -= 1,
         }
-        let is_free = |seat| seats.get(seat as usize).is_some_and(|seat| seat.is_free());
-        let (before, after) = beside(is_free, &row.seats, seat);
+        if seat_move == HeldToSold {
+            counters.sold += 1;
+            counters.takings += price();
+            return;
+        }
+        let is_taken = matches!(seat_move, FreeToHeld | FreeToKept);
+        counters.free = if is_taken {
+            counters.free - 1
+        } else {
+            counters.free + 1
+        };
+        if !matches!(seat_move, FreeToKept | KeptToFree) {
+            count_code(&mut self.code_uses, event.code_of(seat), is_taken);
+        }
+        if row.kind == RowKind::Standing {
+            let free = self.standing.entry(row_number as u32).or_default();
+            let _ = if is_taken {
+                free.remove(&seat)
+            } else {
+                free.insert(seat)
+            };
+            return;
+        }
+        let is_free = |seat| {
+            event
+                .seats
+                .get(seat as usize)
+                .is_some_and(|seat| seat.is_free())
+        };
+        let (before, after) = beside(is_free, &row.stretch_of(seat), seat);
         let whole = before + 1 + after;
         for runs in [
             &mut self.row_runs[row_number],
-            &mut self.section_runs[section_number],
+            &mut self.part_runs[row.part as usize],
         ] {
-            if seat_move == SeatMove::FreeToHeld {
+            if is_taken {
                 runs.remove(whole);
                 runs.add(before);
                 runs.add(after);
@@ -155,5 +240,39 @@ impl EventIndex {
                 runs.add(whole);
             }
         }
+    }
+}
+
+impl Counters {
+    pub(super) fn sum<'a>(parts: impl IntoIterator<Item = &'a Self>) -> Self {
+        parts.into_iter().fold(Self::default(), |sum, part| Self {
+            free: sum.free + part.free,
+            held: sum.held + part.held,
+            held_aside: sum.held_aside + part.held_aside,
+            sold: sum.sold + part.sold,
+            kept: sum.kept + part.kept,
+            takings: sum.takings + part.takings,
+        })
+    }
+
+    /// As an amount.
+    pub(super) fn takings(&self) -> i64 {
+        i64::try_from(self.takings).unwrap_or(i64::MAX)
+    }
+}
+
+/// Counts one seat more that has a code, or one less.
+pub(super) fn count_code(uses: &mut BTreeMap<u16, u32>, code: u16, is_more: bool) {
+    if code == 0 {
+        return;
+    }
+    let used = uses.entry(code).or_default();
+    *used = if is_more {
+        *used + 1
+    } else {
+        used.saturating_sub(1)
+    };
+    if *used == 0 {
+        uses.remove(&code);
     }
 }

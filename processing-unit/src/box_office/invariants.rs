@@ -5,6 +5,9 @@ use std::collections::BTreeSet;
 use grid_core::Slot;
 
 use super::index::EventIndex;
+use super::messages::SeatUse;
+use super::pricing::AT_COUNTER;
+use super::seat::Seat;
 use super::space::BoxOfficeSpace;
 use super::state::{EXPIRED_HOLDS_KEPT, Event};
 use crate::signatures::SignatureFile;
@@ -32,8 +35,13 @@ impl BoxOfficeSpace {
                 };
                 let recounted = EventIndex::new(event);
                 index.check_equals(&recounted).map_err(wrong)?;
+                event.check_kept(&recounted).map_err(wrong)?;
                 let limit = event.terms.max_seats_per_buyer;
-                if recounted.buyers.most_seats() > limit {
+                // The limit may have been lowered, and the counter has none.
+                if event.file().version == 0
+                    && !event.has_counter_sales()
+                    && recounted.buyers.most_seats() > limit
+                {
                     return Err(wrong("a buyer is over the limit".to_owned()));
                 }
             }
@@ -49,6 +57,24 @@ impl BoxOfficeSpace {
 }
 
 impl Event {
+    fn has_counter_sales(&self) -> bool {
+        self.sales
+            .iter()
+            .any(|sale| *sale.payment_reference == *AT_COUNTER)
+    }
+
+    /// The house has exactly those seats that nobody else has, and that the hall does not sell.
+    fn check_kept(&self, index: &EventIndex) -> Result<(), String> {
+        let is_wrong = |(seat, state): &(u32, &Seat)| match index.layout.use_of(*seat) {
+            SeatUse::OnSale => **state == Seat::KEPT,
+            SeatUse::HeldBack | SeatUse::TakenOut => state.is_free(),
+        };
+        match (0..).zip(self.seats.iter()).find(is_wrong) {
+            Some((seat, _)) => Err(format!("seat {seat} is not as the hall says")),
+            None => Ok(()),
+        }
+    }
+
     /// No seat has two holders: every hold and sale finds its own number in its seats, and together
     /// they are as many as the seats that are not free.
     fn check(&self) -> Result<(), String> {
@@ -77,8 +103,10 @@ impl EventIndex {
     fn check_equals(&self, recounted: &Self) -> Result<(), String> {
         let parts = [
             ("row_runs", self.row_runs == recounted.row_runs),
-            ("section_runs", self.section_runs == recounted.section_runs),
-            ("sections", self.sections == recounted.sections),
+            ("part_runs", self.part_runs == recounted.part_runs),
+            ("parts", self.parts == recounted.parts),
+            ("standing", self.standing == recounted.standing),
+            ("code_uses", self.code_uses == recounted.code_uses),
             ("holds", self.holds == recounted.holds),
             ("sales", self.sales == recounted.sales),
             ("expired", self.expired == recounted.expired),

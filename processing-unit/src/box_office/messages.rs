@@ -1,16 +1,21 @@
 //! What goes into and comes out of the box-office space.
 
 use grid_core::Timestamp;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
+pub use super::plan::*;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
-use crate::money::Currency;
+use crate::money::{Currency, Money};
+use crate::named::{Named, is_default};
 
 /// How long a hold lasts unless the event says otherwise: 300 s.
 pub const HOLD_MS_DEFAULT: u64 = 300_000;
 /// The longest hold an event may set: a day.
 pub const HOLD_MS_MAX: u64 = 86_400_000;
+/// For so long after its beginning an event is sold, unless it says otherwise: two hours.
+pub const LATECOMERS_MS: u64 = 7_200_000;
 /// The most seats of an event.
 pub const SEATS_MAX: usize = 200_000;
 /// The most sections of an event.
@@ -34,6 +39,8 @@ pub enum RowSeats {
     Count(u32),
     /// Named one by one, in their order along the row.
     Labels(Vec<String>),
+    /// With all that a hall says of them; since [`crate::RULES_HALLS`].
+    Plan(Box<Named<RowPlan>>),
 }
 
 /// A row.
@@ -45,11 +52,11 @@ pub struct Row {
     pub seats: RowSeats,
 }
 
-/// A section: one price, rows from best to worst.
+/// A section: rows from best to worst, and the price of the seats that have none of their own.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "plain names")]
 pub struct Section {
-    /// Unique in the event.
+    /// Unique in the event, but for what [was added](RowPlan::is_added).
     pub name: String,
     /// Minor units of the event's currency.
     pub price: i64,
@@ -116,12 +123,59 @@ pub enum Command {
         /// Where the hold has run out: these are sold to its buyer, if they are still free.
         seats: Vec<String>,
     },
+    /// A hold with more to say than the two above; since [`crate::RULES_HALLS`].
+    Hold {
+        event_id: EventId,
+        buyer: UserId,
+        wish: Box<Named<Wish>>,
+    },
+}
+
+/// Which seats somebody wants: some by their labels, or a `quantity` of the best available.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Wish {
+    /// By their labels.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub seats: Vec<String>,
+    /// So many of the best available ...
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quantity: Option<u32>,
+    /// ... in this section ...
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub section: Option<String>,
+    /// ... that have this price in the hall's list ...
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub price: Option<Money>,
+    /// ... so many of them places for wheelchairs ...
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub wheelchairs: u32,
+    /// ... and not side by side, if it cannot be otherwise.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub apart: bool,
+    /// One of the event's codes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub code: Option<String>,
+    /// What they were shown: at another sum nothing is held.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub total: Option<Money>,
 }
 
 impl Command {
     /// The rules since which there is such a command.
-    pub(crate) const fn since(&self) -> u16 {
+    pub(crate) fn since(&self) -> u16 {
+        let has_plan = |row: &Row| matches!(row.seats, RowSeats::Plan(_));
         match self {
+            Self::Hold { .. } => crate::rules::RULES_HALLS,
+            Self::CreateEvent { event, .. }
+                if event
+                    .sections
+                    .iter()
+                    .flat_map(|section| &section.rows)
+                    .any(has_plan) =>
+            {
+                crate::rules::RULES_HALLS
+            }
             Self::ConfirmPaid { .. } => crate::rules::RULES_2026,
             Self::CreateEvent { .. }
             | Self::HoldSeats { .. }
@@ -230,6 +284,28 @@ pub enum Refusal {
     /// The event is archived. The unit says so; since [`crate::RULES_ENDED`].
     #[error("the event is over")]
     EventOver,
+    /// Since [`crate::RULES_HALLS`], as what follows.
+    #[error("the sale has ended")]
+    OffSale { off_sale_at: Timestamp },
+    #[error("the seats cost another sum than was shown: show this one, and ask again")]
+    PriceChanged { total: Money },
+    /// `seats` belong to those that were asked for.
+    #[error("this table is sold whole")]
+    WholeTable { seats: Vec<String> },
+    #[error("there is no such code, or its time is over")]
+    CodeUnknown,
+    #[error("the code is not good for that many seats any more")]
+    CodeUsedUp { left: u32 },
+}
+
+impl Refusal {
+    /// The codes of those that the first protocol has none for.
+    pub(crate) const CODES: &[&str] = &[
+        "price_changed",
+        "whole_table",
+        "code_unknown",
+        "code_used_up",
+    ];
 }
 
 /// Why a hold's seats came back.
@@ -249,6 +325,10 @@ pub enum TicketEnd {
     PassedOn,
     /// The event does not take place.
     Cancelled,
+    /// Its holder has another seat, with a new ticket; since [`crate::RULES_HALLS`], as the next.
+    Moved,
+    /// Its seat is not there any more, and its money goes back.
+    TakenOut,
 }
 
 /// A fact about an event's seats, in the order of the log.
@@ -302,6 +382,21 @@ pub enum Change {
         starts_at: Timestamp,
         venue: Box<str>,
     },
+    /// Its terms or its hall are others; since [`crate::RULES_HALLS`], as the next. Every seat keeps its index and its label, and
+    /// new ones come last, free.
+    EventEdited {
+        event: Box<NewEvent>,
+        /// Counts the changes of `event.sections`.
+        hall_version: u32,
+        /// Those that are new, or have another price in the list; ascending.
+        seats: Box<[SeatIndex]>,
+    },
+    /// Seats that nobody has are free from now on, or not for sale.
+    SeatsKept {
+        event_id: EventId,
+        seats: Box<[SeatIndex]>,
+        seat_use: SeatUse,
+    },
 }
 
 impl Change {
@@ -309,12 +404,13 @@ impl Change {
     #[must_use]
     pub fn event_id(&self) -> EventId {
         match self {
-            Self::EventCreated { event, .. } => event.event_id,
+            Self::EventCreated { event, .. } | Self::EventEdited { event, .. } => event.event_id,
             Self::SeatsHeld { event_id, .. }
             | Self::SeatsReleased { event_id, .. }
             | Self::SeatsSold { event_id, .. }
             | Self::HoldLengthened { event_id, .. }
             | Self::TicketsEnded { event_id, .. }
+            | Self::SeatsKept { event_id, .. }
             | Self::EventMoved { event_id, .. } => *event_id,
         }
     }
@@ -341,7 +437,7 @@ pub enum Query {
         after: Option<EventId>,
         limit: usize,
     },
-    /// The whole layout, which never changes; for whoever turns seat indexes into labels.
+    /// The whole layout, for whoever turns seat indexes into labels.
     Layout {
         event_id: EventId,
     },
@@ -381,6 +477,11 @@ pub enum Query {
         event_id: EventId,
         hold_id: HoldId,
     },
+    /// The layout with its version, without the layout where that is the `known` one; since [`crate::RULES_HALLS`].
+    Hall {
+        event_id: EventId,
+        known: Option<u32>,
+    },
 }
 
 /// An answer to a [`Query`].
@@ -397,6 +498,7 @@ pub enum Answer {
     Tickets(Option<Vec<TicketRow>>),
     Holds(Option<Vec<HoldRow>>),
     Sale(Option<SaleView>),
+    Hall(Option<(u32, Option<NewEvent>)>),
 }
 
 /// An event without its seats.
@@ -425,16 +527,17 @@ pub struct SectionCount {
     pub price: i64,
     pub total: u32,
     pub available: u32,
+    /// With those that are not for sale: they are holds of the house.
     pub held: u32,
     pub sold: u32,
 }
 
-/// The states of a run of seats in the layout's order.
+/// The states of some seats in the layout's order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeatStates {
     /// The index of the first.
     pub first: SeatIndex,
-    /// One byte a seat: `a`vailable, `h`eld, `s`old.
+    /// One byte a seat: `a`vailable, `h`eld (by a buyer or the house), `s`old.
     #[serde(with = "serde_bytes")]
     pub states: Vec<u8>,
     /// The labels in the same order.

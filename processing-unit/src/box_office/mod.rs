@@ -7,11 +7,10 @@
 //!       └────────────────────────────────────────┴──── given back, passed on, cancelled ───┘
 //! ```
 //!
-//! Rules: a hold is all or nothing; best available is chosen and held in one step (adjacent, same
-//! row, best row first, leaving no single free seat where an alternative exists: the
-//! ladder is in `best_available.rs`); a buyer holds and owns at most `max_seats_per_buyer` seats of
-//! an event; nothing is held before the on-sale time; a hold that has expired cannot be confirmed; one that was
-//! confirmed gives the same tickets again.
+//! Rules: a hold is all or nothing; best available is chosen and held in one step (the ladder is in `best_available.rs`); a buyer
+//! holds and owns at most `max_seats_per_buyer` seats of an event; nothing is held outside the hours of the sale; a hold that has
+//! expired cannot be confirmed; one that was confirmed gives the same tickets again; a hold fixes its seats' prices. A seat keeps
+//! its index and its label, whatever is edited.
 //!
 //! A hold is expired from `expires_at` on, also while a tick has not come to returning its seats. The
 //! last [`EXPIRED_HOLDS_KEPT`] expired holds of an event are remembered: their buyers are told
@@ -21,22 +20,32 @@
 //! section, and only the choice of best available reads rows.
 //!
 //! What it deliberately does not do: sign ticket codes (the gateway does, with a key that never enters
-//! the log), take payments, sell the same seat at several prices.
+//! the log), take payments, tell buyers anything.
 
 pub(crate) mod messages;
 
 mod best_available;
 mod buyers;
+mod draft;
+mod editing;
+mod extras;
+mod first_ladder;
 mod free_runs;
 mod holding;
+mod house;
 mod index;
 mod invariants;
+mod kept;
 mod layout;
 mod packing;
+mod places;
+mod plan;
+mod pricing;
 mod query;
 mod returns;
 mod sale;
 mod seat;
+mod showing;
 mod space;
 mod state;
 mod terms;
@@ -44,8 +53,10 @@ mod totals;
 
 pub use messages::*;
 pub(crate) use packing::Packed;
+pub use places::HallSeat;
 pub use space::{BoxOfficeSpace, SaleFacts};
 pub use state::EXPIRED_HOLDS_KEPT;
 pub use totals::SaleTotals;
 
-pub(crate) use returns::SaleOfPayment;
+pub(crate) use house::Occupant;
+pub(crate) use returns::{GoodTicket, SaleOfPayment};

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use grid_core::{Slot, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::messages::SeatUse;
+use super::places::HallSeat;
 use super::space::BoxOfficeSpace;
 use super::state::Event;
 use crate::ids::{EventId, UserId};
@@ -19,8 +21,13 @@ impl Packed {
         self.0.terms.starts_at
     }
 
+    /// Whether seats are on hold, or somebody has one that is taken out.
     pub(crate) fn has_holds(&self) -> bool {
+        let is_leaving = |(seat, place): (u32, HallSeat<'_>)| {
+            place.seat_use() == SeatUse::TakenOut && self.0.is_occupied(seat)
+        };
         self.0.holds.len() > 0
+            || self.0.file().hall_version > 0 && (0..).zip(self.0.terms.hall()).any(is_leaving)
     }
 
     /// Who has tickets, once for each sale.

@@ -4,6 +4,7 @@ use grid_core::Part;
 use uuid::Uuid;
 
 use super::index::EventIndex;
+use super::layout::SectionPlace;
 use super::messages::{
     Answer, EventView, HoldRow, HoldState, HoldView, NewEvent, OwnTicketView, Query, SaleView,
     SeatIndex, SeatStates, SectionCount, SoldSeat, TicketRow, TicketView,
@@ -49,6 +50,15 @@ impl BoxOfficeSpace {
             Query::Layout { event_id } => {
                 let event = self.event(*event_id);
                 Answer::Layout(event.map(|(event, _)| (*event.terms).clone()))
+            }
+            Query::Hall { event_id, known } => {
+                Answer::Hall(self.event(*event_id).map(|(event, _)| {
+                    let version = event.file().hall_version;
+                    (
+                        version,
+                        (*known != Some(version)).then(|| (*event.terms).clone()),
+                    )
+                }))
             }
             Query::Overview { event_id } => Answer::Overview(
                 self.event(*event_id)
@@ -167,7 +177,7 @@ impl BoxOfficeSpace {
                     ticket: TicketView {
                         ticket_id: ticket.ticket_id,
                         seat: index.layout.label(&event.terms, ticket.seat),
-                        price: index.layout.price(ticket.seat),
+                        price: event.price(&index.layout, ticket.seat),
                     },
                 })
             });
@@ -184,7 +194,7 @@ fn event_view(event: &Event, index: &EventIndex) -> EventView {
     let terms = &event.terms;
     EventView {
         event_id: terms.event_id,
-        host: event.host,
+        host: event.head.host,
         name: terms.name.clone(),
         artist: terms.artist.clone(),
         venue: terms.venue.clone(),
@@ -199,45 +209,56 @@ fn event_view(event: &Event, index: &EventIndex) -> EventView {
 }
 
 fn section_counts(event: &Event, index: &EventIndex) -> Vec<SectionCount> {
-    let sections = event.terms.sections.iter().zip(&index.layout.sections);
-    sections
-        .zip(&index.sections)
-        .map(|((section, place), counters)| {
-            let total = place.seats.len() as u32;
-            SectionCount {
-                name: section.name.clone(),
-                price: section.price,
-                total,
-                available: counters.free,
-                held: counters.held,
-                sold: total - counters.free - counters.held,
-            }
+    let count = |(number, section): (u32, &SectionPlace)| {
+        let terms = event.terms.sections.get(*section.parts.first()? as usize)?;
+        let counters = index.section(number);
+        Some(SectionCount {
+            name: terms.name.clone(),
+            price: terms.price,
+            total: counters.free + counters.held + counters.kept + counters.sold,
+            available: counters.free,
+            held: counters.held + counters.kept,
+            sold: counters.sold,
         })
+    };
+    (0..)
+        .zip(&index.layout.sections)
+        .filter_map(count)
         .collect()
 }
 
 fn seat_states(event: &Event, index: &EventIndex, section: Option<&str>) -> Option<SeatStates> {
-    let seats = match section {
+    let layout = &index.layout;
+    let parts: Vec<_> = match section {
         Some(name) => {
-            let number = index.layout.section(name)?;
-            index.layout.sections.get(number as usize)?.seats.clone()
+            let parts = layout
+                .sections
+                .get(layout.section(name)? as usize)?
+                .parts
+                .iter();
+            parts
+                .filter_map(|part| layout.parts.get(*part as usize))
+                .collect()
         }
-        None => 0..index.layout.seats(),
+        None => layout.parts.iter().collect(),
     };
-    let states = event.seats.iter_from(seats.start as usize);
+    let states = parts.iter().flat_map(|part| {
+        event
+            .seats
+            .iter_from(part.seats.start as usize)
+            .take(part.seats.len())
+    });
+    let seats = parts.iter().flat_map(|part| part.seats.clone());
     Some(SeatStates {
-        first: seats.start,
+        first: parts.first()?.seats.start,
         states: states
-            .take(seats.len())
             .map(|seat| match seat.occupancy() {
                 Occupancy::Free => b'a',
-                Occupancy::Held(_) => b'h',
+                Occupancy::Held(_) | Occupancy::Kept => b'h',
                 Occupancy::Sold(_) => b's',
             })
             .collect(),
-        labels: seats
-            .map(|seat| index.layout.label(&event.terms, seat))
-            .collect(),
+        labels: seats.map(|seat| layout.label(&event.terms, seat)).collect(),
     })
 }
 
@@ -255,7 +276,7 @@ pub(super) fn hold_view(
             .clone()
             .map(|seat| index.layout.label(&event.terms, *seat))
             .collect(),
-        total: seats.map(|seat| index.layout.price(*seat)).sum(),
+        total: seats.map(|seat| event.price(&index.layout, *seat)).sum(),
         currency: event.terms.currency,
         expires_at: hold.expires_at,
     }
@@ -266,7 +287,7 @@ pub(super) fn sale_view(event: &Event, index: &EventIndex, sale: &Sale) -> SaleV
     let tickets = sale.tickets.iter().map(|ticket| TicketView {
         ticket_id: ticket.ticket_id,
         seat: index.layout.label(&event.terms, ticket.seat),
-        price: index.layout.price(ticket.seat),
+        price: event.price(&index.layout, ticket.seat),
     });
     SaleView {
         buyer: sale.buyer,
@@ -319,7 +340,7 @@ fn ticket_rows(
             ticket_id: ticket.ticket_id,
             hold_id: sale.hold_id,
             buyer: sale.buyer,
-            price: index.layout.price(seat_index),
+            price: event.price(&index.layout, seat_index),
         })
     };
     let rows = seat_rows(event, (before, after), limit, row);
@@ -338,7 +359,7 @@ fn hold_rows(
         _ => None,
     });
     let row = |seat_index, occupancy| match occupancy {
-        Occupancy::Free => None,
+        Occupancy::Free | Occupancy::Kept => None,
         Occupancy::Held(number) => {
             let hold = event.holds.get(number)?;
             (hold.seats.first() == Some(&seat_index)).then(|| HoldRow {
@@ -363,7 +384,7 @@ fn hold_rows(
                         .map(|ticket| SoldSeat {
                             ticket_id: ticket.ticket_id,
                             seat: ticket.seat,
-                            price: index.layout.price(ticket.seat),
+                            price: event.price(&index.layout, ticket.seat),
                         })
                         .collect(),
                 },

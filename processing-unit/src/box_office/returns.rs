@@ -9,9 +9,10 @@ use smallvec::SmallVec;
 use super::holding::check_quantity;
 use super::index::SeatMove;
 use super::messages::{
-    Change, HoldView, NAME_BYTES_MAX, Refusal, ReleaseReason, Reply, SeatIndex, SoldSeat,
-    TicketEnd, TicketView,
+    Change, HoldView, NAME_BYTES_MAX, Refusal, ReleaseReason, SeatIndex, SoldSeat, TicketEnd,
+    TicketView,
 };
+use super::pricing::Pricing;
 use super::query::hold_view;
 use super::sale::find_open;
 use super::seat::{Occupancy, Seat};
@@ -142,11 +143,11 @@ impl BoxOfficeSpace {
         Ok(hold_view(event_id, event, index, hold))
     }
 
-    /// What a seat costs.
+    /// What a seat costs whoever has it.
     pub(crate) fn price_of(&self, event_id: EventId, seat: &str) -> Option<i64> {
         let (event, index) = self.event(event_id)?;
         let seat = index.layout.seat(&event.terms, seat)?;
-        Some(index.layout.price(seat))
+        Some(event.price(&index.layout, seat))
     }
 
     /// Makes one hold of several of a buyer's, which ends when the first of them would, without the seats of these labels.
@@ -175,14 +176,16 @@ impl BoxOfficeSpace {
         }
         let is_left = |seat: &SeatIndex| without.contains(&index.layout.label(&event.terms, *seat));
         if !without.is_empty() {
+            let all = seats.clone();
             seats.retain(|seat| !is_left(seat));
+            event.check_tables(index, &seats, |seat| all.contains(&seat))?;
         }
         check_quantity("seats", seats.len())?;
         for number in numbers {
             let writer = self.writer(event_id).ok_or(Refusal::EventNotFound)?;
             writer.return_seats(context, event_id, number, ReleaseReason::Released);
         }
-        let joined = self.hold(context, event_id, buyer, seats)?;
+        let joined = self.hold(context, event_id, buyer, seats, Pricing::AsBefore)?;
         Ok(HoldView {
             expires_at: expires_at.unwrap_or(joined.expires_at),
             ..joined
@@ -245,7 +248,7 @@ impl BoxOfficeSpace {
             ticket: TicketView {
                 ticket_id,
                 seat: index.layout.label(&event.terms, seat),
-                price: index.layout.price(seat),
+                price: event.price(&index.layout, seat),
             },
         })
     }
@@ -267,14 +270,13 @@ impl BoxOfficeSpace {
         };
         let buyer = sale.buyer;
         let mut ended: SmallVec<[SoldSeat; 4]> = SmallVec::new();
-        let layout = &index.layout;
         sale.tickets.retain(|ticket| {
             let ends = which.contains(&ticket.ticket_id);
             if ends {
                 ended.push(SoldSeat {
                     ticket_id: ticket.ticket_id,
                     seat: ticket.seat,
-                    price: layout.price(ticket.seat),
+                    price: 0,
                 });
             }
             !ends
@@ -283,12 +285,9 @@ impl BoxOfficeSpace {
         if ended.is_empty() {
             return Vec::new();
         }
-        for ticket in &ended {
-            if let Some(state) = event.seats.get_mut(ticket.seat as usize) {
-                *state = Seat::FREE;
-            }
-            let row_number = index.layout.row_of(ticket.seat);
-            index.count(&event.seats, row_number, ticket.seat, SeatMove::SoldToFree);
+        for ticket in &mut ended {
+            ticket.price = event.price(&index.layout, ticket.seat);
+            event.turn(index, ticket.seat, (Seat::FREE, SeatMove::SoldToFree));
         }
         index.buyers.take_back(buyer, ended.len() as u32);
         let ids = ended.iter().map(|ticket| ticket.ticket_id).collect();
@@ -296,10 +295,11 @@ impl BoxOfficeSpace {
             event_id,
             hold_id,
             buyer,
-            tickets: ended.into_iter().collect(),
+            tickets: ended.iter().copied().collect(),
             end,
             left,
         });
+        event.keep(context, index, ended.iter().map(|ticket| ticket.seat));
         ids
     }
 
@@ -320,20 +320,14 @@ impl BoxOfficeSpace {
         let seat = seat.ok_or(Refusal::HoldNotFound)?;
         let (ticket_id, end) = (good.ticket.ticket_id, TicketEnd::PassedOn);
         self.end_tickets(context, (event_id, good.hold_id), &[ticket_id], end);
-        let held = self.hold(context, event_id, to, SmallVec::from_slice(&[seat]))?;
-        let HoldView { hold_id, .. } = held;
         // The payment is the first buyer's, and so is what it is known by.
         let reference = match context.rules() >= RULES_TICKETS {
             true => PASSED_ON.to_owned(),
             false => good.payment_reference.clone(),
         };
-        match self.confirm(context, event_id, hold_id, to, reference)? {
-            Reply::Confirmed { mut tickets, .. } => {
-                let ticket = tickets.pop().ok_or(Refusal::HoldNotFound)?;
-                Ok((hold_id, ticket))
-            }
-            _ => Err(Refusal::HoldNotFound),
-        }
+        let seats = (SmallVec::from_slice(&[seat]), Pricing::AsBefore);
+        let (held, mut tickets) = self.sell(context, (event_id, to), seats, reference)?;
+        Ok((held.hold_id, tickets.pop().ok_or(Refusal::HoldNotFound)?))
     }
 
     /// The confirmed holds of an event with their buyers and tickets, from the one of a number on, at most `limit`; and the number

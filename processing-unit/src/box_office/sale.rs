@@ -6,12 +6,13 @@
 
 use grid_core::Timestamp;
 
-use super::holding::{check_quantity, find_seats};
+use super::holding::{Asker, check_quantity, find_seats};
 use super::index::{EventIndex, SeatMove};
 use super::messages::{
     Change, HoldView, PAYMENT_REFERENCE_BYTES_MAX, Refusal, ReleaseReason, Reply, SeatIndex,
-    SoldSeat, TicketView,
+    SoldSeat, TicketView, Wish,
 };
+use super::pricing::Pricing;
 use super::query::sale_view;
 use super::seat::{Occupancy, Seat};
 use super::space::{BoxOfficeSpace, EventWriter};
@@ -31,14 +32,14 @@ impl BoxOfficeSpace {
             .or_else(|| index.expired.get(&hold_id).copied())
     }
 
-    /// Takes a payment for whichever buyer's hold. Where that has run out, `labels` are sold to its buyer.
+    /// Takes a payment for whichever buyer's hold. Where that has run out, `labels` are sold to its buyer, for what
+    /// was `paid` in all, if that is known.
     pub(crate) fn confirm_paid(
         &mut self,
         context: Context,
-        event_id: EventId,
-        hold_id: HoldId,
+        (event_id, hold_id): (EventId, HoldId),
         payment_reference: &str,
-        labels: &[String],
+        (labels, paid): (&[String], Option<i64>),
     ) -> Result<Reply, Refusal> {
         self.event(event_id).ok_or(Refusal::EventNotFound)?;
         let buyer = self
@@ -49,7 +50,7 @@ impl BoxOfficeSpace {
             Err(Refusal::HoldExpired) if !labels.is_empty() => {
                 // A tick may not have come to returning its seats.
                 self.expire(context, event_id, hold_id);
-                self.sell_late(context, event_id, buyer, payment_reference, labels)
+                self.sell_late(context, event_id, buyer, payment_reference, (labels, paid))
             }
             confirmed => confirmed,
         }
@@ -62,7 +63,7 @@ impl BoxOfficeSpace {
         event_id: EventId,
         buyer: UserId,
         payment_reference: &str,
-        labels: &[String],
+        (labels, paid): (&[String], Option<i64>),
     ) -> Result<Reply, Refusal> {
         let (event, index) = self.event(event_id).ok_or(Refusal::EventNotFound)?;
         check_quantity("seats", labels.len())?;
@@ -76,7 +77,19 @@ impl BoxOfficeSpace {
         if let Some(sale) = sale.filter(is_it) {
             return Ok(Reply::AlreadyConfirmed(sale_view(event, index, sale)));
         }
-        let HoldView { hold_id, .. } = self.hold_seats(context, event_id, buyer, labels)?;
+        let wish = Wish {
+            seats: labels.to_vec(),
+            ..Wish::default()
+        };
+        let seats = event.find(
+            index,
+            (context.now(), context.rules()),
+            Asker::Buyer(buyer),
+            &wish,
+        )?;
+        let agreed = event.shared_out(&index.layout, &seats, paid);
+        let HoldView { hold_id, .. } =
+            self.hold(context, event_id, buyer, seats, Pricing::Agreed(&agreed))?;
         let reference = payment_reference.to_owned();
         self.confirm(context, event_id, hold_id, buyer, reference)
     }
@@ -121,11 +134,11 @@ impl BoxOfficeSpace {
         for seat in hold.seats {
             let ticket_id = TicketId(context.mint_id());
             let row_number = index.layout.row_of(seat);
-            let price = index.layout.row_price(row_number);
+            let price = event.price_in(&index.layout, row_number, seat);
             if let Some(state) = event.seats.get_mut(seat as usize) {
                 *state = Seat::sold(sale_number);
             }
-            index.count(&event.seats, row_number, seat, SeatMove::HeldToSold);
+            index.count(event, row_number, seat, SeatMove::HeldToSold);
             sale.tickets.push(SoldTicket { ticket_id, seat });
             sold.push(SoldSeat {
                 ticket_id,
@@ -189,7 +202,7 @@ impl Event {
     fn sale_at(&self, seat: SeatIndex) -> Option<&Sale> {
         match self.seats.get(seat as usize)?.occupancy() {
             Occupancy::Sold(number) => self.sales.get(number as usize),
-            Occupancy::Free | Occupancy::Held(_) => None,
+            Occupancy::Free | Occupancy::Held(_) | Occupancy::Kept => None,
         }
     }
 }
@@ -213,12 +226,8 @@ impl EventWriter<'_> {
         let hold = self.take_hold(event_id, number)?;
         self.index.remove_hold(number, &hold);
         for seat in &hold.seats {
-            if let Some(state) = self.event.seats.get_mut(*seat as usize) {
-                *state = Seat::FREE;
-            }
-            let row_number = self.index.layout.row_of(*seat);
-            self.index
-                .count(&self.event.seats, row_number, *seat, SeatMove::HeldToFree);
+            self.event
+                .turn(self.index, *seat, (Seat::FREE, SeatMove::HeldToFree));
         }
         if reason == ReleaseReason::Expired {
             let forgotten = self.event.expired.remember(hold.hold_id, hold.buyer);
@@ -232,9 +241,10 @@ impl EventWriter<'_> {
             event_id,
             hold_id: hold.hold_id,
             buyer: hold.buyer,
-            seats: hold.seats,
+            seats: hold.seats.clone(),
             reason,
         });
+        self.event.keep(context, self.index, hold.seats.into_iter());
         Some(returned)
     }
 }

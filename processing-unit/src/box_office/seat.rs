@@ -16,6 +16,8 @@ pub(super) enum Occupancy {
     Held(u32),
     /// By the sale with this number in the event's list.
     Sold(u32),
+    /// By the house: the hall says that it is not on sale.
+    Kept,
 }
 
 const NUMBER_BITS: u32 = 30;
@@ -28,6 +30,7 @@ const _: () = assert!(SEATS_MAX <= NUMBER_MASK as usize);
 
 impl Seat {
     pub(super) const FREE: Self = Self(0);
+    pub(super) const KEPT: Self = Self(3 << NUMBER_BITS);
 
     pub(super) const fn held(hold: u32) -> Self {
         Self(HELD | (hold & NUMBER_MASK))
@@ -46,7 +49,8 @@ impl Seat {
         match self.0 >> NUMBER_BITS {
             0 => Occupancy::Free,
             1 => Occupancy::Held(number),
-            _ => Occupancy::Sold(number),
+            2 => Occupancy::Sold(number),
+            _ => Occupancy::Kept,
         }
     }
 }

@@ -5,14 +5,16 @@ use std::sync::Arc;
 
 use grid_core::{CodecError, FixedHashMap, Slot, SlotMap, Timestamp};
 
-use super::index::EventIndex;
-use super::messages::{Change, Command, NewEvent, Refusal, Reply};
+use super::extras::Head;
+use super::index::{Counters, EventIndex};
+use super::messages::{Change, Command, NewEvent, Refusal, Reply, Wish};
 use super::seat::{Occupancy, Seat};
 use super::state::{BoxOfficeSlot, Event, ExpiredHolds, HoldSlab, event_mut};
 use super::terms;
 use crate::domain::Domain;
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
+use crate::rules::RULES_HALLS;
 use crate::signatures::{Mark, SignatureFile};
 use crate::slots::{SlotState, SlotsView};
 
@@ -36,7 +38,7 @@ pub struct SaleFacts {
     pub host: UserId,
     pub on_sale_at: Timestamp,
     pub seats_per_buyer: u32,
-    /// Seats that are free or on hold.
+    /// Seats that are free, or on hold and for sale.
     pub unsold: u32,
 }
 
@@ -60,8 +62,12 @@ impl BoxOfficeSpace {
                 buyer,
                 seats,
             } => {
-                let held = self.hold_seats(context, event_id, buyer, &seats);
-                held.map(Reply::from)
+                let wish = Wish {
+                    seats,
+                    ..Wish::default()
+                };
+                self.hold_wished(context, event_id, buyer, &wish)
+                    .map(Reply::from)
             }
             Command::HoldBestAvailable {
                 event_id,
@@ -69,10 +75,21 @@ impl BoxOfficeSpace {
                 section,
                 quantity,
             } => {
-                let section = section.as_deref();
-                let held = self.hold_best_available(context, event_id, buyer, section, quantity);
-                held.map(Reply::from)
+                let wish = Wish {
+                    section,
+                    quantity: Some(quantity),
+                    ..Wish::default()
+                };
+                self.hold_wished(context, event_id, buyer, &wish)
+                    .map(Reply::from)
             }
+            Command::Hold {
+                event_id,
+                buyer,
+                wish,
+            } => self
+                .hold_wished(context, event_id, buyer, &wish.0)
+                .map(Reply::from),
             Command::Confirm {
                 event_id,
                 hold_id,
@@ -89,7 +106,12 @@ impl BoxOfficeSpace {
                 hold_id,
                 payment_reference,
                 seats,
-            } => self.confirm_paid(context, event_id, hold_id, &payment_reference, &seats),
+            } => self.confirm_paid(
+                context,
+                (event_id, hold_id),
+                &payment_reference,
+                (&seats, None),
+            ),
         }
     }
 
@@ -108,14 +130,10 @@ impl BoxOfficeSpace {
             host,
             event: Box::new(terms.clone()),
         });
-        let seats: usize = terms
-            .sections
-            .iter()
-            .flat_map(|section| &section.rows)
-            .map(|row| row.seats.len())
-            .sum();
+        let seats = terms.seat_count();
+        let extras = (context.rules() >= RULES_HALLS).then(Box::default);
         let event = Event {
-            host,
+            head: Head { host, extras },
             terms: Arc::new(terms),
             seats: std::iter::repeat_n(Seat::FREE, seats).collect(),
             holds: HoldSlab::default(),
@@ -125,6 +143,9 @@ impl BoxOfficeSpace {
         self.add_index(event_id, &event);
         let slot = self.slots.get_mut(Slot::of(event_id.0));
         slot.insert(event_id, Arc::new(event));
+        if let Some(EventWriter { event, index, .. }) = self.writer(event_id) {
+            event.keep(context, index, 0..seats as u32);
+        }
         Ok(Reply::EventCreated {
             event_id,
             seats: seats as u32,
@@ -157,12 +178,12 @@ impl BoxOfficeSpace {
     #[must_use]
     pub fn sale_facts(&self, event_id: EventId) -> Option<SaleFacts> {
         let (event, index) = self.event(event_id)?;
-        let counters = index.sections.iter();
+        let counters = Counters::sum(&index.parts);
         Some(SaleFacts {
-            host: event.host,
+            host: event.head.host,
             on_sale_at: event.terms.on_sale_at,
             seats_per_buyer: event.terms.max_seats_per_buyer,
-            unsold: counters.map(|section| section.free + section.held).sum(),
+            unsold: counters.free + counters.held - counters.held_aside,
         })
     }
 
@@ -224,9 +245,8 @@ impl Event {
     /// Whether the counters can be kept without looking twice: as many seats as the layout says, and
     /// seats, holds and sales that name each other.
     pub(super) fn references_resolve(&self) -> bool {
-        let rows = self.terms.sections.iter().flat_map(|section| &section.rows);
-        let laid_out = rows.fold(0usize, |sum, row| sum.saturating_add(row.seats.len()));
-        let occupancy = |seat: u32| self.seats.get(seat as usize).map(|seat| seat.occupancy());
+        let laid_out = self.terms.seat_count();
+        let occupancy = |seat: u32| self.occupancy(seat);
         let mut held = 0;
         for (number, hold) in self.holds.iter() {
             let is_held = |seat: &u32| occupancy(*seat) == Some(Occupancy::Held(number));
@@ -244,7 +264,11 @@ impl Event {
             }
             sold += sale.tickets.len();
         }
-        let free = self.seats.iter().filter(|seat| seat.is_free()).count();
+        let free = self
+            .seats
+            .iter()
+            .filter(|seat| [Seat::FREE, Seat::KEPT].contains(seat))
+            .count();
         self.seats.len() == laid_out && held + sold + free == laid_out
     }
 }

@@ -6,6 +6,7 @@ use grid_core::{CowVec, Slot, SlotMap, Timestamp};
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
+use super::extras::Head;
 use super::messages::{NewEvent, SeatIndex};
 use super::seat::Seat;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
@@ -23,7 +24,7 @@ pub(super) type BoxOfficeSlot = Entities<EventId, Event>;
 /// hold and of a sale ascend.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Event {
-    pub(super) host: UserId,
+    pub(super) head: Head,
     pub(super) terms: Arc<NewEvent>,
     /// In the layout's order.
     pub(super) seats: CowVec<Seat>,
@@ -51,7 +52,7 @@ pub(super) struct Sale {
     pub(super) tickets: SmallVec<[SoldTicket; 1]>,
 }
 
-/// A ticket of a sale. The price is that of its section, which never changes.
+/// A ticket of a sale. For its price see [`Event::price`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct SoldTicket {
     pub(super) ticket_id: TicketId,

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::messages::{
-    HOLD_MS_MAX, LABEL_BYTES_MAX, NAME_BYTES_MAX, NewEvent, Refusal, Row, RowSeats, SEATS_MAX,
-    SECTIONS_MAX, Section,
+    CORNERS_MAX, HOLD_MS_MAX, LABEL_BYTES_MAX, NAME_BYTES_MAX, NewEvent, Refusal, Row, RowKind,
+    RowPlan, SEATS_MAX, SEATS_PER_REQUEST_MAX, SECTIONS_MAX, Section,
 };
 use crate::money::AMOUNT_MINOR_MAX;
 
@@ -35,20 +35,55 @@ pub(super) fn check_event(event: &NewEvent) -> Result<(), Refusal> {
     if event.sections.is_empty() || event.sections.len() > SECTIONS_MAX {
         return Err(invalid("sections", format!("between 1 and {SECTIONS_MAX}")));
     }
-    let rows = || event.sections.iter().flat_map(|section| &section.rows);
     // Counted before anything is built from it: one number can claim four billion seats.
-    let seats = rows().fold(0usize, |sum, row| sum.saturating_add(row.seats.len()));
+    let seats = event.seat_count();
     if seats > SEATS_MAX {
         return Err(invalid("sections", format!("at most {SEATS_MAX} seats")));
     }
-    let mut names = BTreeSet::new();
+    let (mut names, mut has_added) = (BTreeSet::new(), false);
     for section in &event.sections {
-        if !names.insert(section.name.as_str()) {
+        let first = section.rows.first().and_then(|row| row.seats.plan());
+        let is_again = !names.insert(section.name.as_str());
+        if is_again && !first.is_some_and(|plan| plan.is_added) {
             return Err(invalid("sections.name", "unique in the event"));
         }
+        has_added |= is_again;
         check_section(section)?;
     }
-    Ok(())
+    let mut labels = BTreeSet::new();
+    for seat in event.hall().take_while(|_| has_added) {
+        if !labels.insert(seat.label()) {
+            return Err(invalid(
+                "rows.seats",
+                format!("{} is there already", seat.label()),
+            ));
+        }
+    }
+    let rows = event.sections.iter().flat_map(|section| &section.rows);
+    let plans = rows.filter_map(|row| row.seats.plan());
+    let prices: BTreeSet<_> = plans
+        .clone()
+        .flat_map(|plan| plan.prices.values())
+        .collect();
+    if prices.len() > SECTIONS_MAX {
+        return Err(invalid(
+            "rows.prices",
+            format!("at most {SECTIONS_MAX} different ones"),
+        ));
+    }
+    let tables = plans.filter(|plan| plan.kind == RowKind::Table);
+    let most = event.max_seats_per_buyer.min(SEATS_PER_REQUEST_MAX as u32);
+    match tables
+        .map(|plan| plan.count)
+        .max()
+        .filter(|seats| *seats > most)
+    {
+        Some(seats) => Err(invalid(
+            "max_seats_per_buyer",
+            format!("a table of {seats} is sold whole, and a buyer gets {most} seats at a time"),
+        )),
+        None => Ok(()),
+    }
 }
 
 fn check_section(section: &Section) -> Result<(), Refusal> {
@@ -71,19 +106,65 @@ fn check_section(section: &Section) -> Result<(), Refusal> {
 
 fn check_row(row: &Row) -> Result<(), Refusal> {
     check_part("rows.name", &row.name)?;
-    if row.seats.len() == 0 {
+    if row.seats.count() == 0 {
         return Err(invalid("rows.seats", "at least 1"));
     }
-    if let RowSeats::Labels(labels) = &row.seats {
-        let mut names = BTreeSet::new();
-        for label in labels {
-            check_part("rows.seats", label)?;
-            if !names.insert(label.as_str()) {
-                return Err(invalid("rows.seats", "unique in their row"));
-            }
+    let mut names = BTreeSet::new();
+    for label in row.seats.labels() {
+        check_part("rows.seats", label)?;
+        if !names.insert(label.as_str()) {
+            return Err(invalid("rows.seats", "unique in their row"));
         }
     }
-    Ok(())
+    row.seats.plan().map_or(Ok(()), check_plan)
+}
+
+fn check_plan(plan: &RowPlan) -> Result<(), Refusal> {
+    if ![plan.labels.len(), plan.points.len()]
+        .iter()
+        .all(|said| [0, plan.count as usize].contains(said))
+    {
+        return Err(invalid("rows.points", "one for each seat"));
+    }
+    let marks = [
+        &plan.aisles_after,
+        &plan.accessible,
+        &plan.companion,
+        &plan.poor_view,
+    ];
+    let mut marked = marks.into_iter().flatten().chain(plan.prices.keys());
+    if marked
+        .clone()
+        .chain(plan.uses.keys())
+        .any(|place| *place >= plan.count)
+    {
+        return Err(invalid("rows", "only the row's own seats are marked"));
+    }
+    let mut prices = plan.prices.values();
+    let is_alike =
+        plan.prices.len() == plan.count as usize && prices.clone().min() == prices.clone().max();
+    let is_marked = match is_alike {
+        true => marks.iter().any(|places| !places.is_empty()),
+        false => marked.next().is_some(),
+    };
+    if plan.kind == RowKind::Standing && is_marked {
+        return Err(invalid(
+            "standing",
+            "its places are all alike, in price too",
+        ));
+    }
+    if !prices.all(|price| (0..=AMOUNT_MINOR_MAX).contains(price)) {
+        return Err(invalid("rows.prices", "not negative and not too large"));
+    }
+    if plan.outline.len() > CORNERS_MAX {
+        return Err(invalid(
+            "rows.outline",
+            format!("at most {CORNERS_MAX} corners"),
+        ));
+    }
+    plan.floor
+        .as_ref()
+        .map_or(Ok(()), |floor| check_label("rows.floor", floor))
 }
 
 fn check_label(field: &str, label: &str) -> Result<(), Refusal> {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::index::Counters;
 use super::space::BoxOfficeSpace;
 use crate::money::Currency;
 
@@ -38,14 +39,10 @@ impl BoxOfficeSpace {
                 continue;
             };
             let price = totals.prices.entry(event.terms.currency).or_default();
-            for (section, counters) in index.layout.sections.iter().zip(&index.sections) {
-                let sold = section.seats.len() as u64
-                    - u64::from(counters.free)
-                    - u64::from(counters.held);
-                totals.held += u64::from(counters.held);
-                totals.sold += sold;
-                *price = price.saturating_add(section.price.saturating_mul(sold as i64));
-            }
+            let counters = Counters::sum(&index.parts);
+            totals.held += u64::from(counters.held);
+            totals.sold += u64::from(counters.sold);
+            *price = price.saturating_add(counters.takings());
         }
         totals
     }

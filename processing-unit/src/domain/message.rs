@@ -47,6 +47,30 @@ macro_rules! commands {
 
 pub(crate) use commands;
 
+/// Makes what a domain is asked: what clients send, a struct each, and after a `;` what only gateways ask. The domain has a
+/// `Question` that is made of it.
+macro_rules! wanted {
+    ($($Name:ident($Sent:ty),)* ; $($(#[$doc:meta])* $Other:ident { $($field:tt)* },)*) => {
+        /// What is asked.
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+        #[expect(missing_docs, reason = "each is what it holds")]
+        pub enum Wanted {
+            $($Name($Sent),)*
+            $($(#[$doc])* $Other { $($field)* },)*
+        }
+
+        $(impl $crate::domain::message::Sent for $Sent {
+            type As = Question;
+
+            fn wrapped(self) -> Question {
+                Wanted::$Name(self).into()
+            }
+        })*
+    };
+}
+
+pub(crate) use wanted;
+
 /// Why nothing was done.
 pub trait Refusal {
     /// What programs know it by.

@@ -111,6 +111,14 @@ macro_rules! domains {
                 letter Deed(reputation::Deed) => deliver(),
                 due next_deadline => fire_next(),
             }
+            shows: ShowSpace = Show {
+                command show::Command => apply(sales, orders) -> show::Done | show::Refusal,
+                question show::Question => query(sales, orders) -> show::Answer,
+                fact show::Fact,
+                record Show(show::ShowTerms),
+                record Artist(show::Artist),
+                due next_deadline => fire_next(sales, orders),
+            }
         }
     };
 }

@@ -5,7 +5,9 @@
 
 use grid_core::Timestamp;
 
-use super::messages::{Checkout, Done, LeaveSeats, PAYING_MS, Refusal, SeatsLeft};
+use super::messages::{
+    Checkout, ChoosePrices, Done, HoldPrices, LeaveSeats, PAYING_MS, Refusal, SeatsLeft,
+};
 use super::model::{Order, Stage};
 use super::paying::entrust;
 use super::space::{OrderSpace, follows_money, invalid};
@@ -13,7 +15,6 @@ use crate::box_office::HoldView;
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
 use crate::money::Money;
-use crate::named::Named;
 use crate::payment::Task;
 use crate::sales::Sales;
 
@@ -85,11 +86,7 @@ impl OrderSpace {
         for number in basket.replaced {
             self.replace(context, (event_id, number), Some(order.order_id));
         }
-        let number = self.event_mut(event_id).orders.len() as u32;
-        self.event_mut(event_id).orders.push(Named(order.clone()));
-        if let Some(index) = self.indexes.get_mut(&event_id) {
-            index.add(number, &order);
-        }
+        let number = self.add(&order);
         let order = Order {
             pay_until: Some(until.into()),
             from_wallet: wanted.from_wallet,
@@ -177,38 +174,19 @@ impl OrderSpace {
         if !context.may_open_errand() || !context.may_request() {
             return Err(Refusal::Busy {});
         }
-        let order = self.order(event_id, hold_id);
-        let order = order.map(|(number, order)| (number, order.pay_until.map(|until| until.0)));
         let rest = match hold.seats.iter().all(|seat| seats.contains(seat)) {
             true => {
+                let number = self.order(event_id, hold_id).map(|(number, _)| number);
                 sales
                     .box_office
                     .release(context, event_id, hold_id, buyer)?;
+                if let Some(number) = number {
+                    self.replace(context, (event_id, number), None);
+                }
                 None
             }
-            false => {
-                let joined =
-                    sales
-                        .box_office
-                        .join_holds(context, event_id, &[hold_id], buyer, &seats)?;
-                let until = order.and_then(|(_, until)| until);
-                let until = until.unwrap_or(hold.expires_at);
-                sales
-                    .box_office
-                    .lengthen(context, event_id, joined.hold_id, until);
-                Some(HoldView {
-                    expires_at: until,
-                    ..joined
-                })
-            }
+            false => Some(self.hold_anew(context, sales, (buyer, &hold), &seats)?),
         };
-        if let Some((number, _)) = order {
-            self.replace(
-                context,
-                (event_id, number),
-                rest.as_ref().map(|rest| rest.hold_id),
-            );
-        }
         Ok(Done::Left(match rest {
             None => SeatsLeft::default(),
             Some(rest) => SeatsLeft {
@@ -217,6 +195,67 @@ impl OrderSpace {
                 seats: rest.seats,
             },
         }))
+    }
+
+    /// Gives a hold's seats but for some another hold until the same time, and ends the order that was for them.
+    fn hold_anew(
+        &mut self,
+        context: Context,
+        sales: &mut Sales,
+        (buyer, hold): (UserId, &HoldView),
+        without: &[String],
+    ) -> Result<HoldView, Refusal> {
+        let event_id = hold.event_id;
+        let order = self.order(event_id, hold.hold_id);
+        let until = order
+            .and_then(|(_, order)| order.pay_until)
+            .map_or(hold.expires_at, |until| until.0);
+        let number = order.map(|(number, _)| number);
+        let joined =
+            sales
+                .box_office
+                .join_holds(context, event_id, &[hold.hold_id], buyer, without)?;
+        sales
+            .box_office
+            .lengthen(context, event_id, joined.hold_id, until);
+        if let Some(number) = number {
+            self.replace(context, (event_id, number), Some(joined.hold_id));
+        }
+        Ok(HoldView {
+            expires_at: until,
+            ..joined
+        })
+    }
+
+    /// Gives a hold the prices of groups and a code. An order is for a certain sum: where there is one, it ends.
+    pub(super) fn choose_prices(
+        &mut self,
+        context: Context,
+        sales: &mut Sales,
+        buyer: UserId,
+        wanted: &ChoosePrices,
+    ) -> Result<Done, Refusal> {
+        let (event_id, now) = (wanted.event_id, context.now());
+        let mut hold = sales
+            .box_office
+            .open_hold(event_id, wanted.hold_id, buyer, now)?;
+        let chosen = (&wanted.groups[..], wanted.code.as_deref());
+        if let Some(prices) =
+            sales
+                .box_office
+                .try_prices((event_id, hold.hold_id), (buyer, now), chosen)?
+        {
+            if self.order(event_id, hold.hold_id).is_some() {
+                if !context.may_open_errand() || !context.may_request() {
+                    return Err(Refusal::Busy {});
+                }
+                hold = self.hold_anew(context, sales, (buyer, &hold), &[])?;
+            }
+            sales
+                .box_office
+                .set_prices((event_id, hold.hold_id), prices);
+        }
+        Ok(Done::Prices(sales.hold_prices(hold)))
     }
 
     /// Ends an order whose seats its buyer has given back, or has in another hold.
@@ -271,6 +310,28 @@ impl OrderSpace {
     }
 }
 
+impl Sales {
+    /// What a hold costs as it stands.
+    pub(crate) fn hold_prices(&self, hold: HoldView) -> HoldPrices {
+        let HoldView {
+            event_id,
+            hold_id,
+            seats,
+            currency,
+            expires_at,
+            ..
+        } = hold;
+        let seats = self.box_office.prices_of(event_id, &seats);
+        let minor = seats.iter().map(|seat| seat.price.minor).sum();
+        HoldPrices {
+            hold_id,
+            expires_at: expires_at.into(),
+            seats,
+            total: Money { minor, currency },
+        }
+    }
+}
+
 /// Whether a payment page is open, or about to be, that leaves another part to the buyer's wallet.
 fn asks_for_another_sum(order: &Order, from_wallet: Option<Money>) -> bool {
     matches!(order.stage, Stage::Opening | Stage::Open) && order.from_wallet != from_wallet
@@ -281,7 +342,7 @@ fn may_be_tried_again(order: &Order, now: Timestamp) -> bool {
     order.stage == Stage::Declined && is_in_time
 }
 
-fn new_order(context: Context, buyer: UserId, hold: &HoldView) -> Order {
+pub(super) fn new_order(context: Context, buyer: UserId, hold: &HoldView) -> Order {
     Order {
         order_id: hold.hold_id,
         event_id: hold.event_id,
@@ -302,6 +363,8 @@ fn new_order(context: Context, buyer: UserId, hold: &HoldView) -> Order {
         disputes: Vec::new(),
         replaced_by: None,
         receipt_due: false,
+        counter: None,
+        invoice: None,
     }
 }
 

@@ -37,12 +37,11 @@ impl OrderSpace {
         context: Context,
         sales: &mut Sales,
         (event_id, hold_id): (EventId, HoldId),
-        tickets: &[TicketId],
+        (tickets, end): (&[TicketId], TicketEnd),
     ) {
         if tickets.is_empty() {
             return;
         }
-        let end = TicketEnd::Cancelled;
         let order = match follows_money(context) {
             true => tickets
                 .iter()

@@ -54,6 +54,7 @@ impl OrderSpace {
         self.check_paid(event_id, ticket_id)?;
         let now = context.now().into();
         let admission = Admission {
+            group: sales.box_office.group_of(event_id, &seat),
             ticket_id,
             seat,
             // A clock that runs ahead says nothing of the future.

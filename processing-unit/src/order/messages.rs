@@ -5,15 +5,18 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+pub use super::facts::*;
 pub use super::model::*;
 pub use super::questions::*;
 use crate::box_office::messages as box_office;
-use crate::domain::message::{self, FactKind, RecordKey, commands, refusals};
+use crate::domain::message::{self, commands, refusals};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
 use crate::named::is_default;
-use crate::rules::{RULES_ENDED, RULES_MONEY, RULES_ORDERS, RULES_TICKETS};
+use crate::rules::{RULES_HALLS, RULES_MONEY, RULES_ORDERS, RULES_TICKETS};
+use crate::show::model::{SeatGroup, SeatPrice};
+use crate::show::views::PaidBy;
 
 /// How much longer seats are held, once, when their buyer begins to pay, in ms.
 pub const PAYING_MS: u64 = 300_000;
@@ -233,6 +236,92 @@ pub struct LookAgain {
     pub order_id: HoldId,
 }
 
+/// Says for whom the seats of a hold are, and types a code. A payment that was open for it is closed, and the hold has another
+/// number then.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ChoosePrices {
+    /// Which event.
+    pub event_id: EventId,
+    /// The buyer's hold.
+    pub hold_id: HoldId,
+    /// The other seats cost their full price.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<SeatGroup>,
+    /// An empty one takes the hold's away.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub code: Option<String>,
+}
+
+/// What a hold costs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct HoldPrices {
+    /// Its number.
+    pub hold_id: HoldId,
+    /// Until when it lasts.
+    pub expires_at: Moment,
+    /// Seat by seat.
+    pub seats: Vec<SeatPrice>,
+    /// In all.
+    pub total: Money,
+}
+
+/// Sells seats at the counter.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct CounterOrder {
+    /// Of which event.
+    pub event_id: EventId,
+    /// Which.
+    pub wish: box_office::Wish,
+    /// For whom.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<SeatGroup>,
+    /// Whose tickets they are.
+    pub buyer: UserId,
+    /// How they pay.
+    pub way: PaidBy,
+    /// Whether it only says what it would sell.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub dry_run: bool,
+}
+
+/// What the counter has sold, or would.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CounterSale {
+    /// Seat by seat.
+    pub seats: Vec<SeatPrice>,
+    /// In all.
+    pub total: Money,
+    /// Unless it was only tried.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub order: Option<Box<Order>>,
+}
+
+/// Gives a ticket's holder another seat, at the price that was paid, and tells them. The old ticket is good no more.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MoveTicket {
+    /// Which event.
+    pub event_id: EventId,
+    /// The ticket.
+    pub ticket_id: TicketId,
+    /// Its seat.
+    pub seat: String,
+    /// One that is free, or held back.
+    pub to: String,
+}
+
+/// Has an order's tickets mailed to its buyer once more.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SendTickets {
+    /// Which event.
+    pub event_id: EventId,
+    /// Which order.
+    pub order_id: HoldId,
+}
+
 commands! {
     /// What somebody orders.
     OrderCommand {
@@ -250,6 +339,10 @@ commands! {
         SetPayments(SetPayments),
         UndoLetIn(UndoLetIn),
         SetTimeZone(SetTimeZone),
+        ChoosePrices(ChoosePrices),
+        SellAtCounter(CounterOrder),
+        MoveTicket(MoveTicket),
+        SendTickets(SendTickets),
     }
 }
 
@@ -271,6 +364,10 @@ impl OrderCommand {
             | Self::SettleRefund(SettleRefund { event_id, .. })
             | Self::SetPayments(SetPayments { event_id, .. })
             | Self::UndoLetIn(UndoLetIn { event_id, .. })
+            | Self::ChoosePrices(ChoosePrices { event_id, .. })
+            | Self::SellAtCounter(CounterOrder { event_id, .. })
+            | Self::MoveTicket(MoveTicket { event_id, .. })
+            | Self::SendTickets(SendTickets { event_id, .. })
             | Self::SetTimeZone(SetTimeZone { event_id, .. }) => *event_id,
         }
     }
@@ -283,6 +380,10 @@ impl message::Command for OrderCommand {
 
     fn since(&self) -> u16 {
         match self {
+            Self::ChoosePrices(_)
+            | Self::SellAtCounter(_)
+            | Self::MoveTicket(_)
+            | Self::SendTickets(_) => RULES_HALLS,
             Self::UndoLetIn(_) | Self::SetTimeZone(_) => RULES_TICKETS,
             Self::Move(order) if order.time_zone.is_some() => RULES_TICKETS,
             Self::Leave(_) | Self::SettleRefund(_) | Self::SetPayments(_) => RULES_MONEY,
@@ -303,6 +404,8 @@ pub enum Done {
     Admission(Admission),
     Sale(SaleRules),
     Left(SeatsLeft),
+    Prices(HoldPrices),
+    Counter(CounterSale),
 }
 
 /// What came of giving tickets back.
@@ -315,7 +418,7 @@ pub struct GivenBack {
     pub money: Option<Money>,
 }
 
-/// What came of passing a ticket on.
+/// What came of passing a ticket on, or of giving it another seat.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PassedOn {
     /// The new ticket, whose code only its holder gets.
@@ -326,32 +429,12 @@ pub struct PassedOn {
     pub to: UserId,
 }
 
-/// Somebody was let in.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Admission {
-    /// By which ticket.
-    pub ticket_id: TicketId,
-    /// To which seat.
-    pub seat: String,
-    /// When.
-    pub at: Moment,
-    /// Where.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub door: Option<String>,
-    /// Who let them in.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub by: Option<UserId>,
-    /// Whether that was taken back.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub undone: bool,
-}
-
 refusals! {
     /// A field is beyond what is allowed.
     #[error("{0}")]
     Invalid(String) => shared "bad_request",
     /// It is somebody else's.
-    #[error("only the event's host and managers may do this")]
+    #[error("only the event's host, managers, and staff who were given it may do this")]
     Forbidden {} => shared "forbidden",
     /// There is no such order, or it is another buyer's.
     #[error("there is no such order")]
@@ -387,6 +470,9 @@ refusals! {
         "the payment is disputed: nobody is let in with this ticket until the bank has decided"
     )]
     PaymentDisputed {} => "payment_disputed",
+    /// The law wants a fiscal till for cash here.
+    #[error("this house takes no cash without a fiscal till: take the money at that, or by card")]
+    NoCash {} => "no_cash",
     /// Too much is on its way; nothing was done.
     #[error("too much is under way just now: try again in a moment")]
     Busy {} => shared "overloaded",
@@ -396,182 +482,4 @@ impl From<box_office::Refusal> for Refusal {
     fn from(refusal: box_office::Refusal) -> Self {
         Self::Sale(refusal)
     }
-}
-
-/// A fact: what the log, SQL and whoever is connected are told.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[expect(missing_docs, reason = "each is what it holds")]
-pub enum Fact {
-    Changed(OrderChanged),
-    OwnChanged(OrderChanged),
-    TicketCame(TicketCame),
-    LetIn(SomebodyLetIn),
-    RulesSet(RulesSet),
-    LetInUndone(SomebodyLetIn),
-}
-
-impl message::Fact for Fact {
-    fn kind(&self) -> FactKind {
-        match self {
-            Self::Changed(changed) => FactKind::logged("order_changed", changed.order.event_id.0),
-            Self::OwnChanged(changed) => {
-                FactKind::personal("own_order_changed", changed.order.buyer)
-            }
-            Self::TicketCame(came) => FactKind::personal("ticket_came", came.user),
-            Self::LetIn(let_in) => FactKind::logged("let_in", let_in.event_id.0),
-            Self::LetInUndone(let_in) => FactKind::logged("let_in_undone", let_in.event_id.0),
-            Self::RulesSet(set) => {
-                FactKind::public("sale_rules_set", (RULES_TOPIC, set.event_id.0))
-            }
-        }
-    }
-}
-
-impl message::Record for Order {
-    type Fact = Fact;
-
-    fn after(fact: &Fact) -> Option<Self> {
-        match fact {
-            Fact::Changed(OrderChanged { order }) => Some(order.clone()),
-            _ => None,
-        }
-    }
-
-    fn key(&self) -> RecordKey {
-        RecordKey::new("order", self.event_id.0, &self.order_id)
-    }
-}
-
-impl message::Record for RulesSet {
-    type Fact = Fact;
-
-    fn after(fact: &Fact) -> Option<Self> {
-        match fact {
-            Fact::RulesSet(set) => Some(set.clone()),
-            _ => None,
-        }
-    }
-
-    fn key(&self) -> RecordKey {
-        RecordKey::new("sale_rules", self.event_id.0, &"")
-    }
-
-    fn data(&self) -> impl Serialize {
-        &self.rules
-    }
-}
-
-/// An order has gone on.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct OrderChanged {
-    /// How it stands.
-    pub order: Order,
-}
-
-/// Somebody got a ticket from somebody else.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct TicketCame {
-    /// Who got it.
-    pub user: UserId,
-    /// From whom.
-    pub from: UserId,
-    /// For which event.
-    pub event_id: EventId,
-    /// The ticket.
-    pub ticket_id: TicketId,
-    /// Its seat.
-    pub seat: String,
-}
-
-/// Somebody was let in.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct SomebodyLetIn {
-    /// To which event.
-    pub event_id: EventId,
-    /// How.
-    pub admission: Admission,
-}
-
-/// The topic by which people hear that an event is moved or cancelled.
-pub const RULES_TOPIC: &str = "sale_rules";
-
-/// What holds for all orders of an event has changed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct RulesSet {
-    /// Which event.
-    pub event_id: EventId,
-    /// What holds.
-    pub rules: SaleRules,
-}
-
-/// What events write to people.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
-pub enum Notice {
-    Changed(Box<Order>),
-    TicketCame(TicketCame),
-    EventChanged(EventChanged),
-    /// The event has left memory, and so may the copies of its orders.
-    Archived(EventId),
-    /// It is back, and so is this order, as it was.
-    Returned(Box<Order>),
-}
-
-/// What wallets write to events.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum WalletNotice {
-    /// Whether money is set aside for an order.
-    Reserved {
-        /// Which order.
-        order_id: HoldId,
-        /// Whether there was enough.
-        is_there: bool,
-    },
-    /// Whether money that goes back could be taken.
-    PaidBack {
-        /// Of which order.
-        order_id: HoldId,
-        /// Which refund.
-        refund_id: Uuid,
-        /// Whether there was room for it.
-        is_taken: bool,
-    },
-}
-
-impl message::Notice for Notice {
-    fn since(&self) -> u16 {
-        match self {
-            Self::Archived(_) | Self::Returned(_) => RULES_ENDED,
-            Self::Changed(_) | Self::TicketCame(_) | Self::EventChanged(_) => 0,
-        }
-    }
-}
-
-impl message::Notice for WalletNotice {
-    fn since(&self) -> u16 {
-        RULES_MONEY
-    }
-}
-
-/// An event is not as it was when somebody bought.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct EventChanged {
-    /// Which.
-    pub event_id: EventId,
-    /// Since when that is known.
-    pub at: Moment,
-    /// How.
-    pub news: EventNews,
-}
-
-/// What buyers are told of their event.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum EventNews {
-    /// It does not take place.
-    Cancelled,
-    /// It takes place at another time, or elsewhere.
-    Moved,
-    /// It has begun; nobody is written to.
-    Begun,
 }

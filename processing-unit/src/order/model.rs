@@ -9,6 +9,7 @@ use crate::moment::Moment;
 use crate::money::Money;
 use crate::named::is_default;
 use crate::payment::DisputeState;
+use crate::show::views::PaidBy;
 
 /// How far an order is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -82,6 +83,21 @@ pub struct Order {
     /// Whether the law wants a second receipt when the event takes place.
     #[serde(default, skip_serializing_if = "is_default")]
     pub receipt_due: bool,
+    /// How it was sold at the counter, if it was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub counter: Option<AtCounter>,
+    /// Which of the event's invoices is its.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invoice: Option<u32>,
+}
+
+/// A sale at the counter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct AtCounter {
+    /// Who sold.
+    pub by: UserId,
+    /// How they were paid.
+    pub way: PaidBy,
 }
 
 impl Order {
@@ -94,6 +110,11 @@ impl Order {
             minor,
             ..self.total
         }
+    }
+
+    /// Whether money came for it in any way.
+    pub(super) const fn has_payment(&self) -> bool {
+        self.payment_reference.is_some() || self.from_wallet.is_some() || self.counter.is_some()
     }
 
     /// What has gone back of its money, or is about to, with what nobody could send so far.
@@ -173,6 +194,12 @@ pub struct OrderTicket {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub given: Option<GivenTicket>,
+    /// The group that it is for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
+    /// The seat that it was bought for, where that was taken out. It can then be given back for all its money until the event begins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moved_from: Option<String>,
 }
 
 /// A ticket that its buyer gave away, as it was then.
@@ -263,6 +290,8 @@ pub enum RefundDetail {
     ByHand,
     /// It goes into the buyer's wallet.
     ToWallet,
+    /// Failed: it was paid at the counter, and somebody there has to pay it back.
+    AtCounter,
 }
 
 /// How far a refund is.

@@ -3,10 +3,11 @@
 use super::messages::{Done, EventNews, MoveEvent, Refusal, ZONE_BYTES_MAX};
 use super::model::EventMoved;
 use super::space::{OrderSpace, check_text, invalid};
-use crate::ids::EventId;
+use crate::ids::{EventId, UserId};
 use crate::messages::{Context, Task, entrust};
-use crate::rules::RULES_TICKETS;
+use crate::rules::{RULES_HALLS, RULES_TICKETS};
 use crate::sales::Sales;
+use crate::show::model::{DeedKind, EventDeed};
 
 /// How long buyers have to decide, in ms.
 const RETURN_MS: u64 = 14 * 24 * 3_600_000;
@@ -23,6 +24,7 @@ impl OrderSpace {
         &mut self,
         context: Context,
         sales: &mut Sales,
+        by: UserId,
         MoveEvent {
             event_id,
             starts_at,
@@ -35,6 +37,14 @@ impl OrderSpace {
         let now = context.now();
         if self.is_cancelled(event_id) {
             return Err(Refusal::EventCancelled {});
+        }
+        let is_same = sales.box_office.file(event_id).is_some_and(|(terms, _)| {
+            terms.starts_at == starts_at.0
+                && venue.as_ref().is_none_or(|venue| *venue == terms.venue)
+        });
+        let has_zone = time_zone.is_none() || time_zone == self.rules(event_id).time_zone;
+        if is_same && has_zone && context.rules() >= RULES_HALLS {
+            return Ok(Done::Sale(self.rules(event_id)));
         }
         if starts_at.0 <= now {
             return Err(invalid("starts_at: in the future"));
@@ -53,6 +63,17 @@ impl OrderSpace {
         });
         if time_zone.is_some() {
             event.rules.0.time_zone = time_zone;
+        }
+        if let Some(file) = sales.box_office.file_mut(event_id) {
+            file.follow_move((from, starts_at.0), now);
+            file.note(EventDeed {
+                at: now.into(),
+                by,
+                kind: DeedKind::Moved,
+                seats: 0,
+                note: None,
+            });
+            sales.tell_edit(context, event_id, by);
         }
         tell_phones(context, event_id);
         self.begin_round(event_id, now, EventNews::Moved);

@@ -51,8 +51,8 @@ impl OrderSpace {
         let (event_id, order_id) = (order.event_id, order.order_id);
         if order.total.minor == 0 {
             let nothing = "free of charge";
-            let tickets = sales.take_payment(context, (event_id, order_id), nothing, &[])?;
-            order.tickets = own_tickets(tickets, order.total);
+            let tickets = sales.take_payment(context, (event_id, order_id), nothing, (&[], 0))?;
+            order.tickets = sales.own_tickets(event_id, tickets, order.total);
             order.stage = Stage::Paid;
             order.pay_until = None;
         } else {
@@ -435,13 +435,19 @@ impl OrderSpace {
         // What the wallet had set aside is free again where the order has ended.
         let is_whole = order.from_wallet.is_none() || order.stage.is_open();
         let is_wanted = !self.is_cancelled(event_id) && order.replaced_by.is_none() && is_whole;
-        let sold = is_wanted
-            .then(|| sales.take_payment(context, (event_id, order_id), &reference, &order.seats));
+        let sold = is_wanted.then(|| {
+            sales.take_payment(
+                context,
+                (event_id, order_id),
+                &reference,
+                (&order.seats, order.total.minor),
+            )
+        });
         if let Some(Ok(tickets)) = sold {
             order.stage = Stage::Paid;
             order.url = None;
             order.pay_until = None;
-            order.tickets = own_tickets(tickets, order.total);
+            order.tickets = sales.own_tickets(event_id, tickets, order.total);
             if let Some(money) = order.from_wallet {
                 write_to_wallet(context, order, wallet::Notice::Take { order_id, money });
             }
@@ -461,22 +467,27 @@ impl OrderSpace {
     }
 }
 
-pub(super) fn own_tickets(tickets: Vec<TicketView>, total: Money) -> Vec<OrderTicket> {
-    let price = |minor| Money { minor, ..total };
-    let tickets = tickets.into_iter();
-    tickets
-        .map(|ticket| OrderTicket {
+impl Sales {
+    /// Tickets as their order has them.
+    pub(super) fn own_tickets(
+        &self,
+        event_id: EventId,
+        tickets: Vec<TicketView>,
+        total: Money,
+    ) -> Vec<OrderTicket> {
+        let own = |ticket: TicketView| OrderTicket {
+            group: self.box_office.group_of(event_id, &ticket.seat),
             ticket_id: ticket.ticket_id,
             seat: ticket.seat,
-            price: price(ticket.price),
+            price: total.with(ticket.price),
             passed_to: None,
             let_in: None,
             given: None,
-        })
-        .collect()
-}
+            moved_from: None,
+        };
+        tickets.into_iter().map(own).collect()
+    }
 
-impl Sales {
     /// What seats cost, piece by piece.
     pub(super) fn items(&self, event_id: EventId, seats: &[String], total: Money) -> Vec<Item> {
         let price = |seat: &String| self.box_office.price_of(event_id, seat).unwrap_or_default();

@@ -5,8 +5,11 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::model::{Order, SaleRules};
+use crate::box_office::messages::RowKind;
 use crate::domain::message;
 use crate::ids::{Actor, EventId, TicketId, UserId};
+use crate::named::is_default;
+use crate::show::views::ShowCard;
 
 /// A question.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,6 +89,9 @@ pub struct EventAbout {
     pub is_cancelled: bool,
     /// By which clocks its times are told.
     pub time_zone: Option<String>,
+    /// What lists show besides, of events since [`crate::RULES_HALLS`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub show: Option<Box<ShowCard>>,
 }
 
 /// Who has a good ticket.
@@ -95,6 +101,12 @@ pub struct TicketHolder {
     pub holder: UserId,
     /// What it costs, in minor units.
     pub price: i64,
+    /// The group that it is for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
+    /// What kind of place it is for.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub kind: RowKind,
 }
 
 /// Asks what holds for an event: whether it takes place, and how tickets are taken back.

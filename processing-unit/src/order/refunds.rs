@@ -32,6 +32,24 @@ const NO_FUNDS_MS: u64 = 3_600_000;
 /// ... for so long; then somebody has to look after it.
 const NO_FUNDS_MS_MAX: u64 = 14 * 24 * 3_600_000;
 
+fn new_refund(
+    context: Context,
+    (money, seats): (Money, Vec<String>),
+    detail: Option<RefundDetail>,
+) -> Refund {
+    Refund {
+        refund_id: context.mint_id(),
+        money,
+        since: context.now().into(),
+        stage: RefundStage::UnderWay,
+        seats,
+        detail,
+        payment_reference: None,
+        provider_reference: None,
+        request: None,
+    }
+}
+
 impl OrderSpace {
     /// Has money of an order sent back: to where it was paid from, or all of it into the buyer's wallet.
     pub(super) fn send_back(
@@ -41,6 +59,13 @@ impl OrderSpace {
         (money, seats): (Money, Vec<String>),
         to_wallet: bool,
     ) {
+        if order.counter.is_some() {
+            let owed = new_refund(context, (money, seats), Some(RefundDetail::AtCounter));
+            return order.refunds.push(Refund {
+                stage: RefundStage::Failed,
+                ..owed
+            });
+        }
         let to_provider = match to_wallet {
             true => 0,
             false => money.minor.min(left_at_provider(order)),
@@ -55,17 +80,8 @@ impl OrderSpace {
             }
             // The bank decides first: money that it takes must not go back twice.
             let waits = order.is_disputed() && detail.is_none();
-            let refund = Refund {
-                refund_id: context.mint_id(),
-                money: money.with(minor),
-                since: context.now().into(),
-                stage: RefundStage::UnderWay,
-                seats: seats.clone(),
-                detail: detail.or(waits.then_some(RefundDetail::Disputed)),
-                payment_reference: None,
-                provider_reference: None,
-                request: None,
-            };
+            let detail = detail.or(waits.then_some(RefundDetail::Disputed));
+            let refund = new_refund(context, (money.with(minor), seats.clone()), detail);
             if !waits {
                 self.order_refund(context, order, &refund, None);
             }
@@ -80,15 +96,8 @@ impl OrderSpace {
             return;
         }
         let refund = Refund {
-            refund_id: context.mint_id(),
-            money: order.at_provider(),
-            since: context.now().into(),
-            stage: RefundStage::UnderWay,
-            seats: Vec::new(),
-            detail: None,
             payment_reference: Some(reference.to_owned()),
-            provider_reference: None,
-            request: None,
+            ..new_refund(context, (order.at_provider(), Vec::new()), None)
         };
         self.order_refund(context, order, &refund, None);
         order.refunds.push(refund);
@@ -210,7 +219,8 @@ impl OrderSpace {
         for place in 0..order.refunds.len() {
             let refund = &mut order.refunds[place];
             // What did not go by the grid is sent again where it was sent.
-            let is_own = refund.provider_reference.is_none();
+            let is_own = refund.provider_reference.is_none()
+                && refund.detail != Some(RefundDetail::AtCounter);
             if refund.stage == RefundStage::Failed && is_own {
                 refund.stage = RefundStage::UnderWay;
                 refund.since = context.now().into();

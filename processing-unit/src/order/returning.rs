@@ -37,8 +37,13 @@ impl OrderSpace {
         if order.is_disputed() {
             return Err(Refusal::PaymentDisputed {});
         }
+        let has_begun = sales
+            .box_office
+            .starts_at(event_id)
+            .is_none_or(|at| at <= context.now());
         let percent = match runs_it {
             true => 100,
+            false if is_of_moved(order, wanted) && !has_begun => 100,
             false => self.percent_now(context, sales, event_id)?,
         };
         if !context.may_open_errand() || !context.may_request() {
@@ -168,8 +173,7 @@ impl OrderSpace {
             money = money.with(money.minor.min(left).max(0));
         }
         let seats: Vec<String> = which.iter().map(|ticket| ticket.seat.clone()).collect();
-        let is_paid = order.payment_reference.is_some() || order.from_wallet.is_some();
-        if money.minor > 0 && is_paid {
+        if money.minor > 0 && order.has_payment() {
             let known = order.refunds.len();
             self.send_back(context, &mut order, (money, seats.clone()), to_wallet);
             for refund in &mut order.refunds[known..] {
@@ -272,6 +276,20 @@ impl OrderSpace {
         }
         self.keep(context, number, &order);
     }
+}
+
+/// Whether a buyer gives back tickets with one whose seat the house has taken out. The rest of the party need not go without it.
+fn is_of_moved(order: &Order, wanted: &GiveBack) -> bool {
+    let mut moved = order
+        .tickets
+        .iter()
+        .filter(|ticket| ticket.moved_from.is_some());
+    moved.any(|ticket| {
+        wanted
+            .tickets
+            .as_ref()
+            .is_none_or(|ids| ids.contains(&ticket.ticket_id))
+    })
 }
 
 /// Frees the seats of tickets that a shop sold by itself. Their money is the shop's matter.

@@ -10,6 +10,7 @@ use super::paying::entrust;
 use super::refunds::left_at_provider;
 use super::space::{OrderSpace, follows_money};
 use super::state::Round;
+use crate::box_office::TicketEnd;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::{Context, write};
 use crate::named::Named;
@@ -18,9 +19,9 @@ use crate::sales::Sales;
 
 /// Sales at a time. With the pause: 160 a second, which is more than payment providers take, and little beside what
 /// other sales do.
-const SALES_AT_A_TIME: usize = 16;
+pub(super) const SALES_AT_A_TIME: usize = 16;
 /// The pause between, in ms.
-const PAUSE_MS: u64 = 100;
+pub(crate) const PAUSE_MS: u64 = 100;
 /// While so many refunds of the event are with the payment provider, no more are begun.
 const REFUNDS_UNDER_WAY_MAX: u32 = 1_000;
 
@@ -60,9 +61,7 @@ impl OrderSpace {
         if round.news == EventNews::Cancelled && self.close_pages(context, sales, event_id) {
             return self.go_on(event_id, context.now() + PAUSE_MS, round);
         }
-        let event = self.event_mut(event_id);
-        let has_room = event.refunds_under_way < REFUNDS_UNDER_WAY_MAX;
-        let next = match has_room && context.may_open_errand() && context.may_request() {
+        let next = match self.has_room(context, event_id) {
             false => Some(round.next_sale),
             true => {
                 let from = round.next_sale;
@@ -83,6 +82,14 @@ impl OrderSpace {
             None if round.news == EventNews::Moved => self.await_beginning(sales, event_id),
             None => {}
         }
+    }
+
+    /// Whether more money can be sent back now, and more people be told.
+    pub(super) fn has_room(&self, context: Context, event_id: EventId) -> bool {
+        let under_way = self
+            .event(event_id)
+            .map_or(0, |event| event.refunds_under_way);
+        under_way < REFUNDS_UNDER_WAY_MAX && context.may_open_errand() && context.may_request()
     }
 
     fn go_on(&mut self, event_id: EventId, at: Timestamp, round: Round) {
@@ -183,7 +190,12 @@ impl OrderSpace {
             news,
         };
         if news == EventNews::Cancelled {
-            self.end_sale(context, sales, (event_id, hold_id), tickets);
+            self.end_sale(
+                context,
+                sales,
+                (event_id, hold_id),
+                (tickets, TicketEnd::Cancelled),
+            );
         }
         // One letter more than there was room for: a round never stops in the middle of a sale.
         write(

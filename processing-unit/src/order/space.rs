@@ -13,6 +13,7 @@ use super::model::{Order, SaleRules};
 use super::questions::{
     Answer, AskOrders, EventAbout, EventOrders, OwnOrders, Question, TicketHolder,
 };
+use super::rights::{deed_of, right_for};
 use super::state::{EventIndex, EventState, OrderSlot, PersonState};
 use crate::box_office::BoxOfficeSpace;
 use crate::domain::Domain;
@@ -20,8 +21,9 @@ use crate::ids::{Actor, EventId, HoldId, TicketId, UserId};
 use crate::messages::{Change, Context, Record, write};
 use crate::named::Named;
 use crate::person::{MailKind, PersonSpace};
-use crate::rules::{RULES_MONEY, RULES_TICKETS};
+use crate::rules::{RULES_HALLS, RULES_MONEY, RULES_TICKETS};
 use crate::sales::Sales;
+use crate::show::model::{EventDeed, Right};
 use crate::slots::{SlotState as _, SlotsView};
 
 /// Orders that one answer tells.
@@ -82,22 +84,30 @@ impl OrderSpace {
         sales: &mut Sales,
     ) -> Result<Done, Refusal> {
         let event_id = command.event_id();
-        let facts = sales.box_office.sale_facts(event_id);
-        let host = facts.ok_or(crate::box_office::Refusal::EventNotFound)?.host;
-        let runs_it = by.is_manager || by.user == host;
-        let is_for_all = matches!(
-            command,
-            OrderCommand::Checkout(_)
-                | OrderCommand::Leave(_)
-                | OrderCommand::GiveBack(_)
-                | OrderCommand::PassOn(_)
-                | OrderCommand::UndoLetIn(_)
-                | OrderCommand::LookAgain(_)
-        );
+        let rights = sales.box_office.rights(event_id, by);
+        let rights = rights.ok_or(crate::box_office::Refusal::EventNotFound)?;
+        let (right, is_for_all) = right_for(&command);
+        let runs_it = rights.contains(&right);
         if !is_for_all && !runs_it {
             return Err(Refusal::Forbidden {});
         }
+        let kind = deed_of(&command).filter(|_| runs_it && context.rules() >= RULES_HALLS);
         let done = self.carry_out(context, sales, (by.user, runs_it), command)?;
+        let seats = match &done {
+            Done::GivenBack(given) => given.seats.len() as u32,
+            _ => 0,
+        };
+        if let Some(kind) = kind
+            && let Some(file) = sales.box_office.file_mut(event_id)
+        {
+            file.note(EventDeed {
+                at: context.now().into(),
+                by: by.user,
+                kind,
+                seats,
+                note: None,
+            });
+        }
         // Whoever runs the event learns no more by doing something than by looking.
         Ok(match done {
             Done::Order(order) if context.rules() < RULES_TICKETS => Done::Order(order),
@@ -127,7 +137,7 @@ impl OrderSpace {
             OrderCommand::UndoLetIn(order) => self.undo_let_in(context, (by, runs_it), order),
             OrderCommand::SetReturns(order) => self.set_returns(context, order),
             OrderCommand::Cancel(order) => self.cancel(context, order),
-            OrderCommand::Move(order) => self.move_event(context, sales, order),
+            OrderCommand::Move(order) => self.move_event(context, sales, by, order),
             OrderCommand::RetryRefunds(order) => {
                 self.retry_refunds(context, order.event_id, order.order_id)
             }
@@ -135,6 +145,10 @@ impl OrderSpace {
             OrderCommand::Leave(order) => self.leave_seats(context, sales, by, order),
             OrderCommand::SettleRefund(order) => self.settle_refund(context, order),
             OrderCommand::SetPayments(order) => self.set_payments(context, order),
+            OrderCommand::ChoosePrices(order) => self.choose_prices(context, sales, by, &order),
+            OrderCommand::SellAtCounter(order) => self.sell_at_counter(context, sales, by, &order),
+            OrderCommand::MoveTicket(order) => self.move_ticket(context, sales, &order),
+            OrderCommand::SendTickets(order) => self.send_tickets(context, order),
             OrderCommand::SetTimeZone(order) => {
                 check_text("time_zone", order.time_zone.as_ref(), ZONE_BYTES_MAX)?;
                 self.event_mut(event_id).rules.0.time_zone = order.time_zone;
@@ -218,6 +232,17 @@ impl OrderSpace {
         Ok(self.tell_rules(context, event_id))
     }
 
+    /// Keeps a new order without telling anybody yet, and returns its number.
+    pub(super) fn add(&mut self, order: &Order) -> u32 {
+        let orders = &mut self.event_mut(order.event_id).orders;
+        let number = orders.len() as u32;
+        orders.push(Named(order.clone()));
+        if let Some(index) = self.indexes.get_mut(&order.event_id) {
+            index.add(number, order);
+        }
+        number
+    }
+
     /// Keeps an order as it stands now, and tells that.
     pub(super) fn keep(&mut self, context: Context, number: u32, order: &Order) {
         let event_id = order.event_id;
@@ -232,7 +257,7 @@ impl OrderSpace {
     }
 
     /// What holds for an event.
-    pub(super) fn rules(&self, event_id: EventId) -> SaleRules {
+    pub(crate) fn rules(&self, event_id: EventId) -> SaleRules {
         let event = self.event(event_id);
         event.map(|event| event.rules.0.clone()).unwrap_or_default()
     }
@@ -337,8 +362,9 @@ impl OrderSpace {
     }
 
     /// What the box office does not know of an event.
-    pub(crate) fn about(&self, event_id: EventId) -> EventAbout {
+    pub(crate) fn about(&self, events: &BoxOfficeSpace, event_id: EventId) -> EventAbout {
         EventAbout {
+            show: events.card(event_id).map(Box::new),
             event_id,
             is_cancelled: self.is_cancelled(event_id),
             time_zone: self.rules(event_id).time_zone,
@@ -357,8 +383,8 @@ impl OrderSpace {
                 Answer::Cancelled(ended.filter(|event| self.is_cancelled(*event)).collect())
             }
             Question::OfEvent { asked, by } => {
-                let host = sales.sale_facts(asked.event_id).map(|facts| facts.host);
-                if !by.is_manager && host != Some(by.user) {
+                let may = |right| sales.may(asked.event_id, *by, right);
+                if !by.is_manager && !may(Right::Orders) && !may(Right::Refunds) {
                     return Answer::Forbidden {};
                 }
                 let mut told = self.of_event(*asked);
@@ -367,9 +393,12 @@ impl OrderSpace {
                 told.orders = seen.collect();
                 Answer::OfEvent(told)
             }
-            Question::About { among } => {
-                Answer::About(among.iter().map(|event_id| self.about(*event_id)).collect())
-            }
+            Question::About { among } => Answer::About(
+                among
+                    .iter()
+                    .map(|event_id| self.about(sales, *event_id))
+                    .collect(),
+            ),
             Question::Ticket {
                 event_id,
                 seat,
@@ -379,6 +408,8 @@ impl OrderSpace {
                 Answer::Ticket(good.map(|good| TicketHolder {
                     holder: good.buyer,
                     price: good.ticket.price,
+                    group: sales.group_of(*event_id, seat),
+                    kind: sales.kind_of(*event_id, seat).unwrap_or_default(),
                 }))
             }
         }
@@ -509,7 +540,7 @@ fn check(box_office: &BoxOfficeSpace, order: &Order) -> Result<(), String> {
     if back > order.total.minor {
         return wrong("gives more back than was paid");
     }
-    if back > 0 && order.payment_reference.is_none() && order.from_wallet.is_none() {
+    if back > 0 && !order.has_payment() {
         return wrong("gives back what nobody paid");
     }
     Ok(())

@@ -190,11 +190,19 @@ pub enum MailKind {
     ProceedsPaid,
     /// The bid that led is withdrawn, so theirs does.
     LeadingAgain,
+    /// They have other seats, with new tickets.
+    SeatsMoved,
+    /// Their seats are not there any more, and the money goes back.
+    SeatsTakenOut,
+    /// The same of seats that they had not paid for yet.
+    HoldTakenOut,
+    /// Their tickets once more, since the house was asked.
+    TicketsAgain,
 }
 
 impl MailKind {
     /// All of them.
-    pub const ALL: [Self; 37] = [
+    pub const ALL: [Self; 41] = [
         Self::Code,
         Self::TicketsReady,
         Self::TicketCame,
@@ -232,6 +240,10 @@ impl MailKind {
         Self::LotWithdrawn,
         Self::ProceedsPaid,
         Self::LeadingAgain,
+        Self::SeatsMoved,
+        Self::SeatsTakenOut,
+        Self::HoldTakenOut,
+        Self::TicketsAgain,
     ];
 
     /// Whether it is about something that the person bought. Then it does not wait until they have confirmed their
@@ -242,7 +254,11 @@ impl MailKind {
             self.subject(),
             Some(Subject::Tickets | Subject::Payments | Subject::Events)
         );
-        is_of_orders
+        (is_of_orders
+            || matches!(
+                self,
+                Self::SeatsMoved | Self::SeatsTakenOut | Self::HoldTakenOut | Self::TicketsAgain
+            ))
             && !matches!(
                 self,
                 Self::TicketCame | Self::PaymentFailed | Self::GiftAccepted | Self::GiftReturned
@@ -272,7 +288,8 @@ impl MailKind {
         )
     }
 
-    /// What it is about; nobody can do without the codes, or without knowing that their account has changed or what they owe.
+    /// What it is about; nobody can do without the codes, or without knowing that their account or their seats have changed,
+    /// or what they owe.
     #[must_use]
     pub const fn subject(self) -> Option<Subject> {
         match self {
@@ -284,7 +301,11 @@ impl MailKind {
             | Self::GiftOffered
             | Self::InvoiceIssued
             | Self::InvoiceReminder
-            | Self::InvoiceCredited => None,
+            | Self::InvoiceCredited
+            | Self::SeatsMoved
+            | Self::SeatsTakenOut
+            | Self::HoldTakenOut
+            | Self::TicketsAgain => None,
             Self::Outbid | Self::LeadingAgain => Some(Subject::Outbid),
             Self::Won
             | Self::Lost

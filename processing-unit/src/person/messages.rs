@@ -476,12 +476,34 @@ pub enum Question {
         /// Whose.
         user: UserId,
     },
+    /// What those of some people of one partition are called whose name or address has all words of a text, for a gateway whose caller
+    /// may know it.
+    Names {
+        /// Those of interest.
+        among: Vec<UserId>,
+        /// In any case.
+        text: String,
+    },
+}
+
+/// Somebody as those see them whom they have bought from.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct BuyerName {
+    /// Who.
+    pub user: UserId,
+    /// What they are called.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// Where their mails go.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mail: Option<String>,
 }
 
 impl message::Question for Question {
     fn entity(&self, by: UserId) -> Uuid {
         match self {
             Self::Person { user, .. } if user.0.is_nil() => by.0,
+            Self::Names { .. } => by.0,
             Self::Person { user, .. }
             | Self::Addressee { user, .. }
             | Self::Payer { user }
@@ -523,6 +545,7 @@ pub enum Answer {
     News(OwnNews),
     /// With the person's language.
     Browser(Option<(Subscription, Option<String>)>),
+    Names(Vec<BuyerName>),
 }
 
 impl message::Sent for AskPerson {

@@ -506,6 +506,7 @@ impl PersonSpace {
                 Answer::News(OwnNews { news })
             }
             Question::Browser { user, browser } => Answer::Browser(self.browser(*user, *browser)),
+            Question::Names { among, text } => Answer::Names(self.names(among, text)),
             Question::Payer { user } => Answer::Addressee(self.payer(*user)),
             Question::LinksEnded { user } => {
                 let kept = self.person(*user);

@@ -4,8 +4,8 @@ use grid_core::courier::errands::Errand;
 use uuid::Uuid;
 
 use super::messages::{
-    Addressee, Fact, Mail, MailKind, MailOutcome, Mailed, News, NewsCame, PersonSaved, Push,
-    SetPush, Subscription, TicketName, UNPROVEN_MAILS_MAX,
+    Addressee, BuyerName, Fact, Mail, MailKind, MailOutcome, Mailed, News, NewsCame, PersonSaved,
+    Push, SetPush, Subscription, TicketName, UNPROVEN_MAILS_MAX,
 };
 use super::space::{PersonSpace, reaches_buyers, send};
 use super::state::{Browser, Kept};
@@ -113,6 +113,29 @@ impl PersonSpace {
             ..Mail::of(kind)
         };
         self.tell(context, user, mail);
+    }
+
+    /// See `Question::Names`.
+    pub(super) fn names(&self, among: &[UserId], text: &str) -> Vec<BuyerName> {
+        let text = text.to_lowercase();
+        let named = |user: &UserId| {
+            let kept = self.person(*user)?;
+            let (name, mail) = (kept.name.clone(), kept.address().cloned());
+            let all = format!(
+                "{} {}",
+                name.as_deref().unwrap_or_default(),
+                mail.as_deref().unwrap_or_default()
+            )
+            .to_lowercase();
+            text.split_whitespace()
+                .all(|word| all.contains(word))
+                .then_some(BuyerName {
+                    user: *user,
+                    name,
+                    mail,
+                })
+        };
+        among.iter().filter_map(named).collect()
     }
 
     /// Notes what became of a mail.

@@ -2,24 +2,16 @@
 
 use std::ops::RangeInclusive;
 
-use super::messages::{
-    BID_MINOR_MAX, LIMIT_MINOR_MAX, NewLot, PICTURES_MAX, Party, Percent, Refusal, SaleTerms,
-};
+use super::messages::{BID_MINOR_MAX, LIMIT_MINOR_MAX, NewLot, Percent, Refusal, SaleTerms};
+pub(super) use crate::checks::{LINE_BYTES_MAX, party, text};
+use crate::checks::{NOTE_BYTES_MAX, TEXT_BYTES_MAX, Wrong, pictures};
 use crate::money::{Currency, Money};
 
 /// Of a label, in bytes.
 const LABEL_BYTES_MAX: usize = 20;
-/// Of a title, a name, a section, in bytes.
-pub(super) const LINE_BYTES_MAX: usize = 300;
-/// Of an address, a condition, in bytes.
-const NOTE_BYTES_MAX: usize = 2_000;
-/// Of a description, in bytes.
-const TEXT_BYTES_MAX: usize = 10_000;
 /// Rows of a table of steps or tiers.
 const TABLE_ROWS_MAX: usize = 40;
 const STAFF_MAX: usize = 50;
-/// Of a picture's id, in hex digits.
-const PICTURE_DIGITS: usize = 32;
 /// Of one lot, in minor units: all lots together stay far below the largest amount.
 const SHIPPING_MINOR_MAX: i64 = 10_000_000_000;
 const DAY_S: u32 = 86_400;
@@ -32,22 +24,10 @@ pub(super) fn require(holds: bool, field: &str, rule: &str) -> Result<(), Refusa
     if holds { Ok(()) } else { invalid(field, rule) }
 }
 
-/// Texts longer than a line may have line breaks.
-pub(super) fn text(field: &str, text: Option<&String>, bytes_max: usize) -> Result<(), Refusal> {
-    let Some(text) = text else {
-        return Ok(());
-    };
-    require(!text.trim().is_empty(), field, "not empty")?;
-    require(
-        text.len() <= bytes_max,
-        field,
-        &format!("at most {bytes_max} bytes"),
-    )?;
-    let is_break = |letter| bytes_max > LINE_BYTES_MAX && matches!(letter, '\n' | '\r' | '\t');
-    let is_plain = text
-        .chars()
-        .all(|letter| !letter.is_control() || is_break(letter));
-    require(is_plain, field, "without control characters")
+impl From<Wrong> for Refusal {
+    fn from(Wrong(rule): Wrong) -> Self {
+        Self::Invalid(rule)
+    }
 }
 
 /// The minor units of an amount of the sale's currency.
@@ -98,20 +78,6 @@ fn table(field: &str, currency: Currency, froms: &[Money]) -> Result<(), Refusal
         ascends && is_whole,
         field,
         "the first row is from 0, and each further one from more",
-    )
-}
-
-pub(super) fn party(field: &str, party: &Party) -> Result<(), Refusal> {
-    text(&format!("{field}.name"), Some(&party.name), LINE_BYTES_MAX)?;
-    text(
-        &format!("{field}.address"),
-        Some(&party.address),
-        NOTE_BYTES_MAX / 4,
-    )?;
-    text(
-        &format!("{field}.tax_id"),
-        party.tax_id.as_ref(),
-        2 * LABEL_BYTES_MAX,
     )
 }
 
@@ -178,14 +144,7 @@ pub fn lot(lot: &NewLot, currency: Currency) -> Result<(), Refusal> {
     text("condition", lot.condition.as_ref(), NOTE_BYTES_MAX)?;
     text("category", lot.category.as_ref(), LINE_BYTES_MAX)?;
     text("section", lot.section.as_ref(), LINE_BYTES_MAX)?;
-    let is_digit = |byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
-    let is_id = |id: &String| id.len() == PICTURE_DIGITS && id.bytes().all(is_digit);
-    let are_ids = lot.pictures.len() <= PICTURES_MAX && lot.pictures.iter().all(is_id);
-    require(
-        are_ids,
-        "pictures",
-        &format!("at most {PICTURES_MAX} ids of uploaded pictures"),
-    )?;
+    pictures("pictures", &lot.pictures)?;
     require(
         lot.seller.is_none_or(|seller| !seller.0.is_nil()),
         "seller",

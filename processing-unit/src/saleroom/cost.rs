@@ -1,25 +1,7 @@
 //! What a hammer price comes to for its buyer, its seller and the house. Each part is rounded by itself, halves upwards.
 
-use super::messages::{
-    BidStep, Handover, LotCost, NewLot, Percent, PremiumTier, SaleTerms, TaxRule,
-};
-
-const WHOLE: i128 = Percent::ALL.0 as i128;
-
-fn rounded(numerator: i128, denominator: i128) -> i64 {
-    i64::try_from((2 * numerator + denominator) / (2 * denominator)).unwrap_or(i64::MAX)
-}
-
-/// A share of an amount.
-pub(super) fn part(minor: i64, percent: Percent) -> i64 {
-    rounded(i128::from(minor) * i128::from(percent.0), WHOLE)
-}
-
-/// The tax that an amount contains.
-fn within(minor: i64, percent: Percent) -> i64 {
-    let percent = i128::from(percent.0);
-    rounded(i128::from(minor) * percent, WHOLE + percent)
-}
+use super::messages::{BidStep, Handover, LotCost, NewLot, PremiumTier, SaleTerms, TaxRule};
+use crate::billing::{WHOLE, part, rounded, within};
 
 fn premium(tiers: &[PremiumTier], hammer: i64) -> i64 {
     let ends = tiers.iter().skip(1).map(|next| next.from.minor);

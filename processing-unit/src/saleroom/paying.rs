@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::cost::{bill, part};
+use super::cost::bill;
 use super::invoices::sum;
 use super::messages::{
     DepositState, Fact, InvoiceLine, InvoicePayment, InvoiceState, PayInvoice, PayWith, Refusal,
@@ -10,6 +10,7 @@ use super::messages::{
 };
 use super::state::Sale;
 use super::telling::check_room;
+use crate::billing::part;
 use crate::ids::UserId;
 use crate::messages::Context;
 use crate::money::Money;

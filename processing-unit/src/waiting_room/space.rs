@@ -154,6 +154,12 @@ impl WaitingRoomSpace {
         Ok(Reply::Created { commitment })
     }
 
+    /// From when an event's room lets people in, unless it has none or that is paused.
+    pub(crate) fn admits_from(&self, event_id: EventId) -> Option<Timestamp> {
+        let (room, _) = self.room(event_id)?;
+        (!room.is_paused).then_some(room.opens_at)
+    }
+
     /// Whether a buyer may hold seats of an event: there is no room before it, or they have a pass.
     #[must_use]
     pub fn may_hold(&self, event_id: EventId, buyer: UserId, now: Timestamp) -> bool {

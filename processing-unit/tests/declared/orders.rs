@@ -109,7 +109,7 @@ pub(crate) fn tasks(house: &mut House) -> Vec<(u64, payment::Task)> {
     let errands = house.state(partition).post().errands().iter();
     let task = |body: &[u8]| match read_task(body) {
         Some(Task::Order(task)) => Some(task),
-        Some(Task::Passes(_)) => None,
+        Some(Task::Passes(_) | Task::Mail(_)) => None,
         other => panic!("{other:?}"),
     };
     errands

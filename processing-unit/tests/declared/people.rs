@@ -81,7 +81,7 @@ pub(crate) fn confirm(house: &mut House, who: UserId, code: &str) -> bool {
 }
 
 /// Gives somebody an address that counts, as their login would.
-fn introduce(house: &mut House, who: UserId) {
+pub(crate) fn introduce(house: &mut House, who: UserId) {
     let order = SetPerson {
         mail: Some(MAIL.to_owned()),
         is_proven: Some(true),

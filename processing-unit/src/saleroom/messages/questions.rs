@@ -9,7 +9,7 @@ use super::terms::{Closing, Handover, NewLot, Party};
 use super::views::{
     Invoice, LotCost, LotEvent, LotNow, Paddle, PriceReason, PromoterDraw, SaleHead, Settlement,
 };
-use crate::domain::message;
+use crate::domain::message::{self, wanted};
 use crate::ids::{Actor, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -21,26 +21,6 @@ pub const ROWS_MAX: u32 = 500;
 pub const ROWS_USUAL: u32 = 50;
 /// The most sales of a list.
 pub const SALES_TOLD_MAX: usize = 100;
-
-macro_rules! wanted {
-    ($($Name:ident($Sent:ty),)* ; $($(#[$doc:meta])* $Other:ident { $($field:tt)* },)*) => {
-        /// What is asked.
-        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-        #[expect(missing_docs, reason = "each is what it holds")]
-        pub enum Wanted {
-            $($Name($Sent),)*
-            $($(#[$doc])* $Other { $($field)* },)*
-        }
-
-        $(impl message::Sent for $Sent {
-            type As = Question;
-
-            fn wrapped(self) -> Question {
-                Wanted::$Name(self).into()
-            }
-        })*
-    };
-}
 
 wanted! {
     Catalogue(AskCatalogue),

@@ -1,59 +1,23 @@
 //! What a host says of a sale and of its lots.
 
-use std::fmt;
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use crate::billing::{Party, Percent};
+pub use crate::checks::PICTURES_MAX;
 use crate::ids::UserId;
 use crate::moment::Moment;
 use crate::money::{Currency, Money, code};
-use crate::named::{is_default, text_for_people};
+use crate::named::is_default;
 
 /// The most lots of a sale.
 pub const LOTS_MAX: usize = 5_000;
 /// The most that one command sets.
 pub const LOTS_AT_A_TIME_MAX: usize = 100;
-/// The most pictures of a lot.
-pub const PICTURES_MAX: usize = 24;
 /// The highest bid, maximum or price, in minor units.
 pub const BID_MINOR_MAX: i64 = 10_000_000_000_000;
 /// The limit of a paddle that has none, in minor units: an invoice with premium and tax stays an amount.
 pub const LIMIT_MINOR_MAX: i64 = 100_000_000_000_000;
-
-/// A share in hundredths of a percent, at most all. People write `19` or `7.7`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Percent(pub u16);
-
-impl Percent {
-    /// A hundred percent.
-    pub const ALL: Self = Self(10_000);
-
-    /// Reads `19`, `7.7` or `2.55`; `None` for anything else, and above a hundred.
-    #[must_use]
-    pub fn read(text: &str) -> Option<Self> {
-        let (whole, fraction) = text.split_once('.').unwrap_or((text, "0"));
-        let is_number = |part: &str, digits| {
-            (1..=digits).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit())
-        };
-        let hundredths = format!("{whole}{fraction:0<2}").parse().ok().map(Self);
-        hundredths.filter(|it| is_number(whole, 3) && is_number(fraction, 2) && *it <= Self::ALL)
-    }
-}
-
-impl fmt::Display for Percent {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let text = format!("{}.{:02}", self.0 / 100, self.0 % 100);
-        f.write_str(text.trim_end_matches('0').trim_end_matches('.'))
-    }
-}
-
-text_for_people!(Percent(u16), Percent::read, "a percentage from 0 to 100, such as \"7.7\"", {
-    "type": "string",
-    "description": "A percentage from 0 to 100, with at most two decimals.",
-    "pattern": "^[0-9]{1,3}(\\.[0-9]{1,2})?$",
-    "examples": ["19"]
-});
 
 /// The rules of a sale. Once it is published only `title`, `description`, `place` and `staff` change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -171,19 +135,6 @@ pub struct LeastReputation {
     /// At most so many unpaid, withdrawn and disputed together.
     #[serde(default)]
     pub faults: u32,
-}
-
-/// Who writes or gets an invoice.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Party {
-    /// A person's or a firm's.
-    pub name: String,
-    /// In lines.
-    pub address: String,
-    /// Their VAT number.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub tax_id: Option<String>,
 }
 
 /// When and how likely a bid is doubled.

@@ -1,0 +1,303 @@
+//! What the house does with seats for its buyers: it sells at its counter, gives them other seats, and other prices.
+
+use grid_core::Timestamp;
+
+use super::best_available::{self, Party, Seats};
+use super::extras::Agreed;
+use super::holding::{Asker, find_seats};
+use super::layout::{ACCESSIBLE, POOR_VIEW};
+use super::messages::{
+    HoldView, Refusal, ReleaseReason, Reply, RowKind, SeatIndex, SeatUse, TicketEnd, TicketView,
+    Wish,
+};
+use super::pricing::{AT_COUNTER, Pricing};
+use super::query::hold_view;
+use super::returns::GoodTicket;
+use super::sale::find_open;
+use super::seat::Occupancy;
+use super::space::{BoxOfficeSpace, EventWriter};
+use crate::ids::{EventId, HoldId, UserId};
+use crate::messages::Context;
+use crate::show::model::{SeatGroup, SeatPrice};
+
+/// Seats that nobody has, and what they would cost.
+#[derive(Debug)]
+pub(crate) struct Offer {
+    seats: Seats,
+    agreed: Vec<Agreed>,
+    pub(crate) prices: Vec<SeatPrice>,
+}
+
+/// What a hold's seats would cost, in their order.
+#[derive(Debug)]
+pub(crate) struct NewPrices(Vec<Agreed>);
+
+/// Who has a seat that is taken out.
+#[derive(Debug)]
+pub(crate) enum Occupant {
+    /// With all its seats.
+    Hold(UserId, HoldView),
+    /// Those of one sale whose seats are taken out.
+    Tickets(Vec<GoodTicket>),
+}
+
+impl BoxOfficeSpace {
+    /// What the counter would sell.
+    pub(crate) fn offer(
+        &self,
+        context: Context,
+        event_id: EventId,
+        wish: &Wish,
+        groups: &[SeatGroup],
+    ) -> Result<Offer, Refusal> {
+        let (event, index) = self.event(event_id).ok_or(Refusal::EventNotFound)?;
+        let seats = event.find(index, (context.now(), context.rules()), Asker::House, wish)?;
+        let agreed = event.offer(index, context.now(), &seats, (wish, groups))?;
+        let prices = seats
+            .iter()
+            .zip(&agreed)
+            .map(|(seat, agreed)| event.seat_price(&index.layout, *seat, *agreed));
+        let prices = prices.collect();
+        Ok(Offer {
+            seats,
+            agreed,
+            prices,
+        })
+    }
+
+    /// Sells it.
+    pub(crate) fn sell_offer(
+        &mut self,
+        context: Context,
+        event_id: EventId,
+        buyer: UserId,
+        offer: Offer,
+    ) -> Result<(HoldView, Vec<TicketView>), Refusal> {
+        self.sell(
+            context,
+            (event_id, buyer),
+            (offer.seats, Pricing::Agreed(&offer.agreed)),
+            AT_COUNTER.to_owned(),
+        )
+    }
+
+    /// Holds and sells in one step.
+    pub(super) fn sell(
+        &mut self,
+        context: Context,
+        (event_id, buyer): (EventId, UserId),
+        (seats, pricing): (Seats, Pricing<'_>),
+        payment_reference: String,
+    ) -> Result<(HoldView, Vec<TicketView>), Refusal> {
+        let held = self.hold(context, event_id, buyer, seats, pricing)?;
+        match self.confirm(context, event_id, held.hold_id, buyer, payment_reference)? {
+            Reply::Confirmed { tickets, .. } => Ok((held, tickets)),
+            _ => Err(Refusal::HoldNotFound),
+        }
+    }
+
+    /// What seats cost whoever has them.
+    pub(crate) fn prices_of(&self, event_id: EventId, labels: &[String]) -> Vec<SeatPrice> {
+        let price = |label: &String| {
+            let (event, index) = self.event(event_id)?;
+            let seat = index.layout.seat(&event.terms, label)?;
+            Some(event.seat_price(&index.layout, seat, event.agreed(&index.layout, seat)))
+        };
+        labels.iter().filter_map(price).collect()
+    }
+
+    /// What kind of row a seat is in.
+    pub(crate) fn kind_of(&self, event_id: EventId, label: &str) -> Option<RowKind> {
+        let (event, index) = self.event(event_id)?;
+        let seat = index.layout.seat(&event.terms, label)?;
+        Some(index.layout.rows.get(index.layout.row_of(seat))?.kind)
+    }
+
+    /// The group for which somebody has a seat.
+    pub(crate) fn group_of(&self, event_id: EventId, label: &str) -> Option<String> {
+        let (event, index) = self
+            .event(event_id)
+            .filter(|(event, _)| event.has_fixed_prices())?;
+        let seat = index.layout.seat(&event.terms, label)?;
+        event
+            .file()
+            .name_of(event.agreed(&index.layout, seat).group)
+    }
+
+    /// What a buyer's hold would cost with these groups and a code; with the code that it has, unless one is typed. `None` where
+    /// nothing would change.
+    pub(crate) fn try_prices(
+        &self,
+        (event_id, hold_id): (EventId, HoldId),
+        (buyer, now): (UserId, Timestamp),
+        (groups, typed): (&[SeatGroup], Option<&str>),
+    ) -> Result<Option<NewPrices>, Refusal> {
+        let (event, index) = self.event(event_id).ok_or(Refusal::EventNotFound)?;
+        let (_, hold) = find_open(event, index, hold_id, buyer, now)?;
+        let before: Vec<_> = hold
+            .seats
+            .iter()
+            .map(|seat| event.agreed(&index.layout, *seat))
+            .collect();
+        let own = before
+            .first()
+            .and_then(|agreed| event.file().name_of(agreed.code));
+        let code = match typed {
+            Some(_) => event.code(typed, now)?,
+            None => event
+                .file()
+                .codes
+                .iter()
+                .find(|code| Some(&code.code) == own.as_ref()),
+        };
+        let full: Vec<_> = hold
+            .seats
+            .iter()
+            .zip(&before)
+            .map(|(seat, agreed)| (*seat, agreed.full))
+            .collect();
+        let after = event.reduced(index, &full, groups, code)?;
+        Ok((after != before).then_some(NewPrices(after)))
+    }
+
+    /// Gives them to a hold of the same seats.
+    pub(crate) fn set_prices(
+        &mut self,
+        (event_id, hold_id): (EventId, HoldId),
+        NewPrices(prices): NewPrices,
+    ) {
+        let Some(EventWriter { event, index, .. }) = self.writer(event_id) else {
+            return;
+        };
+        let hold = index
+            .holds
+            .get(&hold_id)
+            .and_then(|number| event.holds.get(*number));
+        let seats = hold.map(|hold| hold.seats.clone()).unwrap_or_default();
+        for (seat, agreed) in seats.into_iter().zip(prices) {
+            event.agree_anew(index, seat, agreed);
+        }
+    }
+
+    /// The first seat from one on that is taken out while somebody has it, and who that is.
+    pub(crate) fn next_occupant(
+        &self,
+        event_id: EventId,
+        first: SeatIndex,
+    ) -> Option<(SeatIndex, Occupant)> {
+        let (event, index) = self.event(event_id)?;
+        let is_out = |seat: SeatIndex| index.layout.use_of(seat) == SeatUse::TakenOut;
+        let seat =
+            (first..index.layout.seats()).find(|seat| is_out(*seat) && event.is_occupied(*seat))?;
+        let occupant = match event.occupancy(seat)? {
+            Occupancy::Held(number) => {
+                let hold = event.holds.get(number)?;
+                Occupant::Hold(hold.buyer, hold_view(event_id, event, index, hold))
+            }
+            Occupancy::Sold(number) => {
+                let tickets = event
+                    .sales
+                    .get(number as usize)?
+                    .tickets
+                    .iter()
+                    .filter(|ticket| is_out(ticket.seat));
+                let good = tickets.filter_map(|ticket| {
+                    self.ticket(
+                        event_id,
+                        &index.layout.label(&event.terms, ticket.seat),
+                        ticket.ticket_id,
+                    )
+                });
+                Occupant::Tickets(good.collect())
+            }
+            Occupancy::Free | Occupancy::Kept => return None,
+        };
+        Some((seat, occupant))
+    }
+
+    /// Ends a hold, whether its time is over or not.
+    pub(crate) fn end_hold(&mut self, context: Context, event_id: EventId, hold_id: HoldId) {
+        if let Some(writer) = self.writer(event_id)
+            && let Some(&number) = writer.index.holds.get(&hold_id)
+        {
+            writer.return_seats(context, event_id, number, ReleaseReason::Released);
+        }
+    }
+
+    /// Free seats side by side that are no worse than those of some tickets: of their price if there are such, else dearer ones.
+    /// Nobody who had a seat must stand, and who had a wheelchair's place has one again.
+    pub(crate) fn equal_seats(
+        &self,
+        event_id: EventId,
+        tickets: &[GoodTicket],
+    ) -> Option<Vec<String>> {
+        let (event, index) = self.event(event_id)?;
+        let layout = &index.layout;
+        let seats = tickets
+            .iter()
+            .map(|good| layout.seat(&event.terms, &good.ticket.seat));
+        let seats: Vec<SeatIndex> = seats.collect::<Option<_>>()?;
+        let price = seats.iter().map(|seat| layout.price(*seat)).max()?;
+        let chosen = [price, i64::MAX].into_iter().find_map(|most| {
+            let party = Party {
+                size: seats.len() as u32,
+                wheelchairs: seats
+                    .iter()
+                    .filter(|seat| layout.marks(**seat) & ACCESSIBLE != 0)
+                    .count() as u32,
+                section: None,
+                prices: Some(price..=most),
+                may_stand: seats
+                    .iter()
+                    .all(|seat| layout.rows[layout.row_of(*seat)].kind == RowKind::Standing),
+                may_part: false,
+            };
+            best_available::choose(index, &event.seats, &party)
+        })?;
+        let is_worse = |marks: u8| marks & POOR_VIEW != 0;
+        let had_it = seats.iter().all(|seat| is_worse(layout.marks(*seat)));
+        let is_equal = had_it || !chosen.iter().any(|seat| is_worse(layout.marks(*seat)));
+        is_equal.then(|| {
+            chosen
+                .iter()
+                .map(|seat| layout.label(&event.terms, *seat))
+                .collect()
+        })
+    }
+
+    /// Gives the holder of some tickets of one sale as many other seats, at the prices that were paid. Returns the new sale and its
+    /// tickets, in the order of the old ones.
+    ///
+    /// # Errors
+    /// The seats are not there, or somebody has them; nothing was done.
+    pub(crate) fn reseat(
+        &mut self,
+        context: Context,
+        event_id: EventId,
+        old: &[GoodTicket],
+        to: &[String],
+    ) -> Result<(HoldId, Vec<TicketView>), Refusal> {
+        let (event, index) = self.event(event_id).ok_or(Refusal::EventNotFound)?;
+        let seats = find_seats(event, index, to)?;
+        let first = old.first().filter(|_| old.len() == seats.len());
+        let first = first.ok_or_else(|| Refusal::Invalid("to: one seat a ticket".to_owned()))?;
+        event.check_free(index, Asker::House, &seats)?;
+        let had = old
+            .iter()
+            .filter_map(|good| index.layout.seat(&event.terms, &good.ticket.seat));
+        let agreed: Vec<_> = had.map(|seat| event.agreed(&index.layout, seat)).collect();
+        if let Some(EventWriter { event, index, .. }) = self.writer(event_id) {
+            event.fix_prices(&index.layout);
+        }
+        let ids: Vec<_> = old.iter().map(|good| good.ticket.ticket_id).collect();
+        self.end_tickets(context, (event_id, first.hold_id), &ids, TicketEnd::Moved);
+        let reference = first.payment_reference.clone();
+        let (held, tickets) = self.sell(
+            context,
+            (event_id, first.buyer),
+            (seats, Pricing::Agreed(&agreed)),
+            reference,
+        )?;
+        Ok((held.hold_id, tickets))
+    }
+}

@@ -1,0 +1,134 @@
+//! An event's seats one by one, however its rows say them.
+
+use std::borrow::Cow;
+
+use super::messages::{NewEvent, Row, RowPlan, RowSeats, SeatUse, Section};
+use crate::named::Named;
+
+impl RowSeats {
+    /// How many seats the row has.
+    #[must_use]
+    pub fn count(&self) -> usize {
+        match self {
+            Self::Count(count) => *count as usize,
+            Self::Labels(labels) => labels.len(),
+            Self::Plan(plan) => plan.0.count as usize,
+        }
+    }
+
+    /// The seats' names; none where they are numbered from 1.
+    #[must_use]
+    pub fn labels(&self) -> &[String] {
+        match self {
+            Self::Count(_) => &[],
+            Self::Labels(labels) => labels,
+            Self::Plan(plan) => &plan.0.labels,
+        }
+    }
+
+    /// What is said of them besides.
+    #[must_use]
+    pub fn plan(&self) -> Option<&RowPlan> {
+        match self {
+            Self::Plan(plan) => Some(&plan.0),
+            Self::Count(_) | Self::Labels(_) => None,
+        }
+    }
+
+    /// The same row, so that more can be said of it.
+    #[must_use]
+    pub fn to_plan(&self) -> RowPlan {
+        self.plan().cloned().unwrap_or_else(|| RowPlan {
+            count: self.count() as u32,
+            labels: self.labels().to_vec(),
+            ..RowPlan::default()
+        })
+    }
+
+    /// The name of the seat at a place.
+    #[must_use]
+    pub fn name(&self, place: u32) -> Cow<'_, str> {
+        match self.labels().get(place as usize) {
+            Some(label) => label.into(),
+            None => (u64::from(place) + 1).to_string().into(),
+        }
+    }
+}
+
+/// As every build reads it, where the plan says nothing but names.
+impl From<RowPlan> for RowSeats {
+    fn from(mut plan: RowPlan) -> Self {
+        let (count, labels) = (plan.count, std::mem::take(&mut plan.labels));
+        match plan
+            == (RowPlan {
+                count,
+                ..RowPlan::default()
+            }) {
+            true if labels.is_empty() => Self::Count(count),
+            true => Self::Labels(labels),
+            false => Self::Plan(Box::new(Named(RowPlan { labels, ..plan }))),
+        }
+    }
+}
+
+/// A seat in its hall.
+#[derive(Clone, Copy, Debug)]
+pub struct HallSeat<'a> {
+    /// Its section, or the part of it that was added with it.
+    pub section: &'a Section,
+    /// Its row.
+    pub row: &'a Row,
+    /// Which of the row's, from 0.
+    pub place: u32,
+}
+
+impl HallSeat<'_> {
+    /// `SECTION-ROW-SEAT`.
+    #[must_use]
+    pub fn label(&self) -> String {
+        let seat = self.row.seats.name(self.place);
+        format!("{}-{}-{seat}", self.section.name, self.row.name)
+    }
+
+    /// Its price in the list, in minor units.
+    #[must_use]
+    pub fn price(&self) -> i64 {
+        let own = self
+            .row
+            .seats
+            .plan()
+            .and_then(|plan| plan.prices.get(&self.place));
+        own.copied().unwrap_or(self.section.price)
+    }
+
+    /// Whom it is there for.
+    #[must_use]
+    pub fn seat_use(&self) -> SeatUse {
+        self.row
+            .seats
+            .plan()
+            .map_or(SeatUse::OnSale, |plan| plan.use_of(self.place))
+    }
+}
+
+impl NewEvent {
+    /// Its seats, in the order of their indexes.
+    pub fn hall(&self) -> impl Iterator<Item = HallSeat<'_>> {
+        self.sections.iter().flat_map(|section| {
+            section.rows.iter().flat_map(move |row| {
+                (0..row.seats.count() as u32).map(move |place| HallSeat {
+                    section,
+                    row,
+                    place,
+                })
+            })
+        })
+    }
+
+    /// How many seats it has, without walking them.
+    #[must_use]
+    pub fn seat_count(&self) -> usize {
+        let rows = self.sections.iter().flat_map(|section| &section.rows);
+        rows.fold(0, |sum, row| sum.saturating_add(row.seats.count()))
+    }
+}

@@ -1,0 +1,227 @@
+//! What seats cost: the list's price, less what the date, a group and a code take off. A hold fixes it.
+
+use std::sync::{Arc, LazyLock};
+
+use grid_core::Timestamp;
+
+use super::extras::{Agreed, Extras};
+use super::index::{EventIndex, count_code};
+use super::layout::Layout;
+use super::messages::{LATECOMERS_MS, Refusal, SeatIndex};
+use super::state::Event;
+use crate::money::Money;
+use crate::show::file::ShowFile;
+use crate::show::model::{PriceCode, SeatGroup, SeatPrice};
+
+/// What stands in place of a payment's reference for tickets of the counter.
+pub(crate) const AT_COUNTER: &str = "at the counter";
+
+static NO_FILE: LazyLock<ShowFile> = LazyLock::new(ShowFile::default);
+
+/// Whose price a hold has.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Pricing<'a> {
+    /// Everybody's, at this time.
+    Usual,
+    /// That of the hold or ticket that the seats had last.
+    AsBefore,
+    /// These, seat by seat.
+    Agreed(&'a [Agreed]),
+}
+
+impl Event {
+    pub(super) fn file(&self) -> &ShowFile {
+        self.head
+            .extras
+            .as_ref()
+            .map_or(&NO_FILE, |extras| &extras.file)
+    }
+
+    pub(super) fn extras_mut(&mut self) -> &mut Extras {
+        self.head.extras.get_or_insert_default()
+    }
+
+    pub(super) fn file_mut(&mut self) -> &mut ShowFile {
+        Arc::make_mut(&mut self.extras_mut().file)
+    }
+
+    /// From when nothing is held. Events from before there was such a time have none until they are edited.
+    pub(super) fn off_sale_at(&self) -> Option<Timestamp> {
+        let said = self.head.extras.as_ref()?.file.off_sale_at;
+        Some(said.map_or(self.terms.starts_at + LATECOMERS_MS, |at| at.0))
+    }
+
+    pub(super) fn money(&self, minor: i64) -> Money {
+        Money {
+            minor,
+            currency: self.terms.currency,
+        }
+    }
+
+    fn noted(&self, seat: SeatIndex) -> Option<&Agreed> {
+        self.head.extras.as_ref()?.agreed.get(seat as usize)
+    }
+
+    pub(super) fn agreed(&self, layout: &Layout, seat: SeatIndex) -> Agreed {
+        self.noted(seat)
+            .copied()
+            .unwrap_or_else(|| Agreed::at(layout.price(seat)))
+    }
+
+    /// What a seat costs whoever holds or has bought it.
+    pub(super) fn price(&self, layout: &Layout, seat: SeatIndex) -> i64 {
+        self.agreed(layout, seat).price
+    }
+
+    /// The same of a seat whose row is known.
+    pub(super) fn price_in(&self, layout: &Layout, row_number: usize, seat: SeatIndex) -> i64 {
+        self.noted(seat)
+            .map_or_else(|| layout.price_in(row_number, seat), |agreed| agreed.price)
+    }
+
+    pub(super) fn code_of(&self, seat: SeatIndex) -> u16 {
+        self.noted(seat).map_or(0, |agreed| agreed.code)
+    }
+
+    /// From here on each seat has its own price: those that somebody has keep the list's, whatever becomes of the list.
+    pub(super) fn fix_prices(&mut self, layout: &Layout) {
+        let agreed = &mut self.extras_mut().agreed;
+        for seat in agreed.len() as u32..layout.seats() {
+            agreed.push(Agreed::at(layout.price(seat)));
+        }
+    }
+
+    pub(super) fn has_fixed_prices(&self) -> bool {
+        self.noted(0).is_some()
+    }
+
+    pub(super) fn agree(&mut self, seat: SeatIndex, agreed: Agreed) {
+        let extras = self.head.extras.as_mut();
+        if let Some(noted) = extras.and_then(|extras| extras.agreed.get_mut(seat as usize)) {
+            *noted = agreed;
+        }
+    }
+
+    /// The same of a seat that somebody has.
+    pub(super) fn agree_anew(&mut self, index: &mut EventIndex, seat: SeatIndex, agreed: Agreed) {
+        count_code(&mut index.code_uses, self.code_of(seat), false);
+        self.agree(seat, agreed);
+        count_code(&mut index.code_uses, self.code_of(seat), true);
+    }
+
+    /// What a seat costs anybody at a time.
+    pub(super) fn full_price(&self, layout: &Layout, seat: SeatIndex, now: Timestamp) -> i64 {
+        let listed = self.money(layout.price(seat));
+        let mut phases = self.file().phases.iter();
+        let phase = phases.find(|phase| now < phase.until.0);
+        phase.map_or(listed, |phase| phase.off.from(listed)).minor
+    }
+
+    /// The code that somebody has typed, if it is good.
+    pub(super) fn code(
+        &self,
+        typed: Option<&str>,
+        now: Timestamp,
+    ) -> Result<Option<&PriceCode>, Refusal> {
+        let Some(typed) = typed
+            .map(PriceCode::spelt)
+            .filter(|typed| !typed.is_empty())
+        else {
+            return Ok(None);
+        };
+        let mut codes = self.file().codes.iter();
+        let code =
+            codes.find(|code| code.code == typed && code.until.is_none_or(|until| now < until.0));
+        code.map(Some).ok_or(Refusal::CodeUnknown)
+    }
+
+    /// What seats at these full prices cost with groups and a code.
+    pub(super) fn reduced(
+        &self,
+        index: &EventIndex,
+        seats: &[(SeatIndex, i64)],
+        groups: &[SeatGroup],
+        code: Option<&PriceCode>,
+    ) -> Result<Vec<Agreed>, Refusal> {
+        let file = self.file();
+        let mut all: Vec<Agreed> = seats.iter().map(|(_, full)| Agreed::at(*full)).collect();
+        if groups.len() > seats.len() {
+            return Err(Refusal::Invalid("groups: at most one a seat".to_owned()));
+        }
+        for wanted in groups {
+            let group = file.groups.iter().find(|group| group.name == wanted.group);
+            let group = group
+                .ok_or_else(|| Refusal::Invalid("groups.group: one of the event's".to_owned()))?;
+            let named = wanted
+                .seat
+                .as_ref()
+                .map(|label| index.layout.seat(&self.terms, label));
+            let is_meant =
+                |(seat, _): &(SeatIndex, i64)| named.is_none_or(|named| named == Some(*seat));
+            let mut open = seats.iter().zip(&mut all);
+            let (_, agreed) = open
+                .find(|(seat, agreed)| agreed.group == 0 && is_meant(seat))
+                .ok_or_else(|| {
+                    Refusal::Invalid("groups.seat: one of these seats, once".to_owned())
+                })?;
+            agreed.price = group.off.from(self.money(agreed.full)).minor;
+            agreed.group = file.number_of(&group.name);
+        }
+        let Some(code) = code else {
+            return Ok(all);
+        };
+        let number = file.number_of(&code.code);
+        let is_counted = |seat: SeatIndex| self.is_occupied(seat) && self.code_of(seat) == number;
+        let own = seats.iter().filter(|(seat, _)| is_counted(*seat)).count() as u32;
+        let used = index.code_uses.get(&number).map_or(0, |used| used - own);
+        let left = code
+            .seats_max
+            .map_or(u32::MAX, |most| most.saturating_sub(used));
+        if seats.len() as u32 > left && seats.len() as u32 > own {
+            return Err(Refusal::CodeUsedUp { left });
+        }
+        for agreed in &mut all {
+            agreed.price = code.off.from(self.money(agreed.price)).minor;
+            agreed.code = number;
+        }
+        Ok(all)
+    }
+
+    /// How a buyer is told what a seat costs.
+    pub(super) fn seat_price(&self, layout: &Layout, seat: SeatIndex, agreed: Agreed) -> SeatPrice {
+        SeatPrice {
+            seat: layout.label(&self.terms, seat),
+            full: self.money(agreed.full),
+            price: self.money(agreed.price),
+            group: self.file().name_of(agreed.group),
+            code: self.file().name_of(agreed.code),
+        }
+    }
+
+    /// Prices for seats that were paid for after their hold had ended: those that they had, unless somebody else has held
+    /// them since at others. Then what was paid is shared out, by the list.
+    pub(super) fn shared_out(
+        &self,
+        layout: &Layout,
+        seats: &[SeatIndex],
+        paid: Option<i64>,
+    ) -> Vec<Agreed> {
+        let before: Vec<Agreed> = seats
+            .iter()
+            .map(|seat| self.agreed(layout, *seat))
+            .collect();
+        let Some(mut left) =
+            paid.filter(|paid| *paid != before.iter().map(|agreed| agreed.price).sum::<i64>())
+        else {
+            return before;
+        };
+        let weight = |seat: &SeatIndex| i128::from(layout.price(*seat).max(1));
+        let mut weights: i128 = seats.iter().map(weight).sum();
+        let share = |seat| {
+            let price = (i128::from(left) * weight(seat) / weights) as i64;
+            (left, weights) = (left - price, weights - weight(seat));
+            Agreed::at(price)
+        };
+        seats.iter().map(share).collect()
+    }
+}

@@ -1,0 +1,215 @@
+//! An event as its page, lists and those who run it see it.
+
+use std::collections::BTreeMap;
+
+use grid_core::Slot;
+
+use super::index::{Counters, EventIndex};
+use super::messages::{NewEvent, SeatUse};
+use super::seat::Occupancy;
+use super::space::BoxOfficeSpace;
+use super::state::Event;
+use crate::ids::{Actor, EventId};
+use crate::show::file::ShowFile;
+use crate::show::model::{Right, Rights};
+use crate::show::views::{
+    CodeUse, GroupFigures, PhasePrices, SectionFigures, Show, ShowCard, ShowLine, ShowTerms,
+};
+
+impl BoxOfficeSpace {
+    /// What somebody may do for an event; `None` where there is none.
+    pub(crate) fn rights(&self, event_id: EventId, by: Actor) -> Option<Rights> {
+        self.event(event_id).map(|(event, _)| event.rights(by))
+    }
+
+    /// Whether somebody has a right.
+    pub(crate) fn may(&self, event_id: EventId, by: Actor, right: Right) -> bool {
+        self.rights(event_id, by)
+            .is_some_and(|rights| rights.contains(&right))
+    }
+
+    pub(crate) fn show(&self, event_id: EventId) -> Option<Show> {
+        let (event, index) = self.event(event_id)?;
+        let (terms, file) = (&event.terms, event.file());
+        let prices: Vec<_> = index
+            .layout
+            .price_list
+            .iter()
+            .map(|price| event.money(*price))
+            .collect();
+        let phases = file.phases.iter().map(|phase| PhasePrices {
+            name: phase.name.clone(),
+            until: phase.until,
+            prices: prices.iter().map(|price| phase.off.from(*price)).collect(),
+        });
+        Some(Show {
+            event_id,
+            version: file.version,
+            hall_version: file.hall_version,
+            name: terms.name.clone(),
+            artist: terms.artist.clone(),
+            venue: terms.venue.clone(),
+            starts_at: terms.starts_at.into(),
+            on_sale_at: terms.on_sale_at.into(),
+            off_sale_at: event.off_sale_at().map(Into::into),
+            max_seats_per_buyer: terms.max_seats_per_buyer,
+            hold_seconds: terms.hold_ms / 1_000,
+            about: file.about.clone(),
+            phases: phases.collect(),
+            prices,
+            groups: file.groups.clone(),
+            takes_codes: !file.codes.is_empty(),
+            billing: file.billing.clone(),
+            fee: file.share.fee,
+        })
+    }
+
+    /// Of events that have more to say than their terms.
+    pub(crate) fn card(&self, event_id: EventId) -> Option<ShowCard> {
+        let (event, index) = self.event(event_id)?;
+        event.head.extras.as_ref().map(|_| event.card(index))
+    }
+
+    /// The events whose files fit, with what somebody may know of them.
+    pub(crate) fn lines(
+        &self,
+        by: Actor,
+        fits: impl Fn(&NewEvent, &ShowFile, &Rights) -> bool,
+    ) -> Vec<ShowLine> {
+        let line = |(event_id, event): (&EventId, &Event)| {
+            let (terms, may) = (&event.terms, event.rights(by));
+            let index = self
+                .indexes
+                .get(event_id)
+                .filter(|_| fits(terms, event.file(), &may))?;
+            let counters = Counters::sum(&index.parts);
+            Some(ShowLine {
+                event_id: *event_id,
+                name: terms.name.clone(),
+                artist: terms.artist.clone(),
+                venue: terms.venue.clone(),
+                starts_at: terms.starts_at.into(),
+                on_sale_at: terms.on_sale_at.into(),
+                time_zone: None,
+                cancelled: false,
+                card: event.card(index),
+                available: counters.free,
+                held: counters.held,
+                sold: counters.sold,
+                takings: may
+                    .contains(&Right::Figures)
+                    .then(|| event.money(counters.takings())),
+                may,
+            })
+        };
+        let events = self.slots.iter().flat_map(|(_, slot)| slot);
+        events
+            .filter_map(|(event_id, event)| line((event_id, event)))
+            .collect()
+    }
+
+    /// What was said of the events of a slot that were edited.
+    pub(crate) fn terms_in(&self, slot: Slot) -> impl Iterator<Item = ShowTerms> {
+        let events = self.slots.get(slot).into_iter().flatten();
+        let edited = events.filter(|(_, event)| event.file().version > 0);
+        edited.map(|(event_id, event)| event.file().terms(*event_id))
+    }
+
+    pub(crate) fn code_uses(&self, event_id: EventId) -> Vec<CodeUse> {
+        let Some((event, index)) = self.event(event_id) else {
+            return Vec::new();
+        };
+        let used = |(number, seats): (&u16, &u32)| {
+            Some(CodeUse {
+                code: event.file().name_of(*number)?,
+                seats: *seats,
+            })
+        };
+        index.code_uses.iter().filter_map(used).collect()
+    }
+
+    /// How each section stands, and what each group has bought. It looks at every seat.
+    pub(crate) fn seat_figures(
+        &self,
+        event_id: EventId,
+    ) -> Option<(Vec<SectionFigures>, Vec<GroupFigures>)> {
+        let (event, index) = self.event(event_id)?;
+        let layout = &index.layout;
+        let mut groups: BTreeMap<u16, (u32, i64)> = BTreeMap::new();
+        let mut sections = Vec::new();
+        for (number, section) in (0..).zip(&layout.sections) {
+            let mut held_back = 0;
+            for seat in section
+                .parts
+                .iter()
+                .flat_map(|part| layout.parts[*part as usize].seats.clone())
+            {
+                match event.occupancy(seat) {
+                    Some(Occupancy::Kept) => {
+                        held_back += u32::from(layout.use_of(seat) == SeatUse::HeldBack)
+                    }
+                    Some(Occupancy::Sold(_)) => {
+                        let agreed = event.agreed(layout, seat);
+                        let (tickets, takings) = groups.entry(agreed.group).or_default();
+                        (*tickets, *takings) = (*tickets + 1, takings.saturating_add(agreed.price));
+                    }
+                    _ => {}
+                }
+            }
+            let counters = index.section(number);
+            sections.push(SectionFigures {
+                name: event
+                    .terms
+                    .sections
+                    .get(*section.parts.first()? as usize)?
+                    .name
+                    .clone(),
+                available: counters.free,
+                held: counters.held,
+                sold: counters.sold,
+                held_back,
+                taken_out: counters.kept - held_back,
+                takings: event.money(counters.takings()),
+            });
+        }
+        let groups = groups
+            .into_iter()
+            .map(|(group, (tickets, takings))| GroupFigures {
+                group: event.file().name_of(group),
+                tickets,
+                takings: event.money(takings),
+            });
+        Some((sections, groups.collect()))
+    }
+}
+
+impl Event {
+    fn rights(&self, by: Actor) -> Rights {
+        if by.is_manager || by.user == self.head.host {
+            return Right::ALL.into();
+        }
+        let member = self
+            .file()
+            .staff
+            .iter()
+            .find(|member| member.user == by.user);
+        member.map(|member| member.may.clone()).unwrap_or_default()
+    }
+
+    fn card(&self, index: &EventIndex) -> ShowCard {
+        let (file, prices) = (self.file(), &index.layout.price_list);
+        ShowCard {
+            version: file.version,
+            hall_version: file.hall_version,
+            picture: file.about.pictures.first().cloned(),
+            doors_at: file.about.doors_at,
+            least_age: file.about.least_age,
+            artist_id: file.about.artist_id,
+            series_id: file.about.series_id,
+            off_sale_at: self.off_sale_at().map(Into::into),
+            price_from: prices.first().map(|price| self.money(*price)),
+            price_to: prices.last().map(|price| self.money(*price)),
+            not_for_sale: Counters::sum(&index.parts).kept,
+        }
+    }
+}
