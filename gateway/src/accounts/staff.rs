@@ -8,7 +8,6 @@ use processing_unit::handle::{Act, STAFF_ID};
 use processing_unit::person::{AccountCommand, Refusal, StaffRole};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
 use super::store;
 use crate::calls::Asked;
@@ -79,19 +78,7 @@ pub(super) async fn set_roles(
     sent: SetRoles,
 ) -> Result<StaffMember, Failure> {
     let (grid, identity) = (asked.grid(), &asked.shared.identity);
-    let none = || store::refused(Refusal::NoAccount {});
-    let user = match Uuid::try_parse(sent.who.trim()) {
-        Ok(number) => store::account(grid, UserId(number))
-            .await?
-            .map(|_| UserId(number)),
-        Err(_) => {
-            let name = store::naming(asked.shared).await?.read(&sent.who)?;
-            store::found_by(grid, name.handle())
-                .await?
-                .map(|found| found.0)
-        }
-    };
-    let user = user.ok_or_else(none)?;
+    let user = store::user_named(asked.shared, &sent.who).await?;
     // Listed first and unlisted last, so that nobody has roles whom the list does not show.
     let has_roles = !sent.roles.is_empty();
     if has_roles {
@@ -103,5 +90,5 @@ pub(super) async fn set_roles(
     if !has_roles {
         store::act(grid, STAFF_ID, Act::Unlist(user)).await?;
     }
-    member(grid, user).await?.ok_or_else(none)
+    member(grid, user).await?.ok_or_else(|| store::refused(Refusal::NoAccount {}))
 }

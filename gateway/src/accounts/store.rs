@@ -108,3 +108,17 @@ pub(super) async fn execute(grid: &Grid, user: UserId, command: Command) -> Resu
     let key = (grid.command_key(user, None)?, "account");
     calls::execute(grid, key, calls::on_own_behalf(user), command).await
 }
+
+/// Whose account has this number, mail address, phone or login.
+pub(crate) async fn user_named(shared: &Shared, who: &str) -> Result<UserId, Failure> {
+    let user = match Uuid::try_parse(who.trim()).map(UserId) {
+        Ok(user) => account(&shared.grid, user).await?.map(|_| user),
+        Err(_) => {
+            let name = naming(shared).await?.read(who)?;
+            found_by(&shared.grid, name.handle())
+                .await?
+                .map(|found| found.0)
+        }
+    };
+    user.ok_or_else(|| refused(person::Refusal::NoAccount {}))
+}

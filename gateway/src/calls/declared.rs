@@ -3,7 +3,9 @@
 use std::marker::PhantomData;
 
 use axum::http::Method;
+use futures_util::future::try_join_all;
 use grid::Read;
+use grid_core::PartitionId;
 use processing_unit::auction::Actor;
 use processing_unit::domains::{self, Answer, Command, Question};
 use processing_unit::order::OrderCommand;
@@ -16,7 +18,7 @@ use uuid::Uuid;
 
 use super::asked::{self, Asked};
 use super::call::{Call, Serve};
-use super::domains::{answer, check_allowed, plain, refused};
+use super::domains::{answer, answer_of, check_allowed, plain, refused};
 use super::offered;
 use crate::failure::Failure;
 use crate::people::authorisation::Who;
@@ -157,6 +159,8 @@ fn purchase(order: &Command) -> Option<(Uuid, Uuid)> {
         OrderCommand::GiveBack(order) => order.order_id.0,
         OrderCommand::PassOn(order) => order.ticket_id.0,
         OrderCommand::Leave(order) => order.hold_id.0,
+        OrderCommand::ChoosePrices(order) => order.hold_id.0,
+        OrderCommand::MoveTicket(order) => order.ticket_id.0,
         _ => return None,
     };
     Some((order.event_id().0, subject))
@@ -183,4 +187,29 @@ async fn tell(asked: Asked<'_>, question: Question) -> Result<Value, Failure> {
         Value::Null => Err(Failure::not_found("there is nothing yet")),
         answer => Ok(answer),
     }
+}
+
+/// What a partition tells the caller.
+pub(super) async fn ask_one(
+    asked: Asked<'_>,
+    partition: PartitionId,
+    question: Question,
+) -> Result<Answer, Failure> {
+    let question = question.asked_by(asked.by.caller.actor());
+    let (answer, _) = answer_of(asked.grid(), partition, question, Read::Linearizable).await?;
+    check_allowed(&answer).map(|()| answer)
+}
+
+/// The rows that `pick` takes of every partition's answer.
+pub(super) async fn ask_all<T>(
+    asked: Asked<'_>,
+    question: Question,
+    pick: fn(Answer) -> Option<Vec<T>>,
+) -> Result<Vec<T>, Failure> {
+    let partitions = asked.grid().layout.iter();
+    let answers =
+        try_join_all(partitions.map(|partition| ask_one(asked, partition, question.clone())));
+    let rows: Option<Vec<_>> = answers.await?.into_iter().map(pick).collect();
+    let rows = rows.ok_or_else(|| Failure::unexpected("a list was asked for"))?;
+    Ok(rows.into_iter().flatten().collect())
 }

@@ -4,7 +4,7 @@ use grid::Read;
 use grid_core::{Cursor, PartitionId};
 use processing_unit::auction::Actor;
 use processing_unit::domains::{self, Answer, Command, Done, Question};
-use processing_unit::{Named, Query, Reply, UserId, desk, order, person, saleroom};
+use processing_unit::{Named, Query, Reply, UserId, desk, order, person, saleroom, show};
 use serde::Serialize;
 use serde_json::Value;
 use uuid::Uuid;
@@ -70,11 +70,14 @@ pub(crate) async fn execute(
 pub(super) fn check_allowed(answer: &Answer) -> Result<(), Failure> {
     let forbidden = match answer {
         Answer::Tickets(order::Answer::Forbidden {}) => {
-            "only the event's host and managers may see this"
+            "only the event's host, managers, and staff who were given it may see this"
         }
         Answer::Person(person::Answer::Forbidden {}) => "only managers may see this",
         Answer::Desk(desk::Answer::Forbidden {}) => "only the desk's staff may see this",
         Answer::Saleroom(saleroom::Answer::Refused(refusal)) => {
+            return Err(refused(refusal.clone().into()));
+        }
+        Answer::Show(show::Answer::Refused(refusal)) => {
             return Err(refused(refusal.clone().into()));
         }
         _ => return Ok(()),
@@ -105,7 +108,8 @@ fn is_variant(fields: &serde_json::Map<String, Value>) -> bool {
 /// What a client is told of a domain's refusal.
 pub(crate) fn refused(refusal: domains::Refusal) -> Failure {
     let refusal = match refusal {
-        domains::Refusal::Tickets(order::Refusal::Sale(refusal)) => {
+        domains::Refusal::Tickets(order::Refusal::Sale(refusal))
+        | domains::Refusal::Show(show::Refusal::Sale(refusal)) => {
             return box_office_refusal(refusal);
         }
         refusal => refusal,

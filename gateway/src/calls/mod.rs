@@ -20,6 +20,7 @@ mod operation;
 mod prepared;
 mod saleroom;
 mod sent;
+mod shows;
 mod table;
 mod watched;
 
@@ -32,5 +33,7 @@ pub(crate) use domains::{answer, execute, on_own_behalf, plain, refused};
 pub(crate) use offered::{check as check_offered, not_offered};
 pub(crate) use operation::{Asker, Operation, minted, minted_id};
 pub(crate) use sent::{Parts, Sent};
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) use shows::{ChangeHall, SetArtist};
 pub use table::{CALLS, named};
 pub(crate) use watched::{as_it_stands, watched};

@@ -25,8 +25,10 @@ use serde::{Deserialize, Serialize};
 
 use super::asked::Asked;
 use super::call::{Call, Price};
-use super::declared::{Done, Usual, as_caller, ask, command, inquiry, order, question, said};
-use super::domains::{answer, answer_of, check_allowed, refused};
+use super::declared::{
+    Done, Usual, as_caller, ask, ask_all, ask_one, command, inquiry, order, question, said,
+};
+use super::domains::{answer, refused};
 use super::operation::minted_id;
 use crate::failure::Failure;
 use crate::grid::scatter::first;
@@ -149,30 +151,6 @@ async fn register(asked: Asked<'_>, (): (), sent: RegisterToBid) -> Done<Paddle>
         })
     };
     as_caller(asked, &said(&with(Default::default())), with(has.counts)).await
-}
-
-async fn ask_one(
-    asked: Asked<'_>,
-    partition: PartitionId,
-    question: Question,
-) -> Result<domains::Answer, Failure> {
-    let question = question.asked_by(asked.by.caller.actor());
-    let (answer, _) = answer_of(asked.grid(), partition, question, Read::Linearizable).await?;
-    check_allowed(&answer).map(|()| answer)
-}
-
-/// The rows that `pick` takes of every partition's answer.
-async fn ask_all<T>(
-    asked: Asked<'_>,
-    question: Question,
-    pick: fn(domains::Answer) -> Option<Vec<T>>,
-) -> Result<Vec<T>, Failure> {
-    let partitions = asked.grid().layout.iter();
-    let answers =
-        try_join_all(partitions.map(|partition| ask_one(asked, partition, question.clone())));
-    let rows: Option<Vec<_>> = answers.await?.into_iter().map(pick).collect();
-    let rows = rows.ok_or_else(|| Failure::unexpected("a list was asked for"))?;
-    Ok(rows.into_iter().flatten().collect())
 }
 
 fn wanting(wanted: Wanted) -> Question {

@@ -7,7 +7,7 @@ use processing_unit::{UserId, desk, order, person, rates, wallet};
 
 use super::call::Call;
 use super::declared::{Usual, command, inquiry, order, question};
-use super::{prepared, saleroom};
+use super::{prepared, saleroom, shows};
 use crate::people::authorisation::Who;
 use crate::{accounts, archived, auctions, gifts, seats, waiting};
 
@@ -29,6 +29,7 @@ pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
         gifts::calls(),
         news(),
         saleroom::calls(),
+        shows::calls(),
     ];
     let mut calls: Vec<Call> = tables.into_iter().flatten().collect();
     for (number, call) in calls.iter_mut().enumerate() {
@@ -75,6 +76,7 @@ impl Usual for rates::Rates {
     }
 }
 
+/// Whoever runs an event, or is of its staff, is so by that event, not by their login.
 fn orders() -> Vec<Call> {
     use processing_unit::order::{
         Admission, AskOrders, AskRules, CancelEvent, Checkout, EventOrders, GiveBack, GivenBack,
@@ -90,32 +92,26 @@ fn orders() -> Vec<Call> {
         command::<LookAgain, Order>("look_again", "/v1/orders/look-again", Who::Known).draining(),
         command::<GiveBack, GivenBack>("give_back", "/v1/orders/give-back", Who::Known),
         command::<PassOn, PassedOn>("pass_on", "/v1/tickets/pass-on", Who::Known),
-        order(
-            "let_in",
-            "/v1/tickets/let-in",
-            Who::Steward,
-            prepared::let_in,
-        )
-        .draining(),
-        command::<UndoLetIn, Admission>("undo_let_in", "/v1/tickets/undo-let-in", Who::Steward)
+        order("let_in", "/v1/tickets/let-in", Who::Known, prepared::let_in).draining(),
+        command::<UndoLetIn, Admission>("undo_let_in", "/v1/tickets/undo-let-in", Who::Known)
             .draining(),
         inquiry::<AskRules, SaleRules>("sale_rules", "/v1/sales/rules", Who::Anybody),
-        command::<SetReturns, SaleRules>("set_returns", "/v1/sales/returns", Who::Seller),
-        command::<CancelEvent, SaleRules>("cancel_event", "/v1/sales/cancel", Who::Seller),
+        command::<SetReturns, SaleRules>("set_returns", "/v1/sales/returns", Who::Known),
+        command::<CancelEvent, SaleRules>("cancel_event", "/v1/sales/cancel", Who::Known),
         order(
             "move_event",
             "/v1/sales/move",
-            Who::Seller,
+            Who::Known,
             prepared::move_event,
         ),
-        inquiry::<AskOrders, EventOrders>("event_orders", "/v1/sales/orders", Who::Seller),
-        command::<RetryRefunds, Order>("retry_refunds", "/v1/sales/retry-refunds", Who::Seller),
-        command::<SettleRefund, Order>("settle_refund", "/v1/sales/settle-refund", Who::Seller),
-        command::<SetPayments, SaleRules>("set_payments", "/v1/sales/payments", Who::Seller),
+        inquiry::<AskOrders, EventOrders>("event_orders", "/v1/sales/orders", Who::Known),
+        command::<RetryRefunds, Order>("retry_refunds", "/v1/sales/retry-refunds", Who::Known),
+        command::<SettleRefund, Order>("settle_refund", "/v1/sales/settle-refund", Who::Known),
+        command::<SetPayments, SaleRules>("set_payments", "/v1/sales/payments", Who::Known),
         order(
             "set_time_zone",
             "/v1/sales/time-zone",
-            Who::Seller,
+            Who::Known,
             prepared::set_time_zone,
         ),
     ]

@@ -5,7 +5,7 @@ use grid_core::Cursor;
 use processing_unit::UserId;
 use processing_unit::auction::Actor;
 use processing_unit::domains::{Own, Question};
-use processing_unit::{desk, order, rates, reputation, saleroom, wallet};
+use processing_unit::{desk, order, rates, reputation, saleroom, show, wallet};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -83,6 +83,17 @@ pub(super) static WATCHED: &[Watched] = &[
         },
         snapshot: describe::<Option<order::SaleRules>>,
         events: &[("sale_rules_set", describe::<order::RulesSet>)],
+    },
+    Watched {
+        name: show::TOPIC,
+        who: Who::Watcher,
+        usual: Uuid::nil(),
+        begins: |event| {
+            let event_id = processing_unit::EventId(event);
+            show::AskShow { event_id }.into()
+        },
+        snapshot: describe::<show::Show>,
+        events: &[("show_changed", describe::<show::Show>)],
     },
     Watched {
         name: saleroom::TOPIC,

@@ -1,6 +1,9 @@
 //! What clients send about auctions and seats.
 
 use processing_unit::auction::Details;
+use processing_unit::box_office::Point;
+use processing_unit::show::{AboutEvent, EventBilling, PriceCode, PriceGroup, PricePhase};
+use processing_unit::{Moment, Money};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -105,22 +108,75 @@ pub(crate) enum RowSeatsBody {
     Labels(Vec<String>),
 }
 
-/// A row.
+/// Some seats of a row: their names, or `true` for all.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(untagged)]
+#[schemars(inline)]
+pub(crate) enum SomeSeatsBody {
+    All(bool),
+    Named(Vec<String>),
+}
+
+/// Seats of a row that have not their section's price.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub(crate) struct RowPriceBody {
+    #[schemars(with = "Amount")]
+    pub(crate) price: Box<RawValue>,
+    pub(crate) seats: SomeSeatsBody,
+}
+
+/// A row, a standing area or a table.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[schemars(inline)]
 pub(crate) struct RowBody {
     pub(crate) name: String,
     pub(crate) seats: RowSeatsBody,
+    /// Whether its places have no neighbours.
+    pub(crate) standing: Option<bool>,
+    /// Whether its seats are sold together.
+    pub(crate) table: Option<bool>,
+    /// Seats that are not beside the next one.
+    pub(crate) aisles_after: Option<SomeSeatsBody>,
+    /// Seats that only the counter sells, until they are released.
+    pub(crate) held_back: Option<SomeSeatsBody>,
+    /// Seats that are not there.
+    pub(crate) taken_out: Option<SomeSeatsBody>,
+    /// Places for wheelchairs.
+    pub(crate) accessible: Option<SomeSeatsBody>,
+    /// Seats for who comes with somebody in a wheelchair.
+    pub(crate) companion: Option<SomeSeatsBody>,
+    /// Seats from which not all is seen.
+    pub(crate) poor_view: Option<SomeSeatsBody>,
+    #[serde(default)]
+    pub(crate) prices: Vec<RowPriceBody>,
+    /// The lower, the better; its place in the section, from 1, unless it says so.
+    pub(crate) rank: Option<u32>,
+    /// The drawing that it is on, where there are several.
+    pub(crate) floor: Option<String>,
+    /// Where each seat is drawn: to the right, and down. Neighbours are about 30 apart.
+    #[serde(default)]
+    pub(crate) points: Vec<Point>,
+    /// The corners of a standing area or a table.
+    #[serde(default)]
+    pub(crate) outline: Vec<Point>,
 }
 
-/// A section.
+/// A section: `rows`, or a `capacity`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[schemars(inline)]
 pub(crate) struct SectionBody {
     pub(crate) name: String,
     #[schemars(with = "Amount")]
     pub(crate) price: Box<RawValue>,
+    #[serde(default)]
     pub(crate) rows: Vec<RowBody>,
+    /// Whether people stand in all its rows.
+    pub(crate) standing: Option<bool>,
+    /// So many stand in it, in a row called `GA`.
+    pub(crate) capacity: Option<u32>,
+    /// The lower, the better; its place among the sections, from 1, unless it says so.
+    pub(crate) rank: Option<u32>,
 }
 
 /// An event.
@@ -140,6 +196,15 @@ pub(crate) struct EventBody {
     pub(crate) max_seats_per_buyer: u32,
     pub(crate) hold_seconds: Option<u64>,
     pub(crate) sections: Vec<SectionBody>,
+    /// When the sale ends; two hours after the beginning, unless it says so.
+    pub(crate) off_sale_at: Option<Moment>,
+    pub(crate) about: Option<AboutEvent>,
+    /// Prices by date.
+    pub(crate) phases: Option<Vec<PricePhase>>,
+    /// Prices by group.
+    pub(crate) groups: Option<Vec<PriceGroup>>,
+    pub(crate) codes: Option<Vec<PriceCode>>,
+    pub(crate) billing: Option<EventBilling>,
 }
 
 /// Either `seats` by their labels, at most 100, or a `quantity` of the best available, in one `section` or anywhere.
@@ -150,6 +215,16 @@ pub(crate) struct HoldBody {
     pub(crate) section: Option<String>,
     pub(crate) quantity: Option<u32>,
     pub(crate) best_available: Option<bool>,
+    /// The best available that have this price in the hall's list.
+    pub(crate) price: Option<Money>,
+    /// So many of them are places for wheelchairs.
+    pub(crate) wheelchairs: Option<u32>,
+    /// Whether they will sit apart, if it cannot be otherwise.
+    pub(crate) apart: Option<bool>,
+    /// One of the event's codes.
+    pub(crate) code: Option<String>,
+    /// What the buyer was shown: at another sum nothing is held.
+    pub(crate) total: Option<Money>,
     /// Of the event's waiting room, if it has one.
     pub(crate) pass: Option<String>,
 }

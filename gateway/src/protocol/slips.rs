@@ -26,8 +26,13 @@ const NAME_BYTES_MAX: usize = 64;
 /// Words that say too little for two names to be alike by them.
 const FAINT_WORDS: [&str; 4] = ["id", "is", "of", "max"];
 
-/// What people write to keep seats from being sold. No request can do that, and the seats would be anybody's.
+/// What people write to keep seats from being sold. Where that is dropped, the seats would be anybody's.
 const KEEPS_FROM_SALE: [&str; 3] = ["held_back", "blocked", "not_for_sale"];
+
+/// Fields that came after the first releases, by words that programs written for those may use for their own.
+const CAME_LATER: [&str; 9] = [
+    "about", "billing", "capacity", "code", "codes", "groups", "phases", "rank", "total",
+];
 
 /// What a request is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,7 +99,9 @@ fn look(
         if let Some(schema) = known.get(name) {
             look((value, schema), &path, purpose, unread)?;
         } else if unread.len() < NAMED_MAX && !unread.contains(&path) {
-            let lacking = known.keys().filter(|field| !given.contains_key(*field));
+            let lacking = known.keys().filter(|field| {
+                !given.contains_key(*field) && !CAME_LATER.contains(&field.as_str())
+            });
             if let Some(objection) = objection(name, lacking, purpose) {
                 return Err(format!("`{path}` {objection}"));
             }
@@ -119,7 +126,8 @@ fn objection<'a>(
     if KEEPS_FROM_SALE.iter().any(|word| resembles(name, word)) {
         return Some("is no field of this request: the seats would be sold".to_owned());
     }
-    is_of_a_request(name).then(|| "does not belong here, but elsewhere in a request".to_owned())
+    (!CAME_LATER.contains(&name) && is_of_a_request(name))
+        .then(|| "does not belong here, but elsewhere in a request".to_owned())
 }
 
 /// Whether some request has a field of this name, where its terms are.

@@ -1,17 +1,22 @@
 //! What clients do to events, holds and tickets.
 
+use std::collections::BTreeSet;
+
 use axum::http::Method;
 use futures_util::FutureExt as _;
 use grid::Read;
-use processing_unit::box_office::{self, SEATS_PER_REQUEST_MAX};
+use processing_unit::box_office::{self, SEATS_PER_REQUEST_MAX, Wish};
 use processing_unit::order::SetTimeZone;
-use processing_unit::{Command, EventId, HoldId, Money, RULES_2026, RULES_TICKETS, Reply};
+use processing_unit::show::EditEvent;
+use processing_unit::{
+    Command, Currency, EventId, HoldId, Money, Named, RULES_2026, RULES_HALLS, RULES_TICKETS, Reply,
+};
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;
 
 use super::refusals::box_office_refusal;
-use super::terms::{SeatChoice, new_event, seat_choice};
+use super::terms::{SeatChoice, first_edit, new_event, seat_choice};
 use super::views::ticket;
 use super::zones;
 use crate::calls::{self, Asked, Call, Operation, Who, minted_id};
@@ -91,7 +96,11 @@ struct EventCreated {
     seats: u32,
 }
 
-async fn create_event(asked: Asked<'_>, (): (), body: EventBody) -> Result<EventCreated, Failure> {
+async fn create_event(
+    asked: Asked<'_>,
+    (): (),
+    mut body: EventBody,
+) -> Result<EventCreated, Failure> {
     let (shared, asker) = (asked.shared, asked.by);
     let key = asker.key(&shared.grid)?;
     let event_id = minted_id(key, b"event");
@@ -105,21 +114,10 @@ async fn create_event(asked: Asked<'_>, (): (), body: EventBody) -> Result<Event
         Some(named) => Some(zones::named(named)?),
         None => zones::of_place(&body.venue).filter(|_| follows),
     };
-    let event = Box::new(new_event(event_id, body)?);
-    check_prices(shared, &event)?;
-    let host = asker.user();
-    let command = box_office::Command::CreateEvent { host, event };
-    let operation = Operation::create(
-        &shared.grid,
-        key,
-        "create_event",
-        event_id,
-        &asked.canonical()?,
-    );
-    let box_office::Reply::EventCreated { event_id, seats } = operation.box_office(command).await?
-    else {
-        return Err(Failure::unexpected("an event was created"));
-    };
+    let edit = first_edit(event_id, &mut body);
+    let event = new_event(event_id, body)?;
+    let created = create(asked, event, edit).await?;
+    let event_id = EventId(event_id);
     if zone.is_some() {
         // A retry of the event's creation does this again.
         let key = (key.of_part(b"time_zone"), "set_time_zone");
@@ -131,21 +129,72 @@ async fn create_event(asked: Asked<'_>, (): (), body: EventBody) -> Result<Event
     }
     Ok(EventCreated {
         event_id: event_id.0,
-        seats,
+        seats: created,
     })
 }
 
+/// Makes an event of the caller's, and says more of it in a second command, which a retry gives again. Returns how many seats it has.
+pub(crate) async fn create(
+    asked: Asked<'_>,
+    event: box_office::NewEvent,
+    edit: Option<EditEvent>,
+) -> Result<u32, Failure> {
+    let (grid, by) = (asked.grid(), asked.by.caller.actor());
+    let key = asked.by.key(grid)?;
+    if let Some(edit) = &edit {
+        if grid.client.rules() < RULES_HALLS {
+            return Err(Failure::new(ErrorCode::Internal, "unknown")
+                .too_new("what is said of an event besides its terms"));
+        }
+        // No event is made of which the rest is refused.
+        edit.check_first(&event)
+            .map_err(|refusal| calls::refused(refusal.into()))?;
+    }
+    check_prices(asked.shared, event.currency, prices_of(&event.sections))?;
+    let operation = Operation::create(grid, key, asked.name, event.event_id.0, &asked.canonical()?);
+    let command = box_office::Command::CreateEvent {
+        host: by.user,
+        event: Box::new(event),
+    };
+    let created = operation.box_office(command).await;
+    let box_office::Reply::EventCreated { seats, .. } =
+        created.map_err(|failure| failure.too_new("halls with more than rows of seats"))?
+    else {
+        return Err(Failure::unexpected("an event was created"));
+    };
+    if let Some(edit) = edit {
+        calls::execute(
+            grid,
+            (key.of_part(b"first_edit"), "edit_event"),
+            by,
+            Box::new(edit).into(),
+        )
+        .await?;
+    }
+    Ok(seats)
+}
+
+/// The prices that some sections name, in minor units.
+pub(crate) fn prices_of(sections: &[box_office::Section]) -> impl Iterator<Item = i64> {
+    let rows = sections.iter().flat_map(|section| &section.rows);
+    let own = rows
+        .filter_map(|row| row.seats.plan())
+        .flat_map(|plan| plan.prices.values().copied());
+    sections.iter().map(|section| section.price).chain(own)
+}
+
 /// Whether buyers can pay these prices here.
-fn check_prices(shared: &Shared, event: &box_office::NewEvent) -> Result<(), Failure> {
+pub(crate) fn check_prices(
+    shared: &Shared,
+    currency: Currency,
+    prices: impl Iterator<Item = i64>,
+) -> Result<(), Failure> {
     let payments = shared.payments.get();
     let Some(providers) = payments.and_then(|payments| payments.providers.as_ref()) else {
         return Ok(());
     };
-    for section in &event.sections {
-        let checked = providers.can_charge(Money {
-            minor: section.price,
-            currency: event.currency,
-        });
+    for minor in prices.collect::<BTreeSet<_>>() {
+        let checked = providers.can_charge(Money { minor, currency });
         checked.map_err(|why| Failure::bad_request(format!("price: {why}")))?;
     }
     Ok(())
@@ -166,7 +215,10 @@ async fn hold_seats(asked: Asked<'_>, event_id: Uuid, mut body: HoldBody) -> Res
     let choice = seat_choice(body)?;
     waiting::check_pass(asked, event_id, pass.as_deref())?;
     let held = match holding(&asked, event_id, choice) {
-        Ok(holding) => holding.await.and_then(held),
+        Ok(holding) => holding
+            .await
+            .map_err(|failure| failure.too_new("such a wish for seats"))
+            .and_then(held),
         Err(failure) => Err(failure),
     };
     let hold_id = held.as_ref().map_or(Uuid::nil(), |held| held.hold_id);
@@ -187,9 +239,12 @@ fn holding<'a>(
     choice: SeatChoice,
 ) -> Result<impl Future<Output = Result<box_office::Reply, Failure>> + use<'a>, Failure> {
     let (buyer, id) = (asked.by.user(), EventId(event_id));
-    let is_too_much =
-        matches!(&choice, SeatChoice::Seats(seats) if seats.len() > SEATS_PER_REQUEST_MAX);
-    if is_too_much {
+    let named = match &choice {
+        SeatChoice::Seats(seats) => seats.len(),
+        SeatChoice::Wish(wish) => wish.seats.len(),
+        SeatChoice::BestAvailable { .. } => 0,
+    };
+    if named > SEATS_PER_REQUEST_MAX {
         return Err(Failure::bad_request("too many seats in one request"));
     }
     let mut operation = asked.on("hold_seats", event_id)?;
@@ -213,6 +268,28 @@ fn holding<'a>(
                 buyer,
                 section,
                 quantity,
+            }
+        }
+        SeatChoice::Wish(wish) => {
+            operation = operation.text(&serde_json::to_string(&wish).unwrap_or_default());
+            let is_upgraded = asked.grid().client.rules() >= RULES_HALLS;
+            match *wish {
+                // Until all nodes know halls no price changes, and what was shown is what holds.
+                Wish {
+                    seats,
+                    quantity: None,
+                    code: None,
+                    ..
+                } if !is_upgraded => box_office::Command::HoldSeats {
+                    event_id: id,
+                    buyer,
+                    seats,
+                },
+                wish => box_office::Command::Hold {
+                    event_id: id,
+                    buyer,
+                    wish: Box::new(Named(wish)),
+                },
             }
         }
     };

@@ -1,6 +1,7 @@
 //! Why the box office refused something, with the protocol's codes.
 
 use processing_unit::box_office;
+use serde_json::{Value, json};
 
 use crate::convert::time;
 use crate::failure::{Detail, Failure};
@@ -30,6 +31,18 @@ pub(crate) fn box_office_refusal(refusal: box_office::Refusal) -> Failure {
         Refusal::HoldNotFound => (ErrorCode::HoldNotFound, None),
         Refusal::HoldExpired => (ErrorCode::HoldExpired, None),
         Refusal::Invalid(_) => (ErrorCode::BadRequest, None),
+        Refusal::OffSale { off_sale_at } => {
+            let detail = Detail::OfDomain(json!({ "off_sale_at": time(off_sale_at) }));
+            (ErrorCode::OnSaleClosed, Some(detail))
+        }
+        Refusal::PriceChanged { total } => {
+            return own("price_changed", text, json!({ "total": total }));
+        }
+        Refusal::WholeTable { seats } => {
+            return own("whole_table", text, json!({ "seats": seats }));
+        }
+        Refusal::CodeUsedUp { left } => return own("code_used_up", text, json!({ "left": left })),
+        Refusal::CodeUnknown => return Failure::refused("code_unknown", text),
         Refusal::EventCancelled => return Failure::refused("event_cancelled", text),
         Refusal::EventOver => return Failure::refused("event_over", text),
         Refusal::WaitingRoomRequired => {
@@ -44,6 +57,10 @@ pub(crate) fn box_office_refusal(refusal: box_office::Refusal) -> Failure {
         detail,
         ..Failure::new(code, text)
     }
+}
+
+fn own(code: &'static str, text: String, detail: Value) -> Failure {
+    Failure::refused(code, text).with(Detail::OfDomain(detail))
 }
 
 #[cfg(test)]

@@ -1,33 +1,18 @@
 //! Inwards: the body of an event becomes the terms of its sale, amounts exact or refused; that of a hold a choice of seats.
 
 use processing_unit::EventId;
-use processing_unit::box_office::{self, Row, RowSeats, Section};
+use processing_unit::box_office::{self, Wish};
+use processing_unit::show::EditEvent;
 use uuid::Uuid;
 
-use crate::convert::{currency_from, raw_minor, seconds_to_ms, time_from};
+use super::hall;
+use crate::convert::{currency_from, seconds_to_ms, time_from};
 use crate::failure::Failure;
-use crate::protocol::body::{EventBody, HoldBody, RowSeatsBody};
+use crate::protocol::body::{EventBody, HoldBody};
 
 pub(crate) fn new_event(event_id: Uuid, body: EventBody) -> Result<box_office::NewEvent, Failure> {
     let currency = currency_from(&body.currency)?;
-    let sections = body
-        .sections
-        .into_iter()
-        .map(|section| {
-            let rows = section.rows.into_iter().map(|row| Row {
-                name: row.name,
-                seats: match row.seats {
-                    RowSeatsBody::Count(count) => RowSeats::Count(count),
-                    RowSeatsBody::Labels(labels) => RowSeats::Labels(labels),
-                },
-            });
-            Ok(Section {
-                price: raw_minor(&section.price, "price", currency)?,
-                rows: rows.collect(),
-                name: section.name,
-            })
-        })
-        .collect::<Result<_, Failure>>()?;
+    let sections = hall::sections(body.sections, currency)?;
     Ok(box_office::NewEvent {
         event_id: EventId(event_id),
         name: body.name,
@@ -45,6 +30,21 @@ pub(crate) fn new_event(event_id: Uuid, body: EventBody) -> Result<box_office::N
     })
 }
 
+/// Takes what the box office's terms have no field for out of the body of an event, if it has any.
+pub(crate) fn first_edit(event_id: Uuid, body: &mut EventBody) -> Option<EditEvent> {
+    let nothing = EditEvent::of(EventId(event_id));
+    let edit = EditEvent {
+        off_sale_at: body.off_sale_at,
+        about: body.about.take(),
+        phases: body.phases.take(),
+        groups: body.groups.take(),
+        codes: body.codes.take(),
+        billing: body.billing.take(),
+        ..nothing.clone()
+    };
+    (edit != nothing).then_some(edit)
+}
+
 /// Which seats a buyer wants.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum SeatChoice {
@@ -53,17 +53,38 @@ pub(crate) enum SeatChoice {
         section: Option<String>,
         quantity: u32,
     },
+    /// What neither of those can say.
+    Wish(Box<Wish>),
 }
 
 /// Either labels, or a quantity of the best available.
 pub(crate) fn seat_choice(hold: HoldBody) -> Result<SeatChoice, Failure> {
+    let more = Wish {
+        price: hold.price,
+        wheelchairs: hold.wheelchairs.unwrap_or(0),
+        apart: hold.apart.unwrap_or(false),
+        code: hold.code,
+        total: hold.total,
+        ..Wish::default()
+    };
+    let is_plain = more == Wish::default();
     match (hold.seats, hold.quantity) {
         (Some(seats), None) if !seats.is_empty() && hold.best_available != Some(true) => {
-            Ok(SeatChoice::Seats(seats))
+            Ok(match is_plain {
+                true => SeatChoice::Seats(seats),
+                false => SeatChoice::Wish(Box::new(Wish { seats, ..more })),
+            })
         }
         (None, Some(quantity)) if hold.best_available != Some(false) => {
             let section = hold.section;
-            Ok(SeatChoice::BestAvailable { section, quantity })
+            Ok(match is_plain {
+                true => SeatChoice::BestAvailable { section, quantity },
+                false => SeatChoice::Wish(Box::new(Wish {
+                    section,
+                    quantity: Some(quantity),
+                    ..more
+                })),
+            })
         }
         _ => Err(Failure::bad_request(
             "either `seats`, or `quantity` with `best_available`, is needed",

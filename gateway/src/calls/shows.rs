@@ -1,0 +1,595 @@
+//! The calls by which events are run and shown: their lines, and those that take a function.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::future::try_join_all;
+use grid::Read;
+use grid_core::{PartitionId, Timestamp};
+use processing_unit::box_office::{self, NewEvent, Wish};
+use processing_unit::domains::{self, Command, Question};
+use processing_unit::order::{
+    self, AskRules, ChoosePrices, CounterOrder, CounterSale, HoldPrices, MoveTicket, Order,
+    PassedOn, SendTickets, SetPayments, SetReturns, SetTimeZone,
+};
+use processing_unit::person::{self, BuyerName};
+use processing_unit::show::{
+    AboutArtist, AboutEvent, Answer, Artist, AskArtist, AskArtists, AskEventFigures, AskHoldPrices,
+    AskOffice, AskShow, AskShows, AskTicketInvoice, Displaced, EditEvent, EditHall, EventFigures,
+    EventOffice, HallEdit, HallEffect, InvoiceOrder, KeepArtist, LINES_MAX, PaidBy, Right,
+    SeatChange, SeatGroup, Show, ShowLine, ShowTerms, TicketInvoice, Wanted,
+};
+use processing_unit::{EventId, HoldId, Moment, UserId, show};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::asked::Asked;
+use super::call::{Call, Price};
+use super::declared::{Done, as_caller, ask, ask_all, ask_one, command, inquiry, order, said};
+use super::domains::{execute, refused};
+use super::operation::minted_id;
+use crate::accounts::store;
+use crate::failure::Failure;
+use crate::grid::scatter::first;
+use crate::people::authorisation::Who::{Known, Owner, Seller, Watcher};
+use crate::protocol::body::SectionBody;
+use crate::seats::operations::{check_prices, create, prices_of};
+use crate::seats::{hall, till};
+
+/// The longest edit of an event, in bytes.
+const EDIT_BYTES_MAX: usize = 256 << 10;
+/// The longest text that orders are searched by, in bytes.
+const SEARCH_BYTES_MAX: usize = 200;
+/// People whose names one question to a partition looks at.
+const NAMES_AT_A_TIME: usize = 2_000;
+
+/// Whoever is of an event's staff is so by that event, not by their login.
+pub(super) fn calls() -> Vec<Call> {
+    let showing = [
+        inquiry::<AskShow, Show>("show", "/v1/shows/one", Watcher),
+        ask("shows", "/v1/shows", Watcher, list).priced(Price::AllPartitions),
+        inquiry::<AskArtist, Artist>("artist", "/v1/artist", Watcher),
+        ask("artists", "/v1/artists", Watcher, artists).priced(Price::AllPartitions),
+    ];
+    let editing = [
+        ask("event_office", "/v1/shows/office", Known, with_people),
+        order(
+            "find_event_staff",
+            "/v1/shows/find-staff",
+            Known,
+            find_staff,
+        )
+        .priced(Price::AllPartitions),
+        command::<Box<EditEvent>, Show>("edit_event", "/v1/shows/edit", Known)
+            .at_most(EDIT_BYTES_MAX),
+        // A hall may be as large as the settings allow.
+        order("edit_hall", "/v1/shows/hall", Known, edit_hall)
+            .at_most(usize::MAX)
+            .priced(Price::AllPartitions),
+        order("add_date", "/v1/shows/add-date", Seller, add_date),
+        order("set_artist", "/v1/artists/set", Seller, set_artist).at_most(EDIT_BYTES_MAX),
+    ];
+    let running = [
+        inquiry::<AskEventFigures, EventFigures>("event_figures", "/v1/shows/figures", Known)
+            .priced(Price::AllPartitions),
+        ask("find_orders", "/v1/shows/orders", Known, find_orders).priced(Price::AllPartitions),
+        order(
+            "sell_at_counter",
+            "/v1/shows/counter",
+            Known,
+            sell_at_counter,
+        ),
+        command::<MoveTicket, PassedOn>("move_ticket", "/v1/tickets/move", Known),
+        command::<SendTickets, Order>("send_tickets", "/v1/tickets/send", Known),
+    ];
+    let buying = [
+        inquiry::<AskHoldPrices, HoldPrices>("hold_prices", "/v1/orders/prices", Known),
+        command::<ChoosePrices, HoldPrices>("choose_prices", "/v1/orders/choose-prices", Known)
+            .draining(),
+        command::<InvoiceOrder, TicketInvoice>("invoice_order", "/v1/orders/invoice", Known),
+        inquiry::<AskTicketInvoice, TicketInvoice>("ticket_invoice", "/v1/orders/invoice", Owner),
+    ];
+    let calls = showing.into_iter().chain(editing).chain(running);
+    calls.chain(buying).collect()
+}
+
+/// Events by time.
+#[derive(Debug, Serialize, JsonSchema)]
+struct ShowList {
+    shows: Vec<ShowLine>,
+}
+
+async fn list(asked: Asked<'_>, (): (), which: AskShows) -> Result<ShowList, Failure> {
+    let all = ask_all(asked, which.into(), |answer| match answer {
+        domains::Answer::Show(Answer::Shows(lines)) => Some(lines),
+        _ => None,
+    });
+    let mut shows = first(all.await?, which.most(), |line| {
+        (which.place_of(line.starts_at), line.event_id)
+    });
+    for line in shows.iter_mut().filter(|line| line.time_zone.is_none()) {
+        line.time_zone = asked
+            .shared
+            .house
+            .time_zone()
+            .iana_name()
+            .map(str::to_owned);
+    }
+    Ok(ShowList { shows })
+}
+
+/// Artists by name.
+#[derive(Debug, Serialize, JsonSchema)]
+struct ArtistList {
+    artists: Vec<Artist>,
+}
+
+async fn artists(asked: Asked<'_>, (): (), which: AskArtists) -> Result<ArtistList, Failure> {
+    let all = ask_all(asked, which.into(), |answer| match answer {
+        domains::Answer::Show(Answer::Artists(artists)) => Some(artists),
+        _ => None,
+    });
+    let artists = first(all.await?, LINES_MAX, |artist| {
+        (artist.about.name.to_lowercase(), artist.artist_id)
+    });
+    Ok(ArtistList { artists })
+}
+
+/// Makes an artist, or edits one.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct SetArtist {
+    /// Which; a new one, unless it says so.
+    artist_id: Option<Uuid>,
+    /// What the editor has seen: a newer one is not overwritten.
+    version: Option<u32>,
+    /// All that is told.
+    about: AboutArtist,
+}
+
+async fn set_artist(
+    asked: Asked<'_>,
+    (): (),
+    SetArtist {
+        artist_id,
+        version,
+        about,
+    }: SetArtist,
+) -> Done<Artist> {
+    let artist_id = match artist_id {
+        // Nobody chooses a new one's id.
+        Some(artist_id) => ask_about(asked, artist_id, AskArtist { artist_id }.into())
+            .await
+            .map(|_| artist_id)?,
+        None => minted_id(asked.by.key(asked.grid())?, b"artist"),
+    };
+    let command = Command::from(KeepArtist {
+        artist_id,
+        version,
+        about,
+    });
+    as_caller(asked, &said(&command), command).await
+}
+
+async fn ask_about(
+    asked: Asked<'_>,
+    entity: Uuid,
+    question: Question,
+) -> Result<domains::Answer, Failure> {
+    ask_one(asked, asked.grid().layout.partition_of(entity), question).await
+}
+
+/// An event as the caller runs it, if they have this right, or any.
+async fn office(
+    asked: Asked<'_>,
+    event_id: EventId,
+    right: Option<Right>,
+) -> Result<EventOffice, Failure> {
+    match ask_about(asked, event_id.0, AskOffice { event_id }.into()).await? {
+        domains::Answer::Show(Answer::Office(office))
+            if right.is_none_or(|right| office.may.contains(&right)) =>
+        {
+            Ok(*office)
+        }
+        domains::Answer::Show(Answer::Office(_)) => {
+            Err(refused(show::Refusal::Forbidden {}.into()))
+        }
+        _ => Err(Failure::unexpected("an event's office was asked for")),
+    }
+}
+
+/// An event as those see it who run it.
+#[derive(Debug, Serialize, JsonSchema)]
+struct OfficeWithPeople {
+    #[serde(flatten)]
+    office: EventOffice,
+    /// Its staff, and who did its deeds, as far as they have said who they are.
+    people: Vec<BuyerName>,
+}
+
+async fn with_people(
+    asked: Asked<'_>,
+    (): (),
+    which: AskOffice,
+) -> Result<OfficeWithPeople, Failure> {
+    let office = office(asked, which.event_id, None).await?;
+    let staff = office
+        .terms
+        .iter()
+        .flat_map(|terms| &terms.staff)
+        .map(|member| member.user);
+    let people: BTreeSet<UserId> = staff
+        .chain(office.deeds.iter().map(|deed| deed.by))
+        .collect();
+    let mut people = names(asked, people, "").await?;
+    // Naming somebody as staff must be no way to their address.
+    people.iter_mut().for_each(|person| person.mail = None);
+    Ok(OfficeWithPeople { office, people })
+}
+
+/// Finds an account that is to work for an event, for its host and managers.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct FindStaff {
+    /// Which event.
+    event_id: EventId,
+    /// The account's number, mail address, phone or login.
+    who: String,
+}
+
+async fn find_staff(
+    asked: Asked<'_>,
+    (): (),
+    FindStaff { event_id, who }: FindStaff,
+) -> Result<BuyerName, Failure> {
+    office(asked, event_id, Some(Right::Own)).await?;
+    let user = store::user_named(asked.shared, &who).await?;
+    let name = names(asked, [user], "")
+        .await?
+        .pop()
+        .and_then(|person| person.name);
+    Ok(BuyerName {
+        user,
+        name,
+        mail: None,
+    })
+}
+
+/// Changes an event's hall, in the order `replace`, `add`, `changes`. Whoever has a seat keeps it and its price, unless it is taken
+/// out.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ChangeHall {
+    /// Which event's.
+    event_id: EventId,
+    /// What the editor has seen: a newer one is not overwritten.
+    version: Option<u32>,
+    /// Another hall: seats of the same labels stay whose they are, the others are taken out.
+    replace: Option<Vec<SectionBody>>,
+    /// New sections, and new rows and seats of known ones.
+    #[serde(default)]
+    add: Vec<SectionBody>,
+    /// Of seats that are there by then.
+    #[serde(default)]
+    changes: Vec<SeatChange>,
+    /// What becomes of tickets whose seats are taken out.
+    #[serde(default)]
+    buyers: Displaced,
+    /// Whether it only says what would happen.
+    #[serde(default)]
+    dry_run: bool,
+    /// Nothing happens where it would take more tickets' seats out.
+    tickets_max: Option<u32>,
+    /// Why, for the other staff.
+    note: Option<String>,
+}
+
+async fn edit_hall(asked: Asked<'_>, (): (), sent: ChangeHall) -> Done<HallEffect> {
+    let ChangeHall {
+        event_id,
+        version,
+        replace,
+        add,
+        changes,
+        buyers,
+        dry_run,
+        tickets_max,
+        note,
+    } = sent;
+    // A stranger's hall does not get as far as the log.
+    office(asked, event_id, Some(Right::Edit)).await?;
+    let currency = asked.grid().event_currency(event_id).await?;
+    let edit = HallEdit {
+        replace: replace
+            .map(|sections| hall::sections(sections, currency))
+            .transpose()?,
+        add: hall::sections(add, currency)?,
+        changes,
+    };
+    let changed = edit
+        .changes
+        .iter()
+        .filter_map(|change| Some(change.price?.minor));
+    let prices = prices_of(edit.replace.as_deref().unwrap_or_default()).chain(prices_of(&edit.add));
+    check_prices(asked.shared, currency, prices.chain(changed))?;
+    let command = EditHall {
+        event_id,
+        version,
+        edit,
+        buyers,
+        dry_run,
+        tickets_max,
+        note,
+    };
+    as_caller(asked, &asked.canonical()?, command.into()).await
+}
+
+/// Makes another date of an event's show, as an event of the caller's: the same hall, texts, prices, staff and rules.
+#[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct AddDate {
+    /// One of its dates.
+    event_id: EventId,
+    /// When the new one begins.
+    starts_at: Moment,
+    /// When its sale begins; when the other's does, unless it says so.
+    on_sale_at: Option<Moment>,
+}
+
+async fn add_date(asked: Asked<'_>, (): (), sent: AddDate) -> Result<Show, Failure> {
+    let (grid, by, old_id) = (asked.grid(), asked.by.caller.actor(), sent.event_id);
+    let key = asked.by.key(grid)?;
+    let EventOffice { terms, codes, .. } = office(asked, old_id, Some(Right::Own)).await?;
+    let query = box_office::Query::Layout { event_id: old_id };
+    let layout = grid
+        .ask_box_office(
+            grid.layout.partition_of(old_id.0),
+            query,
+            Read::Linearizable,
+        )
+        .await?;
+    let rules = ask_about(asked, old_id.0, AskRules { event_id: old_id }.into()).await?;
+    let (
+        Some(terms),
+        (box_office::Answer::Layout(Some(old)), _),
+        domains::Answer::Tickets(order::Answer::Rules(rules)),
+    ) = (terms, layout, rules)
+    else {
+        return Err(Failure::unexpected("an event was asked for"));
+    };
+    let event_id = EventId(minted_id(key, b"event"));
+    let about = AboutEvent {
+        series_id: terms.about.series_id.or(Some(old_id.0)),
+        ..terms.about.clone()
+    };
+    let edit = EditEvent {
+        codes: Some(codes),
+        ..same_at(
+            &terms,
+            (event_id, about.clone()),
+            (old.starts_at, sent.starts_at.0),
+        )
+    };
+    let new = NewEvent {
+        event_id,
+        starts_at: sent.starts_at.0,
+        on_sale_at: sent.on_sale_at.map_or(old.on_sale_at, |at| at.0),
+        ..old
+    };
+    create(asked, new, Some(edit)).await?;
+    let joined = EditEvent {
+        version: Some(terms.version),
+        about: Some(about),
+        ..EditEvent::of(old_id)
+    };
+    let shared = EditEvent {
+        share: Some(terms.share),
+        ..EditEvent::of(event_id)
+    };
+    // The house's share is the show's, though the caller could not have set it.
+    let house = processing_unit::ids::Actor {
+        is_manager: true,
+        ..by
+    };
+    let rest: [(&str, Command); 5] = [
+        ("share", Box::new(shared).into()),
+        (
+            "returns",
+            SetReturns {
+                event_id,
+                steps: rules.returns,
+            }
+            .into(),
+        ),
+        (
+            "payments",
+            SetPayments {
+                event_id,
+                bank_days: rules.bank_days.unwrap_or(0),
+            }
+            .into(),
+        ),
+        (
+            "time_zone",
+            SetTimeZone {
+                event_id,
+                time_zone: rules.time_zone,
+            }
+            .into(),
+        ),
+        ("series", Box::new(joined).into()),
+    ];
+    for (part, command) in rest {
+        execute(grid, (key.of_part(part.as_bytes()), part), house, command).await?;
+    }
+    match ask_about(asked, event_id.0, AskShow { event_id }.into()).await? {
+        domains::Answer::Show(Answer::Show(show)) => Ok(*show),
+        _ => Err(Failure::unexpected("a show was asked for")),
+    }
+}
+
+/// What was said of one date, for another: the doors and the end keep their distance from the beginning.
+fn same_at(
+    terms: &ShowTerms,
+    (event_id, about): (EventId, AboutEvent),
+    (from, to): (Timestamp, Timestamp),
+) -> EditEvent {
+    let later = |at: Moment| at.shifted(from, to);
+    EditEvent {
+        about: Some(AboutEvent {
+            doors_at: about.doors_at.map(later),
+            ends_at: about.ends_at.map(later),
+            ..about
+        }),
+        phases: Some(terms.phases.clone()),
+        groups: Some(terms.groups.clone()),
+        billing: Some(terms.billing.clone()),
+        staff: Some(terms.staff.clone()),
+        ..EditEvent::of(event_id)
+    }
+}
+
+/// Sells seats at the counter: held, paid for and tickets in one step, at any time.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct SellAtCounter {
+    /// Of which event.
+    event_id: EventId,
+    /// Which. Those that are held back can be named.
+    wish: Wish,
+    /// For whom.
+    #[serde(default)]
+    groups: Vec<SeatGroup>,
+    /// How they pay: `cash` or `terminal`.
+    way: PaidBy,
+    /// Whose tickets they are; of somebody unknown, unless it says so.
+    buyer: Option<UserId>,
+    /// Whether it only says what it would sell.
+    #[serde(default)]
+    dry_run: bool,
+}
+
+async fn sell_at_counter(asked: Asked<'_>, (): (), sent: SellAtCounter) -> Done<CounterSale> {
+    let SellAtCounter {
+        event_id,
+        wish,
+        groups,
+        way,
+        buyer,
+        dry_run,
+    } = sent;
+    if way == PaidBy::Cash && !till::takes_cash(asked.shared) {
+        return Err(refused(order::Refusal::NoCash {}.into()));
+    }
+    let unknown = UserId(minted_id(asked.by.key(asked.grid())?, b"buyer"));
+    let command = Command::from(CounterOrder {
+        event_id,
+        wish,
+        groups,
+        buyer: buyer.unwrap_or(unknown),
+        way,
+        dry_run,
+    });
+    as_caller(asked, &said(&command), command).await
+}
+
+/// Asks for at most 50 orders of an event, the newest first.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct FindOrders {
+    /// Which event.
+    event_id: EventId,
+    /// Words of a name or a mail address, a seat, or the beginning of an order's number.
+    #[serde(default)]
+    q: String,
+    /// The last order of the page before.
+    before: Option<HoldId>,
+}
+
+/// Orders that were looked for.
+#[derive(Debug, Serialize, JsonSchema)]
+struct FoundOrders {
+    orders: Vec<Order>,
+    /// Their buyers, and who has their tickets, for those who may know.
+    people: Vec<BuyerName>,
+}
+
+async fn find_orders(
+    asked: Asked<'_>,
+    (): (),
+    FindOrders {
+        event_id,
+        q: text,
+        before,
+    }: FindOrders,
+) -> Result<FoundOrders, Failure> {
+    if text.len() > SEARCH_BYTES_MAX {
+        return Err(Failure::bad_request(format!(
+            "q: at most {SEARCH_BYTES_MAX} bytes"
+        )));
+    }
+    let wanting = |wanted| ask_about(asked, event_id.0, show::Question::from(wanted).into());
+    let mut people = BTreeSet::new();
+    if !text.trim().is_empty()
+        && let domains::Answer::Show(Answer::Buyers(all)) =
+            wanting(Wanted::Buyers { event_id }).await?
+    {
+        people.extend(
+            names(asked, all, &text)
+                .await?
+                .iter()
+                .map(|named| named.user),
+        );
+    }
+    let domains::Answer::Show(Answer::Orders(orders, may_know)) = wanting(Wanted::Orders {
+        event_id,
+        text,
+        people,
+        before,
+    })
+    .await?
+    else {
+        return Err(Failure::unexpected("orders were asked for"));
+    };
+    let theirs: BTreeSet<UserId> = orders
+        .iter()
+        .filter(|_| may_know)
+        .flat_map(Order::people)
+        .collect();
+    Ok(FoundOrders {
+        people: names(asked, theirs, "").await?,
+        orders,
+    })
+}
+
+/// Those of some people whose name or address has the words of a text.
+async fn names(
+    asked: Asked<'_>,
+    people: impl IntoIterator<Item = UserId>,
+    text: &str,
+) -> Result<Vec<BuyerName>, Failure> {
+    let mut by_partition: BTreeMap<PartitionId, Vec<UserId>> = BTreeMap::new();
+    for user in people {
+        by_partition
+            .entry(asked.grid().layout.partition_of(user.0))
+            .or_default()
+            .push(user);
+    }
+    let asking = by_partition
+        .into_iter()
+        .map(|(partition, people)| async move {
+            let mut found = Vec::new();
+            for among in people.chunks(NAMES_AT_A_TIME) {
+                let question = person::Question::Names {
+                    among: among.to_vec(),
+                    text: text.to_owned(),
+                };
+                match ask_one(asked, partition, question.into()).await? {
+                    domains::Answer::Person(person::Answer::Names(names)) => found.extend(names),
+                    _ => return Err(Failure::unexpected("names were asked for")),
+                }
+            }
+            Ok(found)
+        });
+    Ok(try_join_all(asking).await?.into_iter().flatten().collect())
+}
