@@ -1,40 +1,40 @@
 /**
- * The visitor's seats of one event: chosen, held with a countdown, bought. The server's clock and the server's
+ * The visitor's seats of one event: chosen (`choice.js`), held with a countdown, bought. The server's clock and the server's
  * `expires_at` count, never a timer of the page's own.
  *
  * Giving back and buying by a shop's reference use keys made from the hold, so that a second click, a lost answer or a
  * reloaded page repeats the same request instead of making a new one. Paying here is the till's matter (`till.js`).
  */
 /**
- * @import { Person } from "./calls.js"
+ * @import { HoldPrices, Person } from "./calls.js"
+ * @import { HallView } from "./hallview.js"
+ * @import { Wish } from "./holding.js"
+ * @import { Reductions } from "./reductions.js"
+ * @import { Mark } from "./seatmarks.js"
  * @import { Hold, Money, OwnHold, OwnTicket, Page, SeatState, Ticket } from "./spacegrid.js"
- * @typedef {"picked" | "mine" | "ticket"} Mark what a seat is to the visitor
- * @typedef {{seats: string[]} | {quantity: number, section?: string}} Choice
- * @typedef {object} Options
- * @property {string} eventId
- * @property {(label: string) => string} seatText
- * @property {(label: string) => Money | null} priceOf
- * @property {(label: string) => boolean} isFree
- * @property {() => void} onChange
- * @property {(hold: Hold) => void} onHeld
- * @property {() => void} onNotAdmitted
+ * @import { Seat } from "./venue.js"
+ * @typedef {"early" | "open" | "closed"} Stage of the sale
  */
 import { t } from "./language.js";
 import { description, hasAccount, isKnown, isPassing } from "./identity.js";
 import { announce, at, codeOf, Countdown, duration, failureText, grid, make, say, sayForNow, show, spokenDuration } from "./page.js";
-import { newKey, SeatTaken, SpacegridError } from "./spacegrid.js";
+import { SeatTaken, SpacegridError } from "./spacegrid.js";
 import { show as money, sum } from "./money.js";
 import { keepBuyer, readPerson, showBuyer } from "./buyer.js";
+import { Choice } from "./choice.js";
+import { Holding } from "./holding.js";
 import { codePicture } from "./paying.js";
-import { store, stored, tab } from "./storage.js";
+import { fillSeats, seatLine } from "./seatlines.js";
+import { grouped, seatsWords, seatWords } from "./seatwords.js";
 import { Till } from "./till.js";
 import { followHold } from "./watchlist.js";
 
 const LIST_LIMIT = 1_000;
 /** Changes of the visitor's seats that come together are asked about together. */
 const ASK_AFTER_MS = 200;
-/** Where the chosen seats are kept until the tab is closed, and what the visitor's other tabs are called. */
-const PICKED_AS = "spacegrid.picked.";
+/** The grid may end a hold before the page has the hall without its seats: for so long it is remembered whose they were. */
+const REMEMBERED_MS = 120_000;
+/** What the visitor's other tabs are called. */
 const TABS_AS = "spacegrid.basket.";
 /** A message about the basket: on a phone it lies over the page, so it goes by itself. @param {"error" | "good" | "info"} kind @param {string} text */
 const tell = (kind, text) => sayForNow(at("basket-message"), kind, text);
@@ -42,17 +42,23 @@ const tell = (kind, text) => sayForNow(at("basket-message"), kind, text);
 const NOT_YET = t("You can choose seats when it is your turn.");
 
 export class Basket {
-  /** @param {Options} options */
-  constructor({ eventId, seatText, priceOf, isFree, onChange, onHeld, onNotAdmitted }) {
+  /** @param {{eventId: string, hall: HallView, onNotAdmitted: () => void}} options */
+  constructor({ eventId, hall, onNotAdmitted }) {
     this.eventId = eventId;
-    this.seatText = seatText;
-    this.priceOf = priceOf;
-    this.isFree = isFree;
-    this.onChange = onChange;
-    this.onHeld = onHeld;
+    this.hall = hall;
     this.onNotAdmitted = onNotAdmitted;
-    /** @type {Set<string>} */
-    this.picked = new Set();
+    this.choice = new Choice(eventId, hall);
+    this.holding = new Holding(eventId, (label) => this.choice.swap(label));
+    /** What the holds cost seat by seat, as it was agreed. @type {Map<string, HoldPrices>} */
+    this.prices = new Map();
+    /** What the visitor had, and until when. @type {Map<string, {mark: Mark, until: number}>} */
+    this.had = new Map();
+    /** @type {Reductions | null} */
+    this.reductions = null;
+    /** What the visitor has typed, for the next hold. */
+    this.code = "";
+    /** @type {Stage} */
+    this.stage = "open";
     /** @type {Map<string, Hold>} */
     this.holds = new Map();
     /** @type {Ticket[]} */
@@ -61,18 +67,12 @@ export class Basket {
     this.seatsMax = Infinity;
     /** Whether seats may be chosen: where there is a waiting room, not before the visitor's turn. */
     this.isOpen = true;
-    /** @type {string | undefined} */
-    this.pass = undefined;
     /** Whether seats are being asked for. */
     this.isTaking = false;
     this.asking = 0;
-    /** Whether what was chosen before is chosen again: until then nothing is kept. */
-    this.isRestored = false;
     /** Tells the visitor's other tabs that something was held, bought or given back. */
     this.tabs = new BroadcastChannel(TABS_AS + eventId);
     this.tabs.addEventListener("message", () => this.load());
-    /** A request whose outcome is in doubt. @type {{wish: string, key: string} | null} */
-    this.doubtful = null;
     /** Whether the grid takes the payment; else the shop does, and gives a reference. */
     this.paysHere = false;
     /** What the buyer has said of themselves. @type {Promise<Person> | null} */
@@ -81,7 +81,7 @@ export class Basket {
     this.isFormSeen = false;
     this.till = new Till({
       eventId,
-      seatText,
+      seatsText: (labels) => this.seatsText(labels),
       onChange: () => this.showAll(),
       onNone: (text) => void this.load().then(() => tell("error", text)),
       onError: (text) => tell("error", text),
@@ -110,7 +110,6 @@ export class Basket {
       this.changed();
     });
     at("hold").addEventListener("click", () => this.holdPicked());
-    at("best-form").addEventListener("submit", (event) => this.holdBest(event));
     at("confirm-form").addEventListener("submit", (event) => this.confirm(event));
     at("release").addEventListener("click", () => this.release());
     at("next").addEventListener("click", () => this.next());
@@ -128,6 +127,11 @@ export class Basket {
     this.showAll();
   }
 
+  /** Labels. */
+  get picked() {
+    return this.choice.labels;
+  }
+
   /** What the visitor already has, also after the page was loaded again. */
   async load() {
     try {
@@ -139,17 +143,67 @@ export class Basket {
         grid.get(`/v1/me/holds?limit=${LIST_LIMIT}`),
         grid.get(`/v1/me/tickets?limit=${LIST_LIMIT}`),
       ]);
-      this.holds = new Map(holds.items.filter((hold) => hold.event_id === this.eventId).map((hold) => [hold.hold_id, hold]));
+      this.holds = new Map(holds.items.filter((hold) => hold.event_id === this.eventId && !this.isDoomed(hold)).map((hold) => [hold.hold_id, hold]));
       this.tickets = tickets.items.filter((ticket) => ticket.event_id === this.eventId);
       this.changed();
+      await this.readPrices([...this.holds.values()]);
     } catch (error) {
       tell("error", failureText(error));
     }
   }
 
+  /** @param {Hold[]} holds */
+  async readPrices(holds) {
+    const answers = await Promise.allSettled(holds.map(({ hold_id }) => grid.call("hold_prices", { event_id: this.eventId, hold_id })));
+    // Without an answer the seats stand without prices, and the sum is the hold's all the same.
+    answers.forEach((answer) => answer.status === "fulfilled" && this.prices.set(answer.value.hold_id, answer.value));
+    this.prices.forEach((_, holdId) => this.holds.has(holdId) || this.prices.delete(holdId));
+    this.showHeld();
+  }
+
+  /** Seat by seat, if that is known of the hold as it is now. @param {Hold} hold */
+  pricesOf(hold) {
+    const known = this.prices.get(hold.hold_id);
+    return known?.total.amount === hold.total.amount ? known.seats : undefined;
+  }
+
+  /** Has what is held cost something else; nothing is paid meanwhile. Returns whether that was done. @param {() => Promise<void>} deed @param {HTMLElement} message */
+  async reprice(deed, message) {
+    at("confirm").disabled = this.isTaking = true;
+    say(message, "info", "");
+    try {
+      await deed();
+      this.tabs.postMessage("repriced");
+      return true;
+    } catch (error) {
+      sayForNow(message, "error", this.refusal(error));
+      return false;
+    } finally {
+      const before = [...this.holds.keys()];
+      await this.load();
+      this.payable.filter(({ hold_id }) => !before.includes(hold_id)).forEach(({ hold_id }) => followHold(this.eventId, hold_id));
+      at("confirm").disabled = this.isTaking = false;
+    }
+  }
+
+  /** @param {string} code */
+  useCode(code) {
+    this.code = code;
+    this.showAll();
+  }
+
+  /** @param {Stage} stage */
+  setStage(stage) {
+    if (this.stage !== stage) {
+      this.stage = stage;
+      stage === "closed" && this.picked.clear();
+      this.changed();
+    }
+  }
+
   /** Whether it is the visitor's turn, and the waiting room's pass where there is one. @param {boolean} isOpen @param {string} [pass] */
   admit(isOpen, pass) {
-    this.pass = pass;
+    this.holding.pass = pass;
     if (this.isOpen !== isOpen) {
       this.isOpen = isOpen;
       this.picked.clear();
@@ -177,67 +231,96 @@ export class Basket {
     return held + this.tickets.length;
   }
 
-  /** Takes a free seat, or leaves a chosen one. @param {string} label @param {SeatState} state */
-  toggle(label, state) {
+  /** Why no seat can be chosen now, if so. */
+  get whyNot() {
+    return this.stage === "closed" ? t("The sale has ended.") : this.isOpen ? "" : NOT_YET;
+  }
+
+  /** Takes free seats that go together, or leaves chosen ones. @param {Seat[]} seats */
+  toggle(seats) {
+    const [{ label, state }] = seats;
+    const seat = seatsWords(seats);
+    const more = seats.filter((one) => !this.picked.has(one.label));
     tell("info", "");
-    if (!this.isOpen) {
-      announce(NOT_YET);
-      return;
-    }
-    if (this.picked.delete(label)) {
-      announce(t("{seat} is no longer chosen.", { seat: this.seatText(label) }));
-    } else if (this.marks().has(label)) {
-      announce(t("{seat} is yours already.", { seat: this.seatText(label) }));
-      return;
+    if (this.whyNot) {
+      announce(this.whyNot);
+    } else if (more.length === 0) {
+      seats.forEach((one) => this.picked.delete(one.label));
+      announce(t("{seat} is no longer chosen.", { seat }));
+    } else if (["mine", "ticket"].includes(this.marks().get(label) ?? "")) {
+      announce(t("{seat} is yours already.", { seat }));
     } else if (state !== "available") {
-      tell("info", state === "held" ? t("Somebody is buying that seat just now. It may come back.") : t("That seat is sold."));
-      return;
-    } else if (this.ownCount + this.picked.size >= this.seatsMax) {
+      tell("info", { held: t("Somebody is buying that seat just now. It may come back."), sold: t("That seat is sold."), kept: t("That seat is not for sale.") }[state]);
+    } else if (this.ownCount + this.picked.size + more.length > this.seatsMax) {
       tell("error", t("One buyer may have {count} seats.", { count: this.seatsMax }));
-      return;
     } else {
-      this.picked.add(label);
-      announce(t("{seat} chosen. {number} in all.", { seat: this.seatText(label), number: this.picked.size }));
+      more.forEach((one) => this.picked.add(one.label));
+      announce(t("{seat} chosen. {number} in all.", { seat, number: this.picked.size }));
     }
     this.changed();
   }
 
-  /** Chooses again what was chosen before the visitor left the page. */
-  restore() {
-    /** @type {string[]} */
-    const before = stored(tab, PICKED_AS + this.eventId) ?? [];
-    before.filter(this.isFree).forEach((label) => this.picked.add(label));
-    this.isRestored = true;
-    this.changed();
+  /** Whether the grid is ending a hold, since a seat of it is not there any more. @param {Hold} hold */
+  isDoomed(hold) {
+    return hold.seats.some((label) => this.hall.venue.seat(label)?.use === "taken_out");
   }
 
-  /** @param {string} label @param {SeatState} state */
+  /** The hall is here, or its next version: the visitor is told of seats of theirs that it has no more. */
+  hallChanged() {
+    this.choice.restore();
+    this.whyNot && this.picked.clear();
+    const isGone = (/** @type {string} */ label) => this.hall.venue.seat(label)?.use === "taken_out";
+    const gone = [...this.had].filter(([label, { until }]) => isGone(label) && until > performance.now());
+    const [held, bought] = ["mine", "ticket"].map((kind) => this.seatsText(gone.filter(([, { mark }]) => mark === kind).map(([label]) => label)));
+    this.holds.forEach((hold) => this.isDoomed(hold) && this.holds.delete(hold.hold_id));
+    const lost = this.choice.dropKept();
+    const news = [
+      held && t("The organiser has taken out seats that were held for you: {seats}. That hold has ended, and anything that you paid for it comes back. Please choose again.", { seats: held }),
+      bought && t("The organiser has taken out seats that you have tickets for: {seats}. You get other seats or your money back; your tickets' page says which.", { seats: bought }),
+      lost.length > 0 && t("No longer for sale: {seats}.", { seats: this.seatsText(lost) }),
+    ];
+    this.changed();
+    gone.forEach(([label]) => this.had.delete(label));
+    if (news.some(Boolean)) {
+      say(at("taken-out"), "error", news.filter(Boolean).join(" "));
+      at("taken-out").scrollIntoView({ block: "nearest" });
+    }
+  }
+
+  /** The list has other prices. Those of holds stay. @param {Money | null} before what the chosen seats cost */
+  pricesChanged(before) {
+    const { total } = this.choice;
+    if (before && total && before.amount !== total.amount) {
+      tell("info", t("The price has changed: it is now {money}.", { money: money(total) }));
+    }
+    this.showAll();
+  }
+
+  /** After the map has it. @param {string} label @param {SeatState} state */
   seatChanged(label, state) {
+    const mark = this.hall.map.marks.get(label);
     // While the visitor's own request is under way, it may be the one that changed the seat.
-    if (this.isTaking) {
+    if (!mark || this.isTaking || state === { picked: "available", mine: "held", ticket: "sold" }[mark]) {
       return;
     }
-    const mark = this.marks().get(label);
-    const isNews = (mark === "picked" && state !== "available") || (mark === "mine" && state !== "held");
-    if (isNews) {
-      clearTimeout(this.asking);
-      this.asking = setTimeout(() => this.askWhose(), ASK_AFTER_MS);
+    if (mark === "picked" && this.choice.swap(label)) {
+      this.changed();
+      return;
     }
+    clearTimeout(this.asking);
+    this.asking = setTimeout(() => this.askWhose(), ASK_AFTER_MS);
   }
 
-  /** Seats of the visitor's have changed: by somebody else, or by themselves in another tab. */
+  /** Seats of the visitor's have changed: by somebody else or the house, or by themselves in another tab. */
   async askWhose() {
     await this.load();
-    const lost = [...this.picked].filter((label) => !this.isFree(label));
-    lost.forEach((label) => this.picked.delete(label));
+    const lost = this.isTaking ? [] : this.choice.dropTaken();
     const owned = this.marks();
     const taken = lost.filter((label) => !owned.has(label));
     if (taken.length > 0) {
-      tell("error", t("Just taken by somebody else: {seats}.", { seats: this.seatsText(taken) }));
+      tell("error", t("No longer free: {seats}.", { seats: this.seatsText(taken) }));
     }
-    if (lost.length > 0) {
-      this.changed();
-    }
+    this.changed();
   }
 
   /** The server ended a hold. @param {string} holdId */
@@ -249,76 +332,75 @@ export class Basket {
   }
 
   async holdPicked() {
-    const seats = [...this.picked];
-    await this.take({ seats }, at("hold"), at("basket-message"));
+    await this.take({ seats: [...this.picked], total: this.choice.total ?? undefined }, at("basket-message"));
   }
 
-  /** @param {Event} submit */
-  async holdBest(submit) {
-    submit.preventDefault();
-    const quantity = Number(at("quantity").value);
-    const section = at("section").value;
-    if (!Number.isInteger(quantity) || quantity < 1) {
-      say(at("best-message"), "error", t("Please enter how many seats."));
+  /** @param {Wish} wish @param {HTMLElement} message */
+  async take(wish, message) {
+    if (this.isTaking) {
       return;
     }
-    await this.take({ quantity, ...(section ? { section } : {}) }, at("best"), at("best-message"));
-  }
-
-  /** @param {Choice} choice @param {HTMLButtonElement} button @param {HTMLElement} message */
-  async take(choice, button, message) {
-    button.disabled = true;
     this.isTaking = true;
     say(message, "info", "");
-    // The same click repeated after a lost answer is the same request.
-    const wish = JSON.stringify(choice);
-    const asked = this.doubtful?.wish === wish ? this.doubtful : { wish, key: newKey() };
-    this.doubtful = asked;
     try {
-      const wanted = { ...choice, ...(this.pass ? { pass: this.pass } : {}) };
-      const hold = await grid.holdSeats(this.eventId, wanted, { key: asked.key });
-      this.doubtful = null;
-      this.holds.set(hold.hold_id, hold);
-      followHold(this.eventId, hold.hold_id);
-      this.tabs.postMessage("held");
-      hold.seats.forEach((label) => this.picked.delete(label));
-      this.changed();
-      this.onHeld(hold);
-      announce(t("Held for you: {seats}.", { seats: this.seatsText(hold.seats) }));
-      at(this.paysHere ? "confirm" : "payment").focus();
+      const hold = await this.holding.take({ ...wish, code: this.code });
+      hold && this.held(hold);
     } catch (error) {
-      this.doubtful = error instanceof SpacegridError && error.isRetryable ? asked : null;
-      sayForNow(message, "error", this.refusal(error));
+      sayForNow(message, "error", this.refusal(error, wish));
       if (error instanceof SeatTaken) {
-        error.seats.forEach((label) => this.picked.delete(label));
-        this.changed();
+        this.choice.drop(error.seats);
+      } else if (codeOf(error) === "whole_table") {
+        // A seat at the table has come back meanwhile.
+        /** @type {SpacegridError} */ (error).detail?.seats?.forEach((label) => this.picked.add(label));
       } else if (codeOf(error) === "waiting_room_required") {
         this.onNotAdmitted();
       }
     } finally {
-      button.disabled = false;
       this.isTaking = false;
+      this.changed();
     }
   }
 
-  /** Each name has commas of its own. @param {string[]} labels */
-  seatsText(labels) {
-    return labels.map(this.seatText).join("; ");
+  /** @param {Hold} hold */
+  held(hold) {
+    this.holds.set(hold.hold_id, hold);
+    followHold(this.eventId, hold.hold_id);
+    this.tabs.postMessage("held");
+    hold.seats.forEach((label) => this.picked.delete(label));
+    show(at("taken-out"), false);
+    this.changed();
+    void this.readPrices([hold]);
+    this.hall.map.goTo(this.choice.seatsOf(hold.seats).flatMap((seat) => seat.row.seats));
+    announce(t("Held for you: {seats}.", { seats: this.seatsText(hold.seats) }));
+    at(this.paysHere ? "confirm" : "payment").focus();
   }
 
-  /** @param {unknown} error */
-  refusal(error) {
+  /** @param {string} label */
+  seatText(label) {
+    const seat = this.hall.venue.seat(label);
+    return seat ? seatWords(seat) : label;
+  }
+
+  /** @param {string[]} labels */
+  seatsText(labels) {
+    const seats = this.choice.seatsOf(labels);
+    return seats.length === labels.length ? seatsWords(seats) : labels.join("; ");
+  }
+
+  /** @param {unknown} error @param {Wish} [wish] */
+  refusal(error, wish) {
     if (error instanceof SeatTaken) {
       return t("Already taken: {seats}. Nothing was held; please choose again.", { seats: this.seatsText(error.seats) });
     }
-    const { available, has, limit } = (error instanceof SpacegridError && error.detail) || {};
+    const { available = 0, has, limit } = (error instanceof SpacegridError && error.detail) || {};
     if (codeOf(error) === "not_enough_seats") {
-      return available ? t("There are not so many seats side by side; {count} are free.", { count: available }) : t("There are not so many seats side by side.");
+      const isPicky = wish && "quantity" in wish && available >= wish.quantity;
+      return isPicky ? t("There are not so many free seats of that kind. Try another price or section.") : t("Not so many are left: {count} seats are free.", { count: available });
     }
     if (codeOf(error) === "too_many_seats") {
       return t("One buyer may have {count} seats; you have {number}.", { count: limit ?? this.seatsMax, number: has ?? this.ownCount });
     }
-    return codeOf(error) === "on_sale_closed" ? t("The sale has not begun yet.") : failureText(error);
+    return codeOf(error) === "on_sale_closed" && this.stage === "early" ? t("The sale has not begun yet.") : failureText(error);
   }
 
   /** @param {Event} submit */
@@ -390,14 +472,16 @@ export class Basket {
     }
   }
 
-  /** Gives one of the held seats back, and keeps the others. @param {Hold} hold @param {string} label */
-  async leave({ hold_id }, label) {
+  /** Gives one of the held seats back, with its table, and keeps the others. @param {Hold} hold @param {string} label */
+  async leave({ hold_id, seats: all }, label) {
+    const row = this.hall.venue.seat(label)?.row;
+    const seats = row?.kind === "table" ? all.filter((one) => this.hall.venue.seat(one)?.row === row) : [label];
     at("held").inert = true;
     this.isTaking = true;
     try {
-      await grid.call("leave_seats", { event_id: this.eventId, hold_id, seats: [label] }, { key: `leave-${hold_id}-${label}` });
+      await grid.call("leave_seats", { event_id: this.eventId, hold_id, seats }, { key: `leave-${hold_id}-${all.indexOf(label)}` });
       this.tabs.postMessage("given back");
-      announce(t("{seat} is back on sale.", { seat: this.seatText(label) }));
+      announce(t("{seat} is back on sale.", { seat: this.seatsText(seats) }));
     } catch (error) {
       tell("error", this.refusal(error));
     } finally {
@@ -447,20 +531,23 @@ export class Basket {
   showNext() {
     const held = this.payable.flatMap((hold) => hold.seats);
     const seats = this.picked.size > 0 ? [...this.picked] : held;
-    const total = sum(seats.map(this.priceOf).filter((price) => price !== null));
+    const total = this.picked.size > 0 ? this.choice.total : sum(this.payable.map((hold) => hold.total));
     show(at("next-bar"), seats.length > 0);
     at("next-total").textContent = [t("{count} seats", { count: seats.length }), ...(total ? [money(total)] : [])].join(" · ");
     at("next-seats").textContent = this.seatsText(seats);
     at("next").textContent = this.picked.size > 0 ? t("Hold") : this.isFormSeen ? t("Order and pay") : t("Continue");
+    at("next").disabled = this.picked.size > 0 && at("hold").disabled;
     show(at("next-clock"), this.picked.size === 0);
   }
 
   changed() {
-    if (this.isRestored) {
-      store(tab, PICKED_AS + this.eventId, this.picked.size > 0 ? [...this.picked] : null);
-    }
+    const now = performance.now();
+    const marks = this.marks();
+    this.had.forEach((one, label) => (one.until < now ? this.had.delete(label) : (one.until = Math.min(one.until, now + REMEMBERED_MS))));
+    marks.forEach((mark, label) => mark !== "picked" && this.hall.venue.seat(label)?.use !== "taken_out" && this.had.set(label, { mark, until: Infinity }));
+    this.choice.keep();
     this.showAll();
-    this.onChange();
+    this.hall.setMarks(marks);
   }
 
   /** @param {number} leftMs */
@@ -475,11 +562,25 @@ export class Basket {
     }
   }
 
-  /** A seat in a list: what it is called, what it costs, and the way to do without it. @param {string} label @param {() => void} leave */
-  seatRow(label, leave) {
-    const price = this.priceOf(label);
-    const button = make("button", { type: "button", class: "quiet", "aria-label": t("Remove {seat}", { seat: this.seatText(label) }), click: leave }, "✕");
-    return make("li", {}, make("span", {}, this.seatText(label)), make("span", { class: "hint" }, price ? money(price) : ""), button);
+  showPicked() {
+    const { total, seats } = this.choice;
+    const lines = grouped(seats, (seat) => (seat.row.kind === "seats" ? seat : seat.row));
+    fillSeats(at("picked"), lines.map((some) => seatLine({ name: seatsWords(some), seats: some, price: this.choice.totalOf(some), leave: () => this.toggle(some) })));
+    at("hold").textContent = total ? t("Hold {count} seats for {money}", { count: this.picked.size, money: money(total) }) : t("Hold these seats");
+    // A code may buy before the sale begins; the grid knows which.
+    at("hold").disabled = at("best").disabled = this.stage === "early" && this.code === "";
+  }
+
+  showHeld() {
+    const lines = this.payable.flatMap((hold) =>
+      hold.seats.map((label) => {
+        const own = this.pricesOf(hold)?.find(({ seat }) => seat === label);
+        const name = this.seatText(label);
+        const more = own && this.reductions?.under(hold, own, name);
+        return seatLine({ name, seats: this.choice.seatsOf([label]), price: own?.price, leave: () => void this.leave(hold, label), more });
+      }),
+    );
+    fillSeats(at("held"), lines);
   }
 
   showAll() {
@@ -487,11 +588,10 @@ export class Basket {
     show(at("picked-part"), this.picked.size > 0);
     show(at("held-part"), holds.length > 0);
     show(at("basket-empty"), this.picked.size === 0 && holds.length === 0);
-    at("basket-empty").textContent = this.isOpen ? t("Choose seats on the map, or let us find the best ones.") : NOT_YET;
-    at("picked").replaceChildren(...[...this.picked].map((label) => this.seatRow(label, () => this.toggle(label, "available"))));
-    const price = sum([...this.picked].map((label) => this.priceOf(label)).filter((known) => known !== null));
-    at("hold").textContent = price ? t("Hold {count} seats for {money}", { count: this.picked.size, money: money(price) }) : t("Hold these seats");
-    at("held").replaceChildren(...holds.flatMap((hold) => hold.seats.map((label) => this.seatRow(label, () => void this.leave(hold, label)))));
+    at("basket-empty").textContent = this.whyNot || t("Choose seats on the map, or let us find the best ones.");
+    show(at("best-part"), this.whyNot === "");
+    this.showPicked();
+    this.showHeld();
     const total = sum(holds.map((hold) => hold.total));
     at("total").textContent = total ? money(total) : "";
     show(at("reference-part"), !this.paysHere);

@@ -1,288 +1,229 @@
 /**
- * The seat map of an event and its basket. The map's seats come with the subscription's snapshot and stay live;
- * their names are read once.
+ * An event's page: its hall and the basket. The seats' states come with one subscription, and what the organiser says with another,
+ * which names the version of the hall to read. They come in any order; the hall is drawn when all three are here.
  */
 /**
- * @import { SaleRules } from "./calls.js"
- * @import { EventDescription, EventEvents, EventLayout, EventSnapshot, SeatState, SectionSeats } from "./spacegrid.js"
- * @import { Kind } from "./seatmap.js"
- * @import { Section } from "./venue.js"
+ * @import { PhasePrices, SaleRules, Show } from "./calls.js"
+ * @import { WaitingRoom } from "./queue.js"
+ * @import { EventDescription, EventEvents, EventLayout, EventSnapshot } from "./spacegrid.js"
  */
-import { locale, t } from "./language.js";
+import { t } from "./language.js";
 import { askAddress } from "./about.js";
-import { announce, at, codeOf, Countdown, duration, failureText, grid, idInAddress, make, say, setTitle, show, startPage } from "./page.js";
-import { show as money } from "./money.js";
+import { at, codeOf, failureText, grid, idInAddress, say, setTitle, show, startPage } from "./page.js";
 import { when } from "./times.js";
 import { Basket } from "./basket.js";
-import { WaitingRoom } from "./queue.js";
-import { SeatMap } from "./seatmap.js";
-import { drawMark, priceColour } from "./seatmarks.js";
-import { Venue } from "./venue.js";
+import { BestForm } from "./bestform.js";
+import { freeWords, HallView } from "./hallview.js";
+import { phaseOf, pricesIn, showBadge, showSale, stageOf } from "./salestate.js";
 
 const LAYOUT_DEADLINE_MS = 60_000;
-/** @type {[kind: Kind, text: string][]} */
-const LEGEND = [
-  ["available", t("free")],
-  ["held", t("being bought")],
-  ["sold", t("sold")],
-  ["picked", t("chosen")],
-  ["mine", t("held for you")],
-  ["ticket", t("your ticket")],
-];
+/** All who watch hear of an edit at once: they ask for the hall over so long. */
+const LAYOUT_SPREAD_MS = 2_000;
+const LAYOUT_AGAIN_MS = 5_000;
+const TICK_MS = 250;
 
 const eventId = idInAddress();
 at("ask").href = askAddress({ kind: "event", id: eventId });
-/** @type {EventDescription | null} */
+/** With the edits since it was read. @type {(EventDescription & {off_sale_at?: string | null}) | null} */
 let event = null;
+/** Null of a grid that knows no edits yet. @type {Show | null | undefined} */
+let told;
+/** @type {EventLayout | null} */
+let layout = null;
+/** @type {EventSnapshot | null} */
+let snapshot = null;
+let isReadingLayout = false;
+/** The version of the hall that is drawn, and its landmarks. */
+let drawn = "";
+/** What the shown prices are taken from. @type {{of: Show | null, phase?: PhasePrices}} */
+let pricing = { of: null };
 let isCancelled = false;
 /** What the rules said of a move and of the hall's clocks when the event was read for them. */
 let shownTiming = "";
-/** @type {Venue | null} */
-let venue = null;
-/**
- * While the names are being read: the last snapshot, and the seats that changed since.
- * @type {{sections: EventSnapshot["sections"], changes: [label: string, state: SeatState][]} | null}
- */
-let waiting = null;
+/** @type {WaitingRoom | null} */
+let queue = null;
 
-/** @param {string} label */
-function seatText(label) {
-  const seat = venue?.seat(label);
-  return seat ? t("{section}, row {row}, seat {seat}", { section: seat.section.name, row: seat.row, seat: seat.number }) : label;
-}
-
-const basket = new Basket({
-  eventId,
-  seatText,
-  priceOf: (label) => venue?.seat(label)?.section.price ?? null,
-  isFree: (label) => venue?.seat(label)?.state === "available",
-  onChange: () => map.setMarks(basket.marks()),
-  onHeld: (hold) => {
-    const seat = venue?.seat(hold.seats[0]);
-    if (seat) {
-      map.goTo(seat.section);
-    }
-  },
-  onNotAdmitted: () => queue.load(),
+/** @type {HallView} */
+const hall = new HallView(at("hall"), {
+  id: "seats",
+  marks: ["picked", "mine", "ticket"],
+  canPick: (seat) => seat.state === "available",
+  onPick: (seats) => basket.toggle(seats),
 });
+const basket = new Basket({ eventId, hall, onNotAdmitted: () => void loadQueue() });
+const best = new BestForm(hall);
 
-const queue = new WaitingRoom({
-  eventId,
-  onChange: () => {
-    basket.admit(!queue.isClosed, queue.place?.pass);
-    show(at("best-part"), !queue.isClosed);
-    show(at("map-closed"), queue.isClosed);
-    showTitle();
-  },
-});
+/** @param {unknown} error */
+const complain = (error) => say(at("missing"), "error", failureText(error));
 
 function showTitle() {
-  setTitle([queue.titleMark, event?.name ?? t("Tickets")].filter(Boolean).join(" "));
+  setTitle([queue?.titleMark, event?.name ?? t("Tickets")].filter(Boolean).join(" "));
 }
 
-const map = new SeatMap(at("seats"), {
-  onSeat: (label) => {
-    const seat = venue?.seat(label);
-    if (seat) {
-      basket.toggle(label, seat.state);
-      // The basket has said aloud what came of it.
-      showTip(label, seat.section);
-    }
-  },
-  onCursor(label, section) {
-    const text = showTip(label, section);
-    if (label && map.cursor === label) {
-      announce(text);
-    }
-  },
-});
-
-const KIND_TEXT = Object.fromEntries(LEGEND);
-
-/** @param {number} count @param {number} total */
-const freeText = (count, total) => t("{count} of {total} seats free", { count, total: total.toLocaleString(locale) });
-
-/** Shows what is under the pointer or the cursor, and returns it. @param {string | null} label @param {Section | null} section */
-function showTip(label, section) {
-  show(at("seat-tip"), Boolean(section));
-  if (!section) {
-    return "";
+async function loadQueue() {
+  const onChange = () => {
+    basket.admit(!queue?.isClosed, queue?.place?.pass);
+    show(at("map-closed"), Boolean(queue?.isClosed));
+    showTitle();
+  };
+  try {
+    const { WaitingRoom } = await import("./queue.js");
+    queue ??= new WaitingRoom({ eventId, onChange });
+    await queue.load();
+  } catch (error) {
+    complain(error);
   }
-  const mark = label && basket.marks().get(label);
-  const text = label
-    ? `${seatText(label)} · ${money(section.price)} · ${KIND_TEXT[mark || (venue?.seat(label)?.state ?? "sold")]}`
-    : `${section.name} · ${money(section.price)} · ${freeText(section.available, section.labels.length)}`;
-  at("seat-tip").textContent = text;
-  return text;
 }
-
-function showLegend() {
-  const ratio = devicePixelRatio || 1;
-  at("legend").replaceChildren(
-    ...LEGEND.map(([kind, text]) => {
-      const canvas = make("canvas", { width: 18 * ratio, height: 18 * ratio, "aria-hidden": "true" });
-      drawMark(canvas, kind, 18 * ratio);
-      return make("li", {}, canvas, text);
-    }),
-  );
-}
-
-/** What seats cost, in the colours of the map. @param {Venue} venue */
-function showPrices(venue) {
-  at("prices").replaceChildren(
-    ...venue.byPrice.map((sections, rank) => {
-      const swatch = make("span", { class: "swatch", "aria-hidden": "true" });
-      swatch.style.backgroundColor = priceColour(rank);
-      const [most, least] = [money(sections[0].price), money(sections[sections.length - 1].price)];
-      const text = most === least ? most : t("{least} to {most}", { least, most });
-      return make("li", {}, make("button", { type: "button", class: "quiet", click: () => map.goToAll(sections) }, swatch, text));
-    }),
-  );
-}
-
-const saleClock = new Countdown({ tick: showSale, marksS: [60, 10] });
 
 /** Says that the event does not take place, and why; nothing can be bought. @param {string} [reason] */
 function showCancelled(reason) {
   isCancelled = true;
-  at("sale-state").textContent = t("Cancelled");
-  at("sale-state").className = "badge bad";
+  showBadge(t("Cancelled"), "bad");
   at("main").classList.add("cancelled");
   at("on-sale").textContent = "";
+  show(at("phase"), false);
   say(at("missing"), "error", [t("This event is cancelled."), reason, t("Whoever has paid here gets the money back automatically.")].filter(Boolean).join(" "));
 }
 
-/** @param {number} leftMs */
-function showSale(leftMs) {
-  if (isCancelled) {
+/** Shows the prices that hold now by what an edit says. @param {Show | null} of */
+function showPrices(of, before = basket.choice.total) {
+  pricing = { of, phase: phaseOf(of) };
+  hall.setPrices(pricesIn(of, pricing.phase));
+  best.show();
+  basket.pricesChanged(before);
+}
+
+/** What changes with the clock: the sale begins and ends, and so do its phases. */
+function tick() {
+  if (phaseOf(pricing.of) !== pricing.phase) {
+    showPrices(pricing.of);
+  }
+  if (event && !isCancelled) {
+    showSale(event, pricing.phase, drawn !== "" && hall.venue.available === 0);
+    basket.setStage(stageOf(event));
+  }
+}
+
+function showCounts() {
+  at("available").textContent = drawn ? freeWords(hall.venue.available, hall.venue.total) : "";
+}
+
+/** What the map can do without, once it is there. @param {Show} now */
+async function showRest(now) {
+  if (basket.reductions || now.groups.length > 0 || now.takes_codes) {
+    const { Reductions } = await import("./reductions.js");
+    basket.reductions ??= new Reductions(basket);
+    basket.reductions.offer(told ?? now);
+  }
+  if (!at("about-event").hidden || Object.keys(now.about).some((key) => key !== "landmarks")) {
+    const { showAbout } = await import("./eventabout.js");
+    show(at("about-event"), true);
+    showAbout(at("about-event"), told ?? now, event?.time_zone);
+  }
+}
+
+/** Draws the hall and its prices, where what is known of them fits together. */
+function showHall() {
+  if (told === undefined || !layout || !snapshot) {
     return;
   }
-  const isOpen = leftMs <= 0;
-  const isSoldOut = venue !== null && venue.available === 0;
-  const [text, kind] = isOpen ? (isSoldOut ? [t("Sold out"), "bad"] : [t("On sale"), "good live"]) : [t("On sale in {time}", { time: duration(leftMs) }), ""];
-  at("sale-state").textContent = text;
-  at("sale-state").className = `badge ${kind}`;
-  at("best").disabled ||= !isOpen;
-  at("hold").disabled ||= !isOpen;
-  if (isOpen) {
-    at("best").disabled = false;
-    at("hold").disabled = false;
-    saleClock.at = null;
+  const isBehind = (layout.version ?? 0) < (told?.hall_version ?? 0);
+  if (isBehind) {
+    void readLayout(Math.random() * LAYOUT_SPREAD_MS);
   }
-}
-
-/** @param {Venue} venue */
-function showCounts(venue) {
-  if (event && Date.parse(event.on_sale_at) <= grid.serverNow()) {
-    showSale(0);
-  }
-  at("available").textContent = freeText(venue.available, venue.total);
-  venue.sections.forEach((section, number) => {
-    const count = at("sections").children[number]?.querySelector(".free");
-    const text = t("{count} seats free", { count: section.available });
-    if (count && count.textContent !== text) {
-      count.textContent = text;
-    }
-  });
-}
-
-/** @param {Venue} venue */
-function showSections(venue) {
-  at("sections").replaceChildren(
-    ...venue.sections.map((section) =>
-      make(
-        "li",
-        {},
-        make(
-          "button",
-          {
-            type: "button",
-            click: () => {
-              map.enter(section);
-              at("seats").focus();
-            },
-          },
-          make("span", {}, section.name),
-          make("span", {}, money(section.price)),
-          make("span", { class: "hint free" }, ""),
-        ),
-      ),
-    ),
-  );
-  const options = venue.sections.map((section) => make("option", { value: section.name }, `${section.name} · ${money(section.price)}`));
-  at("section").append(...options);
-}
-
-/** The names of all seats by their section's. @returns {Promise<Map<string, string[]>>} */
-async function readLabels() {
-  /** @type {EventLayout} */
-  const layout = await grid.get(`/v1/events/${eventId}/layout`, { deadlineMs: LAYOUT_DEADLINE_MS });
-  const namesOf = (/** @type {number | string[]} */ seats) => (typeof seats === "number" ? Array.from({ length: seats }, (_, place) => String(place + 1)) : seats);
-  return new Map(layout.sections.map(({ name, rows }) => [name, rows.flatMap((row) => namesOf(row.seats).map((seat) => `${name}-${row.name}-${seat}`))]));
-}
-
-/** The same from a gateway of an older build, while the grid is upgraded. @param {string[]} names */
-async function readEachSection(names) {
-  const reading = names.map(async (name) => {
-    /** @type {SectionSeats} */
-    const seats = await grid.get(`/v1/events/${eventId}/seats/${encodeURIComponent(name)}?read=stale`, { deadlineMs: LAYOUT_DEADLINE_MS });
-    return /** @type {[string, string[]]} */ ([name, seats.labels]);
-  });
-  return new Map(await Promise.all(reading));
-}
-
-/** @param {Venue} venue @param {[label: string, state: SeatState][]} seats */
-function changeSeats(venue, seats) {
-  const changed = seats.filter(([label, state]) => {
-    basket.seatChanged(label, state);
-    return venue.setSeat(label, state);
-  });
-  map.flash(changed.map(([label]) => label));
-  showCounts(venue);
-}
-
-/** @param {EventSnapshot} data */
-async function showSnapshot(data) {
-  if (venue !== null) {
-    const known = venue;
-    data.sections.forEach((section, number) => known.setSection(number, section.states));
-    map.redraw();
-    showCounts(venue);
-    void basket.askWhose();
+  // Until the new hall is here, the old one keeps its own prices.
+  if (isBehind && drawn) {
     return;
   }
-  const isReading = waiting !== null;
-  waiting = { sections: data.sections, changes: [] };
-  if (isReading) {
-    return;
+  const landmarks = told?.about.landmarks;
+  const version = JSON.stringify([layout.version, landmarks]);
+  const before = { total: basket.choice.total, count: basket.picked.size };
+  if (version !== drawn) {
+    drawn = version;
+    // A gateway of an older build names prices with the states only.
+    const prices = new Map(snapshot.sections.map(({ name, price }) => [name, price]));
+    const sections = layout.sections.map((section) => ({ ...section, price: section.price ?? prices.get(section.name) }));
+    hall.show({ sections, landmarks, currency: snapshot.currency });
+    basket.hallChanged();
   }
-  try {
-    const names = data.sections.map((section) => section.name);
-    const labels = await readingLabels.catch((error) => (codeOf(error) === "not_found" ? readEachSection(names) : Promise.reject(error)));
-    venue = new Venue(waiting.sections.map((section) => ({ ...section, labels: labels.get(section.name) ?? [] })));
-  } catch (error) {
-    say(at("missing"), "error", failureText(error));
-    return;
-  }
+  showPrices(told, basket.picked.size === before.count ? before.total : null);
+  showCounts();
+  tick();
   show(at("loading"), false);
-  showSections(venue);
-  showPrices(venue);
-  map.show(venue);
-  changeSeats(venue, waiting.changes);
-  basket.restore();
   at("main").setAttribute("aria-busy", "false");
+  told && showRest(told).catch(complain);
 }
 
-/** @param {EventDescription} event */
-function showEvent(event) {
+/** @param {number} afterMs */
+async function readLayout(afterMs) {
+  if (isReadingLayout) {
+    return;
+  }
+  isReadingLayout = true;
+  afterMs > 0 && (await new Promise((done) => setTimeout(done, afterMs)));
+  try {
+    layout = await grid.get(`/v1/events/${eventId}/layout${told ? `?version=${told.hall_version}` : ""}`, { deadlineMs: LAYOUT_DEADLINE_MS });
+    isReadingLayout = false;
+    showHall();
+  } catch (error) {
+    isReadingLayout = false;
+    // Of a wrong address, reading the event tells.
+    if (snapshot || !["not_found", "bad_request"].includes(codeOf(error))) {
+      void readLayout(LAYOUT_AGAIN_MS + Math.random() * LAYOUT_SPREAD_MS);
+    }
+  }
+}
+
+function showEvent() {
+  if (!event) {
+    return;
+  }
   showTitle();
   at("name").textContent = event.name;
   at("date").textContent = when(event.starts_at, event.time_zone);
   at("place").textContent = [event.artist, event.venue].filter(Boolean).join(" · ");
+  at("quantity").max = at("wheelchairs").max = String(event.max_seats_per_buyer);
+  basket.holdSeconds = event.hold_seconds;
+  basket.seatsMax = event.max_seats_per_buyer;
   // Why is said with the rules.
   if (event.cancelled && !isCancelled) {
     showCancelled();
   }
+  tick();
+}
+
+/** @param {Show} edited */
+function termsOf({ name, artist, venue, starts_at, on_sale_at, off_sale_at, max_seats_per_buyer, hold_seconds }) {
+  return { name, artist, venue, starts_at, on_sale_at, off_sale_at, max_seats_per_buyer, hold_seconds };
+}
+
+/** @param {Show} edited */
+function takeShow(edited) {
+  if (told && edited.version < told.version) {
+    return;
+  }
+  told = edited;
+  event &&= { ...event, ...termsOf(edited) };
+  showEvent();
+  showHall();
+}
+
+/** Returns whether there is such an event. */
+async function readEvent() {
+  try {
+    /** @type {EventDescription} */
+    const read = await grid.get(`/v1/events/${eventId}`);
+    event = { ...read, off_sale_at: read.show?.off_sale_at, ...(told && told.version > (read.show?.version ?? 0) ? termsOf(told) : {}) };
+  } catch (error) {
+    say(at("missing"), "error", codeOf(error) === "bad_request" ? t("This is not the address of an event.") : failureText(error));
+    event || showBadge(t("Not found"), "");
+    return false;
+  }
+  showEvent();
+  if (event.waiting_room && !isCancelled && !queue) {
+    void loadQueue();
+  }
+  return true;
 }
 
 /** Takes in that the event is cancelled, moved or told by other clocks. @param {SaleRules | null} rules */
@@ -291,63 +232,50 @@ async function takeRules(rules) {
     showCancelled(rules.cancelled.reason);
   }
   const timing = [rules?.moved?.at, rules?.time_zone].filter(Boolean).join(" ");
-  if (timing === shownTiming) {
-    return;
-  }
-  try {
-    event = /** @type {EventDescription} */ (await grid.get(`/v1/events/${eventId}`));
+  if (timing !== shownTiming && (await readEvent())) {
     shownTiming = timing;
-    showEvent(event);
-  } catch (error) {
-    say(at("missing"), "error", failureText(error));
+    showHall();
   }
 }
 
-async function readEvent() {
-  try {
-    event = /** @type {EventDescription} */ (await grid.get(`/v1/events/${eventId}`));
-  } catch (error) {
-    say(at("missing"), "error", codeOf(error) === "bad_request" ? t("This is not the address of an event.") : failureText(error));
-    at("sale-state").textContent = t("Not found");
-    return;
-  }
-  showEvent(event);
-  if (isCancelled) {
-    return;
-  }
-  at("on-sale").textContent = Date.parse(event.on_sale_at) > grid.serverNow() ? t("The sale begins: {time}", { time: when(event.on_sale_at, event.time_zone) }) : "";
-  at("quantity").max = String(event.max_seats_per_buyer);
-  basket.holdSeconds = event.hold_seconds;
-  basket.seatsMax = event.max_seats_per_buyer;
-  saleClock.at = event.on_sale_at;
-  if (event.waiting_room) {
-    void queue.load();
+/** @param {EventSnapshot} data */
+function takeSnapshot(data) {
+  snapshot = data;
+  hall.setStates(data.sections);
+  if (drawn) {
+    showCounts();
+    // Of all who watch, only those ask who have something to lose.
+    hall.map.marks.size > 0 && void basket.askWhose();
+  } else {
+    layout ? showHall() : void readLayout(0);
   }
 }
 
 /** @type {{[Type in keyof EventEvents]: (data: EventEvents[Type]) => void}} */
 const EVENTS = {
   seats_changed: ({ seats }) => {
-    venue === null ? waiting?.changes.push(...seats) : changeSeats(venue, seats);
+    hall.changeSeats(seats);
+    seats.forEach(([label, state]) => basket.seatChanged(label, state));
+    showCounts();
   },
   hold_expired: (data) => basket.holdExpired(data.hold_id),
-  queue_position: (data) => queue.changed(data),
-  admitted: (data) => queue.changed({ state: "admitted", ...data }),
+  queue_position: (data) => queue?.changed(data),
+  admitted: (data) => queue?.changed({ state: "admitted", ...data }),
 };
 
 startPage();
-const readingLabels = readLabels();
-// Whoever needs them says what is wrong.
-readingLabels.catch(() => {});
-at("seats").ariaRoleDescription = t("Seat map");
-showLegend();
-matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
-  showLegend();
-  venue && showPrices(venue);
+void readLayout(0);
+hall.box.append(at("loading"));
+hall.tools.prepend(at("map-head"));
+at("best-form").addEventListener("submit", (submit) => {
+  submit.preventDefault();
+  try {
+    void basket.take(best.wish(), at("best-message"));
+  } catch (error) {
+    say(at("best-message"), "error", failureText(error));
+  }
 });
-at("zoom-in").addEventListener("click", () => map.zoom(1.6));
-at("zoom-out").addEventListener("click", () => map.zoom(1 / 1.6));
-at("zoom-fit").addEventListener("click", () => map.fit());
+setInterval(tick, TICK_MS);
 void readEvent();
 void basket.load();
 grid.watchRules(eventId, {
@@ -357,12 +285,21 @@ grid.watchRules(eventId, {
     // Of a wrong address the seats' topic tells; a gateway of an older build refuses seats of a cancelled event all the same.
   },
 });
+grid.watchShow(eventId, {
+  onSnapshot: takeShow,
+  onEvent: (_, edited) => takeShow(edited),
+  onError: () => {
+    // While a grid is upgraded there is no such topic, and the list's prices hold.
+    told ??= null;
+    showHall();
+  },
+});
 grid.watchEvent(eventId, {
-  onSnapshot: showSnapshot,
+  onSnapshot: takeSnapshot,
   onEvent: (type, data) => EVENTS[type]?.(data),
   onError: (error) => {
     if (error.code !== "not_found" && error.code !== "bad_request") {
-      say(at("missing"), "error", failureText(error));
+      complain(error);
     }
     show(at("loading"), false);
   },

@@ -1,5 +1,6 @@
 /** What went wrong, for people. The gateway's own words are English and name fields as programs do, so they are never shown. */
 /** @import { Money } from "./calls.js" */
+/** @typedef {{wait_s?: number, why?: string, ask?: Money, room?: Money, total?: Money, left?: number, off_sale_at?: string}} Particulars */
 import { t } from "./language.js";
 import { show as money } from "./money.js";
 import { SpacegridError } from "./spacegrid.js";
@@ -88,6 +89,16 @@ const BY_CODE = {
   over_limit: t("Your limit has no room for this bid. Ask us to raise it."),
   bid_binds: t("In a lot's last hour only the house can take a bid off. Please ask us."),
   invoice_not_open: t("This invoice is paid or cancelled already."),
+  price_changed: t("The price has changed. Please look at it again."),
+  whole_table: t("This table is sold whole. Please choose all of its free seats."),
+  code_unknown: t("There is no such code, or its time is over."),
+  code_used_up: t("This code is used up."),
+  edited_meanwhile: t("Somebody else has edited this meanwhile. Please look at it again, and edit that."),
+  more_concerned: t("More tickets were sold meanwhile than you agreed to. Please look again."),
+  still_clearing: t("Buyers are still being moved or refunded. Please wait until that is done."),
+  no_invoices: t("This event has no invoices. Please ask whoever runs it."),
+  no_account: t("Nobody has an account with this address or name."),
+  no_cash: t("Cash must go through a fiscal till here. Please take a card."),
   deadline_exceeded: t("No answer came in time. Try again: it will not count twice."),
   too_many_requests: t("Please wait for the answers to your last clicks."),
   aborted: t("This was interrupted. Please try again."),
@@ -140,6 +151,7 @@ const BY_FIELD = {
   first_end: IN_FUTURE,
   act: NOT_NOW,
   auction_id: NOT_NOW,
+  wheelchairs: t("There cannot be more wheelchair places than seats."),
   lots: t("Please choose lots that are still on the invoice."),
 };
 
@@ -168,7 +180,7 @@ export const codeOf = (error) => (error instanceof SpacegridError ? error.code :
 
 /** What says more than the code does. @param {SpacegridError} error */
 function particularly({ code, message, detail }) {
-  const { wait_s: waitS, why, ask, room } = /** @type {{wait_s?: number, why?: string, ask?: Money, room?: Money}} */ (detail ?? {});
+  const { wait_s: waitS, why, ask, room, total, left, off_sale_at: end } = /** @type {Particulars} */ (detail ?? {});
   if (code === "bad_request") {
     return BY_RULE.find(([rule]) => rule.test(message))?.[1] ?? BY_FIELD[/^(\w+)[.\w]*:/.exec(message)?.[1] ?? ""];
   }
@@ -177,6 +189,15 @@ function particularly({ code, message, detail }) {
   }
   if (code === "over_limit" && room) {
     return t("Your limit leaves {money} for this lot. Ask us to raise it.", { money: money(room) });
+  }
+  if (code === "price_changed" && total) {
+    return t("The price has changed: it is now {money}.", { money: money(total) });
+  }
+  if (code === "code_used_up" && left) {
+    return t("This code is good for only {count} more seats.", { count: left });
+  }
+  if (code === "on_sale_closed" && end) {
+    return t("The sale has ended.");
   }
   if (code === "slow_down" && waitS) {
     return t("There were many tries. Time to wait: {time}", { time: lasting(waitS) });

@@ -1,396 +1,207 @@
 /**
- * The seat map: draws a venue of tens of thousands of seats on a canvas, and lets a finger, a mouse or the
- * keyboard move, zoom and choose. Far away a section is one shape, filled as far as it is sold; nearer,
- * every seat is a mark whose shape tells its state without its colour.
+ * The seat map: lets a finger, a mouse or the keyboard move, zoom and choose in a hall of tens of thousands of seats.
  *
  * What it deliberately does not do: talk to the server or decide what may be taken.
  */
 /**
- * @import { Mark } from "./basket.js"
- * @import { SeatState } from "./spacegrid.js"
- * @import { Point, Section } from "./venue.js"
- * @typedef {SeatState | Mark} Kind
- * @typedef {Record<string, HTMLCanvasElement>} Sprites by kind
+ * @import { Block, Box, Floor, Point } from "./hallplan.js"
+ * @import { Kind, Mark } from "./seatmarks.js"
+ * @import { Money } from "./spacegrid.js"
+ * @import { Seat, Section } from "./venue.js"
+ * @typedef {object} Handlers
+ * @property {(seat: Seat) => void} onSeat it was tapped, or Enter was pressed there
+ * @property {(at: {seat?: Seat, section?: Section}, isByKey?: boolean) => void} onCursor
+ * @property {() => void} onFloor another is shown
  */
-import { locale, t } from "./language.js";
-import { show as money } from "./money.js";
-import { contextOf, darkTheme, drawMark, priceColour, theme } from "./seatmarks.js";
+import { DOTS_FROM_PX, FLASH_MS, HallPainter } from "./hallpaint.js";
+import { boxOf, cornersOf, findAt, floorsOf, middleOf, pointOf } from "./hallplan.js";
+import { darkTheme } from "./seatmarks.js";
 import { Venue } from "./venue.js";
 
-const SCALE_MAX = 46;
-/** From this many pixels a seat, seats are drawn one by one... */
-const SEATS_FROM_PX = 3.4;
-/** ... and can be chosen: below it a tap zooms in. */
-const CHOOSE_FROM_PX = 9;
+const SCALE_MAX = 60;
+/** Pixels a seat that a thumb hits surely... */
+const THUMB_PX = 40;
+/** ... and the fewest at which a finger or a mouse chooses: below them it zooms in. */
+const FINGER_FROM_PX = 24;
+const MOUSE_FROM_PX = 14;
 const TAP_PX_MAX = 8;
 const ZOOM_STEP = 1.5;
-/** How far the venue's edge may come into the frame. */
-const MARGIN_PX = 24;
-const FLASH_MS = 900;
-/** @type {Kind[]} */
-const KINDS = ["available", "held", "sold", "picked", "mine", "ticket"];
+/** How far the hall's edge may come into the frame: so far that the words at the bottom hide no seat for good. */
+const MARGIN_PX = 64;
+/** Of more seats that change at once, the others do not flash. */
+const FLASHES_MAX = 300;
+/** @type {Floor} */
+const NO_FLOOR = { name: "", blocks: [], landmarks: [], box: [0, 0, 1, 1] };
+
+/** @param {Block} block */
+const firstFree = ({ parts }) => parts.flatMap(({ seats }) => seats).find((seat) => seat.state === "available") ?? parts[0].seats[0];
 
 export class SeatMap {
-
-  /**
-   * @param {HTMLCanvasElement} canvas
-   * @param {{onSeat: (label: string) => void, onCursor: (label: string | null, section: Section | null) => void}} handlers
-   */
+  /** @param {HTMLCanvasElement} canvas @param {Handlers} handlers */
   constructor(canvas, handlers) {
     this.canvas = canvas;
     this.handlers = handlers;
-    this.context = contextOf(canvas);
     /** Without a seat until {@link show}. */
-    this.venue = new Venue([]);
+    this.venue = new Venue({ sections: [], currency: "" });
+    /** @type {Floor[]} */
+    this.floors = [];
+    this.floor = NO_FLOOR;
     /** @type {Map<string, Mark>} */
     this.marks = new Map();
-    /** @type {[width: number, height: number]} */
+    /** The seats that have one. @type {Seat[]} */
+    this.marked = [];
+    /** What a price of the list comes to. @type {(price: Money) => Money} */
+    this.priceNow = (price) => price;
+    /** The rank of the prices whose seats stand out. @type {number | null} */
+    this.only = null;
+    /** Whether a tap means a whole section, which can be hit from any distance. */
+    this.picksFromAfar = false;
     this.size = [0, 0];
     this.view = { scale: 1, x: 0, y: 0 };
-    this.scaleFit = 1;
-    this.isFitted = false;
-    /** The seat that the keyboard is at. @type {string | null} */
+    this.isFitted = true;
+    /** The seat that the keyboard is at. @type {Seat | null} */
     this.cursor = null;
-    /** Until when, by label. @type {Map<string, number>} */
+    /** Until when. @type {Map<Seat, number>} */
     this.flashes = new Map();
     /** @type {Map<number, Point>} */
     this.pointers = new Map();
     /** How far they have gone since they came down. */
     this.moved = 0;
     this.isDue = false;
-    this.spriteKey = "";
-    /** @type {Sprites} */
-    this.spriteSet = {};
+    /** @type {HallPainter} */
+    this.painter = new HallPainter(this);
     new ResizeObserver(() => this.resize()).observe(canvas);
     darkTheme.addEventListener("change", () => this.redraw());
     this.listen();
   }
 
-  /** Shows a venue, whole. @param {Venue} venue */
-  show(venue) {
+  /** Shows a hall, from where its last version was looked at. @param {Venue} venue @param {(seat: Seat) => boolean} isDrawn */
+  show(venue, isDrawn) {
     this.venue = venue;
+    this.floors = floorsOf(venue, isDrawn);
+    const same = this.floors.find(({ name }) => name === this.floor.name);
+    this.floor = same ?? this.floors[0] ?? NO_FLOOR;
+    this.isFitted ||= !same;
+    const cursor = venue.seat(this.cursor?.label);
+    this.cursor = cursor && isDrawn(cursor) ? cursor : null;
+    this.only = null;
+    this.flashes.clear();
+    this.setMarks(this.marks);
     this.resize();
-    this.fit();
   }
 
   /** What seats are to the visitor, by label. @param {Map<string, Mark>} marks */
   setMarks(marks) {
     this.marks = marks;
+    this.marked = [...marks.keys()].flatMap((label) => this.venue.seat(label) ?? []);
     this.redraw();
   }
 
-  /** Draws the eye to seats that changed. @param {string[]} labels */
-  flash(labels) {
+  /** @param {Seat} seat @returns {Kind} */
+  kindOf(seat) {
+    return this.marks.get(seat.label) ?? (seat.use === "taken_out" ? "taken_out" : seat.state);
+  }
+
+  /** Draws the eye to seats that changed. @param {Seat[]} seats */
+  flash(seats) {
     const until = performance.now() + FLASH_MS;
-    labels.forEach((label) => this.flashes.set(label, until));
+    seats.slice(0, Math.max(0, FLASHES_MAX - this.flashes.size)).forEach((seat) => this.flashes.set(seat, until));
     this.redraw();
+  }
+
+  redraw() {
+    if (this.isDue) {
+      return;
+    }
+    this.isDue = true;
+    requestAnimationFrame(() => {
+      this.isDue = false;
+      this.flashes.forEach((until, seat) => until < performance.now() && this.flashes.delete(seat));
+      this.painter.paint();
+      this.flashes.size > 0 && this.redraw();
+    });
   }
 
   // ---- the view
 
   resize() {
-    const box = this.canvas.getBoundingClientRect();
+    const { width, height } = this.canvas.getBoundingClientRect();
     const ratio = devicePixelRatio || 1;
-    this.size = [box.width, box.height];
-    [this.canvas.width, this.canvas.height] = [Math.round(box.width * ratio), Math.round(box.height * ratio)];
-    if (this.isFitted) {
-      this.fit();
-    }
-    this.redraw();
+    this.size = [width, height];
+    [this.canvas.width, this.canvas.height] = [Math.round(width * ratio), Math.round(height * ratio)];
+    this.isFitted ? this.frame(this.floor.box) : this.pan(0, 0);
   }
 
-  fit() {
+  /** Shows all of a floor. */
+  fit(floor = this.floor) {
     this.cursor = null;
-    this.isFitted = true;
-    this.frame(this.venue.bounds());
+    this.floor = floor;
+    this.frame(floor.box);
+    this.handlers.onFloor();
   }
 
-  /** Shows a section, whole. @param {Section} section */
-  goTo(section) {
-    this.isFitted = false;
-    this.frame(this.venue.bounds([section]), CHOOSE_FROM_PX + 1);
-  }
-
-  /** Shows some sections and what lies between them. @param {Section[]} sections */
-  goToAll(sections) {
-    this.isFitted = false;
-    this.frame(this.venue.bounds(sections), this.scaleFit);
-  }
-
-  /** @param {number[]} bounds */
-  frame([left, top, right, bottom], scaleMin = 0) {
-    const [width, height] = this.size;
-    const fitting = Math.min((width - 24) / (right - left), (height - 24) / (bottom - top));
-    if (scaleMin === 0) {
-      this.scaleFit = fitting;
+  /** Shows those of some seats that are on one floor, this one if it has any. @param {Seat[]} seats */
+  goTo(seats, scaleMin = 0) {
+    const floor = [this.floor, ...this.floors].find(({ name }) => seats.some((seat) => seat.row.floor === name));
+    if (!floor) {
+      return;
     }
-    const scale = Math.min(Math.max(fitting, scaleMin), 26);
-    this.setView(scale, width / 2 - (scale * (left + right)) / 2, height / 2 - (scale * (top + bottom)) / 2);
+    const here = seats.filter((seat) => seat.row.floor === floor.name);
+    const rows = new Set(here.map((seat) => seat.row));
+    const shapes = floor.blocks.flatMap(({ parts }) => parts.flatMap(({ row, shape }) => (rows.has(row) ? shape : [])));
+    this.floor = floor;
+    this.frame(boxOf([...here.map(pointOf), ...shapes], 2), scaleMin);
+    this.handlers.onFloor();
+  }
+
+  /** At how many pixels a seat all of a box is seen. @param {Box} box */
+  scaleFor([left, top, right, bottom]) {
+    return Math.max(1e-6, Math.min(THUMB_PX, (this.size[0] - 8) / (right - left), (this.size[1] - 8) / (bottom - top)));
+  }
+
+  /** @param {Box} box */
+  frame(box, scaleMin = 0) {
+    const scale = Math.max(this.scaleFor(box), this.scaleFor(this.floor.box), scaleMin);
+    const [x, y] = middleOf(box);
+    this.setView(scale, this.size[0] / 2 - scale * x, this.size[1] / 2 - scale * y);
   }
 
   /** @param {number} factor @param {Point} at stays where it is */
   zoom(factor, at = [this.size[0] / 2, this.size[1] / 2]) {
-    const scale = Math.min(SCALE_MAX, Math.max(this.scaleFit, this.view.scale * factor));
+    const scale = Math.min(SCALE_MAX, Math.max(this.scaleFor(this.floor.box), this.view.scale * factor));
     const by = scale / this.view.scale;
-    this.isFitted = false;
     this.setView(scale, at[0] - (at[0] - this.view.x) * by, at[1] - (at[1] - this.view.y) * by);
   }
 
   /** @param {number} dx @param {number} dy */
   pan(dx, dy) {
-    this.isFitted = false;
     this.setView(this.view.scale, this.view.x + dx, this.view.y + dy);
   }
 
-  /** Shows the venue so, but never lets it leave its frame. @param {number} scale @param {number} x @param {number} y */
+  /** Shows the floor so, but never lets it leave its frame. @param {number} scale @param {number} x @param {number} y */
   setView(scale, x, y) {
-    const [left, top, right, bottom] = this.venue.bounds();
-    const [width, height] = this.size;
-    const within = (/** @type {number} */ from, /** @type {number} */ to, /** @type {number} */ size, /** @type {number} */ at) => {
-      const [first, last] = [MARGIN_PX - scale * from, size - MARGIN_PX - scale * to];
+    const [left, top, right, bottom] = this.floor.box;
+    const within = (/** @type {number} */ from, /** @type {number} */ to, /** @type {number} */ size, /** @type {number} */ at) =>
       // What is smaller than its frame stands in the middle.
-      return last > first ? (first + last) / 2 : Math.min(first, Math.max(last, at));
-    };
-    this.view = { scale, x: within(left, right, width, x), y: within(top, bottom, height, y) };
+      scale * (to - from) <= size ? (size - scale * (from + to)) / 2 : Math.min(MARGIN_PX - scale * from, Math.max(size - MARGIN_PX - scale * to, at));
+    this.view = { scale, x: within(left, right, this.size[0], x), y: within(top, bottom, this.size[1], y) };
+    this.isFitted = scale <= this.scaleFor(this.floor.box) * 1.001;
+    // One finger scrolls the page, as everywhere on it, until somebody has gone so near that they want to move among seats.
+    this.canvas.classList.toggle("near", !this.isFitted && scale >= FINGER_FROM_PX);
     this.redraw();
   }
 
-  /** @param {Point} point @returns {Point} */
+  /** @param {Point} point */
   toWorld([x, y]) {
     return [(x - this.view.x) / this.view.scale, (y - this.view.y) / this.view.scale];
   }
 
-  /** @param {Point} point @returns {Point} */
+  /** @param {Point} point */
   toScreen([x, y]) {
     return [x * this.view.scale + this.view.x, y * this.view.scale + this.view.y];
   }
 
-  // ---- drawing
-
-  redraw() {
-    if (!this.isDue) {
-      this.isDue = true;
-      requestAnimationFrame(() => {
-        this.isDue = false;
-        this.draw();
-      });
-    }
-  }
-
-  draw() {
-    const { context, view, venue } = this;
-    const ratio = devicePixelRatio || 1;
-    context.setTransform(ratio, 0, 0, ratio, 0, 0);
-    context.clearRect(0, 0, ...this.size);
-    if (venue.total === 0) {
-      return;
-    }
-    this.drawStage();
-    const sprites = view.scale >= SEATS_FROM_PX ? this.sprites(ratio) : null;
-    for (const section of venue.sections) {
-      if (this.isVisible(section)) {
-        sprites ? this.drawSeats(section, sprites, ratio) : this.drawBlock(section);
-      }
-    }
-    for (const section of venue.sections) {
-      if (this.isVisible(section)) {
-        this.drawName(section, sprites !== null);
-      }
-    }
-    this.drawFlashes();
-    this.drawCursor();
-  }
-
-  /** @param {Section} section */
-  isVisible(section) {
-    const [x, y] = this.toScreen(Venue.toWorld(section, 0, section.depth / 2));
-    const reach = (Math.hypot(section.width, section.depth) / 2 + 2) * this.view.scale;
-    return x > -reach && y > -reach && x < this.size[0] + reach && y < this.size[1] + reach;
-  }
-
-  /** @param {number} ratio */
-  sprites(ratio) {
-    const size = Math.ceil(this.view.scale * ratio);
-    const key = `${size} ${darkTheme.matches}`;
-    if (this.spriteKey !== key) {
-      this.spriteKey = key;
-      this.spriteSet = Object.fromEntries(
-        KINDS.map((kind) => {
-          const canvas = document.createElement("canvas");
-          canvas.width = canvas.height = size;
-          drawMark(canvas, kind, size);
-          return [kind, canvas];
-        }),
-      );
-    }
-    return this.spriteSet;
-  }
-
-  drawStage() {
-    const { context } = this;
-    const [x, y] = this.toScreen([0, 0]);
-    const scale = this.view.scale;
-    context.fillStyle = theme().stage;
-    context.beginPath();
-    context.roundRect(x - 8 * scale, y - 4 * scale, 16 * scale, 6 * scale, 1.5 * scale);
-    context.fill();
-    if (scale > 2.6) {
-      this.text(t("Stage").toLocaleUpperCase(locale), x, y - scale, Math.min(20, 3.2 * scale), "#ffffff");
-    }
-  }
-
-  /**
-   * @param {string} text
-   * @param {number} x
-   * @param {number} y
-   * @param {number} size
-   * @param {string} colour
-   */
-  text(text, x, y, size, colour, weight = 650) {
-    const { context } = this;
-    context.font = `${weight} ${size}px system-ui, sans-serif`;
-    context.textAlign = "center";
-    context.textBaseline = "middle";
-    context.fillStyle = colour;
-    context.fillText(text, x, y);
-  }
-
-  /** @param {Section} section */
-  outline(section) {
-    const { context } = this;
-    context.beginPath();
-    Venue.corners(section).forEach((corner, place) => {
-      const [x, y] = this.toScreen(corner);
-      place === 0 ? context.moveTo(x, y) : context.lineTo(x, y);
-    });
-    context.closePath();
-  }
-
-  /** Filled from the front as far as seats are free. @param {Section} section */
-  drawBlock(section) {
-    const { context } = this;
-    const colours = theme();
-    this.outline(section);
-    context.fillStyle = colours.sold_block;
-    context.fill();
-    const free = section.available / Math.max(1, section.labels.length);
-    const half = section.width / 2 + 0.5;
-    const depth = (section.depth + 1) * free - 0.5;
-    context.beginPath();
-    [[-half, -0.5], [half, -0.5], [half, depth], [-half, depth]].forEach(([x, y], place) => {
-      const [sx, sy] = this.toScreen(Venue.toWorld(section, x, y));
-      place === 0 ? context.moveTo(sx, sy) : context.lineTo(sx, sy);
-    });
-    context.fillStyle = priceColour(section.priceRank);
-    context.fill();
-    this.outline(section);
-    context.lineWidth = 1;
-    context.strokeStyle = free > 0 ? colours.available : colours.line;
-    context.stroke();
-    this.drawMarkedSeats(section);
-  }
-
-  /** The visitor's own seats are seen from far away too. @param {Section} section */
-  drawMarkedSeats(section) {
-    for (const [label, kind] of this.marks) {
-      const seat = this.venue.seat(label);
-      if (seat?.section === section) {
-        const [x, y] = this.toScreen(Venue.toWorld(section, ...Venue.local(section, seat.seat)));
-        this.context.fillStyle = theme()[kind];
-        this.context.fillRect(x - 3, y - 3, 6, 6);
-      }
-    }
-  }
-
-  /** @param {Section} section @param {Sprites} sprites @param {number} ratio */
-  drawSeats(section, sprites, ratio) {
-    const { context, view } = this;
-    const [x, y] = this.toScreen([section.x, section.y]);
-    const [sin, cos] = [Math.sin(section.angle), Math.cos(section.angle)];
-    this.outline(section);
-    context.fillStyle = priceColour(section.priceRank);
-    context.fill();
-    context.setTransform(ratio * cos, -ratio * sin, ratio * sin, ratio * cos, ratio * x, ratio * y);
-    const size = view.scale;
-    const marked = this.marks.size > 0;
-    for (let seat = 0; seat < section.states.length; seat += 1) {
-      const [lx, ly] = Venue.local(section, seat);
-      const kind = (marked && this.marks.get(section.labels[seat])) || KINDS[section.states[seat]];
-      context.drawImage(sprites[kind], (lx - 0.5) * size, (ly - 0.5) * size, size, size);
-    }
-    if (size >= 16) {
-      section.rows.forEach((row, place) => {
-        this.text(row.name, (-row.count / 2 - 0.7) * size, (place + 0.5) * size, size * 0.5, theme().dim, 500);
-      });
-    }
-    context.setTransform(ratio, 0, 0, ratio, 0, 0);
-  }
-
-  /** @param {Section} section @param {boolean} isNear */
-  drawName(section, isNear) {
-    const colours = theme();
-    const scale = this.view.scale;
-    if (isNear) {
-      const [x, y] = this.toScreen(Venue.toWorld(section, 0, -1.2));
-      if (section.width * scale > 60) {
-        this.text(`${section.name} · ${money(section.price)}`, x, y, Math.min(15, Math.max(9, scale * 0.9)), colours.dim);
-      }
-      return;
-    }
-    const [x, y] = this.toScreen(Venue.toWorld(section, 0, section.depth / 2));
-    const room = Math.min(section.width, section.depth * 1.8) * scale;
-    const short = section.name.length > 5 ? section.name.slice(section.name.lastIndexOf(" ") + 1) : section.name;
-    const size = Math.min(13, room / 2.4);
-    if (size < 6.5) {
-      return;
-    }
-    const name = room > section.name.length * size * 0.62 ? section.name : short;
-    const price = money(section.price);
-    const hasRoom = section.width * scale > price.length * size * 0.6 && section.depth * scale > 2.4 * size;
-    this.text(name, x, hasRoom ? y - size * 0.6 : y, size, colours.ink);
-    if (hasRoom) {
-      this.text(price, x, y + size * 0.6, size, colours.dim, 500);
-    }
-  }
-
-  drawFlashes() {
-    const now = performance.now();
-    const { context } = this;
-    for (const [label, until] of this.flashes) {
-      const seat = until > now ? this.venue.seat(label) : null;
-      if (!seat) {
-        this.flashes.delete(label);
-        continue;
-      }
-      const [x, y] = this.toScreen(Venue.toWorld(seat.section, ...Venue.local(seat.section, seat.seat)));
-      context.globalAlpha = (until - now) / FLASH_MS;
-      context.strokeStyle = theme().flash;
-      context.lineWidth = 2.5;
-      context.beginPath();
-      context.arc(x, y, Math.max(4, this.view.scale * 0.7), 0, 2 * Math.PI);
-      context.stroke();
-      context.globalAlpha = 1;
-    }
-    if (this.flashes.size > 0) {
-      this.redraw();
-    }
-  }
-
-  drawCursor() {
-    const seat = this.cursor && this.venue.seat(this.cursor);
-    if (!seat) {
-      return;
-    }
-    const { context } = this;
-    const [x, y] = this.toScreen(Venue.toWorld(seat.section, ...Venue.local(seat.section, seat.seat)));
-    context.strokeStyle = theme().focus;
-    context.lineWidth = 3;
-    context.beginPath();
-    context.arc(x, y, Math.max(7, this.view.scale * 0.62), 0, 2 * Math.PI);
-    context.stroke();
-  }
-
-  // ---- fingers, mouse and keys
+  // ---- fingers and mouse
 
   listen() {
     const { canvas } = this;
@@ -398,14 +209,14 @@ export class SeatMap {
     canvas.addEventListener("pointermove", (event) => this.move(event));
     canvas.addEventListener("pointerup", (event) => this.up(event, true));
     canvas.addEventListener("pointercancel", (event) => this.up(event, false));
-    // One finger scrolls the page, as everywhere on it. Two are the map's: the browser must not take them for its own.
+    // Two fingers are always the map's: the browser must not take them for its own.
     for (const kind of ["touchstart", "touchmove"]) {
       canvas.addEventListener(kind, (event) => /** @type {TouchEvent} */ (event).touches.length > 1 && event.preventDefault(), { passive: false });
     }
     // A finger leaves with every tap, and what it has tapped stays named.
-    canvas.addEventListener("pointerleave", (event) => event.pointerType === "mouse" && this.pointers.size === 0 && this.handlers.onCursor(this.cursor, null));
+    canvas.addEventListener("pointerleave", (event) => event.pointerType === "mouse" && this.pointers.size === 0 && this.handlers.onCursor({}));
     canvas.addEventListener("keydown", (event) => this.key(event));
-    canvas.addEventListener("blur", () => this.handlers.onCursor(null, null));
+    canvas.addEventListener("blur", () => this.handlers.onCursor({}));
     canvas.addEventListener(
       "wheel",
       (event) => {
@@ -416,7 +227,7 @@ export class SeatMap {
     );
   }
 
-  /** @param {MouseEvent} event @returns {Point} */
+  /** @param {MouseEvent} event */
   point(event) {
     const box = this.canvas.getBoundingClientRect();
     return [event.clientX - box.left, event.clientY - box.top];
@@ -434,7 +245,9 @@ export class SeatMap {
     const now = this.point(event);
     const before = this.pointers.get(event.pointerId);
     if (!before) {
-      this.hover(now);
+      const { block, seat } = findAt(this.floor, this.toWorld(now));
+      const isSeen = this.view.scale >= DOTS_FROM_PX * 1.5 || seat?.row.kind === "standing";
+      this.handlers.onCursor({ section: block?.section, seat: isSeen ? seat : undefined });
       return;
     }
     const others = [...this.pointers].filter(([id]) => id !== event.pointerId).map(([, point]) => point);
@@ -458,56 +271,49 @@ export class SeatMap {
     const point = this.pointers.get(event.pointerId);
     this.pointers.delete(event.pointerId);
     if (isTap && point && this.moved <= TAP_PX_MAX) {
-      this.tap(point);
+      this.tap(this.toWorld(point), event.pointerType === "mouse" ? MOUSE_FROM_PX : FINGER_FROM_PX);
     }
   }
 
-  /** @param {Point} point */
-  tap(point) {
-    const at = this.toWorld(point);
-    const section = this.venue.sectionAt(...at);
-    if (!section) {
-      return;
-    }
-    if (this.view.scale < CHOOSE_FROM_PX) {
-      this.goTo(section);
-      this.handlers.onCursor(null, section);
-      return;
-    }
-    const label = this.venue.seatAt(...at);
-    if (label) {
+  /** @param {Point} at @param {number} scaleMin at which a seat can be hit */
+  tap(at, scaleMin) {
+    const { block, seat = this.picksFromAfar ? block?.seats[0] : undefined } = findAt(this.floor, at);
+    const { scale } = this.view;
+    if (seat && (scale >= scaleMin || this.picksFromAfar || seat.row.kind === "standing")) {
       this.cursor = null;
-      this.handlers.onSeat(label);
+      this.handlers.onSeat(seat);
       this.redraw();
+    } else if (block && scale < scaleMin) {
+      // First the section, where that is a real step; then the seats around the finger.
+      const whole = boxOf(cornersOf(block.box), 1.5);
+      this.scaleFor(whole) > scale * 2 ? this.frame(whole) : this.frame(boxOf([at], 1), THUMB_PX);
+      this.handlers.onCursor({ section: block.section });
     }
   }
 
-  /** @param {Point} point */
-  hover(point) {
-    const at = this.toWorld(point);
-    const section = this.venue.sectionAt(...at);
-    const label = section && this.view.scale >= SEATS_FROM_PX * 1.5 ? this.venue.seatAt(...at) : null;
-    this.handlers.onCursor(label, section);
-  }
+  // ---- keys
 
   /** @param {KeyboardEvent} event */
   key(event) {
-    /** @type {Record<string, [dx: number, dy: number]>} */
-    const steps = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] };
+    const choose = () => this.cursor && this.handlers.onSeat(this.cursor);
     /** @type {Record<string, () => unknown>} */
     const actions = {
-      Enter: () => this.cursor && this.handlers.onSeat(this.cursor),
-      " ": () => this.cursor && this.handlers.onSeat(this.cursor),
+      ArrowLeft: () => this.step(-1, 0),
+      ArrowRight: () => this.step(1, 0),
+      ArrowUp: () => this.step(0, -1),
+      ArrowDown: () => this.step(0, 1),
+      Enter: choose,
+      " ": choose,
       "+": () => this.zoom(ZOOM_STEP),
       "=": () => this.zoom(ZOOM_STEP),
       "-": () => this.zoom(1 / ZOOM_STEP),
       Escape: () => this.fit(),
       Home: () => this.fit(),
-      PageDown: () => this.stepSection(1),
-      PageUp: () => this.stepSection(-1),
+      PageDown: () => this.stepBlock(1),
+      PageUp: () => this.stepBlock(-1),
     };
-    const act = steps[event.key] ? () => this.step(...steps[event.key]) : actions[event.key];
-    if (this.venue.total === 0 || !act || event.ctrlKey || event.metaKey || event.altKey) {
+    const act = actions[event.key];
+    if (this.floors.length === 0 || !act || event.ctrlKey || event.metaKey || event.altKey) {
       return;
     }
     event.preventDefault();
@@ -515,49 +321,58 @@ export class SeatMap {
     this.redraw();
   }
 
+  /** Of all floors. */
+  get blocks() {
+    return this.floors.flatMap(({ blocks }) => blocks);
+  }
+
+  /** The block and the part of it that the cursor is in. */
+  whereCursorIs() {
+    const { cursor } = this;
+    const isIn = (/** @type {Block["parts"][0]} */ { row, seats }) => row === cursor?.row && seats.includes(cursor);
+    const block = this.blocks.find(({ parts }) => parts.some(isIn));
+    return { block, place: block?.parts.findIndex(isIn) ?? -1 };
+  }
+
   /** @param {number} by */
-  stepSection(by) {
-    const { sections } = this.venue;
-    const now = this.venue.seat(this.cursor)?.place ?? (by > 0 ? -1 : 0);
-    this.enter(sections[(now + by + sections.length) % sections.length]);
+  stepBlock(by) {
+    const { blocks } = this;
+    const { block } = this.whereCursorIs();
+    const now = block ? blocks.indexOf(block) : by > 0 ? -1 : 0;
+    const next = blocks[(now + by + blocks.length) % blocks.length];
+    this.goTo(next.parts.flatMap(({ seats }) => seats));
+    this.setCursor(firstFree(next));
   }
 
-  /** Puts the cursor into a section, on its first free seat. @param {Section} section */
-  enter(section) {
-    this.goTo(section);
-    const free = section.states.indexOf(0);
-    this.setCursor(section.labels[Math.max(0, free)]);
-  }
-
-  /** @param {number} dx @param {number} dy */
+  /** Along the row, or to the nearest seat of the next; each the way that the arrow points on the screen. @param {number} dx @param {number} dy */
   step(dx, dy) {
-    const here = this.venue.seat(this.cursor);
-    if (!here) {
-      this.enter(this.venue.sections[0]);
+    const { block, place } = this.whereCursorIs();
+    const here = this.cursor;
+    if (!block || !here) {
+      this.stepBlock(1);
       return;
     }
-    const { section } = here;
-    const [x] = Venue.local(section, here.seat);
-    const place = Math.min(section.rows.length - 1, Math.max(0, section.rowOf[here.seat] + dy));
-    const row = section.rows[place];
-    const seat = Math.round(x + dx + (row.count - 1) / 2);
-    this.setCursor(section.labels[row.first + Math.min(row.count - 1, Math.max(0, seat))]);
+    const { parts } = block;
+    const { seats } = parts[place];
+    const against = (/** @type {number} */ way) => (way < -0.5 ? -1 : 1);
+    if (dx !== 0 && here.row.kind === "seats") {
+      this.setCursor(seats[seats.indexOf(here) + dx * against(seats[seats.length - 1].x - seats[0].x)] ?? here);
+      return;
+    }
+    const next = parts[place + dx + dy * against(parts[parts.length - 1].seats[0].y - parts[0].seats[0].y)];
+    const distance = (/** @type {Seat} */ seat) => Math.hypot(seat.x - here.x, seat.y - here.y);
+    this.setCursor(next?.seats.reduce((best, seat) => (distance(seat) < distance(best) ? seat : best)) ?? here);
   }
 
-  /** @param {string} label */
-  setCursor(label) {
-    this.cursor = label;
-    const seat = this.venue.seat(label);
-    if (!seat) {
-      return;
+  /** @param {Seat} seat of this floor */
+  setCursor(seat) {
+    this.cursor = seat;
+    if (this.view.scale < MOUSE_FROM_PX && seat.row.kind !== "standing") {
+      this.frame(boxOf([pointOf(seat)], 8), MOUSE_FROM_PX);
     }
-    if (this.view.scale < CHOOSE_FROM_PX) {
-      this.goTo(seat.section);
-    }
-    const [x, y] = this.toScreen(Venue.toWorld(seat.section, ...Venue.local(seat.section, seat.seat)));
-    const margin = 40;
-    const shift = (/** @type {number} */ value, /** @type {number} */ size) => (value < margin ? margin - value : value > size - margin ? size - margin - value : 0);
+    const [x, y] = this.toScreen(pointOf(seat));
+    const shift = (/** @type {number} */ value, /** @type {number} */ size) => Math.max(0, MARGIN_PX - value) + Math.min(0, size - MARGIN_PX - value);
     this.pan(shift(x, this.size[0]), shift(y, this.size[1]));
-    this.handlers.onCursor(label, seat.section);
+    this.handlers.onCursor({ seat }, true);
   }
 }

@@ -20,14 +20,14 @@ export class Till {
   /**
    * @param {object} options
    * @param {string} options.eventId
-   * @param {(label: string) => string} options.seatText
+   * @param {(labels: string[]) => string} options.seatsText
    * @param {() => void} options.onChange a payment went on
    * @param {(text: string) => void} options.onNone there is no page to pay at, and why
    * @param {(text: string) => void} options.onError
    */
-  constructor({ eventId, seatText, onChange, onNone, onError }) {
+  constructor({ eventId, seatsText, onChange, onNone, onError }) {
     this.eventId = eventId;
-    this.seatText = seatText;
+    this.seatsText = seatsText;
     this.onChange = onChange;
     this.onError = onError;
     this.page = new PaymentPage(onNone);
@@ -110,9 +110,9 @@ export class Till {
     }
     this.holds = holds.filter((hold) => !this.isPromised(hold));
     const promised = holds.filter((hold) => this.isPromised(hold));
-    const seats = promised.flatMap((hold) => hold.seats).map(this.seatText);
+    const seats = this.seatsText(promised.flatMap((hold) => hold.seats));
     const until = promised.map((hold) => this.endOf(hold)).sort()[0];
-    const text = until ? t("{seats}: your bank takes its time. The seats wait for you until {time}.", { seats: seats.join("; "), time: moment(until, grid.serverNow()) }) : "";
+    const text = until ? t("{seats}: your bank takes its time. The seats wait for you until {time}.", { seats, time: moment(until, grid.serverNow()) }) : "";
     say(at("promised"), "info", text);
     this.draw();
   }

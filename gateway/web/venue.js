@@ -1,258 +1,181 @@
 /**
- * Where seats are drawn. The grid knows sections, rows and seats, from best to worst, but no coordinates; here
- * the sections are put on arcs around the stage: the best nearest to it and in the middle. The unit is the
- * distance between two seats.
+ * The seats of a hall: what each is, costs and how it stands. Where they are drawn is the matter of `hallplan.js`.
  *
  * Pure: no page, no network.
  */
 /** @import { Money, SeatState } from "./spacegrid.js" */
 
 /**
- * @typedef {[x: number, y: number]} Point
- * @typedef {{name: string, first: number, count: number}} Row
- * @typedef {{name: string, price: Money, labels: string[], rows: Row[], rowOf: number[], width: number, depth: number,
- *   states: Uint8Array, available: number, x: number, y: number, angle: number,
- *   priceRank: number}} Section `priceRank` is 0 where seats cost most, 1 in the next group, and so on
+ * @typedef {string[] | boolean | null} Some seats of a row by their names, or all
+ * @typedef {{name: string, seats: number | string[], standing?: boolean, table?: boolean, aisles_after?: string[], held_back?: Some,
+ *   taken_out?: Some, accessible?: Some, companion?: Some, poor_view?: Some, prices?: {price: string | Money, seats: Some}[],
+ *   floor?: string | null, points?: number[][], outline?: number[][]}} HallRow
+ * @typedef {{name: string, price: string | Money, rank?: number | null, standing?: boolean, capacity?: number | null,
+ *   rows?: HallRow[]}} HallSection
+ * @typedef {{label: string, outline: number[][], floor?: string | null}} Landmark
+ * @typedef {{sections: HallSection[], landmarks?: Landmark[], currency: string}} Hall
+ *
+ * @typedef {{name: string, rank?: number | null, rows: Row[], seats: Seat[], available: number, total: number}} Section
+ *   `total` is without those that are taken out
+ * @typedef {{name: string, section: Section, kind: "seats" | "standing" | "table", seats: Seat[], floor: string, outline: number[][],
+ *   available: number}} Row with all stretches of its name
+ * @typedef {{label: string, name: string, row: Row, section: Section, price: Money, use: "on_sale" | "held_back" | "taken_out",
+ *   state: SeatState | "kept", accessible: boolean, companion: boolean, poorView: boolean, afterAisle: boolean,
+ *   point: number[] | undefined, x: number, y: number}} Seat seats of one price share one `price`
  */
-
-const GAP = 2.2;
-const INNER_RADIUS = 11;
-/** How far around the stage a ring may reach. */
-const SPAN_RADIANS = (200 / 180) * Math.PI;
 
 /** So many prices have a colour each... */
 const PRICES_MAX = 6;
 /** ... and more of them are put into so many groups. */
 const PRICE_GROUPS_MAX = 4;
+/** No event has more, and a number that is being typed must not stop the page. */
+const SEATS_MAX = 200_000;
 
-/** @type {SeatState[]} */
-export const STATES = ["available", "held", "sold"];
-/** @type {Record<string, number>} */
-const LETTERS = { a: 0, h: 1, s: 2 };
+/** @type {Record<string, SeatState>} */
+const LETTERS = { a: "available", h: "held", s: "sold" };
 
-/** A section's rows from its labels (`SECTION-ROW-SEAT`). @param {string} section @param {string[]} labels */
-export function rowsOf(section, labels) {
-  /** @type {Row[]} */
-  const rows = [];
-  labels.forEach((label, index) => {
-    const [row] = partsOf(section, label);
-    const last = rows.at(-1);
-    if (last?.name === row) {
-      last.count += 1;
-    } else {
-      rows.push({ name: row, first: index, count: 1 });
+/** As labels have the name of a row or a seat. @param {string} name */
+const spelt = (name) => name.replaceAll("-", "\u2010");
+
+/** @param {Some | undefined} some @returns {(name: string) => boolean} */
+function among(some) {
+  const names = new Set(Array.isArray(some) ? some.map(spelt) : []);
+  return (name) => some === true || names.has(name);
+}
+
+/** Prices that are the same, or nearly so, together; the dearest first. @param {Money[]} prices */
+function inGroups(prices) {
+  const dearest = [...prices].sort((a, b) => Number(b.amount) - Number(a.amount));
+  const steps = dearest.slice(1).map((price, place) => ({ price, by: Number(dearest[place].amount) / Math.max(Number(price.amount), 1) }));
+  const widest = steps.sort((a, b) => b.by - a.by).slice(0, prices.length <= PRICES_MAX ? PRICES_MAX : PRICE_GROUPS_MAX - 1);
+  /** @type {Money[][]} */
+  const groups = [];
+  for (const price of dearest) {
+    if (groups.length === 0 || widest.some((step) => step.price === price)) {
+      groups.push([]);
     }
-  });
-  return rows;
-}
-
-/**
- * Row and seat of a label; both the section's and the row's name may have dashes of their own.
- * @param {string} section
- * @param {string} label
- */
-export function partsOf(section, label) {
-  const rest = label.startsWith(`${section}-`) ? label.slice(section.length + 1) : label;
-  const cut = rest.lastIndexOf("-");
-  return cut < 0 ? ["", rest] : [rest.slice(0, cut), rest.slice(cut + 1)];
-}
-
-/** Left to right: the best in the middle, the others beside it in turn. @param {Section[]} all */
-function fromTheMiddle(all) {
-  const left = all.filter((_, place) => place % 2 === 1).reverse();
-  return [...left, ...all.filter((_, place) => place % 2 === 0)];
-}
-
-/** What sections that belong together share of their names: "Club 12" and "Club 3", "101" and "124". @param {string} name */
-function blockOf(name) {
-  return name.replace(/(\d{1,2}|\b[A-Z])$/, "");
-}
-
-/** Gives each section its `x`, `y` and `angle`. The stage is at 0, 0; y grows away from it. @param {Section[]} sections */
-function arrange(sections) {
-  let radius = INNER_RADIUS;
-  let rest = sections;
-  while (rest.length > 0) {
-    /** @type {Section[]} */
-    const ring = [];
-    let angle = 0;
-    for (const section of rest) {
-      const own = (section.width + GAP) / radius;
-      const isOther = ring.length > 0 && blockOf(section.name) !== blockOf(ring[0].name);
-      if (isOther || (ring.length > 0 && angle + own > SPAN_RADIANS)) {
-        break;
-      }
-      ring.push(section);
-      angle += own;
-    }
-    let turn = -angle / 2;
-    for (const section of fromTheMiddle(ring)) {
-      const own = (section.width + GAP) / radius;
-      section.angle = turn + own / 2;
-      section.x = radius * Math.sin(section.angle);
-      section.y = radius * Math.cos(section.angle);
-      turn += own;
-    }
-    radius += Math.max(...ring.map((section) => section.depth)) + GAP * 1.4;
-    rest = rest.slice(ring.length);
+    groups[groups.length - 1].push(price);
   }
+  return groups;
 }
 
-/** All seats of an event: where they are and how they stand. */
+/** The different prices of those of some seats that are on sale, the lowest first. @param {Seat[]} seats */
+export function pricesOf(seats) {
+  const prices = new Set(seats.filter((seat) => seat.use === "on_sale").map((seat) => seat.price));
+  return [...prices].sort((a, b) => Number(a.amount) - Number(b.amount));
+}
+
+/** All seats of an event. */
 export class Venue {
-  /** @param {{name: string, price: Money, states: string, labels: string[]}[]} sections */
-  constructor(sections) {
-    /** @type {Map<string, [section: number, seat: number]>} */
-    this.places = new Map();
-    /** @type {Section[]} */
-    this.sections = sections.map((section, number) => {
-      const rows = rowsOf(section.name, section.labels);
-      section.labels.forEach((label, seat) => this.places.set(label, [number, seat]));
-      return {
-        name: section.name,
-        price: section.price,
-        labels: section.labels,
-        rows,
-        rowOf: rows.flatMap((row, place) => Array(row.count).fill(place)),
-        width: Math.max(1, ...rows.map((row) => row.count)),
-        depth: Math.max(1, rows.length),
-        states: new Uint8Array(section.labels.length),
-        available: 0,
+  /** @param {Hall} hall */
+  constructor({ sections, landmarks = [], currency }) {
+    this.currency = currency;
+    this.landmarks = landmarks;
+    /** By label, in the hall's order. @type {Map<string, Seat>} */
+    this.seats = new Map();
+    /** @type {Map<string, Money>} */
+    this.amounts = new Map();
+    /** @type {Map<string, Section>} */
+    this.named = new Map();
+    sections.forEach((section) => this.addSection(section));
+    this.sections = [...this.named.values()];
+    /** Of the seats that are on sale, the lowest first. */
+    this.prices = pricesOf([...this.seats.values()]);
+    /** The prices that share a colour, the dearest first. */
+    this.byPrice = inGroups(this.prices);
+    this.ranks = new Map(this.byPrice.flatMap((prices, rank) => prices.map((price) => [price, rank])));
+  }
+
+  /** @param {string | Money} price */
+  money(price) {
+    const amount = (typeof price === "string" ? price : price.amount) || "0";
+    const known = this.amounts.get(amount) ?? { amount, currency: this.currency };
+    this.amounts.set(amount, known);
+    return known;
+  }
+
+  /** @param {HallSection} said */
+  addSection({ name, price, rank, standing, capacity, rows = [] }) {
+    const section = this.named.get(name) ?? { name, rank, rows: [], seats: [], available: 0, total: 0 };
+    this.named.set(name, section);
+    const named = new Map(section.rows.map((row) => [row.name, row]));
+    for (const said of capacity ? [{ name: "GA", seats: capacity, standing: true }] : rows) {
+      const kind = standing || said.standing ? "standing" : said.table ? "table" : "seats";
+      /** @type {Row} */
+      const row = named.get(spelt(said.name)) ?? { name: spelt(said.name), section, kind, seats: [], floor: said.floor ?? "", outline: said.outline ?? [], available: 0 };
+      if (!named.has(row.name)) {
+        named.set(row.name, row);
+        section.rows.push(row);
+      }
+      this.addSeats(row, said, this.money(price));
+    }
+  }
+
+  /** @param {Row} row @param {HallRow} said @param {Money} usual */
+  addSeats(row, said, usual) {
+    const { section } = row;
+    const counted = () => Array.from({ length: Math.min(Number(said.seats), SEATS_MAX - this.seats.size) }, (_, place) => String(place + 1));
+    const names = Array.isArray(said.seats) ? said.seats.map(spelt) : counted();
+    const lists = [said.aisles_after, said.held_back, said.taken_out, said.accessible, said.companion, said.poor_view];
+    const [endsStretch, isHeldBack, isTakenOut, isAccessible, isCompanion, isPoor] = lists.map(among);
+    const others = (said.prices ?? []).map(({ price, seats }) => ({ price: this.money(price), has: among(seats) }));
+    names.forEach((name, place) => {
+      const use = isTakenOut(name) ? "taken_out" : isHeldBack(name) ? "held_back" : "on_sale";
+      /** @type {Seat} */
+      const seat = {
+        label: `${section.name}-${row.name}-${name}`,
+        name,
+        row,
+        section,
+        price: others.find(({ has }) => has(name))?.price ?? usual,
+        use,
+        state: "kept",
+        accessible: isAccessible(name),
+        companion: isCompanion(name),
+        poorView: isPoor(name),
+        afterAisle: place === 0 || endsStretch(names[place - 1]),
+        point: said.points?.[place],
         x: 0,
         y: 0,
-        angle: 0,
-        priceRank: 0,
       };
+      this.seats.set(seat.label, seat);
+      row.seats.push(seat);
+      section.seats.push(seat);
+      section.total += use === "taken_out" ? 0 : 1;
+      this.set(seat, "available");
     });
-    /** The sections of each group of prices, the dearest first. */
-    this.byPrice = this.rankPrices();
-    arrange(this.sections);
-    sections.forEach((section, number) => this.setSection(number, section.states));
   }
 
-  /** Puts sections that cost the same, or nearly so, together. */
-  rankPrices() {
-    const amounts = [...new Set(this.sections.map((section) => Number(section.price.amount)))].sort((a, b) => b - a);
-    const steps = amounts.slice(1).map((amount, place) => ({ amount, by: amounts[place] / Math.max(amount, 1) }));
-    const isFew = amounts.length <= PRICES_MAX;
-    /** Where a group begins, the dearest first: each price, or after the widest gaps. */
-    const widest = steps.sort((a, b) => b.by - a.by).slice(0, isFew ? PRICES_MAX : PRICE_GROUPS_MAX - 1);
-    const firsts = widest.map((step) => step.amount);
-    this.sections.forEach((section) => {
-      section.priceRank = firsts.filter((first) => Number(section.price.amount) <= first).length;
-    });
-    const dearest = [...this.sections].sort((a, b) => Number(b.price.amount) - Number(a.price.amount));
-    return [...firsts, 0].map((_, rank) => dearest.filter((section) => section.priceRank === rank));
+  /** False where nothing changed. The grid says `held` of what the house keeps. @param {Seat} seat @param {SeatState} told */
+  set(seat, told) {
+    const state = seat.use === "on_sale" || told === "sold" ? told : "kept";
+    const more = Number(state === "available") - Number(seat.state === "available");
+    const isNew = seat.state !== state;
+    seat.section.available += more;
+    seat.row.available += more;
+    seat.state = state;
+    return isNew;
   }
 
-  /** All seats of a section anew, one letter each. @param {number} number @param {string} letters */
-  setSection(number, letters) {
-    const section = this.sections[number];
-    section.available = 0;
-    for (let seat = 0; seat < section.states.length; seat += 1) {
-      section.states[seat] = LETTERS[letters[seat]] ?? 2;
-      section.available += section.states[seat] === 0 ? 1 : 0;
-    }
-  }
-
-  /** One seat's new state, by its name; false where nothing changed. @param {string} label @param {SeatState} state */
-  setSeat(label, state) {
-    const [number, seat] = this.places.get(label) ?? [-1, -1];
-    const section = this.sections[number];
-    const code = STATES.indexOf(state);
-    if (!section || code < 0 || section.states[seat] === code) {
-      return false;
-    }
-    section.available += (code === 0 ? 1 : 0) - (section.states[seat] === 0 ? 1 : 0);
-    section.states[seat] = code;
-    return true;
+  /**
+   * All seats of a section anew, one letter each. Of another version of the hall there may be more or fewer: new seats come last, and free.
+   * @param {string} name
+   * @param {string} letters
+   */
+  setSection(name, letters) {
+    this.named.get(name)?.seats.forEach((seat, place) => this.set(seat, LETTERS[letters[place] ?? "a"] ?? "sold"));
   }
 
   get available() {
-    return this.sections.reduce((total, section) => total + section.available, 0);
+    return this.sections.reduce((all, section) => all + section.available, 0);
   }
 
   get total() {
-    return this.places.size;
+    return this.sections.reduce((all, section) => all + section.total, 0);
   }
 
-  /** What is known of a seat, or null. `place` is its section's. @param {string | null} label */
+  /** @param {string | null | undefined} label */
   seat(label) {
-    const [place, seat] = this.places.get(label ?? "") ?? [-1, -1];
-    const section = this.sections[place];
-    if (!section) {
-      return null;
-    }
-    const [row, number] = partsOf(section.name, section.labels[seat]);
-    return { section, place, seat, row, number, state: STATES[section.states[seat]] };
-  }
-
-  /**
-   * A seat's middle within its section: x along the row, y away from the stage.
-   * @param {Section} section
-   * @param {number} seat
-   * @returns {Point}
-   */
-  static local(section, seat) {
-    const place = section.rowOf[seat];
-    const row = section.rows[place];
-    return [seat - row.first - (row.count - 1) / 2, place + 0.5];
-  }
-
-  /**
-   * From a section's own coordinates to the venue's.
-   * @param {Section} section
-   * @param {number} x
-   * @param {number} y
-   * @returns {Point}
-   */
-  static toWorld(section, x, y) {
-    const [sin, cos] = [Math.sin(section.angle), Math.cos(section.angle)];
-    return [section.x + x * cos + y * sin, section.y - x * sin + y * cos];
-  }
-
-  /** And back. @param {Section} section @param {number} x @param {number} y */
-  static toLocal(section, x, y) {
-    const [sin, cos] = [Math.sin(section.angle), Math.cos(section.angle)];
-    const [dx, dy] = [x - section.x, y - section.y];
-    return [dx * cos - dy * sin, dx * sin + dy * cos];
-  }
-
-  /** A section's corners, with a margin. @param {Section} section */
-  static corners(section, margin = 0.5) {
-    const half = section.width / 2 + margin;
-    const box = [[-half, -margin], [half, -margin], [half, section.depth + margin], [-half, section.depth + margin]];
-    return box.map(([x, y]) => Venue.toWorld(section, x, y));
-  }
-
-  /** `[left, top, right, bottom]` of some sections, or of all with the stage. @param {Section[] | null} sections */
-  bounds(sections = null) {
-    const points = (sections ?? this.sections).flatMap((section) => Venue.corners(section, 1));
-    const all = sections ? points : [...points, [-9, -6], [9, 3]];
-    const [xs, ys] = [all.map((point) => point[0]), all.map((point) => point[1])];
-    return [Math.min(...xs), Math.min(...ys), Math.max(...xs), Math.max(...ys)];
-  }
-
-  /** The section at a point, or null. @param {number} x @param {number} y */
-  sectionAt(x, y) {
-    return (
-      this.sections.find((section) => {
-        const [lx, ly] = Venue.toLocal(section, x, y);
-        return Math.abs(lx) <= section.width / 2 + 0.5 && ly >= -0.5 && ly <= section.depth + 0.5;
-      }) ?? null
-    );
-  }
-
-  /** The seat nearest to a point, as its label, or null where none is near. @param {number} x @param {number} y */
-  seatAt(x, y) {
-    const section = this.sectionAt(x, y);
-    if (!section) {
-      return null;
-    }
-    const [lx, ly] = Venue.toLocal(section, x, y);
-    const place = Math.min(section.rows.length - 1, Math.max(0, Math.floor(ly)));
-    const row = section.rows[place];
-    const seat = Math.round(lx + (row.count - 1) / 2);
-    return seat >= 0 && seat < row.count ? section.labels[row.first + seat] : null;
+    return this.seats.get(label ?? "") ?? null;
   }
 }

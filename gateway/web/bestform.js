@@ -1,0 +1,60 @@
+/** The form that asks for the best available seats: it offers what the hall has, and says what was wished. */
+/** @import { HallView } from "./hallview.js" */
+/** @import { Wish } from "./holding.js" */
+import { t } from "./language.js";
+import { show as money, sum } from "./money.js";
+import { at, make, Said, show } from "./page.js";
+import { priceWords } from "./seatwords.js";
+import { pricesOf } from "./venue.js";
+
+/** One request asks for no more. */
+const QUANTITY_MAX = 100;
+
+/** Other options after the first; what is chosen stays, if it is still there. @param {HTMLSelectElement} select @param {[value: string, words: string][]} options */
+function offer(select, options) {
+  const { value } = select;
+  select.replaceChildren(select.options[0], ...options.map(([own, words]) => make("option", { value: own, selected: own === value }, words)));
+}
+
+export class BestForm {
+  /** @param {HallView} hall */
+  constructor(hall) {
+    this.hall = hall;
+    at("section").addEventListener("change", () => this.showPrices());
+  }
+
+  /** Those of the list that the chosen section has, or the hall. */
+  get prices() {
+    const section = this.hall.venue.named.get(at("section").value);
+    return section ? pricesOf(section.seats) : this.hall.venue.prices;
+  }
+
+  /** After the hall or its prices have changed. */
+  show() {
+    const { venue, map } = this.hall;
+    const sections = venue.sections.map(({ name, seats }) => [name, priceWords(pricesOf(seats).map(map.priceNow))]);
+    offer(at("section"), sections.filter(([, price]) => price !== "").map(([name, price]) => [name, `${name} · ${price}`]));
+    this.showPrices();
+    show(at("wheelchairs-part"), [...venue.seats.values()].some((seat) => seat.accessible && seat.use === "on_sale"));
+  }
+
+  showPrices() {
+    const { prices } = this;
+    offer(at("best-price"), prices.map((price) => [price.amount, money(this.hall.map.priceNow(price))]));
+    show(at("best-price-part"), prices.length > 1);
+  }
+
+  /** With the sum, where the page has named one price for all that can come of it. @returns {Wish} */
+  wish() {
+    const quantity = Number(at("quantity").value);
+    const wheelchairs = at("wheelchairs-part").hidden ? 0 : Number(at("wheelchairs").value);
+    if (!Number.isInteger(quantity) || quantity < 1 || quantity > QUANTITY_MAX) {
+      throw new Said(t("Please enter how many seats."));
+    }
+    const { prices } = this;
+    const price = prices.find(({ amount }) => amount === at("best-price").value);
+    const shown = prices.length === 1 ? prices[0] : price;
+    const total = shown && sum(Array(quantity).fill(this.hall.map.priceNow(shown)));
+    return { quantity, section: at("section").value, price, wheelchairs: wheelchairs || undefined, total: total ?? undefined };
+  }
+}

@@ -1,0 +1,250 @@
+/**
+ * A hall as buyers see it, for every page that draws one: floors, the map, words for what is under finger or cursor, standing areas,
+ * the legend and the list. It keeps the seats' states across versions of the hall. What may be picked is its user's matter.
+ */
+/**
+ * @import { HallList } from "./halllist.js"
+ * @import { Kind, Mark, Sign } from "./seatmarks.js"
+ * @import { Money, SeatState } from "./spacegrid.js"
+ * @import { Hall, Seat, Section } from "./venue.js"
+ * @typedef {object} Options
+ * @property {(seats: Seat[]) => void} [onPick] takes them, or leaves them; without it the hall is only looked at
+ * @property {(seat: Seat) => boolean} canPick
+ * @property {(seat: Seat) => Seat[]} [withSeat] what a tap on a seat means; by default it alone, or what can be picked of its table
+ * @property {boolean} [isForHouse] places that are not on sale are counted too
+ * @property {boolean} [showsTakenOut]
+ * @property {Kind[]} marks those that the legend tells of, besides states
+ * @property {string} [id] of the canvas
+ */
+import { locale, t } from "./language.js";
+import { announce, make, say, show } from "./elements.js";
+import { show as money, sum } from "./money.js";
+import { failureText } from "./refusals.js";
+import { SeatMap } from "./seatmap.js";
+import { darkTheme, markOf, priceColour } from "./seatmarks.js";
+import { KIND_WORDS, priceWords, rowWords, seatsWords, SIGN_WORDS, signWords } from "./seatwords.js";
+import { StandingAreas } from "./standing.js";
+import { pricesOf, Venue } from "./venue.js";
+
+const ZOOM_STEP = 1.6;
+const LEGEND_PX = 20;
+
+/** @param {number} count @param {number} total */
+export const freeWords = (count, total) => t("{count} of {total} seats free", { count, total: total.toLocaleString(locale) });
+
+/** @param {string} label @param {string} sign @param {() => void} click */
+const tool = (label, sign, click) => make("button", { type: "button", "aria-label": label, click }, sign);
+
+export class HallView {
+  /** @param {HTMLElement} element @param {Options} options */
+  constructor(element, options) {
+    this.options = options;
+    /** The last snapshot, and what has changed since. @type {{name: string, states: string}[]} */
+    this.states = [];
+    /** @type {Map<string, SeatState>} */
+    this.changes = new Map();
+    /** @type {HallList | null} */
+    this.list = null;
+    /** What the words on the map are about. @type {{seat?: Seat, section?: Section}} */
+    this.at = {};
+    this.tip = make("p", { class: "tip", dir: "auto", hidden: true });
+    this.floors = make("div", { class: "floors", role: "group", "aria-label": t("Floors") });
+    this.prices = make("ul", { class: "legend", "aria-label": t("Prices") });
+    this.legend = make("ul", { class: "legend", "aria-label": t("What the marks mean") });
+    const keys = t("With the keyboard: arrow keys move, Enter takes or leaves a seat, Page Up and Page Down change section, plus and minus zoom, Escape shows the whole venue.");
+    const help = make("p", { class: "hint keys" }, `${t("Tap a section, then a seat. Two fingers move and enlarge the map.")} `, make("span", { class: "for-keys" }, keys));
+    const canvas = make("canvas", { id: options.id ?? false, tabindex: 0, role: "application", "aria-label": t("Seat map"), "aria-roledescription": t("Seat map"), "aria-description": keys });
+    /** @type {SeatMap} */
+    this.map = new SeatMap(canvas, {
+      onSeat: (seat) => this.pick(seat),
+      onCursor: (at, isByKey) => {
+        this.showTip(at);
+        isByKey && announce(this.tip.textContent ?? "");
+      },
+      onFloor: () => [...this.floors.children].forEach((button, place) => (button.ariaPressed = String(this.map.floors[place] === this.map.floor))),
+    });
+    /** @type {StandingAreas} */
+    this.areas = new StandingAreas(this);
+    const zoom = make(
+      "div",
+      { class: "zoom", role: "group", "aria-label": t("Zoom") },
+      tool(t("Zoom in"), "+", () => this.map.zoom(ZOOM_STEP)),
+      tool(t("Zoom out"), "−", () => this.map.zoom(1 / ZOOM_STEP)),
+      tool(t("Show the whole venue"), "⤢", () => this.map.fit()),
+    );
+    /** What stands above the map; its user may put more at the beginning. */
+    this.tools = make("div", { class: "hall-tools" }, this.floors, zoom);
+    this.box = make("div", { class: "canvas-box" }, canvas, this.tip);
+    const listed = make("div");
+    const details = make("details", { class: "hall-list", toggle: () => void this.openList(listed) }, make("summary", {}, t("Choose from a list")), listed);
+    element.classList.add("hall");
+    element.append(this.tools, this.box, this.areas.element, this.prices, this.legend, details, help);
+    darkTheme.addEventListener("change", () => this.showLegend());
+  }
+
+  get venue() {
+    return this.map.venue;
+  }
+
+  /** @param {Seat} seat */
+  isDrawn(seat) {
+    return seat.use !== "taken_out" || Boolean(this.options.showsTakenOut);
+  }
+
+  /** @param {Seat} seat */
+  isPicked(seat) {
+    return this.map.marks.get(seat.label) === "picked";
+  }
+
+  /** Draws a hall, or its next version. @param {Hall} hall */
+  show(hall) {
+    const venue = new Venue(hall);
+    this.map.show(venue, (seat) => this.isDrawn(seat));
+    this.takeStates();
+    const { floors } = this.map;
+    const buttons = floors.map((floor) => make("button", { type: "button", dir: "auto", click: () => this.map.fit(floor) }, floor.name || t("Other seats")));
+    this.floors.replaceChildren(...(floors.length > 1 ? buttons : []));
+    this.map.handlers.onFloor();
+    this.at = {};
+    this.showLegend();
+    this.areas.build();
+    this.list?.build();
+    this.update();
+  }
+
+  /** Says what prices of the list come to from now on. @param {(price: Money) => Money} priceNow */
+  setPrices(priceNow) {
+    this.map.priceNow = priceNow;
+    this.showLegend();
+    this.list?.build();
+    this.update();
+  }
+
+  /** All seats anew, one letter each. @param {{name: string, states: string}[]} sections */
+  setStates(sections) {
+    this.states = sections;
+    this.changes.clear();
+    this.takeStates();
+    this.update();
+  }
+
+  takeStates() {
+    const { venue } = this;
+    this.states.forEach(({ name, states }) => venue.setSection(name, states));
+    this.changes.forEach((state, label) => {
+      const seat = venue.seat(label);
+      seat && venue.set(seat, state);
+    });
+  }
+
+  /** Of seats that only the hall's next version has, too. @param {[label: string, state: SeatState][]} seats */
+  changeSeats(seats) {
+    const changed = seats.flatMap(([label, state]) => {
+      this.changes.set(label, state);
+      const seat = this.venue.seat(label);
+      return seat && this.venue.set(seat, state) && this.isDrawn(seat) ? [seat] : [];
+    });
+    this.map.flash(changed);
+    this.update();
+  }
+
+  /** What seats are to the visitor, by label. @param {Map<string, Mark>} marks */
+  setMarks(marks) {
+    this.map.setMarks(marks);
+    this.update();
+  }
+
+  update() {
+    this.map.redraw();
+    this.areas.update();
+    this.list?.update();
+    this.showTip(this.at);
+  }
+
+  /** The seats that go with one. @param {Seat} seat */
+  withSeat(seat) {
+    if (this.options.withSeat) {
+      return this.options.withSeat(seat);
+    }
+    return seat.row.kind === "table" ? this.tableOf(seat) : [seat];
+  }
+
+  /** What is picked or can be at a seat's table; where that is nothing, the seat. @param {Seat} seat */
+  tableOf(seat) {
+    const open = seat.row.seats.filter((one) => this.isPicked(one) || this.options.canPick(one));
+    return open.length > 0 ? open : [seat];
+  }
+
+  /** @param {Seat} seat */
+  pick(seat) {
+    const seats = this.withSeat(seat);
+    seat.row.kind === "standing" && seats.length === 1 ? this.areas.goTo(seat.row) : this.options.onPick?.(seats);
+    this.showTip({ seat });
+  }
+
+  /** All that is to be known of a seat, or of the table that it is sold with: price, signs, state. @param {Seat} seat */
+  describe(seat) {
+    const seats = seat.row.kind === "table" ? this.withSeat(seat).filter((one) => one.row === seat.row) : [seat];
+    const kind = this.map.kindOf(seats[0] ?? seat);
+    // What the visitor has cost what the basket says, and what nobody can buy has no price.
+    const hasPrice = this.options.isForHouse || kind === "available" || kind === "picked" || kind === "held";
+    const price = hasPrice && sum(seats.map((one) => this.map.priceNow(one.price)));
+    const cost = price ? [seats.length > 1 ? t("{money} for the table", { money: money(price) }) : money(price)] : [];
+    return { name: seatsWords(seats), facts: [...cost, ...signWords(seats), KIND_WORDS[kind]].join(" · ") };
+  }
+
+  /** @param {{seat?: Seat, section?: Section}} at */
+  showTip(at) {
+    const { seat, section } = (this.at = at);
+    const prices = (/** @type {Seat[]} */ seats) => priceWords(pricesOf(seats).map(this.map.priceNow));
+    /** @type {string[]} */
+    let words = [];
+    if (seat?.row.kind === "standing") {
+      words = [rowWords(seat.row), prices(seat.row.seats), t("{count} standing places free", { count: seat.row.available })];
+    } else if (seat) {
+      words = Object.values(this.describe(seat));
+    } else if (section) {
+      words = [section.name, prices(section.seats), freeWords(section.available, section.total)];
+    }
+    this.tip.textContent = words.filter(Boolean).join(" · ");
+    show(this.tip, words.length > 0);
+  }
+
+  showLegend() {
+    const { map, venue } = this;
+    const seats = [...venue.seats.values()].filter((seat) => this.isDrawn(seat));
+    const buttons = venue.byPrice.map((prices, rank) => {
+      const swatch = make("span", { class: "swatch", "aria-hidden": "true" });
+      swatch.style.backgroundColor = priceColour(rank);
+      const click = () => {
+        map.only = map.only === rank ? null : rank;
+        buttons.forEach((button, place) => (button.ariaPressed = String(place === map.only)));
+        map.only === null ? map.fit() : map.goTo(seats.filter((seat) => seat.use === "on_sale" && venue.ranks.get(seat.price) === rank));
+      };
+      return make("button", { type: "button", class: "quiet", "aria-pressed": String(rank === map.only), click }, swatch, priceWords([...prices].reverse().map(map.priceNow)));
+    });
+    this.prices.replaceChildren(...buttons.map((button) => make("li", {}, button)));
+    const line = (/** @type {{kind: Kind, sign?: Sign}} */ what, /** @type {string} */ words) => {
+      const mark = markOf(what, LEGEND_PX * Math.ceil(devicePixelRatio || 1));
+      mark.ariaHidden = "true";
+      return make("li", {}, mark, words);
+    };
+    const has = (/** @type {Seat["use"]} */ use) => seats.some((seat) => seat.use === use);
+    /** @type {(Kind | false)[]} */
+    const kinds = ["available", "held", "sold", has("held_back") && "kept", has("taken_out") && "taken_out", ...this.options.marks];
+    this.legend.replaceChildren(
+      ...SIGN_WORDS.filter(([sign]) => seats.some((seat) => seat[sign])).map(([sign, words]) => line({ kind: "available", sign }, words)),
+      ...kinds.flatMap((kind) => (kind ? [line({ kind }, KIND_WORDS[kind])] : [])),
+    );
+  }
+
+  /** @param {HTMLElement} element */
+  async openList(element) {
+    try {
+      const { HallList } = await import("./halllist.js");
+      this.list ??= new HallList(element, this);
+    } catch (error) {
+      say(element, "error", failureText(error));
+    }
+  }
+}

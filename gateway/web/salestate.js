@@ -1,0 +1,61 @@
+/** How an event's sale stands by the server's clock, and what seats cost just now: said at the top of its page. */
+/** @import { PhasePrices, Show } from "./calls.js" */
+/** @import { Money } from "./spacegrid.js" */
+/** @typedef {{starts_at: string, on_sale_at: string, off_sale_at?: string | null, time_zone?: string}} Times */
+import { t } from "./language.js";
+import { at, duration, grid, show } from "./page.js";
+import { when } from "./times.js";
+
+/** Before that a sale has a date, and no countdown. */
+const COUNTED_DOWN_MS = 48 * 3_600_000;
+
+const hasCome = (/** @type {string} */ time) => Date.parse(time) <= grid.serverNow();
+
+/** @param {Times} times */
+export const stageOf = ({ on_sale_at: from, off_sale_at: until }) => (until && hasCome(until) ? "closed" : hasCome(from) ? "open" : "early");
+
+/** The one that says what seats cost, if any. @param {Show | null} told */
+export const phaseOf = (told) => told?.phases.find(({ until }) => !hasCome(until));
+
+/** What prices of the list come to in a phase. @param {Show | null} told @param {PhasePrices | undefined} phase @returns {(price: Money) => Money} */
+export function pricesIn(told, phase) {
+  const prices = new Map(told?.prices.map(({ amount }, place) => [amount, phase?.prices[place]]));
+  return (price) => prices.get(price.amount) ?? price;
+}
+
+/** Only where it differs: it is said four times a second, and somebody may be marking it. @param {HTMLElement} element @param {string} text */
+function write(element, text) {
+  if (element.textContent !== text) {
+    element.textContent = text;
+  }
+}
+
+/** @param {string} text @param {string} kind */
+export function showBadge(text, kind) {
+  write(at("sale-state"), text);
+  at("sale-state").className = `badge ${kind}`;
+}
+
+/** @param {Times} times @param {PhasePrices | undefined} phase @param {boolean} isSoldOut */
+export function showSale(times, phase, isSoldOut) {
+  const stage = stageOf(times);
+  const time = (/** @type {string} */ text) => ({ time: when(text, times.time_zone) });
+  const leftMs = Date.parse(times.on_sale_at) - grid.serverNow();
+  let note = "";
+  if (stage === "closed") {
+    showBadge(t("Sale closed"), "muted");
+    note = t("The sale has ended.");
+  } else if (stage === "open") {
+    isSoldOut ? showBadge(t("Sold out"), "bad") : showBadge(t("On sale"), "good live");
+    const end = times.off_sale_at;
+    note = end && Date.parse(end) < Date.parse(times.starts_at) ? t("The sale ends: {time}", time(end)) : "";
+  } else {
+    // Organisers who have no date for the sale yet put it after the beginning.
+    const hasDate = Date.parse(times.on_sale_at) < Date.parse(times.starts_at);
+    showBadge(hasDate && leftMs < COUNTED_DOWN_MS ? t("On sale in {time}", { time: duration(leftMs) }) : t("Not on sale yet"), "");
+    note = hasDate ? t("The sale begins: {time}", time(times.on_sale_at)) : "";
+  }
+  write(at("on-sale"), note);
+  write(at("phase"), phase ? t("{phase}: these prices hold until {time}", { phase: phase.name, ...time(phase.until) }) : "");
+  show(at("phase"), phase !== undefined && stage !== "closed");
+}

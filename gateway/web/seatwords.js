@@ -1,0 +1,88 @@
+/** What people call seats, tables and standing places, and what else is to be said of them. */
+/** @import { Money } from "./spacegrid.js" */
+/** @import { Kind, Sign } from "./seatmarks.js" */
+/** @import { Row, Seat } from "./venue.js" */
+import { t } from "./language.js";
+import { show as money } from "./money.js";
+
+/** @type {Record<Kind, string>} */
+export const KIND_WORDS = {
+  available: t("free"),
+  held: t("being bought"),
+  sold: t("sold"),
+  kept: t("not for sale"),
+  taken_out: t("taken out"),
+  picked: t("chosen"),
+  mine: t("held for you"),
+  ticket: t("your ticket"),
+};
+
+/** @type {[Exclude<Sign, "">, string][]} */
+export const SIGN_WORDS = [["accessible", t("wheelchair place")], ["companion", t("companion's seat")], ["poorView", t("restricted view")]];
+
+/** "wheelchair place", "restricted view" @param {Seat[]} seats any of which has it */
+export const signWords = (seats) => SIGN_WORDS.filter(([sign]) => seats.some((seat) => seat[sign])).map(([, words]) => words);
+
+/** "Pit", "Gala, table 4", "Stalls, row A" @param {Row} row */
+export function rowWords({ name, kind, section: { name: section } }) {
+  if (kind === "seats") {
+    return t("{section}, row {row}", { section, row: name });
+  }
+  if (kind === "standing" && (name === "GA" || name === section)) {
+    return section;
+  }
+  // Plans often have the word in the name already.
+  return kind === "standing" || /\p{L}{4}/u.test(name) ? `${section}, ${name}` : t("{section}, table {table}", { section, table: name });
+}
+
+/** One seat. The number of a standing place means nothing to anybody. @param {Seat} seat */
+export function seatWords({ row, name, section }) {
+  if (row.kind === "seats") {
+    return t("{section}, row {row}, seat {seat}", { section: section.name, row: row.name, seat: name });
+  }
+  return row.kind === "table" ? t("{place}, seat {seat}", { place: rowWords(row), seat: name }) : t("{place}, standing place", { place: rowWords(row) });
+}
+
+/** Some seats by what they have in common. @template Key @param {Seat[]} seats @param {(seat: Seat) => Key} keyOf */
+export function grouped(seats, keyOf) {
+  /** @type {Map<Key, Seat[]>} */
+  const groups = new Map();
+  seats.forEach((seat) => groups.get(keyOf(seat))?.push(seat) ?? groups.set(keyOf(seat), [seat]));
+  return [...groups.values()];
+}
+
+/** "1–4, 7" @param {Seat[]} seats of one row */
+function spans(seats) {
+  const all = seats[0].row.seats;
+  const chosen = new Set(seats);
+  const names = all.map((seat, place) => {
+    const [before, after] = [chosen.has(all[place - 1]), chosen.has(all[place + 1])];
+    if (!chosen.has(seat) || (before && after)) {
+      return "";
+    }
+    return before ? `${chosen.has(all[place - 2]) ? "–" : ", "}${seat.name}` : `, ${seat.name}`;
+  });
+  return names.join("").slice(2);
+}
+
+/** "Stalls, row A, seats 1–4; Pit, 3 standing places" @param {Seat[]} seats */
+export function seatsWords(seats) {
+  const words = grouped(seats, (seat) => seat.row).map((some) => {
+    const [{ row }, count] = [some[0], some.length];
+    const place = rowWords(row);
+    if (count === 1) {
+      return seatWords(some[0]);
+    }
+    if (row.kind === "seats") {
+      return t("{place}, seats {seats}", { place, seats: spans(some) });
+    }
+    return `${place}, ${row.kind === "table" ? t("{count} seats", { count }) : t("{count} standing places", { count })}`;
+  });
+  return words.join("; ");
+}
+
+/** "€20.00 to €35.00"; nothing of none. @param {Money[]} prices the lowest first */
+export function priceWords(prices) {
+  const [least, most] = prices.length > 0 ? [prices[0], prices[prices.length - 1]].map(money) : ["", ""];
+  return least === most ? least : t("{least} to {most}", { least, most });
+}

@@ -1,0 +1,85 @@
+/** How many places of each standing area somebody wants: a number with minus and plus, in the place of seats to tap. */
+/** @import { HallView } from "./hallview.js" */
+/** @import { Row, Seat } from "./venue.js" */
+import { t } from "./language.js";
+import { make, show } from "./elements.js";
+import { show as money } from "./money.js";
+import { grouped, KIND_WORDS, rowWords, signWords } from "./seatwords.js";
+
+/** So many of some seats, by chance: people who all took the first ones would take them from each other. @param {Seat[]} seats @param {number} count */
+export function anyOf(seats, count) {
+  const from = Math.floor(Math.random() * seats.length);
+  return [...seats.slice(from), ...seats.slice(0, from)].slice(0, count);
+}
+
+/** What makes one standing place of an area as good as another. @param {Seat} seat */
+export const sortOf = (seat) => [seat.price.amount, seat.use, ...signWords([seat])].join();
+
+export class StandingAreas {
+  /** @param {HallView} view */
+  constructor(view) {
+    this.view = view;
+    this.element = make("ul", { class: "areas", "aria-label": t("Standing places"), hidden: true });
+    /** @type {{row: Row, more: HTMLButtonElement, update: () => void}[]} */
+    this.lines = [];
+  }
+
+  /** After the hall has changed. */
+  build() {
+    const { venue, options } = this.view;
+    const rows = venue.sections.flatMap((section) => section.rows.filter((row) => row.kind === "standing"));
+    const isOffered = (/** @type {Seat} */ seat) => (options.isForHouse ? this.view.isDrawn(seat) : seat.use === "on_sale");
+    this.element.replaceChildren();
+    this.lines = rows.flatMap((row) => grouped(row.seats.filter(isOffered), sortOf)).map((seats) => this.line(seats));
+    show(this.element, this.lines.length > 0);
+  }
+
+  /** @param {Seat[]} seats of one sort */
+  line(seats) {
+    const { view } = this;
+    const [{ row, price, use }] = seats;
+    const name = [rowWords(row), ...signWords([seats[0]]), ...(use === "on_sale" ? [] : [KIND_WORDS[use === "held_back" ? "kept" : use]])].join(" · ");
+    const picked = () => seats.filter((seat) => view.isPicked(seat));
+    const open = () => seats.filter((seat) => !view.isPicked(seat) && view.options.canPick(seat));
+    const want = (/** @type {number} */ count) => {
+      const [own, others] = [picked(), open()];
+      // Places that nobody has go first.
+      const free = anyOf(others.filter((seat) => seat.state === "available"), count);
+      const more = [...free, ...others.filter((seat) => seat.state !== "available")].slice(0, Math.max(0, count - own.length));
+      const changed = count < own.length ? own.slice(Math.max(0, count)) : more;
+      changed.length > 0 && view.options.onPick?.(changed);
+      update();
+    };
+    const about = make("span", { class: "hint" });
+    const number = make("input", { type: "number", min: 0, inputmode: "numeric", change: () => want(Math.floor(Number(number.value))) });
+    const fewer = make("button", { type: "button", "aria-label": t("One place fewer: {place}", { place: name }), click: () => want(picked().length - 1) }, "−");
+    const more = make("button", { type: "button", "aria-label": t("One place more: {place}", { place: name }), click: () => want(picked().length + 1) }, "+");
+    const field = make("label", {}, make("span", { class: "unseen" }, t("Standing places: {place}", { place: name })), number);
+    const stepper = view.options.onPick ? make("span", { class: "stepper" }, fewer, field, more) : null;
+    this.element.append(make("li", {}, make("span", { dir: "auto" }, make("strong", {}, name), about), stepper));
+    let shown = -1;
+    const update = (isForced = true) => {
+      const count = seats.filter((seat) => seat.state === "available").length;
+      about.textContent = `${money(view.map.priceNow(price))} · ${use === "on_sale" ? t("{count} standing places free", { count }) : t("{count} standing places", { count: seats.length })}`;
+      const own = picked().length;
+      // What others buy meanwhile must not take away a number that is being typed.
+      if (isForced || own !== shown) {
+        number.value = String((shown = own));
+      }
+      fewer.ariaDisabled = String(own === 0);
+      more.ariaDisabled = String(open().length === 0);
+    };
+    return { row, more, update: () => update(false) };
+  }
+
+  update() {
+    this.lines.forEach((line) => line.update());
+  }
+
+  /** Leads to where an area's places are counted. @param {Row} row */
+  goTo(row) {
+    const more = this.lines.find((line) => line.row === row)?.more;
+    // A tap gives the focus to what it has hit only after this.
+    setTimeout(() => more?.focus());
+  }
+}
