@@ -73,7 +73,13 @@ pub(crate) async fn facts(
     };
     let event = KnownEvent::of(&shared.grid, event_id).await?;
     facts["event"] = event_facts(&shared.house, &event);
-    let has_tickets = matches!(mail.kind, MailKind::TicketsReady | MailKind::TicketCame);
+    let has_tickets = matches!(
+        mail.kind,
+        MailKind::TicketsReady
+            | MailKind::TicketCame
+            | MailKind::SeatsMoved
+            | MailKind::TicketsAgain
+    );
     let mut files = match has_tickets && mail.seats.len() <= ATTACHED_MAX {
         true => tickets(shared, user, &event, &mail.seats).await?,
         false => Vec::new(),
@@ -171,7 +177,9 @@ async fn own_pages(shared: &Shared, user: UserId, mail: &Mail) -> Result<Value, 
         (MailKind::AccountChanged, ..) => "/account".to_owned(),
         (MailKind::RequestAnswered, ..) => "/requests".to_owned(),
         (MailKind::GiftAccepted | MailKind::GiftReturned, _, None) => "/wallets".to_owned(),
-        (MailKind::HoldEnding, _, Some(event_id)) => format!("/event/{event_id}"),
+        (MailKind::HoldEnding | MailKind::HoldTakenOut, _, Some(event_id)) => {
+            format!("/event/{event_id}")
+        }
         (_, Some(id), None) => page_of_lots(id, mail),
         _ => page("orders"),
     };
@@ -220,6 +228,7 @@ async fn calendar(house: &Arc<House>, event: &KnownEvent) -> Result<Attached, Fa
         seat: String::new(),
         seat_label: String::new(),
         holder: None,
+        group: None,
         price: String::new(),
         code: String::new(),
         is_known_to_google: false,
@@ -232,7 +241,7 @@ async fn calendar(house: &Arc<House>, event: &KnownEvent) -> Result<Attached, Fa
 fn file_name(seat: &str) -> String {
     let plain = |one: char| match one {
         '/' | '\\' | ':' | '*' | '?' | '"' | '<' | '>' | '|' => '-',
-        one if one.is_control() => '-',
+        one if one.is_control() || box_office::HYPHEN.contains(one) => '-',
         one => one,
     };
     let name: String = seat.chars().map(plain).collect();
@@ -265,7 +274,7 @@ async fn tickets(
         let own = seats::own_ticket(own, &shared.signer);
         let name = file_name(&own.ticket.seat);
         let holder = printing::name_for_mail(&person, (event_id, &own.ticket.seat));
-        let ticket = printing::printed(holder, own, event);
+        let ticket = printing::printed(shared, holder, own, event).await?;
         let written = printing::print(&shared.house, ticket, PAGE).await?;
         files.push((name, PAGE.media_type(), written));
     }

@@ -301,6 +301,10 @@ mod tests {
                         &["378.00 EUR", "seat 2", "seat 3", "20:00", " CET", "Arena"]
                     }
                     MailKind::TicketCame => &["seat 2", "20:00", "Arena"],
+                    MailKind::SeatsMoved | MailKind::TicketsAgain => {
+                        &["seat 2", "seat 3", "20:00", "Arena", "/orders"]
+                    }
+                    MailKind::SeatsTakenOut | MailKind::HoldTakenOut => &["seat 3", "/event/1"],
                     MailKind::PaymentFailed | MailKind::PaidTooLate => &["378.00 EUR"],
                     MailKind::MoneyBack => &["378.00 EUR", "seat 3"],
                     MailKind::EventMoved => &["20:00", "Arena", "/orders"],
