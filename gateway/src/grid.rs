@@ -4,10 +4,9 @@
 
 mod archived;
 mod command_key;
-pub(crate) mod event_layout;
+mod halls;
 pub(crate) mod scatter;
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use grid::{CommandClass, EncodedCommand, REQUEST_LOG, Read, RoutingClient};
@@ -22,12 +21,12 @@ use crate::cache::Cache;
 use crate::failure::Failure;
 
 pub(crate) use command_key::{CommandKey, CommandKeys};
-pub(crate) use event_layout::{Document, EventLayout, SectionLayout};
+pub(crate) use halls::Document;
 
 /// Auctions whose currency is remembered.
 const AUCTIONS_CACHED_MAX: usize = 65_536;
-/// Events whose layout is remembered; a venue of 20,000 seats takes about 250 kB.
-const LAYOUTS_CACHED_MAX: usize = 128;
+/// And events.
+const EVENTS_CACHED_MAX: usize = 16_384;
 
 /// What an answer of the grid reflects.
 #[derive(Clone, Copy, Debug)]
@@ -46,7 +45,8 @@ pub(crate) struct Grid {
     keys: CommandKeys,
     request_timeout: Duration,
     currencies: Cache<AuctionId, Currency>,
-    layouts: Cache<EventId, Arc<EventLayout>>,
+    event_currencies: Cache<EventId, Currency>,
+    halls: halls::Halls,
 }
 
 impl Grid {
@@ -62,7 +62,8 @@ impl Grid {
             keys,
             request_timeout: Duration::from_millis(request_timeout_ms),
             currencies: Cache::new(AUCTIONS_CACHED_MAX),
-            layouts: Cache::new(LAYOUTS_CACHED_MAX),
+            event_currencies: Cache::new(EVENTS_CACHED_MAX),
+            halls: halls::Halls::new(),
         }
     }
 
@@ -217,36 +218,32 @@ impl Grid {
         Ok(view.terms.currency)
     }
 
-    /// The layout of an event that somebody has asked for before.
-    pub(crate) fn known_layout(&self, event_id: EventId) -> Option<Arc<EventLayout>> {
-        self.layouts.get(event_id)
+    /// The currency of an event that somebody has asked for before.
+    pub(crate) fn known_event_currency(&self, event_id: EventId) -> Option<Currency> {
+        self.event_currencies.get(event_id)
     }
 
-    /// The layout of an event, which never changes.
-    pub(crate) async fn event_layout(
-        &self,
-        event_id: EventId,
-    ) -> Result<Arc<EventLayout>, Failure> {
-        if let Some(layout) = self.known_layout(event_id) {
-            return Ok(layout);
+    /// The currency of an event, which never changes.
+    pub(crate) async fn event_currency(&self, event_id: EventId) -> Result<Currency, Failure> {
+        if let Some(currency) = self.known_event_currency(event_id) {
+            return Ok(currency);
         }
         let partition = self.layout.partition_of(event_id.0);
-        let query = BoxOfficeQuery::Layout { event_id };
-        match self
-            .ask_box_office(partition, query, Read::Linearizable)
-            .await?
-        {
-            (box_office::Answer::Layout(Some(event)), _) => {
-                let layout = Arc::new(EventLayout::new(&event));
-                self.layouts.insert(event_id, Arc::clone(&layout));
-                Ok(layout)
+        let query = BoxOfficeQuery::Event { event_id };
+        match self.ask_box_office(partition, query, Read::Stale).await? {
+            (box_office::Answer::Event(Some(event)), _) => {
+                self.event_currencies.insert(event_id, event.currency);
+                Ok(event.currency)
             }
-            (box_office::Answer::Layout(None), _) => {
-                Err(Failure::not_found("there is no such event"))
-            }
-            _ => Err(Failure::unexpected("a layout was asked for")),
+            (box_office::Answer::Event(None), _) => Err(no_event()),
+            _ => Err(Failure::unexpected("an event was asked for")),
         }
     }
+}
+
+/// What is answered about an id that no event has.
+pub(crate) fn no_event() -> Failure {
+    Failure::not_found("there is no such event")
 }
 
 /// Whether an answer says that what was asked about is not there.
@@ -264,6 +261,7 @@ fn is_nothing(answer: &Answer) -> bool {
             answer,
             box_office::Answer::Event(None)
                 | box_office::Answer::Layout(None)
+                | box_office::Answer::Hall(None)
                 | box_office::Answer::Overview(None)
                 | box_office::Answer::Seats(None)
                 | box_office::Answer::Tickets(None)

@@ -1,6 +1,6 @@
 /** Types of spacegrid.js. The protocol: docs/protocol.md; the schemas: /openapi.json and /asyncapi.json. */
 
-import type { Admission, Calls, DeskNow, DeskRequest, DeskSettings, LotEvent, LotNow, Mark, NewsCame, OrderChanged, Own, OwnRequestChanged, PaymentChanged, Posted, PromoterDraw, RefusalCode, SaleHead, SaleRules, TicketCame } from "./calls.js";
+import type { Admission, Calls, DeskNow, DeskRequest, DeskSettings, LotEvent, LotNow, Mark, NewsCame, OrderChanged, Own, OwnRequestChanged, PaymentChanged, Posted, PromoterDraw, RefusalCode, SaleHead, SaleRules, Show, ShowCard, TicketCame } from "./calls.js";
 
 export const SUBPROTOCOL: "grid.v1.json";
 
@@ -15,7 +15,7 @@ export type Code =
   | "item_already_on_auction" | "seat_taken" | "hold_expired" | "hold_not_found" | "too_many_seats" | "not_enough_seats"
   | "on_sale_closed" | "waiting_room_required" | "waiting_room_full" | "waiting_room_state" | "sold_out"
   | "idempotency_conflict" | "membership_refused" | "wrong_gateway" | "rate_limited" | "overloaded" | "unavailable"
-  | "message_too_large" | "internal" | "refused"
+  | "message_too_large" | "internal" | "refused" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up"
   /** Made by the client: no answer in time, too many requests waiting, given up. */
   | "deadline_exceeded" | "too_many_requests" | "aborted";
 
@@ -30,6 +30,16 @@ export interface Detail {
   has?: number;
   available?: number;
   on_sale_at?: string;
+  /** When the sale has ended. */
+  off_sale_at?: string;
+  /** What the seats cost now. */
+  total?: Money;
+  /** For so many seats a code is still good. */
+  left?: number;
+  /** What somebody else has edited it to. */
+  version?: number;
+  /** So many an edit of a hall concerns. */
+  tickets?: number;
   auction_id?: string;
   reason?: string;
   /** What is in the wallet. */
@@ -237,7 +247,7 @@ export interface Message {
 interface Handlers<Snapshot, Events> {
   /** Merges prices and seats: so many updates a second at most, from 0.2 to 5. Own bids and results still come each. */
   updatesPerS?: number;
-  /** Everything, at first and whenever what was missed cannot be told one by one. */
+  /** Everything, at first, whenever what was missed cannot be told one by one, and when an event gets more seats or other prices. */
   onSnapshot?(data: Snapshot, message: Message): void;
   /** Each event once, in order. */
   onEvent?<Type extends keyof Events & string>(type: Type, data: Events[Type], message: Message): void;
@@ -335,12 +345,42 @@ export interface EventDescription {
   cancelled?: boolean;
   /** By which clocks its times are told. */
   time_zone?: string;
+  /** An event of an older build has none until it is edited. */
+  show?: ShowCard;
 }
-/** GET /v1/events/{id}/layout */
+/** A row, a standing area or a table. Lists name its seats. Seats that were added to a row are another one of its name. */
+export interface LayoutRow {
+  name: string;
+  /** How many, called 1, 2, 3 and so on, or their names. */
+  seats: number | string[];
+  standing?: boolean;
+  table?: boolean;
+  aisles_after?: string[];
+  held_back?: string[];
+  taken_out?: string[];
+  accessible?: string[];
+  companion?: string[];
+  poor_view?: string[];
+  /** Where not the section's. */
+  prices?: { price: string; seats: string[] }[];
+  rank?: number;
+  floor?: string;
+  /** One a seat: to the right, and down. */
+  points?: [number, number][];
+  outline?: [number, number][];
+}
+export interface LayoutSection {
+  name: string;
+  price: string;
+  rank?: number;
+  rows: LayoutRow[];
+}
+/** GET /v1/events/{id}/layout?version= */
 export interface EventLayout {
   event_id: string;
-  /** A row's `seats` are how many, called 1, 2, 3 and so on, or their names. */
-  sections: { name: string; rows: { name: string; seats: number | string[] }[] }[];
+  /** The event's `hall_version`. */
+  version: number;
+  sections: LayoutSection[];
 }
 /** GET /v1/events/{id}/seats/{section} */
 export interface SectionSeats {
@@ -447,6 +487,13 @@ export interface RulesEvents {
 /** See `watchRules`. */
 export type RulesHandlers = Handlers<SaleRules | null, RulesEvents>;
 
+export interface ShowEvents {
+  /** All of it as it stands, once an edit. */
+  show_changed: Show;
+}
+/** See `watchShow`. */
+export type ShowHandlers = Handlers<Show, ShowEvents>;
+
 export interface SaleEvents {
   lot_step: { sale_id: string; event: LotEvent; paddle?: number; amount?: Money; now: LotNow };
   sale_changed: Pick<SaleHead, "sale_id" | "stage" | "promotion">;
@@ -478,6 +525,8 @@ export class Spacegrid {
   watchDesk(handlers: DeskHandlers, deskId?: string): Subscription;
   /** What holds for the orders of an event: whether it is moved or cancelled, and what comes back for tickets. */
   watchRules(eventId: string, handlers: RulesHandlers): Subscription;
+  /** What is said of an event, and its `hall_version`: where that has grown, ask for `/layout?version=`. */
+  watchShow(eventId: string, handlers: ShowHandlers): Subscription;
   /** All lots of a sale. It begins without them: after each snapshot ask for those that are shown, and keep the higher `step`. */
   watchSale(saleId: string, handlers: SaleHandlers): Subscription;
   /** Does one of the things that calls.d.ts lists. */
@@ -486,7 +535,8 @@ export class Spacegrid {
   withdrawBid(auctionId: string, bidId: string, options?: CommandOptions): Promise<Record<string, never>>;
   holdSeats(
     eventId: string,
-    choice: { seats: string[]; pass?: string } | { quantity: number; section?: string; pass?: string },
+    choice: ({ seats: string[] } | { quantity: number; section?: string; price?: Money; wheelchairs?: number; apart?: boolean })
+      & { pass?: string; code?: string; total?: Money },
     options?: CommandOptions,
   ): Promise<Hold>;
   confirmHold(eventId: string, holdId: string, paymentReference: string, options?: CommandOptions): Promise<{ tickets: Ticket[]; payment_reference: string }>;

@@ -31,7 +31,7 @@
  *   epoch?: string, timestamp?: number, data: any, code: string, message: string, detail?: Detail}} Told
  * @typedef {{type: string, key?: string, [field: string]: unknown}} Request
  * @typedef {{auction_id?: string, event_id?: string, topic?: string, topic_id?: string}} Topic by which fields messages name it
- * @typedef {{seats?: string[], quantity?: number, section?: string, pass?: string}} Choice
+ * @typedef {{seats?: string[], quantity?: number, section?: string, pass?: string, [more: string]: unknown}} Choice
  * @typedef {{message: Request, attempt: number, until: number, retry?: number, timer?: number,
  *   lastError: SpacegridError | null, answer: (data: any) => void, fail: (error: SpacegridError) => void}} Waiting
  */
@@ -458,6 +458,11 @@ export class Spacegrid {
     return this._subscribe({ topic: "sale_rules", topic_id: eventId }, handlers);
   }
 
+  /** Hears when an event or its hall is edited; see `ShowHandlers`. @type {Declared["watchShow"]} */
+  watchShow(eventId, handlers) {
+    return this._subscribe({ topic: "show", topic_id: eventId }, handlers);
+  }
+
   /** Watches all lots of a sale, step by step; see `SaleHandlers`. @type {Declared["watchSale"]} */
   watchSale(saleId, handlers) {
     return this._subscribe({ topic: "saleroom", topic_id: saleId }, handlers);
@@ -484,9 +489,9 @@ export class Spacegrid {
    * @type {Declared["holdSeats"]}
    */
   holdSeats(eventId, choice, options) {
-    const { seats, quantity, section, pass } = /** @type {Choice} */ (choice);
-    const wanted = seats ? { seats } : { quantity, best_available: true, ...(section ? { section } : {}) };
-    return this._command({ type: "hold_seats", event_id: eventId, ...wanted, ...(pass ? { pass } : {}) }, options);
+    const { seats, quantity, section, pass, price, wheelchairs, apart, code, total } = /** @type {Choice} */ (choice);
+    const wanted = seats ? { seats } : { quantity, best_available: true, ...(section ? { section } : {}), price, wheelchairs, apart };
+    return this._command({ type: "hold_seats", event_id: eventId, ...wanted, ...(pass ? { pass } : {}), ...(code ? { code } : {}), total }, options);
   }
 
   /** @type {Declared["confirmHold"]} */

@@ -1,6 +1,7 @@
 //! What clients get to see: replies, resources of the HTTP interface, data of events.
 
 use processing_unit::auction::Details;
+use processing_unit::show::ShowCard;
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;
@@ -190,6 +191,9 @@ pub(crate) struct EventView {
     /// By which clocks its times are told: the hall's, else the house's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) time_zone: Option<String>,
+    /// What lists show besides. An event of an older build has none until it is edited.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) show: Option<ShowCard>,
 }
 
 /// Counts by section.
@@ -359,7 +363,7 @@ pub(crate) struct SectionSnapshot<'a> {
     pub(crate) sold: u32,
     /// One letter a seat, in the layout's order.
     #[schemars(extend("pattern" = "^[ahs]*$"))]
-    pub(crate) states: &'a str,
+    pub(crate) states: String,
 }
 
 /// The data of an event's snapshot.

@@ -58,6 +58,7 @@ fn add(shared: &Shared, event: &mut EventView, about: Option<&EventAbout>) {
     let own = about.and_then(|about| about.time_zone.clone());
     let of_house = || shared.house.time_zone().iana_name().map(str::to_owned);
     event.time_zone = own.or_else(of_house);
+    event.show = about.and_then(|about| about.show.as_deref().cloned());
 }
 
 fn of_answer(answer: order::Answer) -> Vec<EventAbout> {
@@ -65,6 +66,7 @@ fn of_answer(answer: order::Answer) -> Vec<EventAbout> {
         event_id,
         is_cancelled: true,
         time_zone: None,
+        show: None,
     };
     match answer {
         order::Answer::About(about) => about,

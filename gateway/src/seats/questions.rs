@@ -13,7 +13,7 @@ use uuid::Uuid;
 use super::{about, views};
 use crate::calls::{Asked, At, Call, Price, Who};
 use crate::failure::Failure;
-use crate::grid::{Reflected, scatter};
+use crate::grid::{Reflected, no_event, scatter};
 use crate::protocol::page::{After, FirstOnes, Limit, Page, Paging};
 use crate::protocol::view::{
     EventView, HoldView, OverviewView, OwnTicketView, SeatsView, TicketRowView,
@@ -108,10 +108,6 @@ async fn ask(asked: Asked<'_>, id: Uuid, query: Query) -> Result<(Answer, Reflec
         .await
 }
 
-fn no_event() -> Failure {
-    Failure::not_found("there is no such event")
-}
-
 async fn show(asked: Asked<'_>, id: Uuid, (): ()) -> Result<At<EventView>, Failure> {
     let event_id = EventId(id);
     let (Answer::Event(event), reflected) = ask(asked, id, Query::Event { event_id }).await? else {
@@ -126,7 +122,7 @@ async fn show(asked: Asked<'_>, id: Uuid, (): ()) -> Result<At<EventView>, Failu
 
 async fn overview(asked: Asked<'_>, id: Uuid, (): ()) -> Result<At<OverviewView>, Failure> {
     let event_id = EventId(id);
-    let currency = asked.grid().event_layout(event_id).await?.currency;
+    let currency = asked.grid().event_currency(event_id).await?;
     let (Answer::Overview(counts), reflected) =
         ask(asked, id, Query::Overview { event_id }).await?
     else {
@@ -144,10 +140,6 @@ async fn seats(
     (id, section): (Uuid, String),
     (): (),
 ) -> Result<At<SeatsView>, Failure> {
-    let layout = asked.grid().event_layout(EventId(id)).await?;
-    if layout.sections.iter().all(|known| known.name != section) {
-        return Err(Failure::not_found("the event has no such section"));
-    }
     let query = Query::Seats {
         event_id: EventId(id),
         section: Some(section.clone()),
@@ -155,7 +147,10 @@ async fn seats(
     let (Answer::Seats(seats), reflected) = ask(asked, id, query).await? else {
         return Err(Failure::unexpected("seats were asked for"));
     };
-    let seats = seats.ok_or_else(no_event)?;
+    let Some(seats) = seats else {
+        asked.grid().event_currency(EventId(id)).await?;
+        return Err(Failure::not_found("the event has no such section"));
+    };
     let view = SeatsView {
         event_id: id,
         section,
@@ -171,7 +166,7 @@ async fn tickets(
     list: Paging,
 ) -> Result<At<Page<TicketRowView>>, Failure> {
     let (event_id, limit) = (EventId(id), list.limit.get());
-    let currency = asked.grid().event_layout(event_id).await?.currency;
+    let currency = asked.grid().event_currency(event_id).await?;
     let query = Query::Tickets {
         event_id,
         after: list.after.get()?,

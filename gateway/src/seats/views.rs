@@ -1,6 +1,6 @@
 //! Outwards: events, holds and tickets as clients get them.
 
-use processing_unit::box_office::{self, SeatIndex};
+use processing_unit::box_office::{self, SeatIndex, SeatUse};
 use processing_unit::{Currency, EventId};
 use tickets::TicketSigner;
 
@@ -45,6 +45,7 @@ pub(crate) fn event(event: box_office::EventView) -> view::EventView {
         waiting_room: None,
         cancelled: false,
         time_zone: None,
+        show: None,
     }
 }
 
@@ -105,7 +106,17 @@ pub(crate) fn each_seat(change: &box_office::Change, mut visit: impl FnMut(SeatI
     match change {
         box_office::Change::EventCreated { .. }
         | box_office::Change::HoldLengthened { .. }
-        | box_office::Change::EventMoved { .. } => {}
+        | box_office::Change::EventMoved { .. }
+        | box_office::Change::EventEdited { .. } => {}
+        box_office::Change::SeatsKept {
+            seats, seat_use, ..
+        } => {
+            let state = match seat_use {
+                SeatUse::OnSale => b'a',
+                SeatUse::HeldBack | SeatUse::TakenOut => b'h',
+            };
+            seats.iter().for_each(|seat| visit(*seat, state));
+        }
         box_office::Change::SeatsHeld { seats, .. } => {
             seats.iter().for_each(|seat| visit(*seat, b'h'));
         }

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use processing_unit::box_office::{SeatIndex, SeatStates};
+use processing_unit::box_office::{NewEvent, SeatIndex, SeatStates};
 
+use super::layout::EventLayout;
 use crate::convert;
-use crate::grid::EventLayout;
 use crate::protocol::view::{EventSnapshotData, SeatsChangedData, SectionSnapshot, SectionUpdate};
 
 /// How many seats of a section are in each state.
@@ -38,28 +38,77 @@ pub(crate) struct Board {
     counts: Vec<Counts>,
     /// The index of the log entry that changed each seat last, as far as it was seen here.
     changed_at: Vec<u64>,
+    /// The same of the last edit that only a snapshot can tell: of the name, a section's price, or the number of seats.
+    redrawn_at: u64,
+}
+
+/// What somebody who has seen a board has to be told.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Unseen {
+    Seats(BTreeSet<SeatIndex>),
+    Everything,
+}
+
+fn count(layout: &EventLayout, states: &[u8]) -> Vec<Counts> {
+    let mut counts = vec![Counts::default(); layout.sections.len()];
+    for (section, counts) in layout.sections.iter().zip(&mut counts) {
+        for state in section.parts.iter().flat_map(|part| &states[part.clone()]) {
+            *counts.of(*state) += 1;
+        }
+    }
+    counts
 }
 
 impl Board {
     /// `None` when the states are not those of the layout's seats.
-    pub(crate) fn new(layout: Arc<EventLayout>, seats: SeatStates) -> Option<Self> {
+    pub(crate) fn new(layout: EventLayout, seats: SeatStates) -> Option<Self> {
         if seats.first != 0 || seats.states.len() != layout.len() || !seats.states.is_ascii() {
             return None;
         }
-        let mut counts = vec![Counts::default(); layout.sections.len()];
-        for (section, counts) in layout.sections.iter().zip(&mut counts) {
-            let range = section.first as usize..(section.first + section.seats) as usize;
-            for state in &seats.states[range] {
-                *counts.of(*state) += 1;
-            }
-        }
-        let changed_at = vec![0; layout.len()];
         Some(Self {
+            counts: count(&layout, &seats.states),
             states: String::from_utf8(seats.states).ok()?,
-            layout,
-            counts,
-            changed_at,
+            changed_at: vec![0; layout.len()],
+            redrawn_at: 0,
+            layout: Arc::new(layout),
         })
+    }
+
+    pub(super) fn layout(&self) -> &Arc<EventLayout> {
+        &self.layout
+    }
+
+    /// Follows the edit at `index`. Seats that it adds are free.
+    pub(super) fn edit(&mut self, index: u64, event: &NewEvent) {
+        if self.layout.fits(event) {
+            return;
+        }
+        let layout = EventLayout::new(event);
+        let added = layout.len().saturating_sub(self.states.len());
+        self.states.extend(std::iter::repeat_n('a', added));
+        self.changed_at.resize(self.states.len(), 0);
+        self.counts = count(&layout, self.states.as_bytes());
+        self.layout = Arc::new(layout);
+        self.redraw(index);
+    }
+
+    /// Notes that who has not seen the entry at `index` needs a snapshot.
+    pub(super) fn redraw(&mut self, index: u64) {
+        self.redrawn_at = index.max(self.redrawn_at);
+    }
+
+    /// Whether who has seen no entry after `index` needs a snapshot.
+    pub(super) const fn is_redrawn_after(&self, index: u64) -> bool {
+        self.redrawn_at > index
+    }
+
+    /// What entries after `index` have changed, if anything.
+    pub(super) fn unseen_since(&self, index: u64) -> Option<Unseen> {
+        if self.is_redrawn_after(index) {
+            return Some(Unseen::Everything);
+        }
+        let seats = self.changed_since(index);
+        (!seats.is_empty()).then_some(Unseen::Seats(seats))
     }
 
     /// Notes that the entry at `index` put a seat into the state it has.
@@ -70,7 +119,7 @@ impl Board {
     }
 
     /// The seats that were changed by entries after `index`.
-    pub(super) fn changed_since(&self, index: u64) -> BTreeSet<SeatIndex> {
+    fn changed_since(&self, index: u64) -> BTreeSet<SeatIndex> {
         let seats = (0..).zip(&self.changed_at);
         seats
             .filter(|(_, changed_at)| **changed_at > index)
@@ -133,15 +182,15 @@ impl Board {
             currency: self.layout.currency.code(),
             sections: sections
                 .map(|(section, counts)| {
-                    let range = section.first as usize..(section.first + section.seats) as usize;
+                    let parts = section.parts.iter();
                     SectionSnapshot {
                         name: &section.name,
                         price: convert::money(section.price, self.layout.currency),
-                        total: section.seats,
+                        total: counts.available + counts.held + counts.sold,
                         available: counts.available,
                         held: counts.held,
                         sold: counts.sold,
-                        states: &self.states[range],
+                        states: parts.map(|part| &self.states[part.clone()]).collect(),
                     }
                 })
                 .collect(),
@@ -152,10 +201,10 @@ impl Board {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::grid::event_layout::tests::two_sections;
+    use crate::topics::layout::tests::{larger_hall, small_hall, two_sections};
 
     fn board() -> Board {
-        let layout = Arc::new(two_sections());
+        let layout = two_sections();
         let seats = SeatStates {
             first: 0,
             states: b"aahas".to_vec(),
@@ -192,12 +241,31 @@ mod tests {
     }
 
     #[test]
+    fn an_edit_is_told_by_a_snapshot_if_that_shows_it() {
+        let mut board = board();
+        let mut event = small_hall();
+        event.max_seats_per_buyer += 1;
+        board.edit(5, &event);
+        assert_eq!(board.unseen_since(4), None);
+        event.sections[1].price += 1;
+        board.edit(6, &event);
+        assert_eq!(board.unseen_since(5), Some(Unseen::Everything));
+        board.edit(7, &larger_hall());
+        board.set(8, 6, b's');
+        assert_eq!(board.unseen_since(6), Some(Unseen::Everything));
+        assert_eq!(board.unseen_since(7), Some(Unseen::Seats([6].into())));
+        let snapshot = json(&board.snapshot());
+        let first = r#""total":5,"available":3,"held":1,"sold":1,"states":"aahas""#;
+        assert!(snapshot.contains(first), "{snapshot}");
+    }
+
+    #[test]
     fn states_of_another_layout_are_refused() {
         let seats = SeatStates {
             first: 0,
             states: b"aa".to_vec(),
             labels: Vec::new(),
         };
-        assert!(Board::new(Arc::new(two_sections()), seats).is_none());
+        assert!(Board::new(two_sections(), seats).is_none());
     }
 }

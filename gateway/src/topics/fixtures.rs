@@ -4,14 +4,16 @@
 use std::sync::Arc;
 
 use grid_core::{ChangeBatch, Cursor, PartitionId, StateHash, Timestamp};
-use processing_unit::box_office::{ReleaseReason, SeatIndex, SeatStates};
+use processing_unit::box_office::{NewEvent, ReleaseReason, SeatIndex, SeatStates};
 use processing_unit::{AuctionId, BidId, Change, EventId, HoldId, UserId, auction, box_office};
 use serde_json::Value;
 use smallvec::smallvec;
 use uuid::Uuid;
 
+use super::layout::tests::two_sections;
 use super::outlet::Outlet;
 use super::registry::Registry;
+use super::seats::Loaded;
 use super::subscribers::SubscriberKey;
 use crate::protocol::pace::Pace;
 use crate::protocol::topic::Topic;
@@ -62,6 +64,14 @@ pub(super) fn expired(seat: SeatIndex) -> Change {
     })
 }
 
+pub(super) fn edited(event: NewEvent) -> Change {
+    Change::BoxOffice(box_office::Change::EventEdited {
+        event: Box::new(event),
+        hall_version: 1,
+        seats: Box::default(),
+    })
+}
+
 /// A subscriber who gets each event at once.
 pub(super) fn at_once(user: UserId, connection: u64) -> (SubscriberKey, Pace) {
     ((user, connection), Pace::AsItComes)
@@ -93,10 +103,16 @@ pub(super) fn deliver(registry: &mut Registry) {
     }
 }
 
-pub(super) fn states(letters: &str) -> SeatStates {
-    SeatStates {
-        first: 0,
-        states: letters.as_bytes().to_vec(),
-        labels: Vec::new(),
+/// The hall of two sections, with its seats in these states at a cursor.
+pub(super) fn loaded(letters: &str, at: Cursor) -> Loaded {
+    Loaded {
+        seats: SeatStates {
+            first: 0,
+            states: letters.as_bytes().to_vec(),
+            labels: Vec::new(),
+        },
+        seats_at: at.index,
+        layout: two_sections(),
+        layout_at: at.index,
     }
 }

@@ -49,7 +49,7 @@ impl Hub {
         seat_update_interval_ms: u64,
     ) -> Arc<Self> {
         let partition = |partition| Partition {
-            registry: Mutex::new(Registry::new(partition)),
+            registry: Mutex::new(Registry::new(partition, &grid.epoch)),
             is_placed: watch::Sender::new(false),
             asking: Turn::new(()),
             reading_log: Turn::new(()),

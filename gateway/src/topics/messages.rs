@@ -8,10 +8,11 @@ use processing_unit::box_office::{self, ReleaseReason, SeatIndex};
 use processing_unit::{Currency, UserId, auction};
 use uuid::Uuid;
 
-use super::board::Board;
+use super::board::{Board, Unseen};
+use super::layout::EventLayout;
 use crate::auctions;
-use crate::grid::EventLayout;
-use crate::protocol::message;
+use crate::convert::now;
+use crate::protocol::message::{self, SubscribedHead};
 use crate::protocol::topic::Topic;
 use crate::protocol::view::HoldExpiredData;
 
@@ -66,6 +67,27 @@ pub(crate) fn seats_message(
     let update = board.update(seats);
     let cursor = Some(cursor.to_string());
     message::topic("seats_changed", of, &update, cursor, at_ms)
+}
+
+/// What a watcher has not seen of a board, which has every change up to the cursor of that epoch.
+pub(crate) fn unseen_message(
+    event_id: Uuid,
+    board: &Board,
+    unseen: &Unseen,
+    (cursor, epoch): (Cursor, &str),
+) -> Bytes {
+    match unseen {
+        Unseen::Seats(seats) => seats_message(event_id, board, seats, cursor, None),
+        Unseen::Everything => {
+            let head = SubscribedHead {
+                id: None,
+                topic: Topic::Event(event_id),
+                epoch,
+                updates_per_s: None,
+            };
+            message::snapshot(head, &board.snapshot(), cursor, now().as_millis())
+        }
+    }
 }
 
 #[cfg(test)]

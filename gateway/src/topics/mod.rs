@@ -10,7 +10,8 @@
 //!
 //! Invariants: an event is queued to each of its subscribers in the feed's order; a subscriber that
 //! registers is told the cursor after which nothing escapes it; a seat update never says less than the
-//! changes before its cursor; a partition without subscribers costs nothing but its position.
+//! changes before its cursor, and is a snapshot where one of them is an edit that shows; a partition without
+//! subscribers costs nothing but its position.
 //!
 //! What it deliberately does not do: wait for any client, or keep more than the recent past. Older replays
 //! come from the grid, one at a time a partition, and are kept for the next who asks. Those that only the log can
@@ -23,6 +24,7 @@ mod expired;
 mod fixtures;
 mod follower;
 mod hub;
+mod layout;
 mod messages;
 mod outlet;
 mod past;

@@ -4,11 +4,12 @@
 //! which entries were dispatched before it. Dispatching makes [`Parcel`]s, each a message with those who
 //! get it; delivering them is the follower's, without the lock.
 //!
-//! What merges is told at its time, by [`telling`].
+//! What merges is told at its time, by [`telling`]. Events with seats have boards, kept by [`seating`].
 //!
 //! What was watched stays for a while when nobody watches it any more, so that everybody who is cut off at
 //! once and comes back finds the recent past here.
 
+mod seating;
 mod telling;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,22 +18,17 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use grid_core::{ChangeBatch, Cursor, PartitionId};
-use processing_unit::box_office::{self, SeatIndex, SeatStates};
 use processing_unit::{Change, Currency, UserId};
 use uuid::Uuid;
 
-use super::board::Board;
-use super::messages::{hold_expired_message, seats_message};
 use super::outlet::{EndReason, Outlet};
 use super::ring::{Told, as_told};
-use super::seats::{EventPast, EventTopic, NoBoard};
+use super::seats::EventTopic;
 use super::stream::{self, Snapshot, Stream};
 use super::subscribers::{Audience, SubscriberKey, Subscribers};
-use super::subscription::{Delivery, IfSlow};
-use crate::grid::EventLayout;
+use super::subscription::Delivery;
 use crate::protocol::pace::Pace;
 use crate::protocol::topic::Topic;
-use crate::seats;
 
 /// Auctions and events of one partition that nobody watches any more and that are kept for those who come
 /// back; the one left longest goes first.
@@ -53,6 +49,8 @@ type Untold = [BTreeSet<Topic>; Pace::COUNT];
 #[derive(Debug)]
 pub(crate) struct Registry {
     partition: PartitionId,
+    /// Of the history that its cursors are of.
+    epoch: String,
     /// Every entry up to this index has been dispatched.
     position: u64,
     streams: BTreeMap<Topic, Stream>,
@@ -63,9 +61,10 @@ pub(crate) struct Registry {
 }
 
 impl Registry {
-    pub(crate) fn new(partition: PartitionId) -> Self {
+    pub(crate) fn new(partition: PartitionId, epoch: &str) -> Self {
         Self {
             partition,
+            epoch: epoch.to_owned(),
             position: 0,
             streams: BTreeMap::new(),
             events: BTreeMap::new(),
@@ -115,26 +114,6 @@ impl Registry {
             false => stream.by_login.remove(&key),
         };
         position
-    }
-
-    /// Returns the cursor after which the subscriber gets every event, and whether the board is there.
-    pub(crate) fn register_event(
-        &mut self,
-        event_id: Uuid,
-        layout: &Arc<EventLayout>,
-        (key, pace): (SubscriberKey, Pace),
-        outlet: Arc<Outlet>,
-    ) -> (Cursor, bool) {
-        let position = self.position;
-        let topic = self
-            .events
-            .entry(event_id)
-            .or_insert_with(|| EventTopic::new(Arc::clone(layout), position));
-        if topic.subscribers.insert(key, pace, outlet) {
-            topic.told[pace.place()] = position;
-        }
-        let has_board = topic.board.is_some();
-        (self.cursor(), has_board)
     }
 
     pub(crate) fn unregister(&mut self, topic: Topic, key: SubscriberKey) {
@@ -225,73 +204,6 @@ impl Registry {
         Some((snapshot, position.max(self.cursor())))
     }
 
-    /// The seats of an event after a cursor: a message about those that changed, as they stand at the
-    /// returned cursor, and what that person was told in between. `None` when that is not known here.
-    pub(crate) fn event_since(
-        &self,
-        event_id: Uuid,
-        from: Cursor,
-        user: UserId,
-    ) -> Option<(Vec<Bytes>, Cursor)> {
-        let topic = self.events.get(&event_id)?;
-        let present = self.board_cursor(topic);
-        // Whoever has seen more would be told again what is older.
-        if from > present {
-            return None;
-        }
-        let (seats, mut messages) = topic.since(from, user, self.position)?;
-        let board = topic.board.as_ref()?;
-        if !seats.is_empty() {
-            let update = seats_message(event_id, board, &seats, present, None);
-            messages.insert(0, update);
-        }
-        Some((messages, present))
-    }
-
-    /// Takes what the grid told of an event's past, up to `upto`.
-    pub(super) fn extend_event_back(&mut self, event_id: Uuid, past: EventPast, upto: Cursor) {
-        if let Some(topic) = self.events.get_mut(&event_id) {
-            topic.extend_back(past, upto.index);
-        }
-    }
-
-    /// What a slow subscriber has missed of an event's seats, as one message; it goes on from there.
-    pub(crate) fn catch_up(&self, event_id: Uuid, outlet: &Outlet) -> Option<Bytes> {
-        let topic = self.events.get(&event_id)?;
-        let board = topic.board.as_ref()?;
-        // The board may be ahead: what is dispatched later is told again.
-        let present = self.cursor();
-        let since = outlet.catch_up(Topic::Event(event_id), present)?;
-        let seats = board.changed_since(since);
-        Some(seats_message(event_id, board, &seats, present, None))
-    }
-
-    fn board_cursor(&self, topic: &EventTopic) -> Cursor {
-        Cursor::after_entry(self.partition, self.position.max(topic.loaded_at))
-    }
-
-    /// Gives an event its board: `seats` as they stood at `position`, then what waited.
-    pub(crate) fn load_board(
-        &mut self,
-        event_id: Uuid,
-        seats: SeatStates,
-        position: Cursor,
-    ) -> Result<(), NoBoard> {
-        let topic = self.events.get_mut(&event_id).ok_or(NoBoard)?;
-        topic.load(seats, position.index, self.position)
-    }
-
-    /// Reads an event's board together with the cursor it stands at.
-    pub(crate) fn with_board<T>(
-        &self,
-        event_id: Uuid,
-        read: impl FnOnce(&Board, Cursor) -> T,
-    ) -> Result<T, NoBoard> {
-        let topic = self.events.get(&event_id).ok_or(NoBoard)?;
-        let board = topic.board.as_ref().ok_or(NoBoard)?;
-        Ok(read(board, self.board_cursor(topic)))
-    }
-
     /// Dispatches a batch. What merges is to be told later (see [`Self::untold`]).
     pub(crate) fn dispatch(&mut self, batch: &ChangeBatch<Change>) {
         if !self.streams.is_empty() || !self.events.is_empty() {
@@ -359,29 +271,6 @@ impl Registry {
             });
         }
     }
-
-    fn dispatch_box_office(&mut self, change: &box_office::Change, cursor: Cursor) {
-        let event_id = change.event_id();
-        let Some(topic) = self.events.get_mut(&event_id.0) else {
-            return;
-        };
-        if matches!(change, box_office::Change::EventCreated { .. }) {
-            return;
-        }
-        seats::each_seat(change, |seat: SeatIndex, state| {
-            topic.set(cursor.index, seat, state);
-        });
-        if let Some((buyer, message)) = hold_expired_message(change, &topic.layout) {
-            self.parcels.push(Parcel {
-                delivery: Delivery::new((Topic::Event(event_id.0), cursor), &message, IfSlow::Wait),
-                audience: topic.subscribers.of(buyer, Pace::all()),
-            });
-            topic.expired.push(cursor, buyer, message);
-        }
-        for pace in Pace::all().filter(|pace| topic.subscribers.has(*pace)) {
-            self.untold[pace.place()].insert(Topic::Event(event_id.0));
-        }
-    }
 }
 
 #[cfg(test)]
@@ -389,12 +278,7 @@ mod tests {
     use serde_json::Value;
 
     use super::*;
-    use crate::grid::event_layout::tests::two_sections;
-    use crate::topics::expired::ExpiredHolds;
-    use crate::topics::fixtures::{
-        ANNA, BEN, ID, at_once, batch, bid_of, deliver, expired, held, outlet, states, taken,
-    };
-    use crate::topics::seats::BOARD_BACKLOG_MAX;
+    use crate::topics::fixtures::{ANNA, BEN, ID, at_once, batch, bid_of, deliver, outlet, taken};
 
     fn bid(auction: Uuid) -> Change {
         bid_of(ANNA, auction, 10_000)
@@ -402,7 +286,7 @@ mod tests {
 
     #[test]
     fn everybody_gets_an_auction_event_and_its_owner_their_own() {
-        let mut registry = Registry::new(PartitionId(3));
+        let mut registry = Registry::new(PartitionId(3), "epoch");
         let euro = Currency::from_code("EUR").expect("known");
         let (anna, ben) = (outlet(), outlet());
         registry.restart(7);
@@ -436,54 +320,8 @@ mod tests {
     }
 
     #[test]
-    fn a_board_that_is_ahead_of_the_dispatch_never_goes_back() {
-        let mut registry = Registry::new(PartitionId(0));
-        let layout = Arc::new(two_sections());
-        registry.register_event(ID, &layout, at_once(ANNA, 1), outlet());
-        registry.dispatch(&batch(1, vec![held(0)]));
-        // Read at index 3, where seat 0 is free again and seat 4 held; dispatched so far: 1.
-        registry
-            .load_board(ID, states("aaaah"), Cursor::after_entry(PartitionId(0), 3))
-            .expect("complete");
-        registry.dispatch(&batch(2, vec![expired(0)]));
-        registry.dispatch(&batch(3, vec![held(4)]));
-        registry.dispatch(&batch(4, vec![held(1)]));
-        let (json, cursor) = registry
-            .with_board(ID, |board, cursor| {
-                (
-                    serde_json::to_value(board.snapshot()).expect("plain"),
-                    cursor,
-                )
-            })
-            .expect("there");
-        assert_eq!(json["sections"][0]["states"], "aha");
-        assert_eq!(json["sections"][1]["states"], "ah");
-        assert_eq!(cursor.index, 4);
-    }
-
-    #[test]
-    fn a_board_that_would_miss_a_change_is_refused() {
-        let mut registry = Registry::new(PartitionId(0));
-        let layout = Arc::new(two_sections());
-        registry.restart(5);
-        registry.register_event(ID, &layout, at_once(ANNA, 1), outlet());
-        let old = Cursor::after_entry(PartitionId(0), 4);
-        assert_eq!(registry.load_board(ID, states("aaaaa"), old), Err(NoBoard));
-        for index in 0..BOARD_BACKLOG_MAX as u64 {
-            registry.dispatch(&batch(6 + index, vec![held(0)]));
-        }
-        let position = Cursor::after_entry(PartitionId(0), 5);
-        assert_eq!(
-            registry.load_board(ID, states("aaaaa"), position),
-            Err(NoBoard)
-        );
-        let present = registry.cursor();
-        assert_eq!(registry.load_board(ID, states("haaaa"), present), Ok(()));
-    }
-
-    #[test]
     fn a_feed_that_begins_anew_sends_everybody_away() {
-        let mut registry = Registry::new(PartitionId(0));
+        let mut registry = Registry::new(PartitionId(0), "epoch");
         let euro = Currency::from_code("EUR").expect("known");
         let anna = outlet();
         registry.register(
@@ -499,7 +337,7 @@ mod tests {
 
     #[test]
     fn those_who_come_back_find_the_recent_past_though_everybody_was_gone() {
-        let mut registry = Registry::new(PartitionId(0));
+        let mut registry = Registry::new(PartitionId(0), "epoch");
         let euro = Currency::from_code("EUR").expect("known");
         let from = registry.register(
             (Topic::Auction(ID), Some(euro)),
@@ -533,7 +371,7 @@ mod tests {
 
     #[test]
     fn what_nobody_watches_is_kept_within_bounds() {
-        let mut registry = Registry::new(PartitionId(0));
+        let mut registry = Registry::new(PartitionId(0), "epoch");
         let euro = Currency::from_code("EUR").expect("known");
         for number in 0..IDLE_TOPICS_MAX as u128 + 2 {
             let id = Uuid::from_u128(100 + number);
@@ -551,57 +389,5 @@ mod tests {
                 .streams
                 .contains_key(&Topic::Auction(Uuid::from_u128(100)))
         );
-    }
-
-    #[test]
-    fn a_buyer_who_comes_back_is_told_of_the_seats_and_of_the_hold() {
-        let mut registry = Registry::new(PartitionId(0));
-        let layout = Arc::new(two_sections());
-        let (from, _) = registry.register_event(ID, &layout, at_once(BEN, 1), outlet());
-        assert_eq!(registry.event_since(ID, from, ANNA), None, "no board yet");
-        registry
-            .load_board(ID, states("aaaaa"), from)
-            .expect("complete");
-        registry.dispatch(&batch(1, vec![held(0), held(1)]));
-        registry.dispatch(&batch(2, vec![expired(0)]));
-        let (messages, upto) = registry.event_since(ID, from, ANNA).expect("known");
-        assert_eq!((messages.len(), upto.index), (2, 2));
-        let (messages, _) = registry.event_since(ID, from, BEN).expect("known");
-        assert_eq!(messages.len(), 1);
-        let (messages, _) = registry.event_since(ID, upto, BEN).expect("known");
-        assert!(messages.is_empty());
-        let ahead = Cursor::after_entry(PartitionId(0), 3);
-        assert_eq!(registry.event_since(ID, ahead, BEN), None, "seen elsewhere");
-    }
-
-    #[test]
-    fn what_the_grid_told_of_an_events_past_is_known_to_the_next() {
-        let at = |index| Cursor::after_entry(PartitionId(0), index);
-        let mut registry = Registry::new(PartitionId(0));
-        registry.restart(20);
-        let layout = Arc::new(two_sections());
-        registry.register_event(ID, &layout, at_once(BEN, 1), outlet());
-        // Read a little later than the dispatch is.
-        let loaded = registry.load_board(ID, states("haaah"), at(22));
-        loaded.expect("complete");
-        let past = || {
-            let mut expired = ExpiredHolds::after(5);
-            expired.push(at(9), ANNA, Bytes::from_static(b"{}"));
-            EventPast {
-                from: 5,
-                seats: BTreeMap::from([(0, 7)]),
-                expired,
-            }
-        };
-        registry.extend_event_back(ID, past(), at(20));
-        assert_eq!(registry.event_since(ID, at(5), ANNA), None, "21 and 22");
-        registry.dispatch(&batch(21, vec![held(4)]));
-        registry.dispatch(&batch(22, vec![]));
-        let (messages, upto) = registry.event_since(ID, at(5), ANNA).expect("known");
-        assert_eq!((messages.len(), upto.index), (2, 22));
-        let update: Value = serde_json::from_slice(&messages[0]).expect("JSON");
-        let seats = update["data"]["seats"].as_array().expect("seats");
-        assert_eq!(seats.len(), 2, "{update}");
-        assert_eq!(registry.event_since(ID, at(4), ANNA), None);
     }
 }

@@ -9,7 +9,6 @@
 //! order, from the first one on.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use grid_core::{Cursor, PartitionId, Timestamp};
@@ -18,10 +17,10 @@ use processing_unit::domains::{Audience, Fact};
 use processing_unit::{Change, Currency, Named, UserId, auction};
 
 use super::board::Board;
+use super::layout::EventLayout;
 use super::messages::{auction_message, hold_expired_message, seats_message};
 use crate::auctions;
 use crate::calls::plain;
-use crate::grid::EventLayout;
 use crate::protocol::message;
 use crate::protocol::topic::Topic;
 use crate::seats;
@@ -42,7 +41,7 @@ pub struct Retelling {
 #[derive(Debug)]
 enum Of {
     Auction(Currency),
-    Event(Box<Board>, Arc<EventLayout>),
+    Event(Box<Board>),
 }
 
 impl Retelling {
@@ -87,12 +86,16 @@ impl Retelling {
                 Change::WaitingRoom(_) | Change::Domain(_) => {}
             }
         }
-        if let (Some(Of::Event(board, _)), Some((event_id, seats))) = (&self.of, touched)
-            && !seats.is_empty()
-        {
+        if let (Some(Of::Event(board)), Some((event_id, seats))) = (&self.of, touched) {
             let cursor = Cursor::after_entry(partition, index);
             let at_ms = Some(at.as_millis());
-            messages.push(seats_message(event_id.0, board, &seats, cursor, at_ms));
+            if board.is_redrawn_after(index.saturating_sub(1)) {
+                let (of, cursor) = (Topic::Event(event_id.0), Some(cursor.to_string()));
+                let whole = board.snapshot();
+                messages.push(message::topic("snapshot", of, &whole, cursor, at_ms));
+            } else if !seats.is_empty() {
+                messages.push(seats_message(event_id.0, board, &seats, cursor, at_ms));
+            }
         }
         Ok(messages)
     }
@@ -124,24 +127,27 @@ impl Retelling {
         touched: &mut BTreeSet<SeatIndex>,
     ) -> Result<Option<Bytes>, NoBeginning> {
         if let box_office::Change::EventCreated { event, .. } = change {
-            let layout = Arc::new(EventLayout::new(event));
+            let layout = EventLayout::new(event);
             let free = SeatStates {
                 first: 0,
                 states: vec![b'a'; layout.len()],
                 labels: Vec::new(),
             };
-            let board = Board::new(Arc::clone(&layout), free).ok_or(NoBeginning)?;
-            self.of = Some(Of::Event(Box::new(board), layout));
+            let board = Board::new(layout, free).ok_or(NoBeginning)?;
+            self.of = Some(Of::Event(Box::new(board)));
             return Ok(None);
         }
-        let Some(Of::Event(board, layout)) = &mut self.of else {
+        let Some(Of::Event(board)) = &mut self.of else {
             return Err(NoBeginning);
         };
+        if let box_office::Change::EventEdited { event, .. } = change {
+            board.edit(index, event);
+        }
         seats::each_seat(change, |seat, state| {
             board.set(index, seat, state);
             touched.insert(seat);
         });
-        let expired = hold_expired_message(change, layout);
+        let expired = hold_expired_message(change, board.layout());
         Ok(expired.and_then(|(buyer, message)| (Some(buyer) == self.viewer).then_some(message)))
     }
 }
@@ -166,7 +172,8 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::grid::event_layout::tests::{concert, section};
+    use crate::topics::fixtures::{edited, held};
+    use crate::topics::layout::tests::{concert, larger_hall, section, small_hall};
 
     const ANNA: UserId = UserId(Uuid::from_u128(10));
     const PARTITION: PartitionId = PartitionId(2);
@@ -245,6 +252,21 @@ mod tests {
         let changes = [bid()];
         let told = Retelling::new(None).entry((PARTITION, 7), Timestamp::ZERO, (0..).zip(&changes));
         assert_eq!(told, Err(NoBeginning));
+    }
+
+    #[test]
+    fn an_edit_that_adds_seats_is_told_as_a_snapshot() {
+        let created = Change::BoxOffice(box_office::Change::EventCreated {
+            host: ANNA,
+            event: Box::new(small_hall()),
+        });
+        let mut retelling = Retelling::new(None);
+        told(&mut retelling, 1, &[created]);
+        assert!(told(&mut retelling, 2, &[edited(small_hall())]).is_empty());
+        let whole = told(&mut retelling, 3, &[edited(larger_hall()), held(5)]);
+        assert_eq!(whole.len(), 1, "{whole:?}");
+        assert!(whole[0].contains(r#""states":"aaaha""#), "{whole:?}");
+        assert!(told(&mut retelling, 4, &[held(6)])[0].contains(r#"[["A-3-2","held"]]"#));
     }
 
     #[test]

@@ -4,7 +4,7 @@
 //! and the connection holds. The opening then covers everything up to some cursor at or after
 //! `registered`, and the connection goes on from there. So nothing is missed and nothing comes twice.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -12,25 +12,26 @@ use bytes::Bytes;
 use grid::Read;
 use grid_core::Cursor;
 use processing_unit::auction::{Actor, AuctionView};
-use processing_unit::box_office::{self, SeatIndex};
+use processing_unit::box_office::{self, Answer};
 use processing_unit::{AuctionId, Change, Currency, EventId, UserId};
 use uuid::Uuid;
 
 use super::board::Board;
 use super::expired::ExpiredHolds;
 use super::hub::Hub;
-use super::messages::{hold_expired_message, seats_message};
+use super::layout::EventLayout;
+use super::messages::{hold_expired_message, unseen_message};
 use super::outlet::Outlet;
 use super::past::{AskedPast, Missed, NoReplay, Past, Seen, replay};
 use super::ring::as_told;
-use super::seats::{EventPast, NoBoard};
+use super::seats::{EventPast, Loaded, NoBoard};
 use super::stream;
 use super::subscribers::SubscriberKey;
 use crate::auctions;
 use crate::calls::{self, Who};
 use crate::convert::now;
 use crate::failure::Failure;
-use crate::grid::EventLayout;
+use crate::grid::no_event;
 use crate::observe::ResumedFrom;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::message::{self, SubscribedHead};
@@ -42,6 +43,8 @@ use crate::seats;
 const REPLAY_EVENTS_MAX: usize = 4_096;
 /// What a client is told to wait when an event's board cannot be had just now.
 const BOARD_RETRY_AFTER_MS: u64 = 500;
+/// So often an event is read, where seats are added to it meanwhile.
+const BOARD_READS_MAX: usize = 3;
 
 /// How an opened subscription begins.
 #[derive(Debug)]
@@ -298,17 +301,14 @@ impl Hub {
         id: Uuid,
         past: Past,
     ) -> Result<Opening, Failure> {
-        let layout = match self.grid.known_layout(EventId(id)) {
-            Some(layout) => layout,
-            None => {
-                let _turn = self.turn_of(id).await;
-                self.grid.event_layout(EventId(id)).await?
-            }
-        };
+        // Nothing is kept for an event that there is not.
+        if self.grid.known_event_currency(EventId(id)).is_none() {
+            let _turn = self.turn_of(id).await;
+            self.grid.event_currency(EventId(id)).await?;
+        }
         let pace = subscriber.pace.of_seats(self.seat_update_interval_ms);
         let (registered, has_board) = self.registry_of(id).register_event(
             id,
-            &layout,
             (subscriber.key, pace),
             Arc::clone(&subscriber.outlet),
         );
@@ -320,7 +320,7 @@ impl Hub {
             }
         }
         let head = self.head(subscriber, Topic::Event(id), pace);
-        let missed = |seen| self.missed_of_event((id, &layout), seen, registered, subscriber);
+        let missed = |seen| self.missed_of_event(id, seen, registered, subscriber);
         let mut messages = match self.resume(head, past, missed).await? {
             Resumed::Told(opening) => return Ok(opening),
             Resumed::Anew(messages) => messages,
@@ -341,7 +341,7 @@ impl Hub {
     /// The seats of an event that changed after what was seen, as they stand, and that person's holds that ran out.
     async fn missed_of_event(
         &self,
-        (id, layout): (Uuid, &EventLayout),
+        id: Uuid,
         seen: Seen,
         registered: Cursor,
         subscriber: &Subscriber,
@@ -354,9 +354,14 @@ impl Hub {
             Some(known)
         };
         let read = |reach| async move {
+            // The board has every seat that there was at `registered`.
+            let layout = |board: &Board, _| Arc::clone(board.layout());
+            let layout = self.registry_of(id).with_board(id, layout);
+            let layout = layout.map_err(|missing| NoReplay::Later(no_board(missing)))?;
             let mut past = EventPast {
                 from: from.index,
                 seats: BTreeMap::new(),
+                edited_at: None,
                 expired: ExpiredHolds::after(from.index),
             };
             let mut own = Vec::new();
@@ -374,7 +379,10 @@ impl Hub {
                     seats::each_seat(change, |seat, _| {
                         past.seats.insert(seat, cursor.index);
                     });
-                    if let Some((buyer, message)) = hold_expired_message(change, layout) {
+                    if matches!(change, box_office::Change::EventEdited { .. }) {
+                        past.edited_at = Some(cursor.index);
+                    }
+                    if let Some((buyer, message)) = hold_expired_message(change, &layout) {
                         if buyer == user {
                             own.push(message.clone());
                         }
@@ -385,16 +393,16 @@ impl Hub {
             );
             let replayed_to = replayed.await?;
             self.metrics.resumed(ResumedFrom::Grid);
-            let seats: BTreeSet<SeatIndex> = past.seats.keys().copied().collect();
             // The seats' present states are sent, but the cursor is that of the replay: what changed after it
             // comes as events.
-            let show = |board: &Board, _| seats_message(id, board, &seats, replayed_to, None);
+            let (unseen, at) = (past.unseen(), (replayed_to, self.grid.epoch.as_str()));
+            let show = |board: &Board, _| Some(unseen_message(id, board, &unseen?, at));
             let mut registry = self.registry_of(id);
             let update = registry.with_board(id, show);
             let update = update.map_err(|missing| NoReplay::Later(no_board(missing)))?;
             registry.extend_event_back(id, past, replayed_to);
             let mut messages = Vec::with_capacity(1 + own.len());
-            messages.extend((!seats.is_empty()).then_some(update));
+            messages.extend(update);
             messages.append(&mut own);
             Ok((messages, replayed_to))
         };
@@ -403,22 +411,34 @@ impl Hub {
     }
 
     async fn load_board(&self, id: Uuid, registered: Cursor) -> Result<(), Failure> {
-        let query = box_office::Query::Seats {
-            event_id: EventId(id),
-            section: None,
+        let (event_id, mut at_least) = (EventId(id), registered);
+        let ask = |query, at_least| {
+            let read = Read::AtLeast(at_least);
+            self.grid.ask_box_office(registered.partition, query, read)
         };
-        let read = Read::AtLeast(registered);
-        let asked = self.grid.ask_box_office(registered.partition, query, read);
-        match asked.await? {
-            (box_office::Answer::Seats(Some(seats)), reflected) => self
-                .registry_of(id)
-                .load_board(id, seats, reflected.position)
-                .map_err(no_board),
-            (box_office::Answer::Seats(None), _) => {
-                Err(Failure::not_found("there is no such event"))
+        for _ in 0..BOARD_READS_MAX {
+            let section = None;
+            let (seats, seats_at) =
+                ask(box_office::Query::Seats { event_id, section }, at_least).await?;
+            let (event, layout_at) =
+                ask(box_office::Query::Layout { event_id }, seats_at.position).await?;
+            let (Answer::Seats(seats), Answer::Layout(event)) = (seats, event) else {
+                return Err(Failure::unexpected("seats and their layout were asked for"));
+            };
+            let (seats, event) = seats.zip(event).ok_or_else(no_event)?;
+            if seats.states.len() == event.seat_count() {
+                let loaded = Loaded {
+                    seats,
+                    seats_at: seats_at.position.index,
+                    layout: EventLayout::new(&event),
+                    layout_at: layout_at.position.index,
+                };
+                let mut registry = self.registry_of(id);
+                return registry.load_board(id, loaded).map_err(no_board);
             }
-            _ => Err(Failure::unexpected("seats were asked for")),
+            at_least = layout_at.position;
         }
+        Err(no_board(NoBoard))
     }
 }
 

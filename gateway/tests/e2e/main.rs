@@ -7,6 +7,7 @@ mod bidding;
 mod closing;
 mod described;
 mod fan_out;
+mod halls;
 mod harness;
 mod http;
 mod merging;

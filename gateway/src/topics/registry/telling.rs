@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::{Parcel, Registry, Untold};
 use crate::protocol::pace::Pace;
 use crate::protocol::topic::Topic;
-use crate::topics::messages::seats_message;
+use crate::topics::messages::unseen_message;
 use crate::topics::ring::Told;
 use crate::topics::stream::Stream;
 use crate::topics::subscribers::Audience;
@@ -53,11 +53,10 @@ impl Registry {
             return;
         };
         let since = std::mem::replace(&mut topic.told[pace.place()], position);
-        let changed = board.changed_since(since);
-        if changed.is_empty() {
+        let Some(unseen) = board.unseen_since(since) else {
             return;
-        }
-        let message = seats_message(event_id, board, &changed, cursor, None);
+        };
+        let message = unseen_message(event_id, board, &unseen, (cursor, &self.epoch));
         self.parcels.push(Parcel {
             delivery: Delivery::new((Topic::Event(event_id), cursor), &message, IfSlow::CatchUp),
             audience: topic.subscribers.at(pace),
@@ -109,10 +108,9 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::grid::event_layout::tests::two_sections;
     use crate::topics::Outlet;
     use crate::topics::fixtures::{
-        ANNA, BEN, ID, at_once, batch, bid_of, deliver, expired, held, outlet, states, taken,
+        ANNA, BEN, ID, at_once, batch, bid_of, deliver, expired, held, loaded, outlet, taken,
     };
 
     const MERGED: Pace = Pace::Merged(1);
@@ -159,7 +157,7 @@ mod tests {
 
     #[test]
     fn prices_are_merged_for_whoever_asked_and_a_result_follows_the_last_of_them() {
-        let mut registry = Registry::new(PartitionId(0));
+        let mut registry = Registry::new(PartitionId(0), "epoch");
         let each = watcher(&mut registry, ANNA, Pace::AsItComes);
         let merged = watcher(&mut registry, BEN, MERGED);
         registry.dispatch(&batch(1, vec![bid_of(ANNA, ID, 10_000), extended(9_000)]));
@@ -193,7 +191,7 @@ mod tests {
 
     #[test]
     fn own_bids_are_told_each_among_merged_ones() {
-        let mut registry = Registry::new(PartitionId(0));
+        let mut registry = Registry::new(PartitionId(0), "epoch");
         let ben = watcher(&mut registry, BEN, MERGED);
         let from = registry.cursor();
         let bids = [
@@ -231,13 +229,12 @@ mod tests {
 
     #[test]
     fn those_of_each_pace_are_told_all_seats_since_their_own_last_update() {
-        let mut registry = Registry::new(PartitionId(0));
-        let layout = Arc::new(two_sections());
+        let mut registry = Registry::new(PartitionId(0), "epoch");
         let (anna, ben) = (outlet(), outlet());
-        let (from, _) = registry.register_event(ID, &layout, at_once(ANNA, 1), Arc::clone(&anna));
-        registry.register_event(ID, &layout, ((BEN, 2), MERGED), Arc::clone(&ben));
+        let (from, _) = registry.register_event(ID, at_once(ANNA, 1), Arc::clone(&anna));
+        registry.register_event(ID, ((BEN, 2), MERGED), Arc::clone(&ben));
         registry
-            .load_board(ID, states("aaaaa"), from)
+            .load_board(ID, loaded("aaaaa", from))
             .expect("complete");
         let told = |registry: &mut Registry, outlet: &Outlet, pace| {
             registry.tell(pace);
@@ -267,15 +264,13 @@ mod tests {
 
     #[test]
     fn seat_changes_are_merged_and_an_expired_hold_is_told_to_its_holder() {
-        let mut registry = Registry::new(PartitionId(0));
-        let layout = Arc::new(two_sections());
+        let mut registry = Registry::new(PartitionId(0), "epoch");
         let (anna, ben) = (outlet(), outlet());
-        let (from, has_board) =
-            registry.register_event(ID, &layout, at_once(ANNA, 1), Arc::clone(&anna));
-        registry.register_event(ID, &layout, at_once(BEN, 2), Arc::clone(&ben));
+        let (from, has_board) = registry.register_event(ID, at_once(ANNA, 1), Arc::clone(&anna));
+        registry.register_event(ID, at_once(BEN, 2), Arc::clone(&ben));
         assert!(!has_board);
         registry
-            .load_board(ID, states("aaaaa"), from)
+            .load_board(ID, loaded("aaaaa", from))
             .expect("complete");
         registry.dispatch(&batch(1, vec![held(0), held(1)]));
         registry.dispatch(&batch(2, vec![expired(0)]));
@@ -305,12 +300,11 @@ mod tests {
 
     #[test]
     fn a_slow_watcher_gets_one_update_about_all_it_missed() {
-        let mut registry = Registry::new(PartitionId(0));
-        let layout = Arc::new(two_sections());
+        let mut registry = Registry::new(PartitionId(0), "epoch");
         let ben = outlet();
-        let (from, _) = registry.register_event(ID, &layout, at_once(BEN, 1), Arc::clone(&ben));
+        let (from, _) = registry.register_event(ID, at_once(BEN, 1), Arc::clone(&ben));
         registry
-            .load_board(ID, states("aaaaa"), from)
+            .load_board(ID, loaded("aaaaa", from))
             .expect("complete");
         let told = |registry: &mut Registry, index, change| {
             registry.dispatch(&batch(index, vec![change]));

@@ -1,40 +1,32 @@
-//! An event's layout as the edge needs it: from a seat's index to its label and section.
+//! An event's layout as its watchers need it: from a seat's index to its label and section.
 
-use std::sync::OnceLock;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
-use bytes::Bytes;
 use processing_unit::Currency;
-use processing_unit::box_office::{NewEvent, RowSeats, SeatIndex};
+use processing_unit::box_office::{NewEvent, SeatIndex};
 
-/// A section's place and terms.
+/// A section as clients know it: one for each name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SectionLayout {
     pub(crate) name: String,
     pub(crate) price: i64,
-    /// The index of its first seat; its seats follow without a gap.
-    pub(crate) first: SeatIndex,
-    pub(crate) seats: u32,
+    /// The indexes of its seats. What was added to it lies behind other sections.
+    pub(crate) parts: Vec<Range<usize>>,
 }
 
-/// What clients are told of a layout, as it is sent.
-#[derive(Clone, Debug)]
-pub(crate) struct Document {
-    pub(crate) json: Bytes,
-    /// The same as gzip, where that is shorter.
-    pub(crate) packed: Option<Bytes>,
-}
-
-/// The immutable part of an event. All labels share one buffer: a venue of 20,000 seats takes about
+/// What watchers are told of an event beside its seats' states. All labels share one buffer: a venue of 20,000 seats takes about
 /// 250 kB.
 #[derive(Clone, Debug)]
 pub(crate) struct EventLayout {
     pub(crate) name: String,
     pub(crate) currency: Currency,
     pub(crate) sections: Vec<SectionLayout>,
+    /// The first seat of each part, ascending, and the place of its section.
+    parts: Vec<(usize, usize)>,
     labels: String,
     /// Where each label ends in `labels`.
     ends: Vec<u32>,
-    document: OnceLock<Document>,
 }
 
 impl EventLayout {
@@ -42,35 +34,42 @@ impl EventLayout {
         let mut layout = Self {
             name: event.name.clone(),
             currency: event.currency,
-            sections: Vec::with_capacity(event.sections.len()),
+            sections: Vec::new(),
+            parts: Vec::with_capacity(event.sections.len()),
             labels: String::new(),
             ends: Vec::new(),
-            document: OnceLock::new(),
         };
-        for section in &event.sections {
-            let first = layout.ends.len() as u32;
-            for row in &section.rows {
-                match &row.seats {
-                    RowSeats::Count(count) => {
-                        for number in 1..=*count {
-                            layout.push(&section.name, &row.name, &number.to_string());
-                        }
-                    }
-                    RowSeats::Labels(labels) => {
-                        for label in labels {
-                            layout.push(&section.name, &row.name, label);
-                        }
-                    }
+        let mut places = BTreeMap::new();
+        for part in &event.sections {
+            let first = layout.len();
+            for row in &part.rows {
+                for place in 0..row.seats.count() as u32 {
+                    layout.push(&part.name, &row.name, &row.seats.name(place));
                 }
             }
-            layout.sections.push(SectionLayout {
-                name: section.name.clone(),
-                price: section.price,
-                first,
-                seats: layout.ends.len() as u32 - first,
+            let place = *places.entry(&part.name).or_insert_with(|| {
+                layout.sections.push(SectionLayout {
+                    name: part.name.clone(),
+                    price: part.price,
+                    parts: Vec::new(),
+                });
+                layout.sections.len() - 1
             });
+            layout.sections[place].parts.push(first..layout.ends.len());
+            layout.parts.push((first, place));
         }
         layout
+    }
+
+    /// Whether an edit has left all of this as it is. Labels need no look: a seat keeps its own, and none is ever removed.
+    pub(crate) fn fits(&self, edited: &NewEvent) -> bool {
+        let mut names = BTreeSet::new();
+        let parts = edited.sections.iter();
+        let firsts = parts.filter(|part| names.insert(&part.name));
+        let prices = self.sections.iter().map(|section| section.price);
+        self.name == edited.name
+            && self.len() == edited.seat_count()
+            && prices.eq(firsts.map(|part| part.price))
     }
 
     fn push(&mut self, section: &str, row: &str, seat: &str) {
@@ -78,11 +77,6 @@ impl EventLayout {
             self.labels.push_str(part);
         }
         self.ends.push(self.labels.len() as u32);
-    }
-
-    /// What clients are told of it; made once.
-    pub(crate) fn document(&self, make: impl FnOnce() -> Document) -> &Document {
-        self.document.get_or_init(make)
     }
 
     /// The number of seats.
@@ -105,10 +99,11 @@ impl EventLayout {
         if seat as usize >= self.len() {
             return None;
         }
-        // Sections without seats share their first seat's index with the next; the last one counts.
-        self.sections
-            .partition_point(|section| section.first <= seat)
-            .checked_sub(1)
+        // A part without seats shares its first seat's index with the next; the last one counts.
+        let after = self
+            .parts
+            .partition_point(|(first, _)| *first <= seat as usize);
+        Some(self.parts[after.checked_sub(1)?].1)
     }
 }
 
@@ -116,7 +111,7 @@ impl EventLayout {
 pub(crate) mod tests {
     use grid_core::Timestamp;
     use processing_unit::EventId;
-    use processing_unit::box_office::{Row, Section};
+    use processing_unit::box_office::{Row, RowSeats, Section};
     use uuid::Uuid;
 
     use super::*;
@@ -148,13 +143,35 @@ pub(crate) mod tests {
         }
     }
 
-    pub(crate) fn two_sections() -> EventLayout {
+    pub(crate) fn small_hall() -> NewEvent {
         let second_row = RowSeats::Labels(vec!["x".to_owned()]);
         let sections = vec![
             section("A", 5_000, &[("1", RowSeats::Count(2)), ("2", second_row)]),
             section("B", 1_000, &[("1", RowSeats::Count(2))]),
         ];
-        EventLayout::new(&concert(EventId(Uuid::from_u128(1)), sections))
+        concert(EventId(Uuid::from_u128(1)), sections)
+    }
+
+    /// The same with a row more in its first section: the seats 5 and 6.
+    pub(crate) fn larger_hall() -> NewEvent {
+        let mut event = small_hall();
+        let added = section("A", 7_000, &[("3", RowSeats::Count(2))]);
+        event.sections.push(added);
+        event
+    }
+
+    pub(crate) fn two_sections() -> EventLayout {
+        EventLayout::new(&small_hall())
+    }
+
+    #[test]
+    fn what_is_added_to_a_section_is_of_that_section() {
+        let layout = EventLayout::new(&larger_hall());
+        assert_eq!(layout.sections.len(), 2);
+        assert_eq!(layout.sections[0].parts, [0..3, 5..7]);
+        assert_eq!((layout.label(6), layout.section_of(6)), ("A-3-2", Some(0)));
+        assert!(layout.fits(&larger_hall()));
+        assert!(!two_sections().fits(&larger_hall()));
     }
 
     #[test]

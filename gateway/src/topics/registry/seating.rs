@@ -1,0 +1,319 @@
+//! The events with seats of one partition: their boards, and what those who come, or come back, are told of them.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use grid_core::Cursor;
+use processing_unit::{UserId, box_office};
+use uuid::Uuid;
+
+use super::{Parcel, Registry};
+use crate::protocol::pace::Pace;
+use crate::protocol::topic::Topic;
+use crate::topics::board::{Board, Unseen};
+use crate::topics::messages::unseen_message;
+use crate::topics::outlet::Outlet;
+use crate::topics::seats::{EventPast, EventTopic, Expiry, Loaded, NoBoard};
+use crate::topics::subscribers::SubscriberKey;
+use crate::topics::subscription::{Delivery, IfSlow};
+
+impl Registry {
+    /// Returns the cursor after which the subscriber gets every event, and whether the board is there.
+    pub(crate) fn register_event(
+        &mut self,
+        event_id: Uuid,
+        (key, pace): (SubscriberKey, Pace),
+        outlet: Arc<Outlet>,
+    ) -> (Cursor, bool) {
+        let position = self.position;
+        let topic = self
+            .events
+            .entry(event_id)
+            .or_insert_with(|| EventTopic::new(position));
+        if topic.subscribers.insert(key, pace, outlet) {
+            topic.told[pace.place()] = position;
+        }
+        let has_board = topic.board.is_some();
+        (self.cursor(), has_board)
+    }
+
+    /// The seats of an event after a cursor: a message about those that changed, as they stand at the
+    /// returned cursor, and what that person was told in between. `None` when that is not known here.
+    pub(crate) fn event_since(
+        &self,
+        event_id: Uuid,
+        from: Cursor,
+        user: UserId,
+    ) -> Option<(Vec<Bytes>, Cursor)> {
+        let topic = self.events.get(&event_id)?;
+        let present = self.board_cursor(topic);
+        // Whoever has seen more would be told again what is older.
+        if from > present {
+            return None;
+        }
+        let (unseen, mut messages) = topic.since(from, user, self.position)?;
+        let board = topic.board.as_ref()?;
+        if let Some(unseen) = unseen {
+            let update = unseen_message(event_id, board, &unseen, (present, &self.epoch));
+            messages.insert(0, update);
+        }
+        Some((messages, present))
+    }
+
+    /// Takes what the grid told of an event's past, up to `upto`.
+    pub(in crate::topics) fn extend_event_back(
+        &mut self,
+        event_id: Uuid,
+        past: EventPast,
+        upto: Cursor,
+    ) {
+        if let Some(topic) = self.events.get_mut(&event_id) {
+            topic.extend_back(past, upto.index);
+        }
+    }
+
+    /// What a slow subscriber has missed of an event's seats, as one message; it goes on from there.
+    pub(crate) fn catch_up(&self, event_id: Uuid, outlet: &Outlet) -> Option<Bytes> {
+        let topic = self.events.get(&event_id)?;
+        let board = topic.board.as_ref()?;
+        // The board may be ahead: what is dispatched later is told again.
+        let present = self.cursor();
+        let since = outlet.catch_up(Topic::Event(event_id), present)?;
+        let unseen = board.unseen_since(since);
+        let unseen = unseen.unwrap_or_else(|| Unseen::Seats([].into()));
+        let at = (present, self.epoch.as_str());
+        Some(unseen_message(event_id, board, &unseen, at))
+    }
+
+    fn board_cursor(&self, topic: &EventTopic) -> Cursor {
+        Cursor::after_entry(self.partition, self.position.max(topic.loaded_at))
+    }
+
+    /// Gives an event its board.
+    pub(crate) fn load_board(&mut self, event_id: Uuid, loaded: Loaded) -> Result<(), NoBoard> {
+        let topic = self.events.get_mut(&event_id).ok_or(NoBoard)?;
+        let expired = topic.load(loaded, self.position)?;
+        // The follower takes them along with the seats of those holds, which it has yet to tell.
+        let parcels = expired.iter().map(|one| parcel(event_id, topic, one));
+        self.parcels.extend(parcels);
+        Ok(())
+    }
+
+    /// Reads an event's board together with the cursor it stands at.
+    pub(crate) fn with_board<T>(
+        &self,
+        event_id: Uuid,
+        read: impl FnOnce(&Board, Cursor) -> T,
+    ) -> Result<T, NoBoard> {
+        let topic = self.events.get(&event_id).ok_or(NoBoard)?;
+        let board = topic.board.as_ref().ok_or(NoBoard)?;
+        Ok(read(board, self.board_cursor(topic)))
+    }
+
+    pub(super) fn dispatch_box_office(&mut self, change: &box_office::Change, cursor: Cursor) {
+        let event_id = change.event_id().0;
+        let Some(topic) = self.events.get_mut(&event_id) else {
+            return;
+        };
+        if let Some(expiry) = topic.change(change, cursor) {
+            self.parcels.push(parcel(event_id, topic, &expiry));
+        }
+        for pace in Pace::all().filter(|pace| topic.subscribers.has(*pace)) {
+            self.untold[pace.place()].insert(Topic::Event(event_id));
+        }
+    }
+}
+
+fn parcel(event_id: Uuid, topic: &EventTopic, (cursor, buyer, message): &Expiry) -> Parcel {
+    Parcel {
+        delivery: Delivery::new((Topic::Event(event_id), *cursor), message, IfSlow::Wait),
+        audience: topic.subscribers.of(*buyer, Pace::all()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use grid_core::PartitionId;
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::topics::expired::ExpiredHolds;
+    use crate::topics::fixtures::{
+        ANNA, BEN, ID, at_once, batch, deliver, edited, expired, held, loaded, outlet, taken,
+    };
+    use crate::topics::layout::EventLayout;
+    use crate::topics::layout::tests::{larger_hall, small_hall};
+    use crate::topics::seats::BOARD_BACKLOG_MAX;
+
+    fn at(index: u64) -> Cursor {
+        Cursor::after_entry(PartitionId(0), index)
+    }
+
+    fn told(registry: &mut Registry, outlet: &Outlet) -> Vec<Value> {
+        registry.tell(Pace::AsItComes);
+        deliver(registry);
+        taken(outlet)
+    }
+
+    /// The states of the first section, of a message that is a snapshot.
+    fn first_states(message: &Value) -> &Value {
+        assert_eq!(message["type"], "snapshot", "{message}");
+        &message["data"]["sections"][0]["states"]
+    }
+
+    #[test]
+    fn added_seats_are_told_by_one_snapshot_to_the_quick_the_slow_and_who_comes_back() {
+        let mut registry = Registry::new(PartitionId(0), "epoch");
+        let (quick, slow) = (outlet(), outlet());
+        registry.register_event(ID, at_once(ANNA, 1), Arc::clone(&quick));
+        registry.register_event(ID, at_once(BEN, 2), Arc::clone(&slow));
+        let loading = registry.load_board(ID, loaded("aaaaa", at(0)));
+        loading.expect("complete");
+        registry.dispatch(&batch(1, vec![held(0)]));
+        assert_eq!(told(&mut registry, &quick).len(), 1);
+        assert!(quick.rest_pen());
+        registry.dispatch(&batch(2, vec![edited(larger_hall()), held(6)]));
+        let messages = told(&mut registry, &quick);
+        assert_eq!(messages.len(), 1);
+        assert_eq!(first_states(&messages[0]), "haaah");
+        assert_eq!(messages[0]["epoch"], "epoch");
+        assert!(quick.rest_pen());
+        registry.dispatch(&batch(3, vec![held(5)]));
+        let messages = told(&mut registry, &quick);
+        assert_eq!(messages[0]["data"]["seats"], json!([["A-3-1", "held"]]));
+
+        let read = |json: &[u8]| serde_json::from_slice::<Value>(json).expect("JSON");
+        let late = registry.catch_up(ID, &slow).expect("behind");
+        assert_eq!(first_states(&read(&late)), "haahh");
+        let (back, _) = registry.event_since(ID, at(1), BEN).expect("known");
+        assert_eq!(first_states(&read(&back[0])), "haahh");
+        let (back, _) = registry.event_since(ID, at(2), BEN).expect("known");
+        assert_eq!(read(&back[0])["type"], "seats_changed");
+    }
+
+    #[test]
+    fn what_happens_to_added_seats_while_the_board_is_read_is_not_lost() {
+        let mut registry = Registry::new(PartitionId(0), "epoch");
+        let anna = outlet();
+        registry.register_event(ID, at_once(ANNA, 1), Arc::clone(&anna));
+        registry.dispatch(&batch(1, vec![edited(larger_hall())]));
+        registry.dispatch(&batch(2, vec![held(5), held(6)]));
+        registry.dispatch(&batch(3, vec![expired(5)]));
+        let loading = registry.load_board(ID, loaded("saaaa", at(0)));
+        loading.expect("complete");
+        assert_eq!(told(&mut registry, &anna)[0]["data"]["seats"][0], "A-3-1");
+        let update = registry.catch_up(ID, &anna).expect("after her hold");
+        let update = serde_json::from_slice(&update).expect("JSON");
+        assert_eq!(first_states(&update), "saaah");
+    }
+
+    #[test]
+    fn an_edit_that_the_board_was_read_after_does_not_take_it_back() {
+        let mut registry = Registry::new(PartitionId(0), "epoch");
+        let anna = outlet();
+        registry.register_event(ID, at_once(ANNA, 1), Arc::clone(&anna));
+        let ahead = Loaded {
+            layout: EventLayout::new(&larger_hall()),
+            ..loaded("aaaaash", at(2))
+        };
+        registry.load_board(ID, ahead).expect("complete");
+        registry.dispatch(&batch(1, vec![edited(small_hall())]));
+        assert_eq!(first_states(&told(&mut registry, &anna)[0]), "aaash");
+    }
+
+    #[test]
+    fn a_board_that_is_ahead_of_the_dispatch_never_goes_back() {
+        let mut registry = Registry::new(PartitionId(0), "epoch");
+        registry.register_event(ID, at_once(ANNA, 1), outlet());
+        registry.dispatch(&batch(1, vec![held(0)]));
+        // Read at index 3, where seat 0 is free again and seat 4 held; dispatched so far: 1.
+        registry
+            .load_board(ID, loaded("aaaah", Cursor::after_entry(PartitionId(0), 3)))
+            .expect("complete");
+        registry.dispatch(&batch(2, vec![expired(0)]));
+        registry.dispatch(&batch(3, vec![held(4)]));
+        registry.dispatch(&batch(4, vec![held(1)]));
+        let (json, cursor) = registry
+            .with_board(ID, |board, cursor| {
+                (
+                    serde_json::to_value(board.snapshot()).expect("plain"),
+                    cursor,
+                )
+            })
+            .expect("there");
+        assert_eq!(json["sections"][0]["states"], "aha");
+        assert_eq!(json["sections"][1]["states"], "ah");
+        assert_eq!(cursor.index, 4);
+    }
+
+    #[test]
+    fn a_board_that_would_miss_a_change_is_refused() {
+        let mut registry = Registry::new(PartitionId(0), "epoch");
+        registry.restart(5);
+        registry.register_event(ID, at_once(ANNA, 1), outlet());
+        let old = Cursor::after_entry(PartitionId(0), 4);
+        assert_eq!(registry.load_board(ID, loaded("aaaaa", old)), Err(NoBoard));
+        for index in 0..BOARD_BACKLOG_MAX as u64 {
+            registry.dispatch(&batch(6 + index, vec![held(0)]));
+        }
+        let position = Cursor::after_entry(PartitionId(0), 5);
+        assert_eq!(
+            registry.load_board(ID, loaded("aaaaa", position)),
+            Err(NoBoard)
+        );
+        let present = registry.cursor();
+        assert_eq!(registry.load_board(ID, loaded("haaaa", present)), Ok(()));
+    }
+
+    #[test]
+    fn a_buyer_who_comes_back_is_told_of_the_seats_and_of_the_hold() {
+        let mut registry = Registry::new(PartitionId(0), "epoch");
+        let (from, _) = registry.register_event(ID, at_once(BEN, 1), outlet());
+        assert_eq!(registry.event_since(ID, from, ANNA), None, "no board yet");
+        registry
+            .load_board(ID, loaded("aaaaa", from))
+            .expect("complete");
+        registry.dispatch(&batch(1, vec![held(0), held(1)]));
+        registry.dispatch(&batch(2, vec![expired(0)]));
+        let (messages, upto) = registry.event_since(ID, from, ANNA).expect("known");
+        assert_eq!((messages.len(), upto.index), (2, 2));
+        let (messages, _) = registry.event_since(ID, from, BEN).expect("known");
+        assert_eq!(messages.len(), 1);
+        let (messages, _) = registry.event_since(ID, upto, BEN).expect("known");
+        assert!(messages.is_empty());
+        let ahead = Cursor::after_entry(PartitionId(0), 3);
+        assert_eq!(registry.event_since(ID, ahead, BEN), None, "seen elsewhere");
+    }
+
+    #[test]
+    fn what_the_grid_told_of_an_events_past_is_known_to_the_next() {
+        let mut registry = Registry::new(PartitionId(0), "epoch");
+        registry.restart(20);
+        registry.register_event(ID, at_once(BEN, 1), outlet());
+        // Read a little later than the dispatch is.
+        let loading = registry.load_board(ID, loaded("haaah", at(22)));
+        loading.expect("complete");
+        let past = || {
+            let mut expired = ExpiredHolds::after(5);
+            expired.push(at(9), ANNA, Bytes::from_static(b"{}"));
+            EventPast {
+                from: 5,
+                seats: BTreeMap::from([(0, 7)]),
+                edited_at: None,
+                expired,
+            }
+        };
+        registry.extend_event_back(ID, past(), at(20));
+        assert_eq!(registry.event_since(ID, at(5), ANNA), None, "21 and 22");
+        registry.dispatch(&batch(21, vec![held(4)]));
+        registry.dispatch(&batch(22, vec![]));
+        let (messages, upto) = registry.event_since(ID, at(5), ANNA).expect("known");
+        assert_eq!((messages.len(), upto.index), (2, 22));
+        let update: Value = serde_json::from_slice(&messages[0]).expect("JSON");
+        let seats = update["data"]["seats"].as_array().expect("seats");
+        assert_eq!(seats.len(), 2, "{update}");
+        assert_eq!(registry.event_since(ID, at(4), ANNA), None);
+    }
+}
