@@ -1,5 +1,18 @@
 CREATE OR REPLACE VIEW report_hold_to_sale AS
-WITH ends AS (
+WITH carried AS (
+    SELECT event_id, m.first_hold_id AS hold_id, sum(h.seats)::integer AS seats
+    FROM moved_holds m
+    JOIN holds h USING (event_id, hold_id)
+    GROUP BY 1, 2
+), made AS (
+    SELECT event_id, h.created_at, h.closed_at,
+           h.seats + coalesce(c.seats, 0)                          AS seats,
+           CASE WHEN c.seats > 0 THEN 'confirmed' ELSE h.state END AS state
+    FROM holds h
+    LEFT JOIN carried c USING (event_id, hold_id)
+    LEFT JOIN moved_holds m USING (event_id, hold_id)
+    WHERE m.first_hold_id IS NULL
+), ends AS (
     SELECT event_id,
            count(*)                                     AS holds,
            count(*) FILTER (WHERE state = 'confirmed')  AS confirmed,
@@ -12,7 +25,7 @@ WITH ends AS (
                ORDER BY extract(epoch FROM closed_at - created_at)::double precision
            ) FILTER (WHERE state = 'confirmed')         AS median_s,
            max(extract(epoch FROM closed_at - created_at)) FILTER (WHERE state = 'confirmed') AS longest_s
-    FROM holds
+    FROM made
     GROUP BY event_id
 )
 SELECT e.name                                                     AS event,
@@ -32,7 +45,7 @@ LEFT JOIN ends h USING (event_id)
 ORDER BY e.starts_at, e.name, e.event_id;
 
 COMMENT ON VIEW report_hold_to_sale IS
-    'What became of the holds of every event, and how long buyers took to pay.';
+    'What became of the holds of every event, and how long buyers took to pay. A ticket that was moved counts with the hold that bought it.';
 COMMENT ON COLUMN report_hold_to_sale.event IS 'the event''s name';
 COMMENT ON COLUMN report_hold_to_sale.holds IS 'holds that were ever made';
 COMMENT ON COLUMN report_hold_to_sale.confirmed IS 'holds that became tickets';

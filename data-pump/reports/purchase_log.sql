@@ -1,5 +1,5 @@
 CREATE OR REPLACE VIEW report_purchase_log AS
-SELECT t.sold_at,
+SELECT coalesce(m.first_sold_at, t.sold_at) AS sold_at,
        e.name                               AS event,
        s.section,
        s.row_name                           AS "row",
@@ -9,12 +9,13 @@ SELECT t.sold_at,
        t.buyer,
        t.payment_reference,
        t.ticket_id,
-       t.hold_id,
+       coalesce(m.first_hold_id, t.hold_id) AS hold_id,
        t.event_id
 FROM tickets t
 JOIN events e USING (event_id)
 LEFT JOIN seats s USING (event_id, seat_index)
-ORDER BY t.sold_at DESC, t.event_id, t.log_index DESC, t.seq DESC, t.seat_index;
+LEFT JOIN moved_holds m ON m.event_id = t.event_id AND m.hold_id = t.hold_id
+ORDER BY 1 DESC, t.event_id, t.log_index DESC, t.seq DESC, t.seat_index;
 
 COMMENT ON VIEW report_purchase_log IS
     'Who bought what, when, for how much, and with which payment: a row a ticket, the latest first.';

@@ -1,12 +1,13 @@
 CREATE OR REPLACE VIEW report_sales_by_minute AS
 WITH sold AS (
     SELECT event_id,
-           date_trunc('minute', sold_at) AS minute,
-           count(*)                      AS tickets,
-           count(DISTINCT hold_id)       AS purchases,
-           sum(price)                    AS amount
-    FROM tickets
-    GROUP BY event_id, date_trunc('minute', sold_at)
+           date_trunc('minute', coalesce(m.first_sold_at, t.sold_at)) AS minute,
+           count(*)                                                   AS tickets,
+           count(DISTINCT coalesce(m.first_hold_id, hold_id))         AS purchases,
+           sum(t.price)                                               AS amount
+    FROM tickets t
+    LEFT JOIN moved_holds m USING (event_id, hold_id)
+    GROUP BY 1, 2
 )
 SELECT e.name                                                              AS event,
        s.minute,
@@ -23,7 +24,7 @@ WINDOW so_far AS (PARTITION BY event_id ORDER BY s.minute)
 ORDER BY e.name, event_id, s.minute;
 
 COMMENT ON VIEW report_sales_by_minute IS
-    'Tickets sold in each minute of each event. Minutes without a sale have no row.';
+    'Tickets sold in each minute of each event. A ticket that was moved counts where it was bought. Minutes without a sale have no row.';
 COMMENT ON COLUMN report_sales_by_minute.event IS 'the event''s name';
 COMMENT ON COLUMN report_sales_by_minute.minute IS 'the minute''s beginning';
 COMMENT ON COLUMN report_sales_by_minute.tickets IS 'tickets sold in it';

@@ -1,15 +1,17 @@
 CREATE OR REPLACE VIEW report_sales_by_section AS
 SELECT e.name                                                                     AS event,
        s.section,
-       major_units(max(s.price), e.minor_digits)                                  AS price,
-       count(*)                                                                   AS seats,
+       major_units(coalesce(max(s.price) FILTER (WHERE s.kept IS NULL), max(s.price)), e.minor_digits) AS price,
+       count(*) - count(s.kept)                                                   AS seats,
        count(*) FILTER (WHERE s.state = 'sold')                                   AS sold,
-       count(*) FILTER (WHERE s.state = 'held')                                   AS held,
+       count(*) FILTER (WHERE s.state = 'held' AND s.kept IS NULL)                AS held,
        count(*) FILTER (WHERE s.state = 'available')                              AS available,
-       round(100.0 * count(*) FILTER (WHERE s.state = 'sold') / count(*), 1)      AS sold_percent,
+       round(100.0 * count(*) FILTER (WHERE s.state = 'sold') / nullif(count(*) - count(s.kept), 0), 1) AS sold_percent,
        major_units(coalesce(sum(t.price), 0)::bigint, e.minor_digits)             AS revenue,
        e.currency,
-       e.event_id
+       e.event_id,
+       count(*) FILTER (WHERE s.kept = 'held_back')                               AS held_back,
+       count(*) FILTER (WHERE s.kept = 'taken_out')                               AS taken_out
 FROM seats s
 JOIN events e USING (event_id)
 LEFT JOIN tickets t USING (event_id, seat_index)
@@ -21,13 +23,15 @@ COMMENT ON VIEW report_sales_by_section IS
 COMMENT ON COLUMN report_sales_by_section.event IS 'the event''s name';
 COMMENT ON COLUMN report_sales_by_section.section IS 'the section';
 COMMENT ON COLUMN report_sales_by_section.price IS
-    'a seat''s price, the highest if there are several';
-COMMENT ON COLUMN report_sales_by_section.seats IS 'all its seats';
+    'a seat''s price in the list as it is now, the highest if there are several';
+COMMENT ON COLUMN report_sales_by_section.seats IS 'its seats, without those held back or taken out';
 COMMENT ON COLUMN report_sales_by_section.sold IS 'seats with a ticket';
 COMMENT ON COLUMN report_sales_by_section.held IS 'seats in a buyer''s basket';
 COMMENT ON COLUMN report_sales_by_section.available IS 'seats that anybody may hold';
-COMMENT ON COLUMN report_sales_by_section.sold_percent IS 'sold seats, in percent of all';
+COMMENT ON COLUMN report_sales_by_section.sold_percent IS 'sold seats, in percent of those';
 COMMENT ON COLUMN report_sales_by_section.revenue IS 'the sum of the tickets'' prices';
 COMMENT ON COLUMN report_sales_by_section.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';
 COMMENT ON COLUMN report_sales_by_section.event_id IS 'the event';
+COMMENT ON COLUMN report_sales_by_section.held_back IS 'seats that only the counter sells, and has not';
+COMMENT ON COLUMN report_sales_by_section.taken_out IS 'seats that are not there any more';

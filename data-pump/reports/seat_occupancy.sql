@@ -3,7 +3,8 @@ SELECT e.name                                                            AS even
        s.section,
        s.row_name                                                        AS "row",
        count(*)                                                          AS seats,
-       string_agg(CASE s.state WHEN 'sold' THEN '#' WHEN 'held' THEN '+' ELSE '.' END, ''
+       string_agg(CASE coalesce(s.kept, s.state) WHEN 'sold' THEN '#' WHEN 'held' THEN '+'
+                  WHEN 'held_back' THEN 'o' WHEN 'taken_out' THEN 'x' ELSE '.' END, ''
                   ORDER BY s.seat_index)                                 AS seat_map,
        count(*) FILTER (WHERE s.state = 'available')                     AS available,
        e.event_id
@@ -17,7 +18,8 @@ COMMENT ON VIEW report_seat_occupancy IS
 COMMENT ON COLUMN report_seat_occupancy.event IS 'the event''s name';
 COMMENT ON COLUMN report_seat_occupancy.section IS 'the section';
 COMMENT ON COLUMN report_seat_occupancy."row" IS 'the row';
-COMMENT ON COLUMN report_seat_occupancy.seats IS 'how many seats it has';
-COMMENT ON COLUMN report_seat_occupancy.seat_map IS 'a character a seat: # sold, + held, . free';
+COMMENT ON COLUMN report_seat_occupancy.seats IS 'how many seats it has, for sale or not';
+COMMENT ON COLUMN report_seat_occupancy.seat_map IS
+    'a character a seat: # sold, + held, . free, o held back, x taken out';
 COMMENT ON COLUMN report_seat_occupancy.available IS 'seats that anybody may hold';
 COMMENT ON COLUMN report_seat_occupancy.event_id IS 'the event';

@@ -265,7 +265,7 @@ impl Verifier {
         .await
     }
 
-    /// How many seats of an event were sold more than once, by the log of changes itself rather than by
+    /// How many seats of an event have more than one good ticket, by the log of changes itself rather than by
     /// what was made of it. Reads the whole log of the event's partition.
     ///
     /// # Errors
@@ -276,11 +276,12 @@ impl Verifier {
             "SELECT count(*) FROM (
                  SELECT ticket->>'seat'
                  FROM changes c,
-                      jsonb_array_elements(c.payload #> '{BoxOffice,SeatsSold,tickets}') AS ticket
-                 WHERE c.kind = 'seats_sold' AND c.entity = $1
+                      jsonb_array_elements(coalesce(c.payload #> '{BoxOffice,SeatsSold,tickets}',
+                                                    c.payload #> '{BoxOffice,TicketsEnded,tickets}')) AS ticket
+                 WHERE c.kind IN ('seats_sold', 'tickets_ended') AND c.entity = $1
                    AND c.partition = (SELECT partition FROM events WHERE event_id = $1)
                  GROUP BY ticket->>'seat'
-                 HAVING count(*) > 1
+                 HAVING sum(CASE c.kind WHEN 'seats_sold' THEN 1 ELSE -1 END) > 1
              ) AS twice",
         )
         .bind(event_id)

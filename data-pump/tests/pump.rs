@@ -95,6 +95,7 @@ async fn execute(client: &GridClient<Unit>, key: u128, command: box_office::Comm
         box_office::Command::CreateEvent { event, .. } => event.event_id,
         box_office::Command::HoldSeats { event_id, .. }
         | box_office::Command::HoldBestAvailable { event_id, .. }
+        | box_office::Command::Hold { event_id, .. }
         | box_office::Command::Confirm { event_id, .. }
         | box_office::Command::Release { event_id, .. }
         | box_office::Command::ConfirmPaid { event_id, .. } => *event_id,

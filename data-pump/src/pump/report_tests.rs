@@ -53,6 +53,15 @@ pub(super) async fn filled() -> Option<TestDatabase> {
         )
         .await
         .expect("noted");
+    connection
+        .execute(
+            r#"INSERT INTO records (kind, entity, part, partition, version, data)
+             VALUES ('order', lpad('5', 32, '0')::uuid, '', 0, 1, '{"ordered_at": "2025-10-09T09:07:10Z", "stage": "paid",
+                     "seats": ["B-X-2"], "total": {"amount": "45.00"}, "tickets": [{"price": {"amount": "45.00"}}],
+                     "counter": {"by": "00000000-0000-0000-0000-000000000002", "way": "cash"}}')"#,
+        )
+        .await
+        .expect("sold at the counter");
     report_fixtures::serve(&mut connection).await;
     connection.close().await.expect("closed");
     Some(database)
@@ -111,6 +120,18 @@ pub(super) fn expected() -> BTreeMap<&'static str, Vec<&'static str>> {
         .iter()
         .filter(|report| report.by_sale && !report.by_auction);
     rows.extend(of_sales.map(|report| (report.name, Vec::new())));
+    // Refunds, fees and tax are in `refill::hall_tests`.
+    rows.insert(
+        "counter_sales",
+        vec!["2025-10-09|#2|Autumn concert|cash|1|1|45.00|0.00|0.00|EUR|#5"],
+    );
+    rows.insert(
+        "host_settlements",
+        vec![
+            "Autumn concert|#1|19:05:00|45.00|0.00|0.00|0.00|0.00|45.00|224.00|45.00|EUR|#5",
+            "Zen evening|#1|19:06:00|0|0|0|0|0|0|0|0|JPY|#6",
+        ],
+    );
     rows.insert("slo_by_day", expected_service());
     rows
 }
@@ -172,16 +193,16 @@ fn expected_sales() -> BTreeMap<&'static str, Vec<&'static str>> {
             "sales_by_event",
             vec![
                 // 4 of 7 seats; 2 x 89.50 + 2 x 45.00 by two people.
-                "Autumn concert|=Sextet|Old Hall|19:05:00|7|4|1|2|57.1|2|269.00|EUR|#5",
-                "Zen evening|=Sextet|Old Hall|19:06:00|2|0|0|2|0.0|0|0|JPY|#6",
+                "Autumn concert|=Sextet|Old Hall|19:05:00|7|4|1|2|57.1|2|269.00|EUR|#5|0|0",
+                "Zen evening|=Sextet|Old Hall|19:06:00|2|0|0|2|0.0|0|0|JPY|#6|0|0",
             ],
         ),
         (
             "sales_by_section",
             vec![
-                "Autumn concert|A|89.50|4|2|0|2|50.0|179.00|EUR|#5",
-                "Autumn concert|B|45.00|3|2|1|0|66.7|90.00|EUR|#5",
-                "Zen evening|Floor|3000|2|0|0|2|0.0|0|JPY|#6",
+                "Autumn concert|A|89.50|4|2|0|2|50.0|179.00|EUR|#5|0|0",
+                "Autumn concert|B|45.00|3|2|1|0|66.7|90.00|EUR|#5|0|0",
+                "Zen evening|Floor|3000|2|0|0|2|0.0|0|JPY|#6|0|0",
             ],
         ),
         (

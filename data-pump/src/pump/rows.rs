@@ -24,9 +24,11 @@ pub(super) struct RowSets {
     /// (auction, bid) to version.
     pub(super) bid_withdrawals: BTreeMap<(Uuid, Uuid), i64>,
     pub(super) events: Vec<EventRow>,
-    /// Earlier ones that take place at another time, or elsewhere.
-    pub(super) event_moves: BTreeMap<Uuid, EventMove>,
+    /// Those that were moved or edited.
+    pub(super) event_updates: BTreeMap<Uuid, EventUpdate>,
     pub(super) seats: Vec<SeatRow>,
+    /// Those that an edit has added or given another price; its change does not say which of the two.
+    pub(super) edited_seats: BTreeMap<(Uuid, i32), SeatRow>,
     pub(super) seat_updates: BTreeMap<(Uuid, i32), SeatUpdate>,
     /// By (event, hold); one that also ended in the batch is written as ended.
     pub(super) holds: BTreeMap<(Uuid, Uuid), HoldRow>,
@@ -161,6 +163,8 @@ pub(super) struct SeatUpdate {
     pub(super) buyer: Option<Uuid>,
     pub(super) hold_id: Option<Uuid>,
     pub(super) ticket_id: Option<Uuid>,
+    /// Why the house has it, if it does.
+    pub(super) kept: Option<&'static str>,
     /// Whether the row is known to say that the seat is free before this batch.
     pub(super) was_available: bool,
     pub(super) version: i64,
@@ -185,10 +189,22 @@ pub(super) struct HoldEnd {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct EventMove {
+pub(super) struct EventUpdate {
     pub(super) starts_at: Millis,
     pub(super) venue: String,
+    /// `None` leaves those columns as they are.
+    pub(super) edit: Option<EventEdit>,
     pub(super) version: i64,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct EventEdit {
+    pub(super) name: String,
+    pub(super) artist: String,
+    pub(super) on_sale_at: Millis,
+    pub(super) max_seats_per_buyer: i32,
+    pub(super) hold_ms: i64,
+    pub(super) seats: i32,
 }
 
 /// `None` leaves a column as it is.

@@ -136,12 +136,12 @@ pub const REPORTS: &[Report] = &[
         ..plain!("hold_to_sale")
     },
     Report {
-        description: "every seat without a ticket, with its price",
+        description: "every seat that is still for sale, with its price",
         by_event: true,
         ..plain!("unsold_seats")
     },
     Report {
-        description: "a map of every row: # sold, + held, . free",
+        description: "a map of every row: # sold, + held, . free, o held back, x taken out",
         by_event: true,
         ..plain!("seat_occupancy")
     },
@@ -150,6 +150,18 @@ pub const REPORTS: &[Report] = &[
         by_event: true,
         time_column: Some("sold_at"),
         ..plain!("purchase_log")
+    },
+    Report {
+        description: "what was sold at the counter, by day, cashier and way of paying; latest first",
+        by_event: true,
+        time_column: Some("day"),
+        ..plain!("counter_sales")
+    },
+    Report {
+        description: "what of every event's money is its host's, after refunds, fees and commission",
+        by_event: true,
+        time_column: Some("starts_at"),
+        ..plain!("host_settlements")
     },
     Report {
         description: "every try to hold, buy, give back or pass on, refused ones too, with its network address",

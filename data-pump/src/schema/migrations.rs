@@ -39,6 +39,7 @@ const FILES: &[(&str, &str)] = files![
     "0030_packs",
     "0031_pictures",
     "0032_saleroom",
+    "0033_halls",
 ];
 
 pub(super) static MIGRATOR: LazyLock<Migrator> = LazyLock::new(|| {

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use async_recursion::async_recursion as boxed;
 use futures_util::TryStreamExt;
-use processing_unit::box_office::{Change as Fact, SoldSeat};
+use processing_unit::box_office::{Change as Fact, SeatUse, SoldSeat};
 use processing_unit::{Change, HoldId};
 use serde::Serialize;
 use uuid::Uuid;
@@ -32,7 +32,7 @@ pub struct SaleFacts {
     pub sales: u64,
     /// Tickets of those.
     pub tickets: u64,
-    /// Tickets that were given back, passed on or cancelled.
+    /// Tickets that were given back, passed on, cancelled, moved or taken out.
     pub ended: u64,
     /// Facts that cannot have happened after those before them.
     pub contradictions: u64,
@@ -55,6 +55,8 @@ enum Seat {
     Held(Uuid),
     /// With which ticket.
     Sold(Uuid),
+    /// Held back, or taken out.
+    Kept,
 }
 
 /// Goes through facts in the order of the log.
@@ -92,7 +94,30 @@ impl Chain {
         let held = |hold_id: &HoldId| Some(Seat::Held(hold_id.0));
         let sold = |ticket: &SoldSeat| Some(Seat::Sold(ticket.ticket_id.0));
         match fact {
-            Fact::EventCreated { .. } | Fact::HoldLengthened { .. } | Fact::EventMoved { .. } => {}
+            Fact::EventCreated { .. }
+            | Fact::HoldLengthened { .. }
+            | Fact::EventMoved { .. }
+            | Fact::EventEdited { .. } => {}
+            Fact::SeatsKept {
+                seats,
+                seat_use: SeatUse::OnSale,
+                ..
+            } => {
+                for seat in seats {
+                    self.step(place, (*seat, "put on sale"), Some(Seat::Kept), None);
+                }
+            }
+            Fact::SeatsKept { seats, .. } => {
+                for seat in seats {
+                    // One that is held back may be taken out, and the reverse.
+                    let from = self
+                        .seats
+                        .get(seat)
+                        .copied()
+                        .filter(|was| *was == Seat::Kept);
+                    self.step(place, (*seat, "kept"), from, Some(Seat::Kept));
+                }
+            }
             Fact::SeatsHeld { hold_id, seats, .. } => {
                 self.facts.holds += 1;
                 for seat in seats {
@@ -128,7 +153,7 @@ impl Chain {
         let other = (0_u32..).zip(rows).filter(|(seat, row)| {
             let expected = match self.seats.get(seat) {
                 None => b'a',
-                Some(Seat::Held(_)) => b'h',
+                Some(Seat::Held(_) | Seat::Kept) => b'h',
                 Some(Seat::Sold(_)) => b's',
             };
             **row != expected

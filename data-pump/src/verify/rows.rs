@@ -14,9 +14,13 @@ read_by_name! {
     pub struct WrittenSeat {
         /// `available`, `held` or `sold`.
         pub state: String,
+        /// Of one that is `held` by nobody: `held_back` or `taken_out`.
+        pub kept: Option<String>,
+        /// Its section's name.
+        pub section: String,
         /// `SECTION-ROW-SEAT`.
         pub label: String,
-        /// In minor units.
+        /// In the list, in minor units.
         pub price: i64,
         /// Who holds or bought it.
         pub buyer: Option<Uuid>,
@@ -109,7 +113,8 @@ impl Verifier {
     #[boxed]
     pub async fn seats(&mut self, event_id: Uuid) -> Result<Vec<WrittenSeat>, sqlx::Error> {
         sqlx::query_as(
-            "SELECT state, label, price, buyer, hold_id FROM seats WHERE event_id = $1 ORDER BY seat_index",
+            "SELECT state, kept, section, label, price, buyer, hold_id FROM seats
+             WHERE event_id = $1 ORDER BY seat_index",
         )
         .bind(event_id)
         .fetch_all(self.connected().await?)

@@ -1,15 +1,14 @@
-//! Events, seats, holds and tickets.
+//! What becomes of seats: holds and tickets.
 
 use std::collections::btree_map::Entry;
 
 use processing_unit::box_office;
-use processing_unit::box_office::{NewEvent, ReleaseReason, RowSeats, SoldSeat, TicketEnd};
+use processing_unit::box_office::{ReleaseReason, SeatUse, SoldSeat, TicketEnd};
 use uuid::Uuid;
 
-use super::super::rows::{
-    EventMove, EventRow, HoldEnd, HoldRow, RowSets, SeatRow, SeatUpdate, TicketEnded, TicketRow,
-};
-use super::{PlacedChange, count, digits, int, millis, text, version};
+use super::super::rows::{HoldEnd, HoldRow, RowSets, SeatUpdate, TicketEnded, TicketRow};
+use super::events::{edit_event, move_event, plan_event};
+use super::{PlacedChange, count, int, millis, text, version};
 
 pub(super) fn plan_box_office(
     rows: &mut RowSets,
@@ -101,29 +100,30 @@ pub(super) fn plan_box_office(
             event_id,
             starts_at,
             venue,
-        } => {
-            let moved = EventMove {
-                starts_at: millis(*starts_at),
-                venue: text(venue),
-                version,
-            };
-            move_event(rows, event_id.0, moved);
-        }
+        } => move_event(rows, placed, event_id.0, (*starts_at, venue)),
+        C::EventEdited { event, seats, .. } => edit_event(rows, placed, event, seats),
+        C::SeatsKept {
+            event_id,
+            seats,
+            seat_use,
+        } => keep_seats(rows, event_id.0, seats, *seat_use, version),
     }
 }
 
-fn move_event(rows: &mut RowSets, event_id: Uuid, moved: EventMove) {
-    let mut created = rows.events.iter_mut();
-    match created.find(|event| event.event_id == event_id) {
-        Some(event) => {
-            event.starts_at = moved.starts_at;
-            event.venue = moved.venue;
-            event.version = moved.version;
-        }
-        None => {
-            rows.event_moves.insert(event_id, moved);
-        }
-    }
+/// Seats that nobody has: free from now on, or the house's, which is a hold without a buyer.
+fn keep_seats(rows: &mut RowSets, event_id: Uuid, seats: &[u32], seat_use: SeatUse, version: i64) {
+    let (state, kept) = match seat_use {
+        SeatUse::OnSale => ("available", None),
+        SeatUse::HeldBack => ("held", Some("held_back")),
+        SeatUse::TakenOut => ("held", Some("taken_out")),
+    };
+    let update = SeatUpdate {
+        state,
+        kept,
+        ..available(version)
+    };
+    let updates = seats.iter().map(|seat| ((event_id, int(*seat)), update));
+    rows.seat_updates.extend(updates);
 }
 
 /// Seats of a hold that became tickets, with its buyer and what they were paid by.
@@ -162,6 +162,7 @@ fn available(version: i64) -> SeatUpdate {
         buyer: None,
         hold_id: None,
         ticket_id: None,
+        kept: None,
         was_available: false,
         version,
     }
@@ -191,6 +192,8 @@ fn end_tickets(
         TicketEnd::Returned => "returned",
         TicketEnd::PassedOn => "passed_on",
         TicketEnd::Cancelled => "cancelled",
+        TicketEnd::Moved => "moved",
+        TicketEnd::TakenOut => "taken_out",
     };
     for ticket in tickets {
         let seat_index = int(ticket.seat);
@@ -275,6 +278,7 @@ fn held_or_sold(
         buyer: Some(buyer),
         hold_id: Some(hold_id),
         ticket_id,
+        kept: None,
         was_available: false,
         version,
     }
@@ -298,48 +302,4 @@ fn agree(rows: &mut RowSets, key: (Uuid, Uuid), version: i64) {
     if let (Some(end), Some(change)) = (end.get_mut(&key), change.get_mut(&key)) {
         (end.version, change.version) = (version, version);
     }
-}
-
-/// The event and each of its seats, numbered as the grid numbers them: sections, rows and seats in
-/// their order, from 0.
-fn plan_event(rows: &mut RowSets, placed: &PlacedChange<'_>, host: Uuid, event: &NewEvent) {
-    let first = rows.seats.len();
-    let mut seat_index = 0;
-    for section in &event.sections {
-        for row in &section.rows {
-            let mut seat = |number: &dyn std::fmt::Display| {
-                rows.seats.push(SeatRow {
-                    event_id: event.event_id.0,
-                    seat_index,
-                    section: text(&section.name),
-                    row_name: text(&row.name),
-                    label: text(&format!("{}-{}-{number}", section.name, row.name)),
-                    price: section.price,
-                    version: version(placed),
-                });
-                seat_index += 1;
-            };
-            match &row.seats {
-                RowSeats::Count(seats) => (1..=*seats).for_each(|number| seat(&number)),
-                RowSeats::Labels(labels) => labels.iter().for_each(|label| seat(label)),
-            }
-        }
-    }
-    let seats = count(rows.seats.len() - first);
-    rows.events.push(EventRow {
-        event_id: event.event_id.0,
-        host,
-        name: text(&event.name),
-        artist: text(&event.artist),
-        venue: text(&event.venue),
-        starts_at: millis(event.starts_at),
-        on_sale_at: millis(event.on_sale_at),
-        currency: text(event.currency.code()),
-        minor_digits: digits(event.currency.minor_digits()),
-        max_seats_per_buyer: int(event.max_seats_per_buyer),
-        hold_ms: i64::try_from(event.hold_ms).unwrap_or(i64::MAX),
-        seats,
-        created_at: Some(millis(placed.at)),
-        version: version(placed),
-    });
 }

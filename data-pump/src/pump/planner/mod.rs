@@ -6,6 +6,7 @@
 mod auction;
 mod box_office;
 mod domains;
+mod events;
 
 use std::borrow::Cow;
 
@@ -107,6 +108,8 @@ pub(crate) fn kind_and_entity(change: &Change) -> (&'static str, Uuid) {
                 C::HoldLengthened { .. } => "hold_lengthened",
                 C::TicketsEnded { .. } => "tickets_ended",
                 C::EventMoved { .. } => "event_moved",
+                C::EventEdited { .. } => "event_edited",
+                C::SeatsKept { .. } => "seats_kept",
             };
             (kind, change.event_id().0)
         }

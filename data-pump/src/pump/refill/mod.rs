@@ -14,6 +14,8 @@
 //! What it deliberately does not do: invent history. `changes` lacks what happened in a gap; the audit trail has a
 //! signed block that says so, and times that nobody knows stay empty.
 
+#[cfg(test)]
+mod hall_tests;
 mod story;
 mod write;
 

@@ -8,7 +8,7 @@
 
 use grid_core::{PartitionState, Slot, Space, Timestamp};
 use processing_unit::auction::{self, AuctionView, Status};
-use processing_unit::box_office::{self, EventView, HoldRow, HoldState, SeatIndex};
+use processing_unit::box_office::{self, EventView, HoldRow, HoldState, SeatIndex, SeatUse};
 use processing_unit::{Answer, AuctionId, Change, EventId, ItemId, Query, Unit};
 use uuid::Uuid;
 
@@ -337,11 +337,23 @@ impl Story {
         let Some(box_office::Answer::Layout(Some(terms))) = layout else {
             return;
         };
+        // Those that somebody has are told with their holds, afterwards.
+        let kept = [SeatUse::HeldBack, SeatUse::TakenOut].map(|seat_use| {
+            let seats = (0..).zip(terms.hall());
+            let seats = seats.filter(|(_, seat)| seat.seat_use() == seat_use);
+            box_office::Change::SeatsKept {
+                event_id,
+                seats: seats.map(|(index, _)| index).collect(),
+                seat_use,
+            }
+        });
         let created = box_office::Change::EventCreated {
             host: event.host,
             event: Box::new(terms),
         };
-        self.project(rows, Timestamp::ZERO, created);
+        for change in std::iter::once(created).chain(kept) {
+            self.project(rows, Timestamp::ZERO, change);
+        }
         if let Some(event) = rows.events.last_mut() {
             event.created_at = None;
         }

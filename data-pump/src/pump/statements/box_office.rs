@@ -24,16 +24,35 @@ pub(super) fn events(partition: i32, sets: &RowSets, route: Route) -> Option<Sta
     Some(columns.insert("events", route))
 }
 
-pub(super) fn event_moves(sets: &RowSets) -> Option<Statement> {
-    let columns = Columns::of(&sets.event_moves)?
+pub(super) fn event_updates(sets: &RowSets) -> Option<Statement> {
+    let columns = Columns::of(&sets.event_updates)?
         .key("event_id", |(event_id, _)| *event_id)
         .time("starts_at", |(_, row)| row.starts_at)
         .column("venue", |(_, row)| row.venue.as_str())
+        .column("name", |(_, row)| Some(row.edit.as_ref()?.name.as_str()))
+        .over(Over::IfKnown)
+        .column("artist", |(_, row)| {
+            Some(row.edit.as_ref()?.artist.as_str())
+        })
+        .over(Over::IfKnown)
+        .time("on_sale_at", |(_, row)| Some(row.edit.as_ref()?.on_sale_at))
+        .over(Over::IfKnown)
+        .column("max_seats_per_buyer", |(_, row)| {
+            Some(row.edit.as_ref()?.max_seats_per_buyer)
+        })
+        .over(Over::IfKnown)
+        .column("hold_ms", |(_, row)| Some(row.edit.as_ref()?.hold_ms))
+        .over(Over::IfKnown)
+        .column("seats", |(_, row)| Some(row.edit.as_ref()?.seats))
+        .over(Over::IfKnown)
         .column("version", |(_, row)| row.version);
     Some(columns.update("events"))
 }
 
-pub(super) fn seats(rows: &[SeatRow], route: Route) -> Option<Statement> {
+/// A free seat; `state` is the last of its columns.
+fn seat_columns<'a, I: ExactSizeIterator<Item = &'a SeatRow> + Clone>(
+    rows: I,
+) -> Option<Columns<I>> {
     let columns = Columns::of(rows)?
         .key("event_id", |row| row.event_id)
         .key("seat_index", |row| row.seat_index)
@@ -41,10 +60,19 @@ pub(super) fn seats(rows: &[SeatRow], route: Route) -> Option<Statement> {
         .column("row_name", |row| row.row_name.as_str())
         .column("label", |row| row.label.as_str())
         .column("price", |row| row.price)
-        .sql("state", "'available'")
-        .column("version", |row| row.version)
-        .defaults(&["buyer", "hold_id", "ticket_id"]);
+        .column("version", |row| row.version);
+    Some(columns.sql("state", "'available'"))
+}
+
+pub(super) fn seats(rows: &[SeatRow], route: Route) -> Option<Statement> {
+    let columns = seat_columns(rows.iter())?.defaults(&["buyer", "hold_id", "ticket_id", "kept"]);
     Some(columns.insert("seats", route))
+}
+
+/// Those that are there get the price, and stay whose they are.
+pub(super) fn edited_seats(rows: &[&SeatRow]) -> Option<Statement> {
+    let columns = seat_columns(rows.iter().copied())?.over(Over::Never);
+    Some(columns.replace("seats", "WHERE t.version <= EXCLUDED.version"))
 }
 
 pub(super) fn seat_updates(sets: &RowSets) -> Option<Statement> {
@@ -55,6 +83,7 @@ pub(super) fn seat_updates(sets: &RowSets) -> Option<Statement> {
         .column("buyer", |(_, row)| row.buyer)
         .column("hold_id", |(_, row)| row.hold_id)
         .column("ticket_id", |(_, row)| row.ticket_id)
+        .column("kept", |(_, row)| row.kept)
         .column("version", |(_, row)| row.version);
     Some(columns.update("seats"))
 }

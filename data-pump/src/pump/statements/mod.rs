@@ -64,6 +64,10 @@ pub(super) async fn apply(
     for seats_chunk in sets.seats.chunks(SEATS_PER_STATEMENT_MAX) {
         inserted += execute(connection, box_office::seats(seats_chunk, route)).await?;
     }
+    let edited_seats: Vec<_> = sets.edited_seats.values().collect();
+    for seats_chunk in edited_seats.chunks(SEATS_PER_STATEMENT_MAX) {
+        inserted += execute(connection, box_office::edited_seats(seats_chunk)).await?;
+    }
     inserted += execute(connection, box_office::holds(sets, route)).await?;
     // Their seats may have new tickets in the same batch.
     let ended = execute(connection, box_office::ticket_ends(sets)).await?;
@@ -79,7 +83,7 @@ pub(super) async fn apply(
         + sets.seat_updates.len()
         + sets.hold_updates.len()
         + sets.hold_changes.len()
-        + sets.event_moves.len()
+        + sets.event_updates.len()
         + sets.ticket_ends.len();
     let mut updated = ended;
     updated += execute(connection, auction::auction_updates(sets)).await?;
@@ -87,7 +91,7 @@ pub(super) async fn apply(
     updated += execute(connection, box_office::seat_updates(sets)).await?;
     updated += execute(connection, box_office::hold_updates(sets)).await?;
     updated += execute(connection, box_office::hold_changes(sets)).await?;
-    updated += execute(connection, box_office::event_moves(sets)).await?;
+    updated += execute(connection, box_office::event_updates(sets)).await?;
     applied.rows = inserted + written + updated;
     applied.missing = (wanted as u64).saturating_sub(updated);
     Ok(applied)

@@ -123,6 +123,19 @@ mod tests {
     }
 
     #[test]
+    fn a_hall_is_drawn_as_its_edits_have_left_it() {
+        let svg = drawn(&sample::edited_event(), false);
+        for text in [
+            "Winter concert",
+            "6 of 44 seats sold",
+            "not for sale 4",
+            ">Box<",
+        ] {
+            assert!(svg.contains(text), "{text}: {svg}");
+        }
+    }
+
+    #[test]
     fn an_auction_of_which_nothing_happened_yet_is_drawn_too() {
         let svg = drawn(&sample::auction()[..1], false);
         assert!(svg.contains("no bids"), "{svg}");

@@ -5,7 +5,7 @@ use processing_unit::auction::{
     self, IncrementStep, ItemChoice, NewAuction, Outcome, SoftClose, WithdrawalPolicy,
 };
 use processing_unit::box_office::{
-    self, NewEvent, ReleaseReason, Row, RowSeats, Section, SoldSeat,
+    self, NewEvent, ReleaseReason, Row, RowSeats, SeatUse, Section, SoldSeat, TicketEnd,
 };
 use processing_unit::{
     AuctionId, BidId, Change, Currency, EventId, HoldId, ItemId, TicketId, UserId,
@@ -258,4 +258,63 @@ pub(super) fn event() -> Vec<Entry> {
         ),
         entry(61, 5 * MINUTE_MS + 200, vec![held(6, &[10, 11])]),
     ]
+}
+
+/// The same, and then seats are added and held back, and two that are sold are taken out.
+pub(super) fn edited_event() -> Vec<Entry> {
+    use box_office::Change as C;
+
+    let mut history = event();
+    let Change::BoxOffice(C::EventCreated { mut event, .. }) = history[0].changes[0].1.clone()
+    else {
+        panic!("it begins with its creation");
+    };
+    "Winter concert".clone_into(&mut event.name);
+    event.sections.push(Section {
+        name: "Box".to_owned(),
+        price: 9_000,
+        rows: vec![Row {
+            name: "1".to_owned(),
+            seats: RowSeats::Count(3),
+        }],
+    });
+    let edited = C::EventEdited {
+        event,
+        hall_version: 1,
+        seats: [9, 45, 46, 47].into(),
+    };
+    let kept = |seats: [u32; 2], seat_use| C::SeatsKept {
+        event_id: EVENT,
+        seats: seats.into(),
+        seat_use,
+    };
+    let terms = serde_json::json!({"Show": {"Edited": {"by": id(1), "terms": {
+        "event_id": EVENT, "version": 1, "off_sale_at": "2026-01-31T19:00:00Z",
+        "billing": {"issuer": {"name": "The House", "address": "1 Harbour Lane"}}}}}});
+    let fact = serde_json::from_value(terms).expect("a fact of shows");
+    let moved = C::TicketsEnded {
+        event_id: EVENT,
+        hold_id: HoldId(id(1 << 96)),
+        buyer: UserId(id(2_001)),
+        tickets: [0, 1]
+            .map(|seat| SoldSeat {
+                ticket_id: TicketId(id(1_000 + u128::from(seat))),
+                seat,
+                price: 5_000,
+            })
+            .into(),
+        end: TicketEnd::Moved,
+        left: 0,
+    };
+    let changes = vec![
+        edited.into(),
+        kept([4, 5], SeatUse::HeldBack).into(),
+        Change::Domain(processing_unit::Named(Box::new(fact))),
+        moved.into(),
+        kept([0, 1], SeatUse::TakenOut).into(),
+        held(7, &[45, 46]),
+        sold(7, &[45, 46]),
+    ];
+    history.push(entry(62, 6 * MINUTE_MS, changes));
+    history
 }

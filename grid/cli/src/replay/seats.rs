@@ -1,7 +1,7 @@
 //! Where an event's seats stand on the way through its history, in a few bytes a seat.
 
 use grid_core::Timestamp;
-use processing_unit::box_office::{Change, NewEvent, RowSeats, SeatIndex};
+use processing_unit::box_office::{Change, NewEvent, SeatIndex, SeatUse};
 
 /// A seat's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -12,6 +12,8 @@ pub(super) enum SeatState {
     Held,
     /// Sold.
     Sold,
+    /// Held back, or taken out.
+    Kept,
 }
 
 /// How many seats are in which state.
@@ -20,6 +22,7 @@ pub(super) struct SeatCounts {
     pub(super) free: u32,
     pub(super) held: u32,
     pub(super) sold: u32,
+    pub(super) kept: u32,
 }
 
 impl SeatCounts {
@@ -28,6 +31,7 @@ impl SeatCounts {
             SeatState::Free => &mut self.free,
             SeatState::Held => &mut self.held,
             SeatState::Sold => &mut self.sold,
+            SeatState::Kept => &mut self.kept,
         }
     }
 }
@@ -35,7 +39,7 @@ impl SeatCounts {
 /// All seats of an event.
 ///
 /// Invariant: the counts are those of the states.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct SeatBoard {
     labels: Vec<Box<str>>,
     states: Vec<SeatState>,
@@ -47,27 +51,18 @@ pub(super) struct SeatBoard {
 impl SeatBoard {
     /// All seats free.
     pub(super) fn new(event: &NewEvent) -> Self {
-        let mut labels = Vec::new();
-        for section in &event.sections {
-            for row in &section.rows {
-                let mut push = |seat: &dyn std::fmt::Display| {
-                    labels.push(format!("{}-{}-{seat}", section.name, row.name).into_boxed_str());
-                };
-                match &row.seats {
-                    RowSeats::Count(count) => (1..=*count).for_each(|number| push(&number)),
-                    RowSeats::Labels(names) => names.iter().for_each(|name| push(name)),
-                }
-            }
-        }
-        let seats = labels.len();
-        Self {
-            labels,
-            states: vec![SeatState::Free; seats],
-            since: vec![Timestamp::ZERO; seats],
-            counts: SeatCounts {
-                free: u32::try_from(seats).unwrap_or(u32::MAX),
-                ..SeatCounts::default()
-            },
+        let mut board = Self::default();
+        board.add_seats(event);
+        board
+    }
+
+    /// Those that it has not yet, which come last.
+    fn add_seats(&mut self, event: &NewEvent) {
+        for seat in event.hall().skip(self.labels.len()) {
+            self.labels.push(seat.label().into());
+            self.states.push(SeatState::Free);
+            self.since.push(Timestamp::ZERO);
+            self.counts.free += 1;
         }
     }
 
@@ -82,6 +77,13 @@ impl SeatBoard {
             Change::EventCreated { .. }
             | Change::HoldLengthened { .. }
             | Change::EventMoved { .. } => {}
+            Change::EventEdited { event, .. } => self.add_seats(event),
+            Change::SeatsKept {
+                seats, seat_use, ..
+            } => match seat_use {
+                SeatUse::OnSale => self.set_all(seats, SeatState::Free, at),
+                SeatUse::HeldBack | SeatUse::TakenOut => self.set_all(seats, SeatState::Kept, at),
+            },
             Change::SeatsHeld { seats, .. } => self.set_all(seats, SeatState::Held, at),
             Change::SeatsReleased { seats, .. } => self.set_all(seats, SeatState::Free, at),
             Change::SeatsSold { tickets, .. } => {

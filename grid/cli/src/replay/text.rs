@@ -1,6 +1,7 @@
 //! A line a step, for people.
 
 mod auction;
+mod edits;
 mod event;
 mod invoices;
 mod sale;
@@ -200,6 +201,27 @@ mod tests {
         let named = format!("order changed  (order {order})\n");
         assert!(private.contains(&named), "{private}");
         assert!(!private.contains("secret") && !private.contains(&buyer.to_string()));
+    }
+
+    #[test]
+    fn edits_and_moves_are_told_in_words() {
+        let private = told(&sample::edited_event(), true);
+        assert!(!private.contains("Harbour Lane"), "{private}");
+        let public = told(&sample::edited_event(), false);
+        let added = public.strip_prefix(&told(&sample::event(), false));
+        let lines = added.expect("as before").lines().map(|line| {
+            let words: Vec<&str> = line.split_whitespace().skip(3).collect();
+            words.join(" ")
+        });
+        let expected = [
+            "40 2 6 the event is edited: it is called Winter concert, 3 seats added, 1 seat repriced",
+            "38 2 6 the house holds back 2: Floor-1-5 Floor-1-6",
+            "38 2 6 edit 1: on sale until 2026-01-31 19:00:00.000Z, invoices",
+            "40 2 4 00000001 is moved away from 2: Floor-1-1 Floor-1-2",
+            "38 2 4 the house takes out 2: Floor-1-1 Floor-1-2",
+            "36 2 6 00000007 gets instead 2: Box-1-1 Box-1-2",
+        ];
+        assert_eq!(lines.collect::<Vec<_>>(), expected);
     }
 
     #[test]

@@ -1,9 +1,12 @@
 //! Sales: the event, its seats, who holds them, its tickets.
 
-use data_pump::verify::{DatabaseError, Verifier, WrittenEvent, as_written};
+use std::collections::HashMap;
+
+use data_pump::verify::{DatabaseError, Verifier, WrittenEvent, WrittenSeat, as_written};
 use serde::Deserialize;
 use uuid::Uuid;
 
+use super::hall::own_prices;
 use super::{Facts, named, time};
 use crate::api::Api;
 use crate::comparison::tickets;
@@ -21,6 +24,16 @@ struct Event {
     max_seats_per_buyer: i64,
     hold_seconds: i64,
     seats: i64,
+    show: Option<Show>,
+}
+
+/// An event of an older build has none until it is edited.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+struct Show {
+    #[serde(default)]
+    hall_version: u32,
+    #[serde(default)]
+    not_for_sale: usize,
 }
 
 impl From<WrittenEvent> for Event {
@@ -36,12 +49,13 @@ impl From<WrittenEvent> for Event {
             max_seats_per_buyer: written.max_seats_per_buyer.into(),
             hold_seconds: written.hold_ms / 1_000,
             seats: written.seats.into(),
+            show: None,
         }
     }
 }
 
 impl Event {
-    fn into_facts(self) -> Facts {
+    fn into_facts(self, not_for_sale: usize) -> Facts {
         named([
             ("the host", self.host_id.to_string()),
             ("the name", self.name),
@@ -56,6 +70,7 @@ impl Event {
             ),
             ("the seconds of a hold", self.hold_seconds.to_string()),
             ("the number of seats", self.seats.to_string()),
+            ("the number of seats not for sale", not_for_sale.to_string()),
         ])
     }
 }
@@ -70,6 +85,7 @@ struct Holder {
     payment_reference: Option<String>,
 }
 
+/// Seats are counted as clients see them here, section by section, where those that were added later have higher indexes.
 fn seat(facts: &mut Facts, index: usize, state: &str, label: &str, price: i64) {
     facts.insert(
         format!("seat {index:06}"),
@@ -111,7 +127,12 @@ fn ticket(facts: &mut Facts, seat: u32, ticket_id: Uuid, buyer: Uuid, price: i64
 
 pub(super) async fn in_grid(api: &Api, event_id: Uuid) -> anyhow::Result<Facts> {
     let event: Event = api.get(&format!("/v1/events/{event_id}")).await?;
-    let mut facts = event.into_facts();
+    let own = match event.show {
+        Some(show) => own_prices(api, (event_id, show.hall_version), &event.currency).await?,
+        None => HashMap::new(),
+    };
+    let not_for_sale = event.show.unwrap_or_default().not_for_sale;
+    let mut facts = event.into_facts(not_for_sale);
     let map = SeatMap::read(api, event_id).await?;
     let seats = map.states.iter().zip(&map.labels).zip(&map.prices);
     for (index, ((state, label), price)) in seats.enumerate() {
@@ -120,7 +141,13 @@ pub(super) async fn in_grid(api: &Api, event_id: Uuid) -> anyhow::Result<Facts> 
             b'h' => "held",
             _ => "sold",
         };
-        seat(&mut facts, index, state, label, *price);
+        seat(
+            &mut facts,
+            index,
+            state,
+            label,
+            *own.get(label).unwrap_or(price),
+        );
     }
     let holders = format!("/admin/v1/events/{event_id}/holders");
     for holder in api.list::<Holder>(&holders).await? {
@@ -143,14 +170,29 @@ pub(super) async fn in_grid(api: &Api, event_id: Uuid) -> anyhow::Result<Facts> 
     Ok(facts)
 }
 
+fn by_section(seats: &[WrittenSeat]) -> Vec<&WrittenSeat> {
+    let mut firsts = HashMap::new();
+    for (index, row) in seats.iter().enumerate() {
+        firsts.entry(&row.section).or_insert(index);
+    }
+    let mut seats: Vec<_> = seats.iter().collect();
+    seats.sort_by_cached_key(|row| firsts.get(&row.section).copied());
+    seats
+}
+
 pub(super) async fn in_sql(
     verifier: &mut Verifier,
     event_id: Uuid,
 ) -> Result<Facts, DatabaseError> {
     let written = verifier.event(event_id).await?;
-    let mut facts = written.map_or(Facts::new(), |written| Event::from(written).into_facts());
-    for (index, row) in verifier.seats(event_id).await?.iter().enumerate() {
-        seat(&mut facts, index, &row.state, &row.label, row.price);
+    let seats = verifier.seats(event_id).await?;
+    let not_for_sale = seats.iter().filter(|row| row.kept.is_some()).count();
+    let facts = written.map(|written| Event::from(written).into_facts(not_for_sale));
+    let mut facts = facts.unwrap_or_default();
+    for (place, row) in by_section(&seats).into_iter().enumerate() {
+        seat(&mut facts, place, &row.state, &row.label, row.price);
+    }
+    for (index, row) in seats.iter().enumerate() {
         if let Some((hold_id, buyer)) = row.hold_id.zip(row.buyer) {
             holder_of_seat(&mut facts, index, hold_id, buyer);
         }

@@ -5,6 +5,7 @@
 
 mod auction;
 mod event;
+mod hall;
 mod item;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use grid_core::Timestamp;
-use processing_unit::box_office::{Change, NewEvent, RowSeats};
+use processing_unit::box_office::{Change, NewEvent, RowKind, Section};
 
 use super::film::Film;
 use super::sampled::Sampled;
@@ -29,6 +29,8 @@ const SECTION_LABEL_PX: f64 = 16.0;
 const CELLS_PX: [f64; 11] = [16.0, 13.0, 11.0, 9.0, 7.0, 6.0, 5.0, 4.0, 3.0, 2.5, 2.0];
 /// Pictures of more seats have no map.
 const MAP_SEATS_MAX: usize = 60_000;
+/// Standing places are one row, which no map would be wide enough for.
+const STANDING_ABREAST: u32 = 60;
 const TITLE_CHARS: usize = 90;
 /// Points that the curve is drawn from, at most.
 const POINTS_MAX: usize = 1_500;
@@ -38,6 +40,7 @@ const MOMENTS: usize = 48;
 const SOLD: &str = "#0072b2";
 const HELD: &str = "#e69f00";
 const FREE: &str = "#dcdcdc";
+const KEPT: &str = "#8c8c8c";
 /// From the first seat sold to the last: dark to light, also without colours.
 const MOMENT_COLOURS: [&str; 12] = [
     "#440154", "#482173", "#433e85", "#38598c", "#2d708e", "#25858e", "#1e9b8a", "#2ab07f",
@@ -58,6 +61,22 @@ struct SectionShape {
 }
 
 impl SectionShape {
+    fn of(section: &Section) -> Self {
+        let mut rows = Vec::with_capacity(section.rows.len());
+        for row in &section.rows {
+            let seats = row.seats.count() as u32;
+            match row.seats.plan().map(|plan| plan.kind) {
+                Some(RowKind::Standing) => {
+                    let firsts = (0..seats).step_by(STANDING_ABREAST as usize);
+                    rows.extend(firsts.map(|first| STANDING_ABREAST.min(seats - first)));
+                }
+                _ => rows.push(seats),
+            }
+        }
+        let name = section.name.clone();
+        Self { name, rows }
+    }
+
     fn size(&self, cell: f64) -> (f64, f64) {
         let widest = self.rows.iter().copied().max().unwrap_or(0);
         let rows = self.rows.len() as f64;
@@ -79,27 +98,10 @@ pub(super) struct EventPicture {
 impl EventPicture {
     pub(super) fn new(event: &NewEvent) -> Self {
         let board = SeatBoard::new(event);
-        let parts = [&event.name, &event.artist, &event.venue];
-        let parts: Vec<&str> = parts
-            .into_iter()
-            .map(String::as_str)
-            .filter(|part| !part.is_empty())
-            .collect();
         Self {
-            title: shortened(&parts.join(", "), TITLE_CHARS),
+            title: title(event),
             on_sale_at: event.on_sale_at,
-            sections: event
-                .sections
-                .iter()
-                .map(|section| SectionShape {
-                    name: section.name.clone(),
-                    rows: section
-                        .rows
-                        .iter()
-                        .map(|row| seats_of(&row.seats))
-                        .collect(),
-                })
-                .collect(),
+            sections: event.sections.iter().map(SectionShape::of).collect(),
             total: board.counts().free,
             points: Sampled::new(POINTS_MAX),
             board,
@@ -109,6 +111,12 @@ impl EventPicture {
     /// Takes what happened next. What is not shown only says how the picture begins.
     pub(super) fn step(&mut self, at: Timestamp, change: &Change, is_shown: bool) {
         self.board.apply_at(change, at);
+        if let Change::EventEdited { event, .. } = change {
+            self.title = title(event);
+            self.on_sale_at = event.on_sale_at;
+            self.sections = event.sections.iter().map(SectionShape::of).collect();
+            self.total = event.seat_count() as u32;
+        }
         if !is_shown {
             self.points.clear();
         }
@@ -179,33 +187,45 @@ impl EventPicture {
 
     fn summary(&self) -> String {
         let counts = self.board.counts();
-        let share = f64::from(counts.sold) * 100.0 / f64::from(self.total.max(1));
+        let for_sale = self.total - counts.kept;
+        let share = f64::from(counts.sold) * 100.0 / f64::from(for_sale.max(1));
         format!(
             "{} of {} seats sold ({share:.1} %) \u{b7} {} held \u{b7} {} free",
             grouped(counts.sold.into()),
-            grouped(self.total.into()),
+            grouped(for_sale.into()),
             grouped(counts.held.into()),
             grouped(counts.free.into())
         )
     }
 
-    /// Sold seats at the bottom, held ones on them, free ones above.
+    /// Sold seats at the bottom, held ones on them, free ones above, and on top those that are not for sale, or not there yet.
     fn draw_areas(&self, svg: &mut Svg, time: &TimeAxis, seats: &ValueAxis) {
         let (top, height) = (
             seats.y(i64::from(self.total)),
             BOTTOM - seats.y(i64::from(self.total)),
         );
+        let for_sale = |counts: SeatCounts| i64::from(counts.free + counts.held + counts.sold);
+        let mut points = self.points.iter();
+        let is_all = points.all(|point| for_sale(point.counts) == i64::from(self.total));
+        let ground = if is_all { FREE } else { KEPT };
         svg.rect(
             (LEFT, top),
             (RIGHT - LEFT, height),
-            &format!("fill=\"{FREE}\""),
+            &format!("fill=\"{ground}\""),
         );
         let taken = |counts: SeatCounts| i64::from(counts.held) + i64::from(counts.sold);
-        let levels: [(&str, &dyn Fn(SeatCounts) -> i64); 2] =
-            [(HELD, &taken), (SOLD, &|counts| i64::from(counts.sold))];
-        for (colour, level) in levels {
+        let levels: [(&str, &dyn Fn(SeatCounts) -> i64); 3] = [
+            (FREE, &for_sale),
+            (HELD, &taken),
+            (SOLD, &|counts| i64::from(counts.sold)),
+        ];
+        for (colour, level) in levels.into_iter().skip(usize::from(is_all)) {
             let mut path = format!("M{} {}", px(LEFT), px(BOTTOM));
             let mut before = px(BOTTOM);
+            if let Some(first) = self.points.iter().next().filter(|_| colour == FREE) {
+                before = px(seats.y(level(first.counts)));
+                let _ = write!(path, "V{before}");
+            }
             for point in self.points.iter() {
                 let y = px(seats.y(level(point.counts)));
                 if y != before {
@@ -240,7 +260,8 @@ impl EventPicture {
             (HELD, "held", counts.held),
             (SOLD, "sold", counts.sold),
         ];
-        for (place, (colour, name, count)) in parts.into_iter().enumerate() {
+        let kept = (counts.kept > 0).then_some((KEPT, "not for sale", counts.kept));
+        for (place, (colour, name, count)) in parts.into_iter().chain(kept).enumerate() {
             let y = TOP + 6.0 + place as f64 * 22.0;
             let style = format!("fill=\"{colour}\"");
             svg.rect((LEGEND_LEFT, y - 10.0), (12.0, 12.0), &style);
@@ -279,6 +300,7 @@ impl EventPicture {
         let side = px(map.cell * 0.84);
         let mut free = String::new();
         let mut held = String::new();
+        let mut kept = String::new();
         let mut moments = vec![String::new(); MOMENTS];
         let mut seat = 0;
         for (section, (left, top)) in self.sections.iter().zip(&map.places) {
@@ -299,6 +321,7 @@ impl EventPicture {
                     let path = match state {
                         SeatState::Free => &mut free,
                         SeatState::Held => &mut held,
+                        SeatState::Kept => &mut kept,
                         SeatState::Sold => &mut moments[moment(film, time.x(since))],
                     };
                     let _ = write!(path, "M{x} {y}h{side}v{side}h-{side}z");
@@ -307,6 +330,9 @@ impl EventPicture {
         }
         svg.raw(&format!("<path d=\"{free}\" fill=\"{FREE}\"/>"));
         svg.raw(&format!("<path d=\"{held}\" fill=\"{HELD}\"/>"));
+        if !kept.is_empty() {
+            svg.raw(&format!("<path d=\"{kept}\" fill=\"{KEPT}\"/>"));
+        }
         for (number, path) in moments
             .iter()
             .enumerate()
@@ -324,11 +350,11 @@ impl EventPicture {
     }
 }
 
-fn seats_of(row: &RowSeats) -> u32 {
-    match row {
-        RowSeats::Count(count) => *count,
-        RowSeats::Labels(labels) => u32::try_from(labels.len()).unwrap_or(u32::MAX),
-    }
+fn title(event: &NewEvent) -> String {
+    let parts = [&event.name, &event.artist, &event.venue];
+    let parts = parts.into_iter().map(String::as_str);
+    let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
+    shortened(&parts.join(", "), TITLE_CHARS)
 }
 
 /// Which group of seats a place of the time axis belongs to.

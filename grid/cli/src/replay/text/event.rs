@@ -3,10 +3,14 @@
 use std::fmt::Write as _;
 
 use grid_core::Timestamp;
-use processing_unit::box_office::{Change, NewEvent, ReleaseReason, SeatIndex, TicketEnd};
+use processing_unit::box_office::{
+    Change, NewEvent, ReleaseReason, SeatIndex, SeatUse, SoldSeat, TicketEnd,
+};
 use processing_unit::domains::Fact;
-use processing_unit::{Currency, EventId, HoldId, UserId};
+use processing_unit::show::{self, PaidBy, ShowTerms};
+use processing_unit::{HoldId, UserId, order};
 
+use super::edits;
 use crate::clock;
 use crate::replay::seats::SeatBoard;
 
@@ -17,39 +21,35 @@ const HOLD_DIGITS: usize = 8;
 
 /// A sale on its way through its history.
 pub(super) struct EventText {
-    name: String,
-    place: String,
-    event_id: EventId,
-    on_sale_at: Timestamp,
-    starts_at: Timestamp,
-    currency: Currency,
+    terms: NewEvent,
+    /// Since its first edit.
+    show: Option<ShowTerms>,
     is_private: bool,
+    /// Whether the next hold and sale are no purchase: they give other seats to tickets that have just ended.
+    is_moving: bool,
     board: SeatBoard,
 }
 
 impl EventText {
     pub(super) fn new(event: &NewEvent, is_private: bool) -> Self {
-        let place = [event.artist.as_str(), event.venue.as_str()];
-        let place: Vec<&str> = place.into_iter().filter(|part| !part.is_empty()).collect();
         Self {
-            name: event.name.clone(),
-            place: place.join(", "),
-            event_id: event.event_id,
-            on_sale_at: event.on_sale_at,
-            starts_at: event.starts_at,
-            currency: event.currency,
+            terms: event.clone(),
+            show: None,
             is_private,
+            is_moving: false,
             board: SeatBoard::new(event),
         }
     }
 
     /// What is sold, and what the columns are.
     pub(super) fn heading(&self, host: UserId) -> String {
-        let mut text = self.name.clone();
-        if !self.place.is_empty() {
-            let _ = write!(text, " ({})", self.place);
+        let mut text = self.terms.name.clone();
+        let place = [self.terms.artist.as_str(), self.terms.venue.as_str()];
+        let place: Vec<&str> = place.into_iter().filter(|part| !part.is_empty()).collect();
+        if !place.is_empty() {
+            let _ = write!(text, " ({})", place.join(", "));
         }
-        let _ = write!(text, "\nevent {}", self.event_id);
+        let _ = write!(text, "\nevent {}", self.terms.event_id);
         if self.is_private {
             let _ = write!(text, ", host {host}");
         }
@@ -57,8 +57,8 @@ impl EventText {
             text,
             "\n{} seats, on sale from {}, starts {}",
             self.board.counts().free,
-            clock::full(self.on_sale_at),
-            clock::full(self.starts_at)
+            clock::full(self.terms.on_sale_at),
+            clock::full(self.terms.starts_at)
         );
         let _ = write!(
             text,
@@ -73,6 +73,11 @@ impl EventText {
         self.board.apply(change);
         let (hold, buyer, what) = match change {
             Change::EventCreated { .. } => return None,
+            Change::EventEdited { event, seats, .. } => return Some(self.edited(at, event, seats)),
+            Change::SeatsKept {
+                seats, seat_use, ..
+            } => return Some(self.kept(at, seats, *seat_use)),
+            Change::SeatsHeld { .. } if self.is_moving => return None,
             Change::SeatsHeld {
                 hold_id,
                 buyer,
@@ -103,20 +108,7 @@ impl EventText {
                 payment_reference,
                 tickets,
                 ..
-            } => {
-                let seats: Vec<SeatIndex> = tickets.iter().map(|sold| sold.seat).collect();
-                let total: i64 = tickets.iter().map(|sold| sold.price).sum();
-                let total = self.currency.format_amount(total);
-                let mut what = format!(
-                    "{} for {total} {}",
-                    self.named("buys", &seats),
-                    self.currency.code()
-                );
-                if self.is_private {
-                    let _ = write!(what, ", payment {payment_reference}");
-                }
-                (hold_id, buyer, what)
-            }
+            } => (hold_id, buyer, self.sold(tickets, payment_reference)),
             Change::HoldLengthened {
                 hold_id,
                 buyer,
@@ -139,10 +131,13 @@ impl EventText {
                 end,
                 ..
             } => {
+                self.is_moving = *end == TicketEnd::Moved;
                 let verb = match end {
                     TicketEnd::Returned => "gives back",
                     TicketEnd::PassedOn => "passes on",
                     TicketEnd::Cancelled => "loses, since the event is cancelled,",
+                    TicketEnd::Moved => "is moved away from",
+                    TicketEnd::TakenOut => "loses, since they are taken out,",
                 };
                 let seats: Vec<SeatIndex> = tickets.iter().map(|ended| ended.seat).collect();
                 (hold_id, buyer, self.named(verb, &seats))
@@ -151,14 +146,27 @@ impl EventText {
         Some(self.step(at, *hold, *buyer, &what))
     }
 
-    /// A fact of the declared domains as a line, if it is this event's. It is told by its name, and to the
-    /// host and staff with the keys of its records in SQL: nobody here knows what of its content may be shown.
-    pub(super) fn fact(&self, at: Timestamp, fact: &Fact) -> Option<String> {
+    /// A fact of the declared domains as a line, if it is this event's. Most are told by their names, and to the
+    /// host and staff with the keys of their records in SQL: nobody here knows what of their content may be shown.
+    pub(super) fn fact(&mut self, at: Timestamp, fact: &Fact) -> Option<String> {
         let kind = fact.kind();
-        if kind.entity != self.event_id.0 {
+        if kind.entity != self.terms.event_id.0 {
             return None;
         }
-        let mut text = self.columns(at, "", &kind.name.replace('_', " "));
+        let what = match fact {
+            Fact::Show(show::Fact::Edited(edited)) => return Some(self.show_edited(at, edited)),
+            // It follows each edit, for whoever has the event's page open.
+            Fact::Show(show::Fact::Changed(_)) => return None,
+            Fact::Tickets(order::Fact::Changed(changed)) => match changed.order.counter {
+                Some(counter) if counter.way == PaidBy::Cash => {
+                    "order changed, of the counter, in cash"
+                }
+                Some(_) => "order changed, of the counter, by card",
+                None => kind.name,
+            },
+            _ => kind.name,
+        };
+        let mut text = self.columns(at, "", &what.replace('_', " "));
         if self.is_private {
             for record in fact.records() {
                 let key = record.key();
@@ -167,6 +175,48 @@ impl EventText {
             }
         }
         Some(text)
+    }
+
+    fn edited(&mut self, at: Timestamp, event: &NewEvent, seats: &[SeatIndex]) -> String {
+        let what = edits::of_terms(&self.terms, event, seats);
+        self.terms.clone_from(event);
+        self.columns(at, "", &what)
+    }
+
+    fn show_edited(&mut self, at: Timestamp, edited: &show::ShowEdited) -> String {
+        let mut what = edits::of_show(self.show.as_ref(), &edited.terms);
+        self.show = Some(edited.terms.clone());
+        if self.is_private {
+            let _ = write!(what, "  ({})", edited.by);
+        }
+        self.columns(at, "", &what)
+    }
+
+    fn kept(&self, at: Timestamp, seats: &[SeatIndex], seat_use: SeatUse) -> String {
+        let verb = match seat_use {
+            SeatUse::OnSale => "the house releases",
+            SeatUse::HeldBack => "the house holds back",
+            SeatUse::TakenOut => "the house takes out",
+        };
+        self.columns(at, "", &self.named(verb, seats))
+    }
+
+    fn sold(&mut self, tickets: &[SoldSeat], payment_reference: &str) -> String {
+        let seats: Vec<SeatIndex> = tickets.iter().map(|sold| sold.seat).collect();
+        if std::mem::take(&mut self.is_moving) {
+            return self.named("gets instead", &seats);
+        }
+        let currency = self.terms.currency;
+        let total = currency.format_amount(tickets.iter().map(|sold| sold.price).sum());
+        let mut what = format!(
+            "{} for {total} {}",
+            self.named("buys", &seats),
+            currency.code()
+        );
+        if self.is_private {
+            let _ = write!(what, ", payment {payment_reference}");
+        }
+        what
     }
 
     fn step(&self, at: Timestamp, hold: HoldId, buyer: UserId, what: &str) -> String {
@@ -182,7 +232,7 @@ impl EventText {
         format!(
             "{}  {:>17}  {:>7} {:>7} {:>7}  {hold:HOLD_DIGITS$.HOLD_DIGITS$}  {what}",
             clock::full(at),
-            clock::offset(at, self.on_sale_at),
+            clock::offset(at, self.terms.on_sale_at),
             counts.free,
             counts.held,
             counts.sold,

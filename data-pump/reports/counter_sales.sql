@@ -1,0 +1,33 @@
+CREATE OR REPLACE VIEW report_counter_sales AS
+SELECT date_trunc('day', o.ordered_at AT TIME ZONE 'UTC')::date AS day,
+       o.cashier,
+       e.name                                                   AS event,
+       o.way,
+       count(*)                                                 AS orders,
+       sum(o.seats)                                             AS tickets,
+       round(sum(o.total), e.minor_digits)                      AS paid,
+       round(sum(o.gone_back - o.owed), e.minor_digits)         AS paid_back,
+       round(sum(o.owed), e.minor_digits)                       AS owed,
+       e.currency,
+       event_id
+FROM orders o
+JOIN events e USING (event_id)
+WHERE o.cashier IS NOT NULL
+GROUP BY 1, o.cashier, event_id, e.name, e.minor_digits, e.currency, o.way
+ORDER BY day DESC, o.cashier, e.name, event_id, o.way;
+
+COMMENT ON VIEW report_counter_sales IS
+    'What was sold at the counter, by day, cashier, event and way of paying; latest first.';
+COMMENT ON COLUMN report_counter_sales.day IS 'the day of the sale, UTC';
+COMMENT ON COLUMN report_counter_sales.cashier IS 'who sold';
+COMMENT ON COLUMN report_counter_sales.event IS 'the event''s name';
+COMMENT ON COLUMN report_counter_sales.way IS 'cash, or terminal';
+COMMENT ON COLUMN report_counter_sales.orders IS 'sales, each of one ticket or more';
+COMMENT ON COLUMN report_counter_sales.tickets IS 'their tickets, also those that are good no more';
+COMMENT ON COLUMN report_counter_sales.paid IS 'what the cashier took';
+COMMENT ON COLUMN report_counter_sales.paid_back IS
+    'what of that has gone back since, on whichever day and by whomever';
+COMMENT ON COLUMN report_counter_sales.owed IS 'what of that is still to be paid back at the counter';
+COMMENT ON COLUMN report_counter_sales.currency IS
+    'ISO 4217 code of the amounts, which are in its major unit';
+COMMENT ON COLUMN report_counter_sales.event_id IS 'the event';

@@ -1,0 +1,54 @@
+//! What the grid's layout says that each seat costs, where that need not be what its section says.
+
+use std::collections::HashMap;
+
+use serde::Deserialize;
+use uuid::Uuid;
+
+use crate::api::{Api, Money};
+
+#[derive(Debug, Deserialize)]
+struct Layout {
+    sections: Vec<Section>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Section {
+    name: String,
+    rows: Vec<Row>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Row {
+    name: String,
+    #[serde(default)]
+    prices: Vec<OwnPrice>,
+}
+
+#[derive(Debug, Deserialize)]
+struct OwnPrice {
+    price: String,
+    seats: Vec<String>,
+}
+
+/// By label, in minor units: the prices of the seats that have one of their own, in a hall that is no older than a version.
+pub(super) async fn own_prices(
+    api: &Api,
+    (event_id, version): (Uuid, u32),
+    currency: &str,
+) -> anyhow::Result<HashMap<String, i64>> {
+    let path = format!("/v1/events/{event_id}/layout?version={version}");
+    let layout: Layout = api.get(&path).await?;
+    let mut prices = HashMap::new();
+    for section in &layout.sections {
+        for row in &section.rows {
+            for own in &row.prices {
+                let (amount, currency) = (own.price.clone(), currency.to_owned());
+                let price = Money { amount, currency }.minor()?;
+                let label = |seat| format!("{}-{}-{seat}", section.name, row.name);
+                prices.extend(own.seats.iter().map(|seat| (label(seat), price)));
+            }
+        }
+    }
+    Ok(prices)
+}
