@@ -40,6 +40,8 @@ export class Field {
 
   /** Undefined where it is empty. */
   read() {
+    // A date without its time has no value, and is not meant as none.
+    this.input.validity.badInput && this.refuse(t("Please fill this in."));
     const text = this.input.value.trim();
     return text === "" ? undefined : this.parse(text);
   }
@@ -89,13 +91,17 @@ export function wholeField(name, label, value, [least, most], options = {}) {
   return field;
 }
 
-/** By the clocks of the house. @param {string} name @param {string} label @param {string | null | undefined} value @param {Options} options @returns {Field<string>} */
-export function timeField(name, label, value, options = {}) {
-  const shown = value ? forField(value) : "";
+/**
+ * By the clocks of a `zone`, else by those of the house.
+ * @param {string} name @param {string} label @param {string | null | undefined} value @param {Options & {zone?: () => string | undefined}} options
+ * @returns {Field<string>}
+ */
+export function timeField(name, label, value, { zone, ...options } = {}) {
+  const shown = value ? forField(value, zone?.()) : "";
   /** @type {Field<string>} */
   const field = new Field(name, label, make("input", { type: "datetime-local", value: shown }), options, (text) =>
     // The field has no seconds, and what is not touched keeps them.
-    (text === shown ? value : fromField(text)) ?? field.refuse(t("Please fill this in.")),
+    (text === shown ? value : fromField(text, zone?.())) ?? field.refuse(t("Please fill this in.")),
   );
   return field;
 }

@@ -1,4 +1,4 @@
-/** A lot's pictures in its form: sending files to the house, choosing the first, and taking some away. */
+/** The pictures of a lot, an event or an artist in its form: sending files to the house, choosing the first, and taking some away. */
 import { identity, renewingFetch } from "./identity.js";
 import { t } from "./language.js";
 import { failureText, make, Said, say } from "./page.js";
@@ -25,16 +25,17 @@ async function upload(file) {
 }
 
 export class LotPictures {
-  /** @param {string[]} ids */
-  constructor(ids) {
+  /** @param {string[]} ids @param {{isOne?: boolean}} options where there is one alone, the next takes its place */
+  constructor(ids, { isOne = false } = {}) {
+    this.isOne = isOne;
     this.ids = [...ids];
     /** Files go one after another, so that they keep their order. Says whether all arrived. */
     this.sending = Promise.resolve(true);
     this.isSending = false;
     this.list = make("ul", { class: "office-pictures" });
     this.message = make("p", { class: "message", role: "status", hidden: true });
-    this.input = make("input", { id: "field-pictures", type: "file", accept: "image/*", multiple: true, change: () => this.take() });
-    this.element = make("div", {}, make("label", { for: this.input.id }, t("Add pictures")), this.input, this.message, this.list);
+    this.input = make("input", { id: isOne ? "field-picture" : "field-pictures", type: "file", accept: "image/*", multiple: !isOne, change: () => this.take() });
+    this.element = make("div", {}, make("label", { for: this.input.id }, isOne ? t("Picture") : t("Add pictures")), this.input, this.message, this.list);
     this.draw();
   }
 
@@ -50,13 +51,13 @@ export class LotPictures {
     this.isSending = true;
     for (const file of files) {
       if (this.ids.length >= PICTURES_MAX) {
-        failures.push(t("A lot has {most} pictures at most.", { most: PICTURES_MAX }));
+        failures.push(t("There is room for {most} pictures.", { most: PICTURES_MAX }));
         break;
       }
       say(this.message, "info", t("Sending {name}…", { name: file.name }));
       try {
         const id = await upload(file);
-        this.ids = [...new Set([...this.ids, id])];
+        this.ids = this.isOne ? [id] : [...new Set([...this.ids, id])];
         this.draw();
       } catch (error) {
         failures.push(`${file.name}: ${failureText(error)}`);

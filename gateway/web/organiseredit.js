@@ -1,0 +1,132 @@
+/** Where an event is edited: its sale opened and closed here, all else in parts of which one is shown. */
+/** @typedef {{element: HTMLElement, follow: () => void, isTouched?: () => boolean}} Part */
+import { t } from "./language.js";
+import { datesPart } from "./organiserdates.js";
+import { detailsPart } from "./organiserdetails.js";
+import { EditedEvent } from "./organiserevent.js";
+import { HallPart } from "./organiserhall.js";
+import { pricesPart } from "./organiserprices.js";
+import { saveOver } from "./organisersaving.js";
+import { staffPart } from "./organiserstaff.js";
+import { STAGES } from "./organiserstage.js";
+import { offerToManage, sayProblem, startOwnPage, withRole } from "./ownpage.js";
+import { at, codeOf, grid, idInAddress, make, Said, say, sayForNow, setTitle, show } from "./page.js";
+import { askFirst } from "./question.js";
+import { rereading } from "./rereading.js";
+
+/** Nobody tells of codes that are used, or of a time that has come. */
+const LOOK_PERIOD_MS = 10_000;
+const CLEARING_PERIOD_MS = 1_000;
+
+/** @type {Record<string, [title: string, build: (event: EditedEvent) => Part]>} */
+const PARTS = {
+  details: [t("Details"), detailsPart],
+  hall: [t("Hall"), (event) => new HallPart(event)],
+  prices: [t("Prices"), pricesPart],
+  dates: [t("Dates"), datesPart],
+  staff: [t("Staff"), staffPart],
+};
+/** Each is built when it is first shown, and then keeps what is typed. @type {Map<string, Part>} */
+const built = new Map();
+
+/** @param {EditedEvent} event @param {string} wanted */
+function choose(event, wanted) {
+  const name = document.getElementById(`org-tab-${wanted}`)?.hidden === false ? wanted : "details";
+  if (!built.has(name)) {
+    const part = PARTS[name][1](event);
+    built.set(name, part);
+    at("org-parts").append(part.element);
+  }
+  built.forEach((part, other) => show(part.element, other === name));
+  [...at("org-tabs").children].forEach((tab) => (tab.ariaPressed = String(tab.id === `org-tab-${name}`)));
+}
+
+/** @param {EditedEvent} event */
+function showHead(event) {
+  const { show: shown, stage } = event;
+  const [[kind, text], mayEdit] = [STAGES[stage], event.may("edit") && stage !== "cancelled"];
+  at("org-title").textContent = shown.name;
+  setTitle(shown.name);
+  at("org-stage").className = `badge ${kind}`;
+  at("org-stage").textContent = text;
+  at("org-about").textContent = [event.when(shown.starts_at), shown.venue].filter(Boolean).join(" · ");
+  const ends = stage === "open" && shown.off_sale_at ? t("Sale ends: {time}", { time: event.when(shown.off_sale_at) }) : "";
+  at("org-selling").textContent = stage === "coming" ? t("Sale begins: {time}", { time: event.when(shown.on_sale_at) }) : ends;
+  show(at("open-sale"), mayEdit && ["undated", "coming", "closed"].includes(stage));
+  show(at("close-sale"), mayEdit && stage === "open");
+  show(at("org-run"), event.office.may.some((right) => right !== "doors"));
+  show(at("org-door"), event.may("doors") && stage !== "cancelled");
+  [at("org-stage"), at("office-deeds")].forEach((part) => show(part, true));
+  [at("org-tabs"), at("org-parts")].forEach((part) => show(part, mayEdit));
+  document.getElementById("org-tab-staff")?.toggleAttribute("hidden", !event.may("own"));
+  say(at("problem"), "info", mayEdit ? "" : stage === "cancelled" ? t("This event is cancelled.") : t("You work for this event, but may not edit it."));
+}
+
+/** @param {EditedEvent} event @param {"open" | "close"} step */
+async function askStep(event, step) {
+  const kept = event.kept(() => ({ sale: event.stage === "open" ? "open" : "close" }));
+  const seen = kept.now();
+  const isDone = await askFirst({
+    title: event.show.name,
+    text: step === "open" ? t("Everybody can buy tickets from now on.") : t("Nobody can choose seats any more. Whoever holds some can still pay, and tickets stay good. You can open the sale again."),
+    yes: step === "open" ? t("Open the sale") : t("Close the sale"),
+    deed: () => saveOver(kept, seen, { sale: step }),
+  });
+  if (isDone) {
+    await event.reread().catch(sayProblem);
+    at(step === "open" ? "close-sale" : "open-sale").focus();
+    sayForNow(at("office-said"), "good", t("Done."));
+  }
+}
+
+/** @param {EditedEvent} event */
+function watch(event) {
+  const look = rereading(() => event.reread(), sayProblem, CLEARING_PERIOD_MS);
+  const showClearing = () => {
+    const { is_clearing: isClearing, show: { version } } = event.office;
+    const text = isClearing ? t("Buyers of seats that were taken out are being moved or refunded. This goes on if you leave the page.") : t("All buyers of those seats have been moved or refunded.");
+    if ((isClearing || version >= event.clearedFrom) && at("org-clearing").textContent !== text) {
+      say(at("org-clearing"), isClearing ? "info" : "good", text);
+    }
+    if (isClearing) {
+      event.clearedFrom = version;
+      void look();
+    }
+  };
+  event.followers.add(showClearing);
+  showClearing();
+  grid.watchShow(event.id, { onSnapshot: ({ version }) => version > event.show.version && void look(), onEvent: () => void look() });
+  setInterval(() => document.hidden || void look(), LOOK_PERIOD_MS);
+}
+
+startOwnPage(async () => {
+  at("org-back").href = withRole("/organiser");
+  const event = await EditedEvent.open(idInAddress()).catch(async (error) => {
+    await offerToManage();
+    throw ["not_found", "forbidden", "bad_request"].includes(codeOf(error)) ? new Said(t("You neither run such an event nor work for it.")) : error;
+  });
+  at("org-run").href = withRole(`/sale/${event.id}`);
+  at("org-door").href = `/door/${event.id}`;
+  at("org-shop").href = `/event/${event.id}`;
+  at("open-sale").addEventListener("click", () => askStep(event, "open"));
+  at("close-sale").addEventListener("click", () => askStep(event, "close"));
+  for (const [name, [title]] of Object.entries(PARTS)) {
+    const click = () => {
+      history.replaceState(null, "", `#${name}`);
+      choose(event, name);
+    };
+    at("org-tabs").append(make("button", { id: `org-tab-${name}`, type: "button", click }, title));
+  }
+  const follow = () => {
+    showHead(event);
+    if (event.may("edit")) {
+      built.forEach((part) => part.follow());
+      built.size > 0 || choose(event, location.hash.slice(1));
+    }
+  };
+  event.followers.add(follow);
+  follow();
+  watch(event);
+  addEventListener("hashchange", () => event.may("edit") && location.hash.slice(1) in PARTS && choose(event, location.hash.slice(1)));
+  addEventListener("beforeunload", (leaving) => [...built.values()].some((part) => part.isTouched?.()) && leaving.preventDefault());
+});

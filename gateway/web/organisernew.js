@@ -1,0 +1,79 @@
+/** Makes an event: its details, its hall, and when it goes on sale. */
+import { beside, choiceField, textField, timeField, wholeField } from "./fields.js";
+import { onSubmit } from "./forms.js";
+import { t } from "./language.js";
+import { usualDigits } from "./money.js";
+import { ArtistChoice } from "./organiserartist.js";
+import { HOLD_MINUTES, postOnce, SEATS_A_BUYER } from "./organiserevent.js";
+import { hallRefusal, HallSource } from "./organiserhallsource.js";
+import { oneOf } from "./organiserrows.js";
+import { namesOf } from "./organiserseats.js";
+import { neverBy } from "./organiserstage.js";
+import { isHost, startOwnPage, withRole } from "./ownpage.js";
+import { at, grid, Said, show } from "./page.js";
+
+function detailsPart() {
+  const house = document.documentElement.dataset.timeZone ?? "UTC";
+  const zones = Object.fromEntries([...new Set([house, ...Intl.supportedValuesOf("timeZone")])].map((zone) => [zone, zone.replaceAll("_", " ")]));
+  const name = textField("name", t("Name"), "");
+  const artist = new ArtistChoice("", undefined);
+  const venue = textField("venue", t("Where"), "", { hint: t("The hall and its town.") });
+  const zone = choiceField("zone", t("The hall's clocks"), house, zones);
+  const starts = timeField("starts", t("Begins"), "", { zone: () => zone.read() });
+  at("new-details").append(name.element, artist.element, venue.element, beside(starts, zone));
+  const read = () => {
+    const [called, { artist: performer, artist_id }] = [name.needed(), artist.read()];
+    const details = { name: called, artist: performer, venue: venue.needed(), starts_at: starts.needed(), time_zone: zone.needed() };
+    Date.parse(details.starts_at) > grid.serverNow() || starts.refuse(t("Please choose a time in the future."));
+    return { ...details, about: artist_id ? { artist_id } : undefined };
+  };
+  return { zone: () => zone.read(), read };
+}
+
+function hallPart() {
+  const codes = Object.fromEntries(Intl.supportedValuesOf("currency").map((code) => [code, code]));
+  const currency = choiceField("currency", t("Currency"), "EUR", codes);
+  const unit = () => ({ currency: currency.needed(), digits: usualDigits(currency.needed()) });
+  const source = new HallSource(unit, (code) => (currency.input.value = code));
+  currency.input.addEventListener("change", () => source.redraw());
+  currency.element.classList.add("org-short");
+  at("new-hall").append(currency.element, source.element);
+  return async () => ({ ...(await source.read()), currency: currency.needed() });
+}
+
+/** @param {() => string | undefined} zone */
+function sellingPart(zone) {
+  const opening = oneOf("opening", t("On sale"), { later: t("When I open the sale"), now: t("At once"), timed: t("At a set time") }, "later");
+  const opens = timeField("opens", t("The sale begins"), "", { zone, hint: t("By the hall's clocks.") });
+  const most = wholeField("most", t("Seats for one buyer"), 8, SEATS_A_BUYER);
+  const hold = wholeField("hold", t("Minutes to pay"), 10, HOLD_MINUTES);
+  show(opens.element, false);
+  opening.element.addEventListener("change", () => show(opens.element, opening.read() === "timed"));
+  at("new-selling").append(opening.element, opens.element, beside(most, hold));
+  // The same in each try, so that a repeated one is known as such.
+  const now = new Date(grid.serverNow() - 60_000).toISOString();
+  return (/** @type {string} */ startsAt, /** @type {number} */ largestTable) => {
+    const onSaleAt = { later: () => neverBy(startsAt), now: () => now, timed: () => opens.needed() }[opening.read()]();
+    opening.read() !== "timed" || Date.parse(onSaleAt) < Date.parse(startsAt) || opens.refuse(t("This must be before the event begins."));
+    most.needed() >= largestTable || most.refuse(t("Tables are sold whole, and the largest has {number} seats.", { number: largestTable }));
+    return { on_sale_at: onSaleAt, max_seats_per_buyer: most.needed(), hold_seconds: hold.needed() * 60 };
+  };
+}
+
+startOwnPage(async () => {
+  at("org-back").href = withRole("/organiser");
+  if (!(await isHost())) {
+    throw new Said(t("Only organisers and managers can create events."));
+  }
+  const details = detailsPart();
+  const [readHall, readSelling, post] = [hallPart(), sellingPart(details.zone), postOnce("/v1/events")];
+  show(at("new-form"), true);
+  onSubmit(at("new-form"), at("new-said"), async () => {
+    const event = details.read();
+    const { sections, landmarks, currency } = await readHall();
+    const tables = sections.flatMap(({ rows = [] }) => rows.filter((row) => row.table));
+    const selling = readSelling(event.starts_at, tables.reduce((most, row) => Math.max(most, namesOf(row).length), 0));
+    const made = await post({ ...event, ...selling, currency, sections, about: { ...event.about, landmarks } }).catch(hallRefusal);
+    location.assign(withRole(`/organiser/${made.event_id}`));
+  });
+});

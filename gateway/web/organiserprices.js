@@ -1,0 +1,153 @@
+/** The form of what is taken off an event's prices, of its invoices, and of what the house keeps. */
+/**
+ * @import { Party, PriceCode, PriceGroup, PricePhase, Reduction } from "./calls.js"
+ * @import { EditedEvent } from "./organiserevent.js"
+ * @import { Names, Values } from "./organisersaving.js"
+ */
+import { BillingFields } from "./billing.js";
+import { beside, moneyField, percentField, textField, timeField, wholeField } from "./fields.js";
+import { t } from "./language.js";
+import { show as money } from "./money.js";
+import { FieldRows, tick, titled } from "./organiserrows.js";
+import { SavedForm } from "./organisersaving.js";
+import { isManager } from "./ownpage.js";
+import { make, show } from "./page.js";
+
+const [PHASES_MAX, GROUPS_MAX, CODES_MAX] = [10, 20, 1_000];
+const NAME_LETTERS_MAX = 80;
+const CODE_LETTERS_MIN = 4;
+const CODE_SEATS_MAX = 200_000;
+/** Of the hall's prices, so many are named. */
+const PRICES_NAMED_MAX = 12;
+/** Without those that are mistaken for each other. */
+const CODE_LETTERS = "ABCDEFGHJKLMNPQRSTUVWXYZ23456789";
+
+/** What a new code is until another is typed: one that nobody guesses. */
+const randomCode = () => [...crypto.getRandomValues(new Uint8Array(10))].map((byte) => CODE_LETTERS[byte % CODE_LETTERS.length]).join("");
+/** @param {string} text */
+const hint = (text) => make("p", { class: "hint" }, text);
+/** As the grid writes it, and nothing for 0. @param {string | undefined} percent */
+const plainPercent = (percent) => (Number(percent ?? 0) === 0 ? undefined : String(Number(percent)));
+/** @param {Reduction | undefined} off */
+const offText = (off) => [off?.percent ? `−${off.percent}%` : "", off?.amount ? `−${money(off.amount)}` : ""].filter(Boolean).join(" ");
+
+/** @param {EditedEvent} event @returns {Names} */
+const namesFor = ({ when }) => ({
+  phases: [t("Prices by date"), (/** @type {PricePhase[]} */ all) => all.map((one) => `${one.name} ${offText(one.off)} · ${when(one.until)}`).join("\n")],
+  groups: [t("Prices by group"), (/** @type {PriceGroup[]} */ all) => all.map((one) => `${one.name} ${offText(one.off)}`).join("\n")],
+  codes: [t("Codes"), (/** @type {PriceCode[]} */ all) => all.map((one) => `${one.code} ${offText(one.off)}`).join("\n")],
+  issuer: [t("Who issues the invoices"), (/** @type {Party} */ party) => [party.name, party.address, party.tax_id].filter(Boolean).join("\n")],
+  tax: [t("Tax that the price contains, %")],
+  fee: [t("Fee for each ticket"), money],
+  commission: [t("Commission on the rest, %")],
+});
+
+/** @param {EditedEvent} event @returns {Values} */
+function valuesOf({ office: { terms, codes } }) {
+  const { phases, groups, billing, share } = terms ?? {};
+  return { phases, groups, codes, issuer: billing?.issuer, tax: plainPercent(billing?.tax), fee: share?.fee, commission: plainPercent(share?.commission) };
+}
+
+/** @param {EditedEvent} event @param {Values} changes */
+function editOf(event, changes) {
+  const { issuer, tax, fee, commission } = { ...valuesOf(event), ...changes };
+  const { phases, groups, codes } = changes;
+  return { phases, groups, codes, billing: { issuer, tax }, share: { fee, commission } };
+}
+
+/** @param {EditedEvent} event @param {string} name @param {Reduction | undefined} off */
+function reductionFields({ unit }, name, off) {
+  const percent = wholeField(`${name}-percent`, t("Percent off"), off?.percent ?? undefined, [0, 100]);
+  const amount = moneyField(`${name}-amount`, t("Amount off"), off?.amount, unit);
+  return { fields: [percent, amount], read: () => ({ percent: percent.read(), amount: amount.read() }) };
+}
+
+/** @param {EditedEvent} event @param {Partial<PricePhase>[]} items */
+function phaseRows(event, items) {
+  const build = (/** @type {Partial<PricePhase>} */ phase, /** @type {string} */ id) => {
+    const name = textField(`${id}-name`, t("Name"), phase.name, { max: NAME_LETTERS_MAX });
+    const until = timeField(`${id}-until`, t("Good until"), phase.until, { zone: event.zone });
+    const off = reductionFields(event, id, phase.off);
+    return { parts: [beside(name, until), beside(...off.fields)], read: () => ({ name: name.needed(), until: until.needed(), off: off.read() }) };
+  };
+  return new FieldRows({ name: "phases", items, adders: [[t("Add a period"), {}]], most: PHASES_MAX, build, keyOf: ({ until }) => String(Date.parse(until)) });
+}
+
+/** @param {EditedEvent} event @param {Partial<PriceGroup>[]} items */
+function groupRows(event, items) {
+  const build = (/** @type {Partial<PriceGroup>} */ group, /** @type {string} */ id) => {
+    const name = textField(`${id}-name`, t("Name"), group.name, { max: NAME_LETTERS_MAX });
+    const proof = textField(`${id}-proof`, t("What they show at the door"), group.proof);
+    const off = reductionFields(event, id, group.off);
+    return { parts: [beside(name, proof), beside(...off.fields)], read: () => ({ name: name.needed(), proof: proof.read(), off: off.read() }) };
+  };
+  return new FieldRows({ name: "groups", items, adders: [[t("Add a group"), {}]], most: GROUPS_MAX, build, keyOf: ({ name }) => name });
+}
+
+/** @param {EditedEvent} event @param {Partial<PriceCode>[]} items */
+function codeRows(event, items) {
+  const build = (/** @type {Partial<PriceCode>} */ known, /** @type {string} */ id) => {
+    const code = textField(`${id}-code`, t("Code"), known.code ?? randomCode(), { max: NAME_LETTERS_MAX });
+    const off = reductionFields(event, id, known.off);
+    const most = wholeField(`${id}-most`, t("Seats at most"), known.seats_max ?? undefined, [0, CODE_SEATS_MAX]);
+    const until = timeField(`${id}-until`, t("Good until"), known.until, { zone: event.zone });
+    const early = tick(t("Buys before the sale begins"), known.early ?? false);
+    const read = () => {
+      const spelt = code.needed().replace(/\s/g, "").toUpperCase();
+      [...spelt].length >= CODE_LETTERS_MIN || code.refuse(t("A code has at least {number} letters or digits.", { number: CODE_LETTERS_MIN }));
+      return { code: spelt, off: off.read(), seats_max: most.read(), until: until.read(), early: early.input.checked };
+    };
+    const uses = known.code ? make("p", { class: "hint", "data-code": known.code }, usesText(event, known.code)) : null;
+    return { parts: [beside(code, until), uses, beside(...off.fields, most), early.element], read };
+  };
+  return new FieldRows({ name: "codes", items, adders: [[t("Add a code"), {}]], most: CODES_MAX, build, keyOf: ({ code }) => code });
+}
+
+/** @param {EditedEvent} event @param {string | null} code */
+const usesText = ({ office }, code) => t("Seats held or sold with it: {number}", { number: office.code_uses.find((use) => use.code === code)?.seats ?? 0 });
+
+/** @param {Names} names @param {Values} values */
+function invoiceFields(names, values) {
+  const offered = tick(t("Buyers can ask for an invoice"), Boolean(values.issuer), { id: "invoices-offered" });
+  const issuer = new BillingFields("issuer");
+  issuer.fill(values.issuer);
+  const party = make("fieldset", { class: "stack", hidden: !values.issuer }, make("legend", {}, names.issuer[0]), issuer.element);
+  offered.input.addEventListener("change", () => show(party, offered.input.checked));
+  const tax = percentField("tax", names.tax[0], values.tax);
+  const read = () => ({ issuer: offered.input.checked ? issuer.read() : undefined, tax: plainPercent(tax.read()) });
+  return { element: titled(t("Invoices"), tax.element, offered.element, party), read };
+}
+
+/** @param {EditedEvent} event @param {Names} names @param {Values} values */
+function fields(event, names, values) {
+  const [phases, groups, codes] = [phaseRows(event, values.phases), groupRows(event, values.groups), codeRows(event, values.codes)];
+  const invoices = invoiceFields(names, values);
+  const isFixed = !isManager();
+  const fee = moneyField("fee", names.fee[0], values.fee, event.unit, { isFixed });
+  const commission = percentField("commission", names.commission[0], values.commission, { isFixed });
+  const parts = [
+    titled(names.phases[0], hint(t("All seats cost less until a time, as for early birds. Each period begins when the one before ends.")), phases.element),
+    titled(names.groups[0], hint(t("Such as children or students. Buyers choose it for each seat.")), groups.element),
+    titled(names.codes[0], hint(t("Whoever types one pays less, or buys sooner.")), codes.element),
+    invoices.element,
+    isFixed && !values.fee && !values.commission ? null : titled(t("The house's part"), hint(t("It comes out of the price: buyers pay nothing on top. Managers set it.")), beside(fee, commission)),
+  ];
+  return { parts, read: () => ({ phases: phases.read(), groups: groups.read(), codes: codes.read(), ...invoices.read(), fee: fee.read(), commission: plainPercent(commission.read()) }) };
+}
+
+/** @param {EditedEvent} event */
+export function pricesPart(event) {
+  const names = namesFor(event);
+  const form = new SavedForm("prices", event.kept(() => valuesOf(event), (changes) => editOf(event, changes)), names, (values) => fields(event, names, values));
+  const list = make("p", {});
+  const where = make("p", { class: "hint" }, make("a", { href: "#hall" }, t("Change them in the hall.")), " ", t("Whoever holds seats already pays what they were shown."));
+  const element = make("div", { class: "stack" }, titled(t("Full prices"), list, where), form.element);
+  const follow = () => {
+    const prices = event.show.prices.map(money);
+    list.textContent = prices.length > PRICES_NAMED_MAX ? t("{least} to {most}", { least: prices[0], most: prices[prices.length - 1] }) : prices.join(" · ");
+    form.follow();
+    element.querySelectorAll("[data-code]").forEach((uses) => (uses.textContent = usesText(event, uses.getAttribute("data-code"))));
+  };
+  follow();
+  return { element, follow, isTouched: () => form.isTouched() };
+}

@@ -1,0 +1,133 @@
+/**
+ * Saving what two may edit at once. Only the fields that the editor has changed are sent, over the newest version; where somebody else
+ * has changed one of those too, nothing is, and the editor sees both.
+ */
+/**
+ * @typedef {Record<string, any>} Values
+ * @typedef {Record<string, [label: string, told?: (value: any) => string]>} Names how people are told of each field
+ */
+import { onSubmit } from "./forms.js";
+import { t } from "./language.js";
+import { codeOf, make, Said, sayForNow, show } from "./page.js";
+
+const TRIES_MAX = 4;
+
+/** The grid leaves out what is empty, and has its own order of fields. @param {unknown} value @returns {unknown} */
+function plain(value) {
+  if (typeof value !== "object" || value === null) {
+    return typeof value === "string" ? value.replace(/\r/g, "").trim() || undefined : value || undefined;
+  }
+  const entries = Object.entries(value).map(([name, one]) => /** @type {const} */ ([name, plain(one)]));
+  const said = entries.filter(([, one]) => one !== undefined).sort(([one], [other]) => (one < other ? -1 : 1));
+  return said.length > 0 ? said : undefined;
+}
+
+/** @param {unknown} one @param {unknown} other */
+export const isSame = (one, other) => JSON.stringify(plain(one)) === JSON.stringify(plain(other));
+
+/** @param {Values} typed @param {Values} seen @returns {Values} */
+export const changesOf = (typed, seen) => Object.fromEntries(Object.entries(typed).filter(([name, value]) => !isSame(value, seen[name])));
+
+/**
+ * Returns the fields that somebody else has changed too, as they are now; none where the changes were saved.
+ * @param {{now: () => Values, reread: () => Promise<unknown>, send: (changes: Values) => Promise<unknown>}} kept `send` names the version that `now` tells
+ * @param {Values} seen @param {Values} changes
+ * @returns {Promise<Values | null>}
+ */
+export async function saveOver({ now, reread, send }, seen, changes) {
+  for (let tries = 1; ; tries += 1) {
+    const clashes = Object.keys(changes).filter((name) => !isSame(now()[name], seen[name]) && !isSame(now()[name], changes[name]));
+    if (clashes.length > 0) {
+      return Object.fromEntries(clashes.map((name) => [name, now()[name]]));
+    }
+    try {
+      await send(changes);
+      return null;
+    } catch (error) {
+      if (codeOf(error) !== "edited_meanwhile" || tries === TRIES_MAX) {
+        throw error;
+      }
+      await reread();
+    }
+  }
+}
+
+/** Lists what the other has saved, and says so. @param {HTMLElement} list @param {Names} names @param {Values} theirs @returns {never} */
+export function tellClash(list, names, theirs) {
+  const lines = Object.entries(theirs).map(([name, value]) => {
+    const [label, told = String] = names[name];
+    return make("div", {}, make("dt", {}, label), make("dd", { dir: "auto" }, isSame(value, undefined) ? t("Not set") : told(value)));
+  });
+  list.replaceChildren(...lines);
+  show(list, true);
+  throw new Said(t("Somebody else has just saved what you see here. Yours is still in the form: save again to put it in the place of theirs."));
+}
+
+/** A form that follows what others save for as long as nothing is typed into it. */
+export class SavedForm {
+  /**
+   * @param {string} name
+   * @param {Parameters<typeof saveOver>[0]} kept
+   * @param {Names} names
+   * @param {(values: Values) => {parts: (HTMLElement | null)[], read: () => Values, ready?: () => Promise<unknown>}} build `ready` waits for uploads
+   */
+  constructor(name, kept, names, build) {
+    this.kept = kept;
+    this.names = names;
+    this.build = build;
+    this.seen = kept.now();
+    this.fields = build(this.seen);
+    this.body = make("div", { class: "stack" });
+    this.theirs = make("dl", { id: `${name}-theirs`, class: "org-theirs", hidden: true });
+    this.message = make("p", { id: `${name}-said`, class: "message", role: "status", hidden: true });
+    this.save = make("button", { id: `${name}-save`, class: "primary" }, t("Save"));
+    const discard = () => {
+      this.draw();
+      sayForNow(this.message, "info", t("Nothing was changed."));
+    };
+    const buttons = make("div", { class: "row" }, this.save, make("button", { type: "button", class: "quiet", click: discard }, t("Discard my changes")));
+    this.element = make("form", { class: "stack", novalidate: true }, this.body, this.theirs, this.message, buttons);
+    onSubmit(this.element, this.message, () => this.submit());
+    this.body.append(...this.fields.parts.filter((part) => part !== null));
+  }
+
+  draw() {
+    const hadFocus = this.body.contains(document.activeElement) ? document.activeElement?.id : undefined;
+    this.seen = this.kept.now();
+    this.fields = this.build(this.seen);
+    this.body.replaceChildren(...this.fields.parts.filter((part) => part !== null));
+    show(this.theirs, false);
+    hadFocus === undefined || (document.getElementById(hadFocus) ?? this.save).focus();
+  }
+
+  isTouched() {
+    try {
+      return Object.keys(changesOf(this.fields.read(), this.seen)).length > 0;
+    } catch {
+      return true;
+    }
+  }
+
+  /** To be called when what is kept may have changed. */
+  follow() {
+    const isInUse = this.body.contains(document.activeElement) || document.querySelector("dialog[open]") !== null;
+    isSame(this.kept.now(), this.seen) || isInUse || this.isTouched() || this.draw();
+  }
+
+  async submit() {
+    await this.fields.ready?.();
+    const changes = changesOf(this.fields.read(), this.seen);
+    if (Object.keys(changes).length === 0) {
+      sayForNow(this.message, "info", t("Nothing was changed."));
+      return;
+    }
+    const theirs = await saveOver(this.kept, this.seen, changes);
+    if (theirs) {
+      this.seen = { ...this.seen, ...theirs };
+      tellClash(this.theirs, this.names, theirs);
+    }
+    await this.kept.reread();
+    this.draw();
+    sayForNow(this.message, "good", t("Saved."));
+  }
+}

@@ -1,0 +1,87 @@
+/** Halls as the calls spell them, and seats as people name them. Pure: no page, no network. */
+/**
+ * @import { Landmark, SeatChange } from "./calls.js"
+ * @import { Seat } from "./venue.js"
+ * @typedef {"aisles_after" | "held_back" | "taken_out" | "accessible" | "companion" | "poor_view"} Mark
+ * @typedef {{name: string, seats: number | string[], standing?: boolean, table?: boolean, prices?: {price: string, seats: string[]}[],
+ *   points?: number[][]} & Partial<Record<Mark, string[]>>} PlanRow
+ * @typedef {{name: string, price: string, rows?: PlanRow[], standing?: boolean, capacity?: number}} PlanSection
+ * @typedef {{sections: PlanSection[], landmarks?: Landmark[]}} Plan
+ */
+
+/** @type {Mark[]} */
+const MARKS = ["aisles_after", "held_back", "taken_out", "accessible", "companion", "poor_view"];
+
+/** @param {PlanRow} row */
+export const namesOf = ({ seats }) => (typeof seats === "number" ? Array.from({ length: seats }, (_, place) => String(place + 1)) : seats);
+
+/** "B" after "A", "AA" after "Z", "10" after "9", "R2" after "R1". @param {string} name ends in a digit or is Latin letters @returns {string} */
+export function nameAfter(name) {
+  if (/\d$/.test(name)) {
+    return name.replace(/\d+$/, (digits) => String(BigInt(digits) + 1n).padStart(digits.length, "0"));
+  }
+  const [before, last] = [name.slice(0, -1), name.slice(-1)];
+  if (!/z/i.test(last)) {
+    return before + String.fromCharCode(last.charCodeAt(0) + 1);
+  }
+  const first = last === "z" ? "a" : "A";
+  return (before === "" ? first : nameAfter(before)) + first;
+}
+
+/** @param {string} text */
+const spelt = (text) => text.replace(/[\u2010-\u2015]/g, "-").replace(/\s*-\s*/g, "-").trim().toUpperCase();
+
+/**
+ * The names that "1-4, 7" means among some; null where it names one that is not there. A range of numbers has those between them,
+ * wherever they stand, since odd and even ones often sit apart.
+ * @param {string} text @param {string[]} names
+ */
+export function namedIn(text, names) {
+  const all = names.map(spelt);
+  const meantBy = (/** @type {string} */ part) => {
+    const [from, to, more] = all.includes(part) ? [part, part] : part.split("-");
+    const [one, other] = [all.indexOf(from), all.indexOf(to)];
+    if (one < 0 || other < 0 || more !== undefined) {
+      return null;
+    }
+    const [least, most] = [Math.min(Number(from), Number(to)), Math.max(Number(from), Number(to))];
+    return Number.isNaN(least) ? names.slice(Math.min(one, other), Math.max(one, other) + 1) : names.filter((name) => least <= Number(name) && Number(name) <= most);
+  };
+  const parts = spelt(text).split(/[,;]/).map((part) => part.trim()).filter(Boolean);
+  const meant = parts.flatMap((part) => (all.includes(part) ? [part] : part.split(/\s+/))).map(meantBy);
+  return meant.includes(null) ? null : [...new Set(meant.flatMap((some) => some ?? []))];
+}
+
+/** @param {PlanRow} row @param {PlanRow} more @returns {PlanRow} */
+function joined(row, more) {
+  const marks = Object.fromEntries(MARKS.map((mark) => [mark, [...(row[mark] ?? []), ...(more[mark] ?? [])]]));
+  row.standing || marks.aisles_after.push(...namesOf(row).slice(-1));
+  const points = row.points && more.points ? [...row.points, ...more.points] : undefined;
+  return { ...row, ...marks, seats: [...namesOf(row), ...namesOf(more)], prices: [...(row.prices ?? []), ...(more.prices ?? [])], points };
+}
+
+/** Seats that were added to a row stand in a layout as a second row of its name, which a new hall may not have. @param {PlanSection} section */
+export function withRowsJoined(section) {
+  /** @type {Map<string, PlanRow>} */
+  const rows = new Map();
+  for (const row of section.rows ?? []) {
+    const known = rows.get(row.name);
+    rows.set(row.name, known ? joined(known, row) : row);
+  }
+  return { ...section, rows: [...rows.values()] };
+}
+
+/** One change for each row with some of these seats; a whole section's is one. @param {Seat[]} seats @param {Partial<SeatChange>} change @returns {SeatChange[]} */
+export function changesFor(seats, change) {
+  /** @type {Map<Seat["section"], Map<string, string[]>>} */
+  const sections = new Map();
+  for (const { section, row, name } of seats) {
+    const rows = sections.get(section) ?? new Map();
+    sections.set(section, rows);
+    rows.has(row.name) ? rows.get(row.name).push(name) : rows.set(row.name, [name]);
+  }
+  return [...sections].flatMap(([section, rows]) => {
+    const isWhole = [...rows.values()].reduce((sum, names) => sum + names.length, 0) === section.seats.length;
+    return isWhole ? [{ ...change, section: section.name }] : [...rows].map(([row, names]) => ({ ...change, section: section.name, row, seats: names }));
+  });
+}

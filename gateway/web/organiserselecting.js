@@ -1,0 +1,33 @@
+/** Selecting seats by their names, beside the drawing. */
+/** @import { HallPicker } from "./hallpicker.js" */
+import { beside, choiceField, textField } from "./fields.js";
+import { onSubmit } from "./forms.js";
+import { t } from "./language.js";
+import { namedIn } from "./organiserseats.js";
+import { make } from "./page.js";
+
+/** @param {HallPicker} picker @param {() => void} onSelected */
+export function selectingForm(picker, onSelected) {
+  const section = choiceField("select-section", t("Section"), "", {});
+  const rows = textField("select-rows", t("Rows or tables"), "", { hint: t("Such as A, C-E. Empty for all.") });
+  const seats = textField("select-seats", t("Their seats"), "", { hint: t("Such as 1-4, 9. Empty for all.") });
+  const message = make("p", { class: "message", role: "alert", hidden: true });
+  const element = make("form", { class: "stack", novalidate: true }, beside(section, rows, seats), message, make("div", { class: "row" }, make("button", { id: "select-named" }, t("Add to the selection"))));
+  onSubmit(element, message, async () => {
+    let chosen = picker.venue.sections.find(({ name }) => name === section.input.value)?.seats ?? [];
+    for (const field of [rows, seats]) {
+      const nameOf = (/** @type {typeof chosen[0]} */ seat) => (field === rows ? seat.row.name : seat.name);
+      const [all, typed] = [[...new Set(chosen.map(nameOf))], field.read()];
+      const named = typed === undefined ? all : namedIn(typed, all);
+      const meant = new Set(named ?? field.refuse(t("Not all of these are there. They go from {first} to {last}.", { first: all[0], last: all[all.length - 1] })));
+      chosen = chosen.filter((seat) => meant.has(nameOf(seat)));
+    }
+    picker.select([...new Set([...picker.selected, ...chosen.map(({ label }) => label)])]);
+    onSelected();
+  });
+  const follow = () => {
+    const chosen = section.input.value;
+    section.input.replaceChildren(...picker.venue.sections.map(({ name }) => make("option", { value: name, selected: name === chosen }, name)));
+  };
+  return { element, follow };
+}

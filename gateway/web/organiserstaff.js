@@ -1,0 +1,88 @@
+/** The form of who works for an event, and what each may do. */
+/**
+ * @import { EventStaff, Right } from "./calls.js"
+ * @import { EditedEvent } from "./organiserevent.js"
+ */
+import { textField } from "./fields.js";
+import { attempt, Mistake } from "./forms.js";
+import { t } from "./language.js";
+import { FieldRows, tick, titled } from "./organiserrows.js";
+import { SavedForm } from "./organisersaving.js";
+import { codeOf, grid, make, Said } from "./page.js";
+import { isNumber } from "./paying.js";
+
+const STAFF_MAX = 200;
+
+/** In the grid's order. @type {[Right, string][]} */
+const RIGHTS = [
+  ["edit", t("Edit the event, its hall and its prices")],
+  ["orders", t("Find buyers, move and resend tickets")],
+  ["refunds", t("Take tickets back and refund")],
+  ["counter", t("Sell at the counter")],
+  ["doors", t("Let people in")],
+  ["figures", t("See the money")],
+];
+
+/** @param {EditedEvent} event @param {string} who @returns {Promise<{user: string, name?: string}>} */
+function find(event, who) {
+  return grid.post("/v1/shows/find-staff", { event_id: event.id, who }).catch((error) => {
+    if (!["no_account", "not_found", "bad_request"].includes(codeOf(error))) {
+      throw error;
+    }
+    // People have a number without an account too.
+    if (isNumber(who)) {
+      return { user: who.toLowerCase() };
+    }
+    throw new Said(t("There is no account for {who}. Ask them to register first.", { who }));
+  });
+}
+
+/** @param {EditedEvent} event */
+export function staffPart(event) {
+  /** Of those who were found on this page. @type {Map<string, string>} */
+  const found = new Map();
+  const nameOf = (/** @type {string} */ user) => event.office.people.find((one) => one.user === user)?.name ?? found.get(user) ?? user;
+  const build = (/** @type {EventStaff} */ { user, may }, /** @type {string} */ id) => {
+    const boxes = RIGHTS.map(([right, label]) => ({ right, ...tick(label, may.includes(right), { id: `${id}-${right}`, value: right }) }));
+    const read = () => {
+      const rights = boxes.filter(({ input }) => input.checked).map(({ right }) => right);
+      if (rights.length === 0) {
+        throw new Mistake(boxes[0].input, t("Please tick what {name} may do, or remove them.", { name: nameOf(user) }));
+      }
+      return { user, may: rights };
+    };
+    return { parts: [make("fieldset", { class: "org-rights" }, make("legend", { dir: "auto" }, nameOf(user)), ...boxes.map(({ element }) => element))], read };
+  };
+  const fields = (/** @type {{staff?: EventStaff[]}} */ { staff = [] }) => {
+    const rows = new FieldRows({ name: "staff", items: staff, adders: [], most: STAFF_MAX, build, keyOf: ({ user }) => user });
+    const who = textField("staff-who", t("Their mail address or number"), "");
+    const message = make("p", { id: "staff-found", class: "message", role: "alert", hidden: true });
+    const add = async () => {
+      rows.rows.size < STAFF_MAX || who.refuse(t("This list has room for {most}.", { most: STAFF_MAX }));
+      const { user, name } = await find(event, who.needed());
+      rows.list.querySelector(`[data-user="${user}"]`) && who.refuse(t("They are in the list already."));
+      found.set(user, name ?? who.needed());
+      const row = rows.add({ user, may: [] });
+      row.dataset.user = user;
+      row.querySelector("input")?.focus();
+      who.input.value = "";
+    };
+    staff.forEach(({ user }, place) => rows.list.children[place].setAttribute("data-user", user));
+    const button = make("button", { id: "staff-add", type: "button", click: () => void attempt(message, add) }, t("Add"));
+    rows.buttons.push(button);
+    who.input.addEventListener("keydown", (key) => {
+      if (key instanceof KeyboardEvent && key.key === "Enter") {
+        key.preventDefault();
+        button.click();
+      }
+    });
+    const hint = make("p", { class: "hint" }, t("They find the event on their organiser's page. You and the managers may do everything."));
+    const read = () => {
+      who.read() && who.refuse(t("Please add this person first, or empty the field."));
+      return { staff: rows.read() };
+    };
+    return { parts: [titled(t("Staff"), hint, rows.list, who.element, message, make("div", { class: "row" }, button))], read };
+  };
+  const told = (/** @type {EventStaff[]} */ staff) => staff.map(({ user, may }) => `${nameOf(user)}: ${RIGHTS.filter(([right]) => may.includes(right)).map(([, label]) => label).join("; ")}`).join("\n");
+  return new SavedForm("staff", event.kept(() => ({ staff: event.office.terms?.staff })), { staff: [t("Staff"), told] }, fields);
+}
