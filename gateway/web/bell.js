@@ -2,7 +2,6 @@
 /** @import { News, NewsCame } from "./calls.js" */
 /** @import { OwnHandlers, Spacegrid } from "./spacegrid.js" */
 import { make } from "./elements.js";
-import { headline } from "./headlines.js";
 import { t } from "./language.js";
 
 /** Pieces of news that stand over a page at once; the oldest goes first. */
@@ -40,6 +39,7 @@ export function haveRead(number) {
 
 /** @param {Spacegrid} grid @param {HTMLElement} place @param {News} entry */
 async function ring(grid, place, entry) {
+  const { headline } = await import("./headlines.js");
   const { text, detail, address } = await headline(grid, entry);
   const isHere = [location.pathname, location.pathname + location.search].includes(address);
   if (location.pathname === "/news" || (isHere && TOLD_BY_PAGES.includes(entry.kind))) {
@@ -71,7 +71,9 @@ export function startBell(grid, onCount) {
         const { news } = /** @type {NewsCame} */ (data);
         count([news]);
         listeners.forEach((listener) => listener(news));
-        void ring(grid, place, news);
+        ring(grid, place, news).catch(() => {
+          // The bell counts it, and the list has it.
+        });
       }
     },
   };

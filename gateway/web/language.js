@@ -1,6 +1,7 @@
 /**
  * The visitor's language, and sentences in it. The English sentence is the key; `languages/` has a file for each language, which
- * scripts/lint holds complete. Nothing that imports this runs before the sentences are here and the page's own text is in them.
+ * scripts/lint holds complete, and of which the gateway gives each page its part. Nothing
+ * that imports this runs before the sentences are here and the page's own text is in them.
  */
 /** @typedef {Partial<Record<Intl.LDMLPluralRule, string>>} Forms */
 import { device, store, stored } from "./storage.js";
@@ -42,10 +43,12 @@ async function load(file) {
 /** The address of the sentences that this page uses: what opens it without a network must keep that too. */
 export const languageFile = files.get(wanted);
 
-const sentences = languageFile === undefined ? null : await load(languageFile);
+const loaded = languageFile === undefined || wanted === "en" ? null : await load(languageFile);
+/** Of English the page itself has the plurals. @type {Record<string, string | Forms>} */
+const sentences = loaded ?? JSON.parse(root.dataset.english ?? "{}");
 
 /** What the page speaks, such as "de". */
-export const language = sentences === null ? "en" : wanted;
+export const language = loaded === null ? "en" : wanted;
 
 /** For Intl: the language with the visitor's region where their browser names one, such as "de-CH". */
 export const locale = isOurs ? (navigator.languages.find((tag) => baseOf(tag) === language && isLocale(tag)) ?? language) : undefined;
@@ -73,7 +76,7 @@ const isolated = (text) => (isRightToLeft || /[\u0590-\u08ff\u202a-\u202e\ufb1d-
  * @param {Record<string, string | number>} values
  */
 export function t(sentence, values = {}) {
-  const known = sentences !== null && Object.hasOwn(sentences, sentence) ? sentences[sentence] : sentence;
+  const known = Object.hasOwn(sentences, sentence) ? sentences[sentence] : sentence;
   const form = typeof known === "string" ? known : (known[plurals.select(Number(values.count))] ?? known.other ?? sentence);
   return form.replace(/\{(\w+)\}/g, (place, name) => {
     const value = values[name] ?? place;
@@ -105,7 +108,9 @@ function translate(node) {
 
 if (isOurs) {
   translate(document.body);
-  document.title = document.title.replace(/^.*?(?= · )/, translated);
+  if (document.querySelector("title")?.translate) {
+    document.title = document.title.replace(/^.*?(?= · )/, translated);
+  }
   root.lang = language;
   // The style sheet shows the page once it has a direction.
   root.dir = isRightToLeft ? "rtl" : "ltr";

@@ -14,7 +14,7 @@ const fault = (file, sentence, what) => faults.add(`${file}: ${JSON.stringify(se
 const said = new Map();
 for (const { file, sentence, given } of uses()) {
   if (sentence === null) {
-    fault(file, "t(…)", "must be given its sentence as a plain literal");
+    fault(file, "t(…)", "must be given its sentence as a plain literal in double quotes");
     continue;
   }
   const places = placesOf(sentence);

@@ -30,15 +30,18 @@ function* ofHtml(node) {
 /** `sentence` is null where it is no literal; `given` where the values are not written out. */
 function ofScript(name) {
   const found = [];
+  const source = ts.createSourceFile(name, read(name), ts.ScriptTarget.Latest);
   const visit = (node) => {
     if (ts.isCallExpression(node) && ts.isIdentifier(node.expression) && node.expression.text === "t") {
       const [sentence, values] = node.arguments;
       const names = values === undefined ? [] : values.properties?.map((property) => property.name?.text);
-      found.push({ sentence: ts.isStringLiteralLike(sentence) ? sentence.text : null, given: names?.every(Boolean) ? names : null });
+      // The gateway finds a page's sentences by this spelling.
+      const isPlain = ts.isStringLiteral(sentence) && node.getText(source).replace(/^t\(\s*/, "").startsWith(JSON.stringify(sentence.text));
+      found.push({ sentence: isPlain ? sentence.text : null, given: names?.every(Boolean) ? names : null });
     }
     ts.forEachChild(node, visit);
   };
-  visit(ts.createSourceFile(name, read(name), ts.ScriptTarget.Latest));
+  visit(source);
   return found;
 }
 

@@ -1,31 +1,85 @@
 //! Joins a page's script with the modules that it imports, so that a browser asks once instead of a dozen times, one
 //! after the other. Each module becomes a function that runs once, after those that it imports, and returns what it
-//! exports; it may wait, as a module may. Comments that begin a line are left out.
+//! exports; it may wait, as a module may. Comments that begin a line, types and indentation are left out.
+//!
+//! What a module loads later, by `import("./name.js")`, is a piece: that module with those that the script lacks. Pieces find
+//! the script's modules, and each other's, in one object, `$$`, so that none runs twice.
 //!
 //! It understands what the pages' modules use: names imported or handed on in one line, exports of functions, classes and
 //! constants, and no circles. Tests see that they use nothing else.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
+
+const LATER: &str = "import(\"./";
 
 /// The text of a module by its name, such as `money.js`.
 type Read<'web> = &'web dyn Fn(&str) -> &'web str;
 
-struct Bundle<'web> {
+/// A script, and what it may load later.
+#[derive(Debug)]
+pub(super) struct Joined<'web> {
+    script: String,
+    /// By the module that is asked for.
+    pub(super) pieces: BTreeMap<&'web str, String>,
+    /// The script's modules that pieces use.
+    lent: BTreeSet<&'web str>,
+}
+
+impl Joined<'_> {
+    /// The script as one module without imports; `address` says where a piece is served.
+    pub(super) fn script(&self, address: impl Fn(&str) -> String) -> String {
+        if self.pieces.is_empty() {
+            return self.script.clone();
+        }
+        let mut text = "const $$ = {\n".to_owned();
+        for variable in self.lent.iter().map(|module| variable(module)) {
+            let _ = writeln!(text, "get {variable}() {{ return {variable}; }},");
+        }
+        let addresses: BTreeMap<_, _> = self.pieces.keys().map(|it| (it, address(it))).collect();
+        let _ = write!(
+            text,
+            "load: async (name) => (await import({}[name])).default($$),\n}};\n{}",
+            serde_json::json!(addresses),
+            self.script
+        );
+        text
+    }
+}
+
+struct Bundle<'web, 'script> {
     read: Read<'web>,
+    /// For a piece: the modules of its script.
+    around: Option<&'script BTreeSet<&'web str>>,
     joined: BTreeSet<&'web str>,
+    /// What these load later.
+    later: Vec<&'web str>,
     text: String,
 }
 
-/// A module and all that it needs, as one module without imports.
-pub(super) fn bundle<'web>(entry: &'web str, read: Read<'web>) -> String {
-    let mut bundle = Bundle {
-        read,
-        joined: BTreeSet::new(),
-        text: String::new(),
-    };
-    bundle.join(entry);
-    bundle.text
+/// A module and all that it needs, now and later.
+pub(super) fn bundle<'web>(entry: &'web str, read: Read<'web>) -> Joined<'web> {
+    let Bundle {
+        joined: own,
+        mut later,
+        text: script,
+        ..
+    } = Bundle::of(entry, read, None);
+    let (mut pieces, mut lent) = (BTreeMap::new(), BTreeSet::new());
+    while let Some(module) = later.pop() {
+        pieces.entry(module).or_insert_with(|| {
+            let piece = Bundle::of(module, read, Some(&own));
+            later.extend(piece.later);
+            lent.extend(piece.joined.intersection(&own).copied());
+            let (text, variable) = (piece.text, variable(module));
+            format!("export default async ($$) => {{\n{text}return {variable};\n}};\n")
+        });
+    }
+    Joined {
+        script,
+        pieces,
+        lent,
+    }
 }
 
 /// What a line imports or hands on, and of which module.
@@ -54,16 +108,55 @@ fn uncommented<'line>(line: &'line str, is_in_comment: &mut bool) -> &'line str 
     if start.starts_with("//") { "" } else { line }
 }
 
+/// The parts of a line between the types that stand in it.
+fn untyped(line: &str) -> impl Iterator<Item = &str> {
+    let mut rest = Some(line.trim_start());
+    std::iter::from_fn(move || {
+        let text = rest.take()?;
+        let around = text.split_once("/** @type");
+        let around = around.and_then(|(before, on)| Some((before, on.split_once("*/")?.1)));
+        rest = around.map(|(_, after)| after.trim_start());
+        Some(around.map_or(text, |(before, _)| before))
+    })
+}
+
 /// Where a module's exports are kept.
 fn variable(module: &str) -> String {
     format!("${}", module.trim_end_matches(".js").replace('-', "_"))
 }
 
-impl<'web> Bundle<'web> {
+impl<'web, 'script> Bundle<'web, 'script> {
+    fn of(
+        entry: &'web str,
+        read: Read<'web>,
+        around: Option<&'script BTreeSet<&'web str>>,
+    ) -> Self {
+        let mut bundle = Self {
+            read,
+            around,
+            joined: BTreeSet::new(),
+            later: Vec::new(),
+            text: String::new(),
+        };
+        bundle.join(entry);
+        bundle
+    }
+
     fn join(&mut self, module: &'web str) {
         if !self.joined.insert(module) {
             return;
         }
+        let variable = variable(module);
+        let value = match self.around {
+            None => self.running(module),
+            Some(around) if around.contains(module) => format!("$$.{variable}"),
+            Some(_) => format!("($$.{variable} ??= {})", self.running(module)),
+        };
+        let _ = writeln!(self.text, "const {variable} = await {value};");
+    }
+
+    /// What runs a module, once those that it imports are joined.
+    fn running(&mut self, module: &str) -> String {
         let source = (self.read)(module);
         let mut body = String::with_capacity(source.len());
         let mut exports = Vec::new();
@@ -75,24 +168,31 @@ impl<'web> Bundle<'web> {
                 if line.starts_with("export ") {
                     let names = names.split(',').map(str::trim);
                     exports.extend(names.map(|name| format!("{name}: {}.{name}", variable(from))));
-                    body.push('\n');
-                    continue;
+                } else {
+                    let names = names.replace(" as ", ": ");
+                    let _ = writeln!(body, "const {{{names}}} = {};", variable(from));
                 }
-                let names = names.replace(" as ", ": ");
-                let _ = write!(body, "const {{{names}}} = {};", variable(from));
             } else if let Some(declaration) = line.strip_prefix("export ") {
                 exports.push(declared(declaration).to_owned());
-                body.push_str(declaration);
-            } else {
-                body.push_str(line);
+                self.copy(declaration, &mut body);
+            } else if !line.is_empty() {
+                self.copy(line, &mut body);
             }
-            body.push('\n');
         }
-        let (variable, exports) = (variable(module), exports.join(", "));
-        let _ = write!(
-            self.text,
-            "const {variable} = await (async () => {{\n{body}return {{ {exports} }};\n}})();\n"
-        );
+        let exports = exports.join(", ");
+        format!("(async () => {{\n{body}return {{ {exports} }};\n}})()")
+    }
+
+    fn copy(&mut self, line: &'web str, body: &mut String) {
+        for part in untyped(line) {
+            let mut parts = part.split(LATER);
+            body.extend(parts.next());
+            for rest in parts {
+                self.later.extend(rest.split('"').next());
+                body.extend(["$$.load(\"", rest]);
+            }
+        }
+        body.push('\n');
     }
 }
 
@@ -100,11 +200,16 @@ impl<'web> Bundle<'web> {
 mod tests {
     use super::*;
 
+    fn script<'web>(entry: &'web str, read: Read<'web>) -> String {
+        bundle(entry, read).script(|name| format!("/{name}"))
+    }
+
     #[test]
     fn comments_go_and_what_stands_beside_them_stays() {
-        let source = "/**\n * a\n */\n  // b\n/** @type {A} */ (a).b();\nc(\"//d\")\n  * 2;";
-        let joined = bundle("a.js", &|_| source);
-        let kept = "{\n\n\n\n\n (a).b();\nc(\"//d\")\n  * 2;\nreturn";
+        let source = "/**\n * a\n */\n  // b\n/** @type {A} */ (a).b();\n\
+                      c(\"//d\", /** @type {import(\"./e.js\").E} */ (e))\n  * 2;";
+        let joined = script("a.js", &|_| source);
+        let kept = "{\n(a).b();\nc(\"//d\", (e))\n* 2;\nreturn";
         assert!(joined.contains(kept), "{joined}");
     }
 
@@ -121,12 +226,33 @@ mod tests {
             _ => panic!("{name} is not there"),
         };
         assert_eq!(
-            bundle("page.js", read),
+            script("page.js", read),
             "const $money = await (async () => {\nasync function show(money) {}\nclass Money extends Map {}\n\
              return { show, Money };\n})();\n\
-             const $sum = await (async () => {\nconst { show } = $money;\n\nconst sum = show(1);\nreturn { Money: $money.Money, sum };\n})();\n\
+             const $sum = await (async () => {\nconst { show } = $money;\nconst sum = show(1);\nreturn { Money: $money.Money, sum };\n})();\n\
              const $page = await (async () => {\nconst { show: money } = $money;\nconst { sum } = $sum;\nmoney(sum);\n\
              return {  };\n})();\n"
         );
+    }
+
+    #[test]
+    fn what_is_loaded_later_has_no_second_copy_of_a_module() {
+        let read: Read = &|name| match name {
+            "page.js" => "import { grid } from \"./client.js\";\nimport(\"./map.js\");",
+            "client.js" => "export const grid = 1;",
+            "map.js" => "import { grid } from \"./client.js\";\nimport(\"./list.js\");",
+            _ => "",
+        };
+        let joined = bundle("page.js", read);
+        assert_eq!(
+            joined.pieces["map.js"],
+            "export default async ($$) => {\nconst $client = await $$.$client;\n\
+             const $map = await ($$.$map ??= (async () => {\nconst { grid } = $client;\n$$.load(\"list.js\");\n\
+             return {  };\n})());\nreturn $map;\n};\n"
+        );
+        let begin = "const $$ = {\nget $client() { return $client; },\nload: async (name) => \
+                     (await import({\"list.js\":\"/list.js\",\"map.js\":\"/map.js\"}[name])).default($$),\n};\n";
+        let script = script("page.js", read);
+        assert!(script.starts_with(begin), "{script}");
     }
 }

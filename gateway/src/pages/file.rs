@@ -1,6 +1,6 @@
 //! A file as browsers get it: with its type, with a tag made of its content, and compressed for those that take it so.
 //!
-//! Only files of the program are compressed, never an answer that holds something of a visitor's: how long that becomes
+//! Only what is the same for everybody is compressed, never an answer that holds something of a visitor's: how long that becomes
 //! would tell others what is in it.
 
 use std::io::Write;
@@ -56,6 +56,7 @@ fn kind_of(name: &str) -> &'static str {
         "js" => "text/javascript; charset=utf-8",
         "py" => "text/x-python; charset=utf-8",
         "json" => "application/json",
+        "xml" => "application/xml",
         "svg" => "image/svg+xml",
         "png" => "image/png",
         _ => "text/plain; charset=utf-8",

@@ -78,7 +78,7 @@ fn read_logo(path: &Path) -> io::Result<(&'static str, Bytes)> {
 }
 
 /// Braces too, for they mark the shell's places.
-fn escaped(text: &str) -> String {
+pub(super) fn escaped(text: &str) -> String {
     text.replace('&', "&amp;")
         .replace('<', "&lt;")
         .replace('>', "&gt;")

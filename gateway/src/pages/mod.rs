@@ -1,9 +1,9 @@
 //! The web pages, the JavaScript client and the descriptions of the interface: files of `gateway/web/`, part
 //! of the program, the same for as long as it runs.
 //!
-//! A page is the same for everybody and holds no data: its script reads the address and asks the gateway
-//! like any other client. That is why nothing here needs to know who asks, or in which language. [`folder`] has the files as they are
-//! written, [`site`] as they are served.
+//! A page is the same for everybody, and holds no data but the card of [`sharing`]: its script reads the address and asks the gateway
+//! like any other client. That is why nothing here needs to know who asks. [`folder`] has the files as they are written, [`site`] as
+//! they are served.
 //!
 //! Invariants: every file has an `ETag` and a type that browsers may not guess away; no page may run a script
 //! or a style that is not one of these files, be framed, or reach another host than the one that people log in at.
@@ -15,15 +15,18 @@ pub(crate) mod file;
 mod folder;
 mod frame;
 mod listing;
+mod sentences;
+mod sharing;
 mod site;
+mod styles;
 #[cfg(test)]
 mod tests;
 
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{Path, RawQuery};
-use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
+use axum::extract::{Path, RawQuery, State};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use grid_config::HouseSettings;
@@ -31,9 +34,18 @@ use parking_lot::Mutex;
 
 use crate::connection::http::Problem;
 use crate::failure::Failure;
+use crate::protocol::code::ErrorCode;
+use crate::shared::Shared;
+use file::File;
 use folder::Folder;
 use frame::Frame;
+use sharing::{Sharing, Subject};
 use site::Site;
+
+/// When a sitemap that could not be made may be asked for again.
+const SITEMAP_AGAIN_MS: u64 = 60_000;
+/// So many of the languages that a browser names are looked at.
+const LANGUAGES_READ_MAX: usize = 16;
 
 /// What pages may load: their own files and the gateway itself, nothing inline. Scripts may also ask the identity
 /// provider, where there is one.
@@ -69,10 +81,26 @@ const SECURITY_HEADERS: [(HeaderName, &str); 6] = [
 #[derive(Debug)]
 pub(crate) struct Pages {
     frame: Frame,
-    site: Site,
-    /// The site as somebody is changing it, and what it was made of last: see [`Folder::being_edited`].
-    edited: Mutex<Option<(Folder, Arc<Site>)>>,
+    /// Another takes its place only where somebody is changing the files: see [`Folder::being_edited`].
+    site: Mutex<Arc<Site>>,
+    sharing: Sharing,
     policy: HeaderValue,
+}
+
+fn no_file() -> Response {
+    Problem::from(Failure::not_found("there is no such file")).into_response()
+}
+
+/// Has a browser ask for a page's sentences beside its script, not after it, in the language that the script will choose unless
+/// the visitor has chosen another.
+fn early_sentences(site: &Site, main: &str, request: &HeaderMap) -> Option<HeaderValue> {
+    let named = request.get(header::ACCEPT_LANGUAGE)?.to_str().ok()?;
+    let tags = named.split(',').take(LANGUAGES_READ_MAX);
+    let tags = tags.filter_map(|tag| tag.trim().split(['-', ';']).next());
+    let address = tags
+        .take_while(|tag| *tag != "en")
+        .find_map(|tag| site.sentences_address(main, tag))?;
+    HeaderValue::from_str(&format!("<{address}>; rel=preload; as=fetch; crossorigin")).ok()
 }
 
 impl Pages {
@@ -86,37 +114,69 @@ impl Pages {
         let frame = Frame::new(time_zone, house);
         let folder = Folder::being_edited().unwrap_or_else(Folder::built_in);
         Arc::new(Self {
-            site: Site::new(&folder, &frame),
+            site: Mutex::new(Arc::new(Site::new(folder, &frame))),
             frame,
-            edited: Mutex::default(),
+            sharing: Sharing::default(),
             policy: content_security_policy(provider_origin),
         })
     }
 
-    fn edited(&self) -> Option<Arc<Site>> {
-        let folder = Folder::being_edited()?;
-        let mut edited = self.edited.lock();
-        edited.take_if(|(before, _)| *before != folder);
-        let (_, site) = edited.get_or_insert_with(|| {
-            let site = Arc::new(Site::new(&folder, &self.frame));
-            (folder, site)
-        });
-        Some(Arc::clone(site))
+    fn site(&self) -> Arc<Site> {
+        let edited = Folder::being_edited();
+        let mut site = self.site.lock();
+        if let Some(folder) = edited.filter(|folder| *folder != site.folder) {
+            *site = Arc::new(Site::new(folder, &self.frame));
+        }
+        Arc::clone(&site)
     }
 
-    /// The file of that name; `version` as its address names it.
-    fn file(&self, name: &str, request: &HeaderMap, version: Option<&str>) -> Response {
-        let edited = self.edited();
-        let Some(file) = edited.as_deref().unwrap_or(&self.site).files.get(name) else {
-            return Problem::from(Failure::not_found("there is no such file")).into_response();
-        };
-        let mut response = file.answer(request, version);
+    fn answer(&self, file: &File, request: &HeaderMap, tag: Option<&str>) -> Response {
+        let mut response = file.answer(request, tag);
         let headers = response.headers_mut();
         headers.insert(header::CONTENT_SECURITY_POLICY, self.policy.clone());
         for (name, value) in &SECURITY_HEADERS {
             headers.insert(name.clone(), HeaderValue::from_static(value));
         }
         response
+    }
+
+    /// The file of that name; `version` as its address names it.
+    fn file(&self, name: &str, request: &HeaderMap, version: Option<&str>) -> Response {
+        let owned = version.and_then(|version| version.rsplit_once('_'));
+        let (owner, tag) = owned.unzip();
+        let site = self.site();
+        let file = site.file(name, owner);
+        file.map_or_else(no_file, |file| self.answer(file, request, tag.or(version)))
+    }
+
+    /// A page, with its card where there is one at hand.
+    async fn page(&self, shared: &Shared, main: &str, uri: &Uri, request: &HeaderMap) -> Response {
+        let site = self.site();
+        let Some(plain) = site.file(main, None) else {
+            return no_file();
+        };
+        let origin = || sharing::origin(&shared.settings, uri, request);
+        let with_card = match Subject::of(uri).and_then(|subject| Some((subject, origin()?))) {
+            Some((subject, origin)) => self.sharing.page(shared, &origin, subject, plain).await,
+            None => None,
+        };
+        let mut response = self.answer(with_card.as_deref().unwrap_or(plain), request, None);
+        let headers = response.headers_mut();
+        headers.append(header::VARY, HeaderValue::from_static("accept-language"));
+        headers.extend(early_sentences(&site, main, request).map(|link| (header::LINK, link)));
+        response
+    }
+
+    async fn sitemap(&self, shared: &Shared, uri: &Uri, request: &HeaderMap) -> Response {
+        let Some(origin) = sharing::origin(&shared.settings, uri, request) else {
+            return no_file();
+        };
+        let Some(file) = self.sharing.sitemap(shared, &origin).await else {
+            let text = "the grid does not say in time what is on: try again later";
+            let failure = Failure::later(ErrorCode::Unavailable, text, SITEMAP_AGAIN_MS);
+            return Problem::from(failure).into_response();
+        };
+        self.answer(&file, request, None)
     }
 
     /// For a person who came to an address that there is not.
@@ -129,25 +189,40 @@ impl Pages {
     }
 
     /// The pages' addresses.
-    pub(crate) fn router<S: Clone + Send + Sync + 'static>(self: &Arc<Self>) -> Router<S> {
-        let at = |name: &str| {
-            let (pages, name) = (Arc::clone(self), name.to_owned());
-            get(move |headers: HeaderMap| std::future::ready(pages.file(&name, &headers, None)))
+    pub(crate) fn router(self: &Arc<Self>) -> Router<Arc<Shared>> {
+        let at = |name: &'static str| {
+            let pages = Arc::clone(self);
+            get(move |headers: HeaderMap| std::future::ready(pages.file(name, &headers, None)))
         };
         let pages = Arc::clone(self);
         let any = move |Path(name): Path<String>, RawQuery(query), headers: HeaderMap| {
             let version = query.as_deref().and_then(|query| query.strip_prefix("v="));
             std::future::ready(pages.file(&name, &headers, version))
         };
+        let pages = Arc::clone(self);
+        let robots = move |State(shared): State<Arc<Shared>>, uri: Uri, headers: HeaderMap| {
+            let origin = sharing::origin(&shared.settings, &uri, &headers);
+            std::future::ready(pages.answer(&sharing::robots(origin.as_deref()), &headers, None))
+        };
+        let pages = Arc::clone(self);
+        let sitemap = move |State(shared): State<Arc<Shared>>, uri: Uri, headers: HeaderMap| async move {
+            pages.sitemap(&shared, &uri, &headers).await
+        };
         let mut router = Router::new()
             .route("/web/{*file}", get(any))
             // A service worker serves only what lies below its own address.
             .route("/offline.js", at("offline.js"))
             .route("/openapi.json", at("openapi.json"))
-            .route("/asyncapi.json", at("asyncapi.json"));
-        for page in &self.site.pages {
+            .route("/asyncapi.json", at("asyncapi.json"))
+            .route("/robots.txt", get(robots))
+            .route("/sitemap.xml", get(sitemap));
+        for page in &self.site().pages {
+            let (pages, main) = (Arc::clone(self), page.main.clone());
+            let answer = move |State(shared): State<Arc<Shared>>, uri: Uri, headers: HeaderMap| async move {
+                pages.page(&shared, &main, &uri, &headers).await
+            };
             if let Some(address) = &page.at {
-                router = router.route(address, at(&page.main));
+                router = router.route(address, get(answer));
             }
         }
         router

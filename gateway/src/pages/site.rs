@@ -1,8 +1,12 @@
 //! The files as they are served. What all pages share is written once, in `shell.html`, and put around each page's own part;
-//! `pages.json` says which pages there are. A page's script comes in one piece ([`bundle`]), and so do all styles. The modules that
-//! scripts are made of are there for others' pages.
+//! `pages.json` says which pages there are. A page's script comes in one piece ([`bundle`]); of the styles and of each language it
+//! gets what it uses. That is made when the page is first asked for. The modules that scripts are made of are there for others' pages.
+//!
+//! A page's own files have the names of those that they are made of, and `?v=PAGE_TAG` says whose they are. While a grid is
+//! upgraded, a page may ask a gateway of another build: that has a file of the name too.
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use bytes::Bytes;
 use serde::Deserialize;
@@ -10,9 +14,16 @@ use serde::Deserialize;
 use super::bundle::bundle;
 use super::file::File;
 use super::folder::Folder;
-use super::frame::Frame;
+use super::frame::{Frame, escaped};
+use super::sentences::{Language, Said};
+use super::styles::Words;
 
 const STYLE: &str = "style.css";
+const LANGUAGES: &str = "languages/";
+/// Its few sentences stand in the page, which so needs no further answer before it shows.
+const ENGLISH: &str = "languages/en.json";
+/// Where the pieces of a script are: `later/event.js/seatmap.js`.
+const LATER: &str = "later/";
 
 /// A line of `pages.json`.
 #[derive(Debug, Deserialize)]
@@ -24,77 +35,143 @@ pub(super) struct Page {
     /// The file with what only it has.
     pub(super) main: String,
     pub(super) script: String,
+    #[serde(skip)]
+    files: OnceLock<Files>,
+}
+
+impl Page {
+    fn name(&self) -> &str {
+        self.main.trim_end_matches(".html")
+    }
+}
+
+/// By their names.
+#[derive(Debug, Default)]
+struct Files(BTreeMap<String, File>);
+
+impl Files {
+    /// Returns its address, which changes with its content. `owner` is empty, or a page's name and `_`.
+    fn add(&mut self, owner: &str, name: &str, bytes: Bytes) -> String {
+        let file = File::new(name, bytes);
+        let address = format!("/web/{name}?v={owner}{}", file.tag);
+        self.0.insert(name.to_owned(), file);
+        address
+    }
 }
 
 #[derive(Debug)]
 pub(super) struct Site {
     pub(super) pages: Vec<Page>,
-    pub(super) files: BTreeMap<String, File>,
+    pub(super) folder: Folder,
+    /// Those that are no page's own.
+    files: Files,
+    /// All sheets, and the house's colours.
+    style: String,
+    /// By the name of the file.
+    languages: OnceLock<BTreeMap<String, Language>>,
+    /// What fills the shell of every page.
+    places: BTreeMap<&'static str, String>,
 }
 
 impl Site {
-    pub(super) fn new(folder: &Folder, frame: &Frame) -> Self {
+    pub(super) fn new(folder: Folder, frame: &Frame) -> Self {
         let pages: Vec<Page> =
             serde_json::from_str(folder.text("pages.json")).expect("a test reads the table");
-        let mut site = Self {
-            pages: Vec::new(),
-            files: BTreeMap::new(),
-        };
-        for (name, bytes) in folder.files() {
-            if !name.ends_with(".html") {
-                site.add(name, bytes.clone());
+        let mut files = Files::default();
+        let mut places: BTreeMap<_, _> = frame.places().collect();
+        for (name, bytes) in folder.files().filter(|(name, _)| !name.ends_with(".html")) {
+            let address = files.add("", name, bytes.clone());
+            if name == "icon.svg" {
+                places.insert("icon", address);
             }
         }
         if let Some((name, bytes)) = &frame.logo {
-            site.add(name, bytes.clone());
+            let address = files.add("", name, bytes.clone());
+            places.extend([("icon", address.clone()), ("logo", address)]);
         }
         let others = folder.names();
         let others = others.filter(|name| name.ends_with(".css") && *name != STYLE);
         let sheets = [STYLE].into_iter().chain(others);
-        let style: String = sheets.map(|name| folder.text(name)).collect();
-        site.add(STYLE, (style + &frame.style()).into());
-
-        let mut places = site.shared_places(folder, frame);
-        for page in &pages {
-            // In the place of the script alone: while a grid is upgraded, a page may get its script from a gateway of the older
-            // build, which has one of that name.
-            let script = bundle(&page.script, &|name| folder.text(name));
-            site.add(&page.script, script.into());
-            places.extend([
-                ("title", page.title.clone()),
-                ("script", site.address(&page.script)),
-                ("main", folder.text(&page.main).to_owned()),
-            ]);
-            site.add(
-                &page.main,
-                filled(folder.text("shell.html"), &places).into(),
-            );
+        let style = sheets.map(|name| folder.text(name)).collect::<String>() + &frame.style();
+        files.add("", STYLE, style.clone().into());
+        Self {
+            pages,
+            folder,
+            files,
+            style,
+            languages: OnceLock::new(),
+            places,
         }
-        Self { pages, ..site }
     }
 
-    fn add(&mut self, name: &str, bytes: Bytes) {
-        self.files.insert(name.to_owned(), File::new(name, bytes));
+    /// The file of a name, as that page has it, if one is named.
+    pub(super) fn file(&self, name: &str, owner: Option<&str>) -> Option<&File> {
+        let script = name.strip_prefix(LATER).and_then(|it| it.split('/').next());
+        let script = script.unwrap_or(name);
+        let page = self
+            .pages
+            .iter()
+            .find(|page| owner == Some(page.name()) || page.main == name || page.script == script);
+        let own = page.and_then(|page| page.files.get_or_init(|| self.make(page)).0.get(name));
+        own.or_else(|| self.files.0.get(name))
     }
 
-    /// The address of a file that changes with its content.
-    fn address(&self, name: &str) -> String {
-        let tag = self.files.get(name).map_or("", |file| &file.tag);
-        format!("/web/{name}?v={tag}")
+    /// Where a page gets its sentences in a language, such as `de`, if there is that one.
+    pub(super) fn sentences_address(&self, main: &str, tag: &str) -> Option<String> {
+        let (name, owner) = (
+            format!("{LANGUAGES}{tag}.json"),
+            main.strip_suffix(".html")?,
+        );
+        let file = self.file(&name, Some(owner))?;
+        Some(format!("/web/{name}?v={owner}_{}", file.tag))
     }
 
-    fn shared_places(&self, folder: &Folder, frame: &Frame) -> BTreeMap<&'static str, String> {
-        let languages = folder.names().filter(|name| name.starts_with("languages/"));
-        let languages: Vec<String> = languages.map(|name| self.address(name)).collect();
-        let logo = frame.logo.as_ref().map(|(name, _)| self.address(name));
-        let icon = logo.clone().unwrap_or_else(|| self.address("icon.svg"));
-        let own = [
-            ("style", self.address(STYLE)),
-            ("languages", languages.join(" ")),
-            ("icon", icon),
-        ];
-        let logo = logo.map(|address| ("logo", address));
-        frame.places().chain(own).chain(logo).collect()
+    pub(super) fn languages(&self) -> &BTreeMap<String, Language> {
+        self.languages.get_or_init(|| {
+            let names = self.folder.names();
+            let read = |name| serde_json::from_str(self.folder.text(name)).unwrap_or_default();
+            names
+                .filter(|name| name.starts_with(LANGUAGES))
+                .map(|name| (name.to_owned(), read(name)))
+                .collect()
+        })
+    }
+
+    fn make(&self, page: &Page) -> Files {
+        let (shell, main) = (self.folder.text("shell.html"), self.folder.text(&page.main));
+        let (mut files, owner) = (Files::default(), format!("{}_", page.name()));
+        let read = |name: &str| self.folder.text(name);
+        let joined = bundle(&page.script, &read);
+        let pieces = joined.pieces.iter().map(|(module, text)| {
+            let name = format!("{LATER}{}/{module}", page.script);
+            (*module, files.add("", &name, text.clone().into()))
+        });
+        let pieces: BTreeMap<&str, String> = pieces.collect();
+        let script = joined.script(|module| pieces.get(module).cloned().unwrap_or_default());
+        let scripts = || joined.pieces.values().chain([&script]).map(String::as_str);
+
+        let mut said = Said::default();
+        for html in [shell, main, &page.title] {
+            said.read_html(html);
+        }
+        scripts().for_each(|text| said.read_script(text));
+        let languages = self.languages().iter();
+        let languages = languages.map(|(name, all)| files.add(&owner, name, said.of(all).into()));
+        let languages = languages.collect::<Vec<_>>().join(" ");
+        let english = self.languages().get(ENGLISH).map(|all| said.of(all));
+        let style = Words::of(scripts().chain([shell, main])).rules_of(&self.style);
+
+        let mut places = self.places.clone();
+        places.extend([
+            ("title", page.title.clone()),
+            ("languages", languages),
+            ("english", escaped(english.as_deref().unwrap_or("{}"))),
+            ("style", files.add(&owner, STYLE, style.into())),
+            ("script", files.add("", &page.script, script.into())),
+            ("main", main.to_owned()),
+        ]);
+        files.add("", &page.main, filled(shell, &places).into());
+        files
     }
 }
 

@@ -9,6 +9,7 @@ use crate::protocol::code::ErrorCode;
 
 static FOLDER: LazyLock<Folder> = LazyLock::new(Folder::built_in);
 static PAGES: LazyLock<Arc<Pages>> = LazyLock::new(|| pages_of(&HouseSettings::default()));
+static SITE: LazyLock<Arc<Site>> = LazyLock::new(|| PAGES.site());
 
 fn named(name: &str) -> &'static str {
     let text = FOLDER.text(name);
@@ -20,14 +21,14 @@ fn pages_of(house: &HouseSettings) -> Arc<Pages> {
     Pages::new(None, "Europe/Berlin".to_owned(), house)
 }
 
-fn served<'pages>(pages: &'pages Pages, name: &str) -> &'pages str {
-    std::str::from_utf8(&pages.site.files[name].bytes).expect("text")
+fn served<'site>(site: &'site Site, name: &str, owner: Option<&str>) -> &'site str {
+    std::str::from_utf8(&site.file(name, owner).expect("served").bytes).expect("text")
 }
 
 /// Each page, whole.
 fn wholes() -> impl Iterator<Item = (&'static site::Page, &'static str)> {
-    let pages = PAGES.site.pages.iter();
-    pages.map(|page| (page, served(&PAGES, &page.main)))
+    let pages = SITE.pages.iter();
+    pages.map(|page| (page, served(&SITE, &page.main, None)))
 }
 
 /// Each amount as a language shows it, typed back.
@@ -70,7 +71,9 @@ fn an_amount_that_is_typed_as_it_is_shown_stays_that_amount() {
     let source = bundle::bundle("money.js", &|name| match name {
         "language.js" => "export const locale = 'en';\nexport const t = String;",
         _ => named(name),
-    }) + "export default $money;";
+    })
+    .script(str::to_owned)
+        + "export default $money;";
     let node = std::process::Command::new("node")
         .args(["--input-type=module", "--eval", TYPE_BACK, &source])
         .output();
@@ -184,7 +187,7 @@ fn a_page_is_the_shell_around_its_own_part() {
         ] {
             assert_eq!(whole.matches(once).count(), 1, "{name}: {once}");
         }
-        let script = served(&PAGES, &page.script);
+        let script = served(&SITE, &page.script, None);
         assert_eq!(script.matches("\nconst $page = ").count(), 1, "{name}");
         assert!(!script.contains("\nimport ") && !script.contains("\nexport "));
     }
@@ -201,10 +204,11 @@ fn the_house_stands_around_every_page_as_text() {
         terms_url: Some("https://house.example/terms?a&b".to_owned()),
         ..HouseSettings::default()
     };
-    assert!(!served(&pages_of(&house), "index.html").contains("<img class=\"logo\""));
+    let without = pages_of(&house).site();
+    assert!(!served(&without, "index.html", None).contains("<img class=\"logo\""));
     std::fs::write(logo_file, "<svg/>").expect("written");
-    let pages = pages_of(&house);
-    let page = served(&pages, "index.html");
+    let site = pages_of(&house).site();
+    let page = served(&site, "index.html", None);
     for there in [
         " · &lt;Tom&gt; &amp; &quot;&#123;&#123;main}}&quot;</title>",
         "href=\"https://house.example/terms?a&amp;b\">Terms<",
@@ -214,8 +218,8 @@ fn the_house_stands_around_every_page_as_text() {
         assert!(page.contains(there), "{there}");
     }
     assert!(!page.contains("Imprint") && !page.contains("Spacegrid"));
-    assert_eq!(served(&pages, "logo.svg"), "<svg/>");
-    let style = served(&pages, "style.css");
+    assert_eq!(served(&site, "logo.svg", None), "<svg/>");
+    let style = served(&site, "style.css", Some("index"));
     assert!(style.contains("--accent: #8a1538") && style.contains("--accent: #d196a8"));
 }
 
@@ -243,7 +247,12 @@ fn pages_keep_to_their_own_policy() {
 fn what_a_page_links_is_served_and_kept_for_ever() {
     for (page, text) in wholes() {
         let mut count = 0;
-        for rest in text.split("/web/").skip(1) {
+        let script = served(&SITE, &page.script, None);
+        let pieces = script
+            .lines()
+            .filter(|line| line.starts_with("load: async"));
+        let linking = [text].into_iter().chain(pieces);
+        for rest in linking.flat_map(|text| text.split("/web/").skip(1)) {
             let address = rest.split(['"', ' ', '<']).next().unwrap_or_default();
             let (name, version) = address.split_once("?v=").unwrap_or((address, ""));
             let response = PAGES.file(name, &HeaderMap::new(), Some(version));
@@ -262,6 +271,61 @@ fn what_a_page_links_is_served_and_kept_for_ever() {
     }
 }
 
+/// `scripts/lint` sees that a language has no sentence which nobody says.
+#[test]
+fn every_sentence_reaches_a_page_and_no_page_gets_them_all() {
+    let name = "languages/de.json";
+    let all = &SITE.languages()[name];
+    let mut unserved: BTreeSet<&String> = all.keys().collect();
+    for page in &SITE.pages {
+        let own = served(&SITE, name, page.main.strip_suffix(".html"));
+        let own: sentences::Language = serde_json::from_str(own).expect("JSON");
+        assert!(own.contains_key(&page.title) && own.len() < all.len() * 2 / 3);
+        unserved.retain(|sentence| !own.contains_key(*sentence));
+    }
+    assert!(unserved.is_empty(), "{unserved:#?}");
+    let of_another_build = served(&SITE, name, Some("gone"));
+    assert_eq!(of_another_build, named(name));
+}
+
+#[test]
+fn a_browser_is_told_early_of_the_sentences_that_it_will_want() {
+    for (named, wanted) in [
+        ("pt-BR,de-AT;q=0.9,en;q=0.8", Some("de")),
+        ("en-GB,de;q=0.9", None),
+        ("../pages,*", None),
+    ] {
+        let request = [(header::ACCEPT_LANGUAGE, HeaderValue::from_static(named))];
+        let link = early_sentences(&SITE, "index.html", &request.into_iter().collect());
+        let link = link.as_ref().map(|link| link.to_str().expect("text"));
+        let address = link.map(|link| between(link, "<", ">"));
+        assert_eq!(address.map(|it| between(it, "languages/", ".")), wanted);
+        assert!(address.is_none_or(|it| served(&SITE, "index.html", None).contains(it)));
+    }
+}
+
+/// With gzip, in kB, in English and at most in any language. The front page and an event's had more before they had pictures.
+const FIRST_LOADS_MAX: [(&str, usize, usize); 2] = [("index", 55, 70), ("event", 80, 95)];
+
+#[test]
+fn the_pages_that_everybody_opens_stay_light() {
+    for (owner, english_max, any_max) in FIRST_LOADS_MAX {
+        let weight = |name: &str| {
+            let text = served(&SITE, name, Some(owner));
+            file::pack(text.as_bytes()).map_or(text.len(), |packed| packed.len())
+        };
+        let main = format!("{owner}.html");
+        let page = SITE.pages.iter().find(|page| page.main == main);
+        let english = weight(&main) + weight(&page.expect("a page").script) + weight("style.css");
+        let sentences = SITE.languages().keys().map(|name| weight(name)).max();
+        let any = english + sentences.expect("a language");
+        assert!(
+            english <= english_max * 1_000 && any <= any_max * 1_000,
+            "{owner}: {english} and {any} bytes: load later what is not needed at once"
+        );
+    }
+}
+
 /// [`bundle`] understands nothing else.
 #[test]
 fn modules_import_and_export_as_they_can_be_joined() {
@@ -274,6 +338,9 @@ fn modules_import_and_export_as_they_can_be_joined() {
                     !imports(from, module, 0),
                     "{module} and {from} import each other"
                 );
+            }
+            for later in line.split("import(").skip(1) {
+                named(between(later, "\"./", "\""));
             }
             let declaration = line.strip_prefix("export ");
             let is_plain = declaration.is_none_or(|declaration| {

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::routes::pages;
 use super::walk::{Asked, Walk, by, filled, nobody, served, with};
-use super::{desk, saleroom};
+use super::{desk, saleroom, shows};
 use crate::accounts::post::{Post, code_in};
 use crate::harness::{ADMIN_TOKEN, Grid, auction_body, event_body, person, text};
 use crate::orders::{hold, order_at};
@@ -439,6 +439,8 @@ impl Walk<'_> {
             "/v1/login",
             "/v1/route",
             "/offline.js",
+            "/robots.txt",
+            "/sitemap.xml",
             "/openapi.json",
             "/asyncapi.json",
         ] {
@@ -528,7 +530,7 @@ async fn every_described_address_answers_as_described() {
     walk.operators(&auction, &event).await;
     let described = walk.document.map("/paths").iter();
     let missed: Vec<String> = described
-        .filter(|(address, _)| !saleroom::has_address(address))
+        .filter(|(address, _)| !saleroom::has_address(address) && !shows::has_address(address))
         .flat_map(|(_, address)| address.as_object().expect("methods").values())
         .map(|operation| text(&operation["operationId"]))
         .filter(|name| !walk.done.contains(name) && !REFUSED_HERE.contains(&name.as_str()))

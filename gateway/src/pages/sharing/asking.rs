@@ -1,0 +1,44 @@
+//! Questions on behalf of the public. Any replica's answer will do, and a failure is no more than no answer.
+
+use grid::Read;
+use grid_core::PartitionId;
+use processing_unit::auction::Actor;
+use processing_unit::domains::{Answer, Question};
+use processing_unit::{Named, Query, RULES_HALLS, saleroom, show};
+
+use crate::grid::Grid;
+
+pub(super) async fn ask(grid: &Grid, partition: PartitionId, question: Question) -> Option<Answer> {
+    let query = Query::Domain(Named(question));
+    let asking = grid.ask_once(partition, query, Read::Stale, grid.deadline());
+    match asking.await.ok()?.0 {
+        processing_unit::Answer::Domain(Named(answer)) => Some(answer),
+        _ => None,
+    }
+}
+
+pub(super) async fn ask_shows(
+    grid: &Grid,
+    partition: PartitionId,
+    wanted: show::Wanted,
+) -> Option<show::Answer> {
+    if grid.client.rules() < RULES_HALLS {
+        return None;
+    }
+    match ask(grid, partition, Question::Show(wanted.into())).await? {
+        Answer::Show(answer) => Some(answer),
+        _ => None,
+    }
+}
+
+pub(super) async fn ask_sales(
+    grid: &Grid,
+    partition: PartitionId,
+    wanted: saleroom::Wanted,
+) -> Option<saleroom::Answer> {
+    let by = Actor::NOBODY;
+    match ask(grid, partition, saleroom::Question { by, wanted }.into()).await? {
+        Answer::Saleroom(answer) => Some(answer),
+        _ => None,
+    }
+}

@@ -1,0 +1,115 @@
+//! What a page says of itself in its head: title, description, Open Graph, and schema.org as JSON-LD.
+
+use std::fmt::Write;
+
+use serde_json::Value;
+
+use crate::pages::frame::escaped;
+
+/// Messengers and search engines show no more of a description, and every visitor loads it.
+const SUMMARY_CHARS_MAX: usize = 200;
+
+#[derive(Debug, Default)]
+pub(super) struct Card {
+    pub(super) title: String,
+    /// See [`summary`].
+    pub(super) description: String,
+    /// Its id.
+    pub(super) picture: Option<String>,
+    pub(super) data: Option<Value>,
+}
+
+/// Those of some texts that there are, in one line that is not too long.
+pub(super) fn summary(parts: &[Option<&str>]) -> String {
+    let parts = parts.iter().flatten().map(|part| part.trim());
+    let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
+    let whole = parts.join(" · ");
+    let line = whole.split_whitespace().collect::<Vec<_>>().join(" ");
+    match line.char_indices().nth(SUMMARY_CHARS_MAX) {
+        Some((end, _)) => format!("{}…", line[..end].trim_end()),
+        None => line,
+    }
+}
+
+pub(super) fn picture_address(origin: &str, id: &str) -> String {
+    format!("{origin}/v1/pictures/{id}")
+}
+
+impl Card {
+    /// What stands in the place of the plain page's title.
+    pub(super) fn head(&self, house: &str, origin: &str, address: &str) -> String {
+        let url = format!("{origin}{address}");
+        let picture = self.picture.as_ref().map(|id| picture_address(origin, id));
+        let look = picture
+            .as_ref()
+            .map_or("summary", |_| "summary_large_image");
+        let mut head = format!(
+            "<title translate=\"no\">{} · {}</title>\n<link rel=\"canonical\" href=\"{}\">",
+            escaped(&self.title),
+            escaped(house),
+            escaped(&url)
+        );
+        for (kind, name, content) in [
+            ("name", "description", self.description.as_str()),
+            ("property", "og:type", "website"),
+            ("property", "og:site_name", house),
+            ("property", "og:title", self.title.as_str()),
+            ("property", "og:description", self.description.as_str()),
+            ("property", "og:url", url.as_str()),
+            ("property", "og:image", picture.as_deref().unwrap_or("")),
+            ("name", "twitter:card", look),
+        ] {
+            if !content.is_empty() {
+                let content = escaped(content);
+                let _ = write!(head, "\n<meta {kind}=\"{name}\" content=\"{content}\">");
+            }
+        }
+        if let Some(data) = &self.data {
+            // In a script entities mean nothing, and only `<` can end it or begin a comment.
+            let data = data.to_string().replace('<', "\\u003c");
+            let _ = write!(
+                head,
+                "\n<script type=\"application/ld+json\">{data}</script>"
+            );
+        }
+        head
+    }
+}
+
+/// A page with such a head.
+pub(super) fn put_in(page: &str, head: &str) -> Option<String> {
+    let (before, rest) = page.split_once("<title>")?;
+    let (_, after) = rest.split_once("</title>")?;
+    Some([before, head, after].concat())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn no_name_breaks_out_of_its_place() {
+        let name = "\"></title></script><!--<b>&amp;";
+        let card = Card {
+            title: name.to_owned(),
+            description: summary(&[Some(name), None, Some(" "), Some("a\n\nb")]),
+            picture: Some(name.to_owned()),
+            data: Some(json!({"name": name})),
+        };
+        let head = card.head(name, "https://a.example", "/event/1");
+        let page = put_in("<head><title>Tickets</title></head>", &head).expect("a title");
+        let tags: Vec<_> = page.split('<').skip(1).collect();
+        assert_eq!(tags.len(), 15, "{page}");
+        assert!(tags[4].ends_with("&amp;amp; · a b\">\n"), "{page}");
+        for meta in &tags[4..12] {
+            assert_eq!(meta.matches('"').count(), 4, "{meta}");
+        }
+        let (_, data) = tags[12].split_once('>').expect("the script");
+        let data: Value = serde_json::from_str(data).expect("JSON");
+        assert_eq!(data["name"], name);
+        let long = summary(&[Some(&"я".repeat(999))]);
+        assert_eq!(long.chars().count(), SUMMARY_CHARS_MAX + 1);
+    }
+}

@@ -1,0 +1,54 @@
+//! The cards of sales, their lots and single auctions. They name no price: whoever shows a card keeps it for days.
+
+use grid::Read;
+use processing_unit::saleroom::{Answer, AskLot, Wanted};
+use processing_unit::{AuctionId, auction};
+use uuid::Uuid;
+
+use super::asking::ask_sales;
+use super::card::{Card, summary};
+use crate::shared::Shared;
+
+pub(super) async fn of_auction(shared: &Shared, id: Uuid) -> Option<Card> {
+    let (grid, auction_id) = (&shared.grid, AuctionId(id));
+    let query = auction::Query::Auction { auction_id };
+    let asking = grid.ask_auctions(grid.layout.partition_of(id), query, Read::Stale);
+    let auction::Answer::Auction(Some(auction)) = asking.await.ok()?.0 else {
+        return None;
+    };
+    Some(Card {
+        description: summary(&[Some(&auction.terms.category)]),
+        title: auction.terms.title,
+        ..Card::default()
+    })
+}
+
+pub(super) async fn of_sale(shared: &Shared, sale_id: Uuid) -> Option<Card> {
+    let partition = shared.grid.layout.partition_of(sale_id);
+    let asking = ask_sales(&shared.grid, partition, Wanted::Head { sale_id });
+    let Answer::Head(head) = asking.await? else {
+        return None;
+    };
+    let terms = &head.terms;
+    Some(Card {
+        title: terms.title.clone(),
+        description: summary(&[terms.place.as_deref(), terms.description.as_deref()]),
+        picture: head.picture.clone(),
+        data: None,
+    })
+}
+
+pub(super) async fn of_lot(shared: &Shared, sale_id: Uuid, lot: u32) -> Option<Card> {
+    let partition = shared.grid.layout.partition_of(sale_id);
+    let wanted = Wanted::Lot(AskLot { sale_id, lot });
+    let Answer::Lot(page) = ask_sales(&shared.grid, partition, wanted).await? else {
+        return None;
+    };
+    let about = page.about;
+    Some(Card {
+        description: summary(&[about.category.as_deref(), about.description.as_deref()]),
+        title: about.title,
+        picture: about.pictures.into_iter().next(),
+        data: None,
+    })
+}

@@ -1,0 +1,186 @@
+//! What search engines and messengers read, which run no script: a page with the [`card`] of its event, artist or lot, and the
+//! sitemap.
+//!
+//! Invariants: nobody waits long for a card, and a crowd asks the grid as often as one visitor does; whoever gets no card gets the
+//! plain page; there is none where only those who are known may look.
+
+mod asking;
+mod card;
+mod event;
+mod lots;
+mod sitemap;
+mod subject;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::http::{HeaderMap, Uri, header};
+use grid_config::GatewaySettings;
+use tokio::sync::Semaphore;
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::file::File;
+use crate::cache::Cache;
+use crate::shared::Shared;
+pub(super) use subject::Subject;
+
+/// Pages that are remembered, of some 20 kB each.
+const REMEMBERED_MAX: usize = 512;
+/// What the grid said holds for so long, ...
+const FRESH_FOR: Duration = Duration::from_secs(10);
+/// ... and that it said nothing for so long.
+const MISSED_FOR: Duration = Duration::from_secs(2);
+/// A page does not wait longer for its card, ...
+const CARD_PATIENCE: Duration = Duration::from_millis(250);
+/// ... nor the sitemap for all partitions.
+const SITEMAP_PATIENCE: Duration = Duration::from_secs(2);
+/// What a gateway asks for at a time. Whoever comes besides gets what is remembered, or the plain page.
+const TURNS: usize = 4;
+/// Of a host's name, with its port.
+const HOST_BYTES_MAX: usize = 260;
+
+/// See the module.
+#[derive(Debug)]
+pub(super) struct Sharing {
+    /// With until when it holds; by a hash of all that it is made of besides the grid's answers.
+    remembered: Cache<u128, (Instant, Option<Arc<File>>)>,
+    turns: Semaphore,
+}
+
+impl Default for Sharing {
+    fn default() -> Self {
+        Self {
+            remembered: Cache::new(REMEMBERED_MAX),
+            turns: Semaphore::new(TURNS),
+        }
+    }
+}
+
+impl Sharing {
+    /// A page with the card of what it is about.
+    pub(super) async fn page(
+        &self,
+        shared: &Shared,
+        origin: &str,
+        subject: Subject,
+        plain: &File,
+    ) -> Option<Arc<File>> {
+        let making = async {
+            let card = match subject {
+                Subject::Event(id) => event::of_event(shared, origin, id).await,
+                Subject::Artist(id) => event::of_artist(shared, id).await,
+                Subject::Auction(id) => lots::of_auction(shared, id).await,
+                Subject::Sale(id) => lots::of_sale(shared, id).await,
+                Subject::Lot(id, lot) => lots::of_lot(shared, id, lot).await,
+            };
+            let house = shared.settings.house.name.trim();
+            let head = card?.head(house, origin, &subject.address());
+            let page = card::put_in(std::str::from_utf8(&plain.bytes).ok()?, &head)?;
+            Some(File::new("page.html", page.into()))
+        };
+        let name = format!("{origin}{} {}", subject.address(), plain.tag);
+        self.once(&name, CARD_PATIENCE, making).await
+    }
+
+    /// The addresses of what is on.
+    pub(super) async fn sitemap(&self, shared: &Shared, origin: &str) -> Option<Arc<File>> {
+        let making = async {
+            let text = sitemap::write(shared, origin).await?;
+            Some(File::new("sitemap.xml", text.into()))
+        };
+        self.once(origin, SITEMAP_PATIENCE, making).await
+    }
+
+    async fn once(
+        &self,
+        name: &str,
+        patience: Duration,
+        making: impl Future<Output = Option<File>>,
+    ) -> Option<Arc<File>> {
+        let (key, now) = (xxh3_128(name.as_bytes()), Instant::now());
+        let (until, old) = self.remembered.get(key).unwrap_or((now, None));
+        let turn = (until <= now).then(|| self.turns.try_acquire().ok());
+        let Some(_turn) = turn.flatten() else {
+            return old;
+        };
+        // Those who come meanwhile do not ask too.
+        self.remembered.insert(key, (now + patience, old));
+        let made = tokio::time::timeout(patience, making).await.ok().flatten();
+        let made = made.map(Arc::new);
+        let lasting = made.as_ref().map_or(MISSED_FOR, |_| FRESH_FOR);
+        let until = Instant::now() + lasting;
+        self.remembered.insert(key, (until, made.clone()));
+        made
+    }
+}
+
+/// How the public reaches the house, such as `https://tickets.example`. None where it may not look, or the request names no host.
+pub(super) fn origin(settings: &GatewaySettings, uri: &Uri, request: &HeaderMap) -> Option<String> {
+    if !settings.identity.guests_may_watch {
+        return None;
+    }
+    if let Some(url) = &settings.public_url {
+        return Some(url.trim_end_matches('/').to_owned());
+    }
+    let named = request.get(header::HOST).and_then(|it| it.to_str().ok());
+    let host = named.or(uri.authority().map(axum::http::uri::Authority::as_str))?;
+    let is_of_host = |byte: u8| byte.is_ascii_alphanumeric() || b".-:[]".contains(&byte);
+    let proxied = request.get("x-forwarded-proto");
+    let is_encrypted = settings.tls.listen.is_some() || proxied.is_some_and(|it| it == "https");
+    let scheme = if is_encrypted { "https" } else { "http" };
+    (host.len() <= HOST_BYTES_MAX && host.bytes().all(is_of_host))
+        .then(|| format!("{scheme}://{host}"))
+}
+
+/// What `/robots.txt` says.
+pub(super) fn robots(origin: Option<&str>) -> File {
+    let rules = origin.map_or_else(
+        || "Disallow: /".to_owned(),
+        |origin| format!("Disallow: /admin/\nSitemap: {origin}/sitemap.xml"),
+    );
+    File::new("robots.txt", format!("User-agent: *\n{rules}\n").into())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use futures_util::future::join_all;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_crowd_asks_once_and_a_silent_grid_leaves_the_plain_page() {
+        let (sharing, asked) = (Sharing::default(), Cell::new(0));
+        let making = async || {
+            asked.set(asked.get() + 1);
+            tokio::task::yield_now().await;
+            Some(File::new("page.html", "card".into()))
+        };
+        let long = Duration::from_secs(600);
+        let crowd = join_all((0..100).map(|_| sharing.once("a", long, making()))).await;
+        assert_eq!((asked.get(), crowd.iter().flatten().count()), (1, 1));
+        assert!(sharing.once("a", long, making()).await.is_some());
+        let silent = sharing.once("b", Duration::ZERO, std::future::pending());
+        assert!(silent.await.is_none());
+        assert_eq!(asked.get(), 1);
+    }
+
+    #[test]
+    fn the_public_has_an_address_only_where_it_may_look() {
+        let mut settings = GatewaySettings::default();
+        let of = |settings: &GatewaySettings, host: &str| {
+            let request = [(header::HOST, host.parse().expect("a header"))];
+            origin(settings, &Uri::default(), &request.into_iter().collect())
+        };
+        let plain = of(&settings, "a.example:81");
+        assert_eq!(plain.as_deref(), Some("http://a.example:81"));
+        assert_eq!(of(&settings, "a.example\"><b"), None);
+        settings.public_url = Some("https://b.example/".to_owned());
+        let set = of(&settings, "a.example");
+        assert_eq!(set.as_deref(), Some("https://b.example"));
+        settings.identity.guests_may_watch = false;
+        assert_eq!(of(&settings, "a.example"), None);
+        assert_eq!(robots(None).bytes, "User-agent: *\nDisallow: /\n");
+    }
+}

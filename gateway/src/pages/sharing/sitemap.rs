@@ -1,0 +1,59 @@
+//! `/sitemap.xml`: the lists, and the next events, their artists and the running sales, as many as each partition tells in one answer.
+
+use std::collections::BTreeSet;
+use std::fmt::Write;
+
+use futures_util::future::join_all;
+use grid_core::PartitionId;
+use processing_unit::saleroom::{self, AskSales};
+use processing_unit::show::{self, AskShows};
+
+use super::asking::{ask_sales, ask_shows};
+use super::subject::Subject;
+use crate::convert;
+use crate::grid::Grid;
+use crate::pages::frame::escaped;
+use crate::shared::Shared;
+
+const LISTS: [&str; 3] = ["/", "/events", "/auctions"];
+/// The format allows 50,000.
+const ADDRESSES_MAX: usize = 10_000;
+
+/// None where a partition does not answer.
+pub(super) async fn write(shared: &Shared, origin: &str) -> Option<String> {
+    let grid = &shared.grid;
+    let mut subjects = BTreeSet::new();
+    for some in join_all(grid.layout.iter().map(|one| subjects_of(grid, one))).await {
+        subjects.extend(some?);
+    }
+    let addresses = subjects.into_iter().map(Subject::address);
+    let addresses = LISTS.map(str::to_owned).into_iter().chain(addresses);
+    let mut text = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
+                    <urlset xmlns=\"http://www.sitemaps.org/schemas/sitemap/0.9\">\n"
+        .to_owned();
+    let origin = escaped(origin);
+    for address in addresses.take(ADDRESSES_MAX) {
+        let _ = writeln!(text, "<url><loc>{origin}{address}</loc></url>");
+    }
+    Some(text + "</urlset>\n")
+}
+
+async fn subjects_of(grid: &Grid, partition: PartitionId) -> Option<Vec<Subject>> {
+    let coming = show::Wanted::Shows(AskShows {
+        from: Some(convert::now().into()),
+        ..AskShows::default()
+    });
+    let asked = AskSales::default();
+    let (events, sales) = tokio::join!(
+        ask_shows(grid, partition, coming),
+        ask_sales(grid, partition, saleroom::Wanted::Sales { asked })
+    );
+    let (show::Answer::Shows(events), saleroom::Answer::Sales(list)) = (events?, sales?) else {
+        return None;
+    };
+    let artists = events.iter().filter_map(|line| line.card.artist_id);
+    let sales = list.sales.iter().map(|sale| Subject::Sale(sale.sale_id));
+    let events = events.iter().map(|line| Subject::Event(line.event_id.0));
+    let subjects = events.chain(artists.map(Subject::Artist)).chain(sales);
+    Some(subjects.collect())
+}

@@ -1,0 +1,128 @@
+//! The rules of the style sheets that can apply on one page.
+//!
+//! A rule is left out where the first class or id of each of its selectors is no word of the page's HTML and scripts. Later
+//! ones are not looked at: `.badge.good` may get its second from data.
+
+use std::collections::BTreeSet;
+
+/// At-rules that hold other rules. All others are kept as they are.
+const GROUPS: [&str; 3] = ["@media", "@supports", "@container"];
+
+const fn is_of_name(character: char) -> bool {
+    character.is_ascii_alphanumeric() || character == '-' || character == '_'
+}
+
+/// The words of a page.
+#[derive(Debug)]
+pub(super) struct Words<'page> {
+    whole: BTreeSet<&'page str>,
+    /// Those that begin or end with a hyphen: a script may make a name of them.
+    parts: Vec<&'page str>,
+}
+
+impl<'page> Words<'page> {
+    /// Classes and ids stand in quotes, in HTML as in scripts: of each line that counts which lies between its first and its last.
+    pub(super) fn of(texts: impl Iterator<Item = &'page str>) -> Self {
+        let mut whole = BTreeSet::new();
+        for line in texts.flat_map(str::lines) {
+            let quoted = line.trim_matches(|character| !"\"'`".contains(character));
+            whole.extend(quoted.split(|character| !is_of_name(character)));
+        }
+        let is_part = |word: &&str| {
+            (word.starts_with('-') || word.ends_with('-')) && word.contains(char::is_alphabetic)
+        };
+        let parts = whole.iter().copied().filter(is_part).collect();
+        Self { whole, parts }
+    }
+
+    fn has(&self, name: &str) -> bool {
+        let makes_it = |part: &&str| match part.ends_with('-') {
+            true => name.starts_with(part),
+            false => name.ends_with(part),
+        };
+        self.whole.contains(name) || self.parts.iter().any(makes_it)
+    }
+
+    fn may_match(&self, selectors: &str) -> bool {
+        let mut depth = 0_u32;
+        let outside = selectors.chars().filter(|character| {
+            depth += u32::from("([".contains(*character));
+            let is_outside = depth == 0;
+            depth = depth.saturating_sub(u32::from(")]".contains(*character)));
+            is_outside
+        });
+        outside.collect::<String>().split(',').any(|selector| {
+            selector.split_once(['.', '#']).is_none_or(|(_, rest)| {
+                let mut names = rest.split(|character| !is_of_name(character));
+                self.has(names.next().unwrap_or_default())
+            })
+        })
+    }
+
+    /// Those rules of a sheet, without its comments.
+    pub(super) fn rules_of(&self, sheet: &str) -> String {
+        let mut parts = sheet.split("/*");
+        let mut plain = parts.next().unwrap_or_default().to_owned();
+        plain.extend(parts.filter_map(|part| Some(part.split_once("*/")?.1)));
+        self.kept(&plain)
+    }
+
+    fn kept(&self, mut rules: &str) -> String {
+        let mut kept = String::new();
+        while let Some((head, body, rest)) = first_rule(rules) {
+            rules = rest;
+            let body = match GROUPS.iter().any(|group| head.starts_with(group)) {
+                true => self.kept(body),
+                false if head.starts_with('@') || self.may_match(head) => body.to_owned(),
+                false => continue,
+            };
+            if !body.is_empty() {
+                kept.extend([head, "{", &body, "}"]);
+            }
+        }
+        kept
+    }
+}
+
+/// What stands before the first braces, in them, and after them.
+fn first_rule(rules: &str) -> Option<(&str, &str, &str)> {
+    let (head, rest) = rules.split_once('{')?;
+    let (mut depth, mut is_quoted) = (1, false);
+    let end = rest.bytes().position(|byte| {
+        match byte {
+            b'"' => is_quoted = !is_quoted,
+            b'{' if !is_quoted => depth += 1,
+            b'}' if !is_quoted => depth -= 1,
+            _ => {}
+        }
+        depth == 0
+    })?;
+    Some((head.trim(), rest[..end].trim(), &rest[end + 1..]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rule_goes_only_where_the_page_cannot_have_what_it_names() {
+        let page = [
+            "<p class=\"badge\">",
+            "lot(`seat-${kind}`, `${prefix}-name`)",
+        ];
+        let words = Words::of(page.into_iter());
+        for kept in [
+            "p{a: b;}",
+            ".badge.good{content: \"}\";}",
+            ".lot, .badge{a: b;}",
+            "p:not(.lot, .sale) > a[href=\"#x\"]{a: b;}",
+            ".seat-sold{a: b;}#buyer-name{a: b;}",
+            "@keyframes in{from { opacity: 0; }}",
+        ] {
+            assert_eq!(words.rules_of(kept), kept);
+        }
+        let sheet = "/* .badge { */ .lot .badge, p#lot { a: b; }\n@media print { .lot { a: b; } }\n\
+                     @media (a: 1.5em) { .badges { a: b; } .badge { c: d; } }";
+        assert_eq!(words.rules_of(sheet), "@media (a: 1.5em){.badge{c: d;}}");
+    }
+}
