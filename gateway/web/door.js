@@ -7,7 +7,7 @@
  * Without a network it goes by the signature in the code and by what was scanned here, and tells the grid later. Then the grid's
  * word counts: who had come in elsewhere is shown here afterwards.
  */
-/** @import { Admission } from "./calls.js" */
+/** @import { Admission, PriceGroup } from "./calls.js" */
 /** @import { EventDescription } from "./spacegrid.js" */
 import { locale, t } from "./language.js";
 import { answerOf, at, codeOf, failureText, grid, idInAddress, make, setTitle, show, startPage } from "./page.js";
@@ -39,6 +39,8 @@ let last = { code: "", at: 0 };
 let letIn = 0;
 /** When the event begins, by its hall's clock; unknown without a network. @type {EventDescription | null} */
 let evening = null;
+/** Who pays less, and what they show for it. @type {PriceGroup[]} */
+let groups = [];
 /** Whether whoever stands here has said that it is no mistake to scan so early. */
 let isSure = false;
 /** What was pressed since the field was empty. */
@@ -137,6 +139,12 @@ function say(kind, text, detail) {
   navigator.vibrate?.(kind === "good" ? 60 : [120, 80, 120]);
 }
 
+/** Stands out, for it is the one thing that a welcome leaves to do. @param {string} group */
+function askForProof(group) {
+  const proof = groups.find(({ name }) => name === group)?.proof;
+  at("verdict").append(make("b", { class: "verdict-group" }, proof ? t("{group}: ask for {proof}", { group, proof }) : t("Reduced ticket: {group}", { group })));
+}
+
 function showCounts() {
   at("let-in").textContent = letIn.toLocaleString(locale);
   const count = kept.untold.length;
@@ -203,7 +211,8 @@ async function scan(text) {
     store(device, SCANS_AS, kept);
     letIn += 1;
     offerUndo({ code, seat: admission.seat, ticketId: admission.ticket_id });
-    say("good", t("Welcome"), seatName(admission.seat));
+    say("good", t("Welcome"), [seatName(admission.seat), admission.group].filter(Boolean).join(" · "));
+    admission.group && askForProof(admission.group);
   } catch (error) {
     const { detail } = error instanceof SpacegridError ? error : { detail: undefined };
     if (codeOf(error) === "already_let_in") {
@@ -292,6 +301,7 @@ async function start() {
   // Without a network the door still works, and nothing is said of this.
   const readAgain = () => void readEvent().catch(() => {});
   grid.watchRules(eventId, { onSnapshot: readAgain, onEvent: readAgain });
+  grid.watchShow(eventId, { onSnapshot: (said) => (groups = said?.groups ?? []), onEvent: (_, said) => (groups = said.groups), onError: () => {} });
   await readEvent("?read=stale");
 }
 

@@ -3,11 +3,14 @@
 import { startBell } from "./bell.js";
 import { grid, overhearOwn, watchOwn } from "./client.js";
 import { at, make, show } from "./elements.js";
-import { hasAccount, isKnown } from "./identity.js";
+import { description, hasAccount, hasLogin, hasRole, isKnown, isPassing, ownName } from "./identity.js";
 import { chooseLanguage, language, languages, t } from "./language.js";
+import { store, stored, tab } from "./storage.js";
 
 /** The page does not wait longer for the grid to take note of a language. */
 const NOTE_LANGUAGE_MS = 2_000;
+
+const STAFF_AS = "spacegrid.staff";
 
 export const houseName = document.documentElement.dataset.house ?? "";
 
@@ -64,13 +67,31 @@ function languageButton(tag) {
 
 function markWay() {
   const path = location.pathname;
-  const list = path.replace(/^\/(event|auction)\/.*/, "/$1s").replace(/^\/catalogue\/.*/, "/auctions").replace(/^\/(invoice\/.*|reputation)/, "/bids");
+  const list = path.replace(/^\/(event|auction)\/.*/, "/$1s").replace(/^\/artist\/.*/, "/events").replace(/^\/(organiser|sale)\/.*/, "/organiser")
+    .replace(/^\/catalogue\/.*/, "/auctions").replace(/^\/(invoice\/.*|reputation)/, "/bids");
   const link = [...at("frame-ways").querySelectorAll("a")].find((one) => one.pathname === list);
   link?.setAttribute("aria-current", list === path ? "page" : "true");
 }
 
+/** Whether the visitor may run events, or works for one. No login says the latter: the grid is asked, once a tab. */
+async function isOrganiser() {
+  if (["host", "manager", "admin"].some(hasRole) || (await description()).mode === "trusted") {
+    return true;
+  }
+  if (!hasLogin() || isPassing()) {
+    return false;
+  }
+  const [who, known] = [await ownName(), stored(tab, STAFF_AS)];
+  const isStaff = known?.who === who ? known.isStaff : (await grid.get("/v1/shows?mine=true&limit=1")).shows.length > 0;
+  store(tab, STAFF_AS, { who, isStaff });
+  return isStaff;
+}
+
 export function startFrame() {
   markWay();
+  isOrganiser().then((isSo) => show(at("frame-organiser"), isSo), () => {
+    // The next page asks again.
+  });
   at("frame-languages").append(...languages.map(languageButton));
   overhearOwn({
     onSnapshot: (own) => countAnswers(own.requests ?? []),

@@ -1,15 +1,19 @@
 /** The front page, and that of events alone: lists, with search. */
 /** @import { FoundLots, SaleList } from "./calls.js" */
-/** @import { EventDescription, Page } from "./spacegrid.js" */
+/** @import { Auction, Page } from "./spacegrid.js" */
+/** @typedef {{cards: HTMLElement[], hasMore: boolean, changes: (string | null | undefined)[]}} Cards with when what they say is no longer so */
 import { at, codeOf, failureText, grid, make, say, show, startPage } from "./page.js";
-import { auctionCard, badge, HEADING, saleCard } from "./cards.js";
+import { auctionCard, HEADING, saleCard } from "./cards.js";
 import { refill } from "./elements.js";
+import { byShow, changesAt, showCard } from "./eventcards.js";
 import { t } from "./language.js";
+import { LotCards } from "./lots.js";
 import { showMine } from "./mine.js";
-import { show as money } from "./money.js";
-import { when } from "./times.js";
+import { readProgramme } from "./programme.js";
 
-const PAGE_LIMIT = 24;
+const PAGE_ROWS = 24;
+/** The front page has lots to show too: one event in large, and two rows. */
+const FRONT_ROWS = 9;
 const TYPING_PAUSE_MS = 250;
 /** How often it is looked whether something on the page has begun or ended... */
 const LOOK_INTERVAL_MS = 1_000;
@@ -19,59 +23,56 @@ const REFRESH_PAUSE_MS = 5_000;
 const FRESH_MS = 30_000;
 const ROWS_MAX = 1_000;
 const SALES_MAX = 3;
+const LOTS_MAX = 8;
 
-/** One of the two lists: its own pages, its own errors. @template Row */
+const isFront = at("auctions") !== null;
+
+/** One of the two lists: its own length, its own errors. */
 class List {
   /**
-   * @param {"events" | "auctions"} name of the path and of the elements
-   * @param {(row: Row) => HTMLElement} card
-   * @param {(a: Row, b: Row) => number} order
-   * @param {(row: Row) => string | null} changesAt when what the card says is no longer so
-   * @param {() => Record<string, string>} filter
+   * @param {"events" | "auctions"} name of the elements
+   * @param {number} firstRows
+   * @param {(query: string, rows: number, signal: AbortSignal) => Promise<Cards>} read
    */
-  constructor(name, card, order, changesAt, filter = () => ({})) {
-    this.path = `/v1/${name}`;
-    this.card = card;
-    this.order = order;
-    this.filter = filter;
-    this.changesAt = changesAt;
+  constructor(name, firstRows, read) {
+    this.read = read;
+    this.firstRows = firstRows;
+    this.rows = firstRows;
     /** When the first of the cards changes, by the server's clock. */
     this.nextChange = Infinity;
     this.list = at(name);
     this.empty = at(`no-${name}`);
     this.more = at(`more-${name}`);
     this.query = "";
-    /** @type {string | undefined} */
-    this.next = undefined;
     /** @type {AbortController | null} */
     this.loading = null;
-    this.more.addEventListener("click", () => this.load(this.query, this.next));
+    this.more.addEventListener("click", async () => {
+      const shown = this.list.children.length;
+      this.rows = Math.min(ROWS_MAX, this.rows + PAGE_ROWS);
+      await this.refresh();
+      this.list.children[shown]?.querySelector("a")?.focus();
+    });
+  }
+
+  /** @param {string} query */
+  load(query) {
+    this.query = query;
+    this.rows = this.firstRows;
+    return this.refresh();
   }
 
   /** Reads again what is shown. */
-  refresh() {
-    return this.load(this.query, undefined, Math.min(ROWS_MAX, Math.max(PAGE_LIMIT, this.list.children.length)));
-  }
-
-  /** @param {string} query @param {string} [after] */
-  async load(query, after, limit = PAGE_LIMIT) {
-    this.query = query;
+  async refresh() {
     this.loading?.abort();
     const loading = new AbortController();
     this.loading = loading;
     this.list.setAttribute("aria-busy", "true");
-    const asked = { limit: String(limit), ...this.filter(), ...(query ? { q: query } : {}), ...(after ? { after } : {}) };
-    const parameters = new URLSearchParams(asked);
     try {
-      /** @type {Page<Row>} */
-      const page = await grid.get(`${this.path}?${parameters}`, { signal: loading.signal });
-      const cards = page.items.sort(this.order).map((item) => make("li", {}, this.card(item)));
-      after ? this.list.append(...cards) : refill(this.list, cards);
-      const changes = page.items.map((item) => Date.parse(this.changesAt(item) ?? "")).filter((time) => time > 0);
-      this.nextChange = Math.min(after ? this.nextChange : Infinity, ...changes);
-      this.next = page.next;
-      show(this.more, this.next !== undefined);
-      show(this.empty, this.list.children.length === 0);
+      const { cards, hasMore, changes } = await this.read(this.query, this.rows, loading.signal);
+      refill(this.list, cards);
+      this.nextChange = Math.min(...changes.map((time) => Date.parse(time ?? "")).filter((time) => time > 0));
+      show(this.more, hasMore && this.rows < ROWS_MAX);
+      show(this.empty, cards.length === 0);
       say(at("problem"), "error", "");
     } catch (error) {
       if (codeOf(error) !== "aborted") {
@@ -85,59 +86,50 @@ class List {
   }
 }
 
-/** @param {EventDescription} event */
-function eventCard(event) {
-  const available = event.sections.reduce((total, section) => total + section.available, 0);
-  const isOpen = Date.parse(event.on_sale_at) <= grid.serverNow();
-  const onSale = available > 0 ? badge(t("On sale"), "good") : badge(t("Sold out"), "bad");
-  const state = event.cancelled ? badge(t("Cancelled"), "muted") : isOpen ? onSale : badge(t("Coming"), "");
-  const prices = event.sections.map((section) => section.price).sort((a, b) => Number(a.amount) - Number(b.amount));
-  const seats = isOpen ? t("{count} seats free", { count: available }) : t("Sale begins: {time}", { time: when(event.on_sale_at, event.time_zone) });
-  return make(
-    "a",
-    { class: "card", href: `/event/${event.event_id}` },
-    make("p", { class: "kicker" }, state, " ", when(event.starts_at, event.time_zone)),
-    make(HEADING, { dir: "auto" }, event.name),
-    make("p", { class: "hint", dir: "auto" }, [event.artist, event.venue].filter(Boolean).join(" · ")),
-    event.cancelled
-      ? null
-      : make("p", { class: "card-foot" }, make("strong", {}, prices.length ? t("from {money}", { money: money(prices[0]) }) : ""), make("span", { class: "hint" }, seats)),
-  );
+/** @type {List["read"]} */
+async function readEvents(query, rows, signal) {
+  const { lines, hasMore } = await readProgramme(query, rows, signal);
+  const shows = byShow(lines);
+  const isLead = (/** @type {number} */ place) => place === 0 && isFront && query === "" && !shows[0].every((line) => line.cancelled);
+  const cards = shows.slice(0, rows).map((dates, place) => showCard(dates, HEADING, isLead(place)));
+  return { cards, hasMore: hasMore || shows.length > rows, changes: lines.map(changesAt) };
 }
 
 const RANK = { open: 0, scheduled: 1, ended: 2, cancelled: 3 };
 
-const eventList = () =>
-  new List(
-    "events",
-    eventCard,
-    (a, b) => a.starts_at.localeCompare(b.starts_at),
-    (event) => (!event.cancelled && Date.parse(event.on_sale_at) > grid.serverNow() ? event.on_sale_at : null),
-  );
-
-function auctionList() {
-  const list = new List(
-    "auctions",
-    auctionCard,
-    (a, b) => RANK[a.status] - RANK[b.status] || a.end_time.localeCompare(b.end_time),
-    (auction) => ({ open: auction.end_time, scheduled: auction.start_time, ended: null, cancelled: null })[auction.status],
-    () => /** @type {Record<string, string>} */ (at("status").value ? { status: at("status").value } : {}),
-  );
-  at("status").addEventListener("change", () => list.load(at("query").value.trim()));
-  return list;
+/** @type {List["read"]} */
+async function readAuctions(query, rows, signal) {
+  const asked = Object.entries({ limit: String(rows), status: at("status").value, q: query }).filter(([, value]) => value !== "");
+  /** @type {Page<Auction>} */
+  const { items, next } = await grid.get(`/v1/auctions?${new URLSearchParams(asked)}`, { signal });
+  items.sort((a, b) => RANK[a.status] - RANK[b.status] || a.end_time.localeCompare(b.end_time));
+  const changes = items.map((auction) => ({ open: auction.end_time, scheduled: auction.start_time, ended: null, cancelled: null })[auction.status]);
+  return { cards: items.map((auction) => make("li", {}, auctionCard(auction))), hasMore: next !== undefined, changes };
 }
 
-const lists = [...(at("events") ? [eventList()] : []), ...(at("auctions") ? [auctionList()] : [])];
+const lists = [new List("events", isFront ? FRONT_ROWS : PAGE_ROWS, readEvents), ...(isFront ? [new List("auctions", PAGE_ROWS, readAuctions)] : [])];
+const nextLots = new LotCards(at("next-lots"));
 
-/** The sales that end next, or the way to the lots that a search finds. */
+/** The pages do without them. @param {Record<string, string>} which @returns {Promise<Partial<FoundLots>>} */
+const findLots = (which) => grid.get(`/v1/saleroom/find?${new URLSearchParams({ ...which, limit: String(LOTS_MAX) })}`).catch(() => ({}));
+
+/** The sales that end next and some lots of the first, or the lots that a search finds. */
 async function readSales() {
   const query = at("query").value.trim();
-  const wanted = new URLSearchParams({ q: query });
-  /** @type {Partial<SaleList & FoundLots>} */
-  const { sales = [], total = 0 } = await grid.get(query ? `/v1/saleroom/find?${wanted}&limit=1` : `/v1/saleroom/sales?limit=${SALES_MAX}`).catch(() => ({}));
-  if (query === at("query").value.trim()) {
+  const isWanted = () => query === at("query").value.trim();
+  /** @type {Partial<SaleList>} */
+  const { sales = [] } = query ? {} : await grid.get(`/v1/saleroom/sales?limit=${SALES_MAX}`).catch(() => ({}));
+  if (!query && isWanted()) {
     refill(at("sales"), sales.map(saleCard));
-    at("all-lots").href = query ? `/auctions?${wanted}` : "/auctions";
+    show(at("sales-part"), sales.length > 0);
+  }
+  const { lots = [], total = 0 } = query || sales.length > 0 ? await findLots(query ? { q: query } : { sale_id: sales[0].sale_id }) : {};
+  if (isWanted()) {
+    // Single auctions have a list of their own.
+    nextLots.show(lots.filter((lot) => lot.label));
+    show(at("next-lots"), at("next-lots").children.length > 0);
+    show(at("sales"), !query);
+    at("all-lots").href = query ? `/auctions?${new URLSearchParams({ q: query })}` : "/auctions";
     at("all-lots").textContent = query ? t("{count} lots", { count: total }) : t("All catalogues and lots");
     show(at("sales-part"), sales.length + total > 0);
   }
@@ -147,7 +139,7 @@ function search() {
   const query = at("query").value.trim();
   history.replaceState(null, "", location.pathname + (query ? `?q=${encodeURIComponent(query)}` : ""));
   lists.forEach((list) => void list.load(query));
-  at("sales") && void readSales();
+  isFront && void readSales();
 }
 
 let refreshedAt = performance.now();
@@ -158,13 +150,13 @@ let mineChanges = Infinity;
 function refresh() {
   refreshedAt = performance.now();
   lists.forEach((list) => void list.refresh());
-  at("sales") && void readSales();
+  isFront && void readSales();
   readMine();
 }
 
 function readMine() {
   mineChanges = Infinity;
-  if (!at("mine-part")) {
+  if (!isFront) {
     return;
   }
   showMine(refresh).then(
@@ -202,6 +194,7 @@ at("search").addEventListener("submit", (submit) => {
   clearTimeout(typing);
   search();
 });
+isFront && at("status").addEventListener("change", () => void lists[1].load(at("query").value.trim()));
 search();
 readMine();
 setInterval(look, LOOK_INTERVAL_MS);

@@ -91,7 +91,7 @@ function table({ lines, credited = [] }, groups) {
 }
 
 /** @param {string} role @param {Party | undefined} party */
-function partyPart(role, party) {
+export function partyPart(role, party) {
   const lines = party ? [make("strong", { dir: "auto" }, party.name), make("p", { class: "written", dir: "auto" }, party.address)] : [make("p", {}, t("No name and address"))];
   return make("div", {}, make("p", { class: "label" }, role), ...lines, party?.tax_id ? make("p", {}, t("VAT number: {number}", { number: party.tax_id })) : null);
 }

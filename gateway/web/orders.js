@@ -1,9 +1,10 @@
 /** A person's tickets and orders, with those of the numbers that moved into their account: reading them, and keeping them current. */
-/** @import { Order, OrderChanged, OwnOrders, Person, SaleRules, TicketCame } from "./calls.js" */
+/** @import { Order, OrderChanged, OwnOrders, Person, SaleRules, Show, TicketCame } from "./calls.js" */
 /** @import { Offer } from "./offers.js" */
 /** @import { EventDescription, OwnTicket, Page, Spacegrid } from "./spacegrid.js" */
 /** @import { Outing, Ticket } from "./tickets.js" */
 /** @typedef {{tickets: Ticket[], orders: Order[], offers: Offer[]}} Holdings */
+/** @typedef {{order: Order, name: string, hasInvoice: boolean}} Named with its event's name, and whether it has an invoice or can have one */
 import { onNews } from "./bell.js";
 import { offerCode, readPerson } from "./buyer.js";
 import { PaymentPage } from "./checkout.js";
@@ -12,9 +13,10 @@ import { description, goToRegister, hasLogin, isByLink, isKnown, isPassing, offe
 import { t } from "./language.js";
 import { earlierNumbers } from "./numbers.js";
 import { isOpen, offersOf, showOffers } from "./offers.js";
-import { at, announce, Countdown, duration, failureText, grid, onOld, say, sayForNow, show, spokenDuration, startPage, watchOwn } from "./page.js";
+import { at, announce, Countdown, duration, failureText, grid, make, onOld, say, sayForNow, show, spokenDuration, startPage, watchOwn } from "./page.js";
 import { offerNumber, seatName } from "./paying.js";
 import { isGone, isWaiting, pastRow, stageNews, waitingRow } from "./purchases.js";
+import { mayHaveInvoice, openInvoice } from "./ticketinvoice.js";
 import { forPocket, outingCard, shareNow } from "./tickets.js";
 import { hideTickets, keepTickets, showKept, startUnplugged } from "./unplugged.js";
 
@@ -34,6 +36,10 @@ const paymentPage = new PaymentPage((text) => say(at("said"), "error", text));
 const orders = paymentPage.heard;
 /** @type {Map<string, Promise<[EventDescription, SaleRules]>>} */
 const events = new Map();
+/** Each asked for once: it says whether there are invoices. @type {Map<string, Promise<Show | null>>} */
+const shows = new Map();
+/** Under which of the visitor's numbers each order stands. @type {Map<string, Spacegrid>} */
+const owners = new Map();
 /** Codes by ticket, each asked for once: they never change. @type {Map<string, string>} */
 const pictures = new Map();
 /** Events that this page has shown tickets of: they go when one is cancelled, and it is still to be said why. @type {Set<string>} */
@@ -58,6 +64,15 @@ function eventOf(id) {
   return known;
 }
 
+/** @param {Order} order */
+async function offersInvoice(order) {
+  const id = order.event_id;
+  if (order.stage === "paid" && !shows.has(id) && (await eventOf(id))[0].show) {
+    shows.set(id, shows.get(id) ?? grid.get(`/v1/shows/one?event_id=${id}`).catch(() => null));
+  }
+  return mayHaveInvoice(order, await shows.get(id));
+}
+
 /** @param {EventDescription} event */
 const isOver = (event) => Date.parse(event.starts_at) + EVENT_MS_MAX < grid.serverNow();
 
@@ -72,6 +87,7 @@ async function holdingsOf(client) {
     client.get("/v1/person").catch(() => ({})),
     isByLink() ? [] : offersOf(client).catch(() => []),
   ]);
+  own.orders.forEach((order) => owners.set(order.order_id, client));
   const whole = tickets.items.map((ticket) => {
     const order = own.orders.find((one) => one.tickets?.some(({ ticket_id }) => ticket_id === ticket.ticket_id));
     const name = person.ticket_names?.findLast((one) => one.event_id === ticket.event_id && one.seats.includes(ticket.seat))?.name ?? person.name;
@@ -109,7 +125,8 @@ async function outingsOf({ tickets, orders: all }) {
       return [];
     }
     const own = await Promise.all(tickets.filter((ticket) => ticket.event_id === id).sort(bySeat).map(withPicture));
-    return own.length > 0 || rules.cancelled ? [{ event, rules, tickets: own }] : [];
+    const isOfCounter = all.some((order) => order.event_id === id && order.counter);
+    return own.length > 0 || rules.cancelled ? [{ event, rules, tickets: own, isOfCounter }] : [];
   });
   return (await Promise.all(found)).flat().sort((a, b) => Date.parse(a.event.starts_at) - Date.parse(b.event.starts_at));
 }
@@ -141,7 +158,15 @@ const clock = new Countdown({
 /** Each with the name of its event, the newest first. @param {Order[]} all */
 function named(all) {
   const sorted = all.filter((order) => !isGone(order)).sort((a, b) => b.ordered_at.localeCompare(a.ordered_at));
-  return Promise.all(sorted.map(async (order) => ({ order, name: (await eventOf(order.event_id))[0].name })));
+  return Promise.all(sorted.map(async (order) => ({ order, name: (await eventOf(order.event_id))[0].name, hasInvoice: await offersInvoice(order) })));
+}
+
+/** @param {Named} named */
+function paymentRow({ order, name, hasInvoice }) {
+  const row = pastRow(order, name);
+  const click = () => void attempt(at("said"), () => openInvoice(order, { client: owners.get(order.order_id) }).then(lookSoon));
+  hasInvoice && row.append(make("button", { type: "button", class: "order-invoice", "aria-haspopup": "dialog", "data-person": "click", click }, t("Invoice")));
+  return row;
 }
 
 /** @param {string} text what came of something that the visitor did */
@@ -151,7 +176,7 @@ function onDone(text) {
   lookSoon();
 }
 
-/** @param {Outing[]} outings @param {{order: Order, name: string}[]} all */
+/** @param {Outing[]} outings @param {Named[]} all */
 function draw(outings, all) {
   const waiting = all.filter(({ order }) => isWaiting(order));
   const ends = waiting.map(({ order }) => order.pay_until ?? "").filter((end) => Date.parse(end) > grid.serverNow());
@@ -163,7 +188,7 @@ function draw(outings, all) {
   }
   shownAs = now;
   at("waiting").replaceChildren(...waiting.map(({ order, name }) => waitingRow(order, name, () => void attempt(at("said"), () => tryAgain(order)))));
-  at("past").replaceChildren(...all.filter(({ order }) => !isWaiting(order)).map(({ order, name }) => pastRow(order, name)));
+  at("past").replaceChildren(...all.filter(({ order }) => !isWaiting(order)).map(paymentRow));
   at("events").replaceChildren(...outings.map((outing) => outingCard(outing, { forms, onDone })));
   at("events").setAttribute("aria-busy", "false");
   show(at("waiting"), waiting.length > 0);

@@ -31,6 +31,7 @@ const MONEY_BACK = {
   "sent disputed": (money) => t("{money} was taken back by your bank", { money }),
   "sent by_hand": (money) => t("{money} was paid back to you by the organiser", { money }),
   failed: (money) => t("{money} could not go back yet. The organiser is told", { money }),
+  "failed at_counter": (money) => t("{money} is yours: you get it back at the counter", { money }),
   "failed came_back": (money) => t("{money} came back from your bank. The organiser is told", { money }),
 };
 

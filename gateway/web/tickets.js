@@ -5,13 +5,13 @@
 /**
  * @typedef {OwnTicket & {client: Spacegrid, order?: Order, name?: string, picture?: string, isOffered: boolean}} Ticket with
  *   whose it is, and the name that it was bought for
- * @typedef {{event: EventDescription, rules: SaleRules, tickets: Ticket[]}} Outing
+ * @typedef {{event: EventDescription, rules: SaleRules, tickets: Ticket[], isOfCounter: boolean}} Outing with whether they bought there
  * @typedef {{forms: string[], onDone: (text: string) => void}} Offered as what tickets can be saved, and who is told of changes
  */
 import { askAddress } from "./about.js";
 import { attempt } from "./forms.js";
 import { locale, t } from "./language.js";
-import { show as money } from "./money.js";
+import { show as money, sum } from "./money.js";
 import { answerOf, at, grid, make, show } from "./page.js";
 import { seatName, shortOf } from "./paying.js";
 import { moment, when } from "./times.js";
@@ -55,26 +55,52 @@ function passOn({ client, event_id, ticket_id, seat }, { onDone }) {
   });
 }
 
-/** @param {Ticket} ticket @param {Order} order @param {number} percent @param {Offered} offered */
-async function giveBack({ client, event_id, ticket_id, seat, price }, { order_id, total, from_wallet }, percent, { onDone }) {
-  const isFromWallet = from_wallet?.amount === total.amount;
-  const values = { seat: seatName(seat), share: new Intl.NumberFormat(locale, { style: "percent" }).format(percent / 100), price: money(price) };
-  at("back-text").textContent = isFromWallet
-    ? t("{seat}: {share} of {price} comes back into your wallet, from where it was paid.", values)
-    : t("{seat}: {share} of {price} comes back to you, the way it was paid.", values);
-  show(at("to-wallet-part"), !isFromWallet);
+/** What its order knows of a ticket. @param {Ticket} ticket */
+const inOrder = ({ order, ticket_id }) => order?.tickets?.find((own) => own.ticket_id === ticket_id);
+
+/** Whether all its money comes back, since the seat that it was bought for was taken out. @param {Ticket} ticket @param {Outing} outing */
+const wasMoved = (ticket, { event }) => Boolean(inOrder(ticket)?.moved_from) && Date.parse(event.starts_at) > grid.serverNow();
+
+/** @param {Order} order @param {{seat: string, share: string, price: string}} values */
+function wayBack({ counter, total, from_wallet }, values) {
+  if (counter) {
+    return { isFixed: true, text: t("{seat}: you get {share} of {price} back at the counter, where it was paid.", values) };
+  }
+  return from_wallet?.amount === total.amount
+    ? { isFixed: true, text: t("{seat}: {share} of {price} comes back into your wallet, from where it was paid.", values) }
+    : { isFixed: false, text: t("{seat}: {share} of {price} comes back to you, the way it was paid.", values) };
+}
+
+/** @param {Ticket} ticket @param {Order} order @param {Outing} outing @param {Offered} offered */
+async function giveBack(ticket, order, outing, { onDone }) {
+  const { client, event_id, seat, price } = ticket;
+  const isMoved = wasMoved(ticket, outing);
+  const share = new Intl.NumberFormat(locale, { style: "percent" }).format(isMoved ? 1 : shareNow(outing) / 100);
+  const { isFixed, text } = wayBack(order, { seat: seatName(seat), share, price: money(price) });
+  // The others get their full price only together with one that was moved.
+  const party = isMoved ? outing.tickets.filter((one) => one.order === order && !warningOf(one) && !one.isOffered) : [ticket];
+  at("back-text").textContent = text;
+  at("back-all-text").textContent = t("Return all {count} tickets of this order, for their full price of {money}", { count: party.length, money: money(sum(party.map((one) => one.price)) ?? price) });
+  show(at("back-all-part"), party.length > 1);
+  show(at("to-wallet-part"), !isFixed);
+  at("back-all").checked = false;
   at("to-wallet").checked = false;
   if ((await answerOf(at("back-dialog"))) !== "yes") {
     return;
   }
   const toWallet = at("to-wallet").checked;
-  const given = await client.call("give_back", { event_id, order_id, tickets: [ticket_id], ...(toWallet ? { to_wallet: true } : {}) });
+  const tickets = (at("back-all").checked ? party : [ticket]).map((one) => one.ticket_id);
+  const given = await client.call("give_back", { event_id, order_id: order.order_id, tickets, ...(toWallet ? { to_wallet: true } : {}) });
   if (!given.money) {
     onDone(t("The ticket is returned."));
     return;
   }
-  const sum = { money: money(given.money) };
-  onDone(toWallet || isFromWallet ? t("{money} is on its way into your wallet", sum) : t("{money} is on its way back", sum));
+  const back = { money: money(given.money) };
+  if (order.counter) {
+    onDone(t("{money} is yours: you get it back at the counter", back));
+  } else {
+    onDone(toWallet || isFixed ? t("{money} is on its way into your wallet", back) : t("{money} is on its way back", back));
+  }
 }
 
 /** Saves the ticket as a page to print, or in the phone's wallet. @param {Ticket} ticket @param {string} form */
@@ -91,8 +117,8 @@ async function save({ client, ticket_id, seat }, form) {
 }
 
 /** Why no door takes a ticket, if so. @param {Ticket} ticket */
-function warningOf({ order, ticket_id }) {
-  const letIn = order?.tickets?.find((own) => own.ticket_id === ticket_id)?.let_in;
+function warningOf(ticket) {
+  const [{ order }, letIn] = [ticket, inOrder(ticket)?.let_in];
   if (letIn) {
     return t("Used, {time}", { time: moment(letIn, grid.serverNow()) });
   }
@@ -107,20 +133,23 @@ function ticketItem(ticket, outing, offered) {
   const { order, event_id, ticket_id, isOffered } = ticket;
   const warning = warningOf(ticket);
   const isFree = !warning && !isOffered && !outing.rules.cancelled;
-  const share = isFree ? shareNow(outing) : 0;
+  const isMoved = isFree && wasMoved(ticket, outing);
+  const { group, moved_from: before } = inOrder(ticket) ?? {};
+  const right = isMoved ? t("If it does not suit you, return it for its full price before the event begins.") : null;
   const keep = (/** @type {string} */ form) => void attempt(at("said"), () => save(ticket, form));
   const deed = (/** @type {string} */ name, /** @type {string} */ text, /** @type {() => void} */ click) =>
     make("button", { type: "button", class: name, "data-person": "click", click }, text);
   const buttons = [
     isFree ? deed("transfer", t("Transfer"), () => passOn(ticket, offered)) : null,
-    order && share > 0 ? deed("return", t("Return"), () => void attempt(at("said"), () => giveBack(ticket, order, share, offered))) : null,
+    order && isFree && (isMoved || shareNow(outing) > 0) ? deed("return", t("Return"), () => void attempt(at("said"), () => giveBack(ticket, order, outing, offered))) : null,
     ...FORMS.filter(([form]) => offered.forms.includes(form)).map(([form, text]) => make("button", { type: "button", click: () => keep(form) }, text)),
     make("a", { class: "button", href: askAddress({ kind: "ticket", id: ticket_id, event_id }) }, t("Ask about this")),
   ];
   return make(
     "li",
     {},
-    ...codeParts({ ...ticket, warning }),
+    ...codeParts({ ...ticket, warning, group }),
+    before ? make("p", { class: "message info" }, t("This is your new seat: the organiser had to take out {seat}.", { seat: seatName(before) }), " ", right) : null,
     isOffered ? make("p", { class: "message info" }, t("You have offered this ticket to somebody. It is yours until they accept.")) : null,
     make("div", { class: "row wrap" }, ...buttons),
   );
@@ -142,7 +171,7 @@ const placeOf = ({ artist, venue }) => [artist, venue].filter(Boolean).join(" ·
 /** @param {Outing} outing @param {Offered} offered */
 export function outingCard(outing, offered) {
   const { event, rules, tickets } = outing;
-  const cancelled = [t("This event is cancelled."), rules.cancelled?.reason, t("Whoever has paid gets the money back by itself.")];
+  const cancelled = [t("This event is cancelled."), rules.cancelled?.reason, t("Whoever has paid gets the money back by itself."), outing.isOfCounter && t("What was paid at the counter is paid back there.")];
   return make(
     "section",
     { class: "card" },
@@ -158,6 +187,6 @@ export function outingCard(outing, offered) {
 /** What is needed of it at the door. @param {Outing} outing @returns {KeptEvent} */
 export function forPocket({ event, rules, tickets }) {
   const { event_id, name, starts_at, time_zone } = event;
-  const kept = tickets.map((one) => ({ ticket_id: one.ticket_id, seat: one.seat, code: one.code, name: one.name, picture: one.picture, warning: warningOf(one) }));
+  const kept = tickets.map((one) => ({ ticket_id: one.ticket_id, seat: one.seat, code: one.code, name: one.name, picture: one.picture, group: inOrder(one)?.group, warning: warningOf(one) }));
   return { event_id, name, starts_at, time_zone, place: placeOf(event), is_cancelled: Boolean(rules.cancelled), tickets: kept };
 }

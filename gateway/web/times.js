@@ -58,6 +58,18 @@ export function moment(text, nowMs) {
   return inBoth(date, isToday ? TIME : { ...DAY, ...TIME }, house);
 }
 
+/** The same without the date where it is that of another time. @param {string} text @param {string} other @param {string} [timeZone] the hall's */
+export function timeThere(text, other, timeZone) {
+  const [date, zone] = [new Date(text), known(timeZone, house)];
+  return inBoth(date, format(DAY, zone).format(date) === format(DAY, zone).format(new Date(other)) ? TIME : { ...DAY, ...TIME }, zone);
+}
+
+/** ["1", "Jun"], as the leaf of a calendar has them. @param {string} text @param {string} [timeZone] the hall's */
+export function dayAndMonth(text, timeZone) {
+  const parts = format(DAY, known(timeZone, house)).formatToParts(new Date(text));
+  return ["day", "month"].map((type) => parts.find((part) => part.type === type)?.value ?? "");
+}
+
 /** The day by the clocks of the house, as documents have it. @param {string | number} time */
 export const day = (time) => format({ dateStyle: "medium" }, house).format(new Date(time));
 

@@ -15,11 +15,12 @@ const PICTURE_PX = 240;
 let latest = null;
 
 /** What is shown of a ticket at the door. @param {KeptTicket} ticket */
-export function codeParts({ seat, name, warning, picture, code }) {
+export function codeParts({ seat, name, group, warning, picture, code }) {
   const alt = t("QR code of your ticket for {seat}", { seat: seatName(seat) });
   return [
     make("strong", {}, seatName(seat)),
     name ? make("p", { class: "holder" }, make("bdi", {}, name)) : null,
+    group ? make("p", {}, make("span", { class: "badge" }, t("Reduced ticket: {group}", { group }))) : null,
     warning ? make("p", { class: "message error" }, warning) : null,
     picture ? make("img", { alt, width: PICTURE_PX, height: PICTURE_PX, src: `data:image/svg+xml,${encodeURIComponent(picture)}` }) : null,
     make("details", {}, make("summary", {}, t("Code as text")), make("code", { dir: "ltr" }, code)),

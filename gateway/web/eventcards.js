@@ -1,0 +1,121 @@
+/** Events as lists show them: how each stands, a card for all dates of a show, and a line for one date. */
+/** @import { ShowCard, ShowLine } from "./calls.js" */
+/** @import { EventDescription } from "./spacegrid.js" */
+/** @typedef {Omit<ShowLine, "card"> & {card: Partial<ShowCard>}} Line an event of an older build has no card */
+import { badge } from "./cards.js";
+import { t } from "./language.js";
+import { show as money } from "./money.js";
+import { grid, make } from "./page.js";
+import { photoAddress } from "./photos.js";
+import { dayAndMonth, when } from "./times.js";
+
+/** An event stays in lists for so long after its beginning. */
+const LISTED_MS = 3 * 3_600_000;
+/** Few are left where no more than this part of the hall is free. */
+const FEW = 0.1;
+/** From teal by blue to red: dark yellows and greens look muddy. */
+const HUES = { from: 180, count: 199 };
+
+/** The beginning of the earliest event that lists show. */
+export const listedFrom = () => new Date(grid.serverNow() - LISTED_MS).toISOString();
+
+/** @param {string | null | undefined} time */
+const hasCome = (time) => Date.parse(time ?? "") <= grid.serverNow();
+
+/** @param {Line} line */
+export const isPast = (line) => Date.parse(line.starts_at) < Date.parse(listedFrom());
+
+/** @param {EventDescription} event @returns {Line} */
+export function lineOf(event) {
+  const count = (/** @type {"available" | "held" | "sold"} */ state) => event.sections.reduce((total, section) => total + section[state], 0);
+  const [cheapest] = event.sections.map((section) => section.price).sort((a, b) => Number(a.amount) - Number(b.amount));
+  const held = count("held") - (event.show?.not_for_sale ?? 0);
+  return { ...event, card: event.show ?? { price_from: cheapest }, available: count("available"), held, sold: count("sold") };
+}
+
+/** When what is said of it is no longer so. @param {Line} line */
+export const changesAt = (line) => (line.cancelled ? undefined : [line.on_sale_at, line.card.off_sale_at].find((time) => time && !hasCome(time)));
+
+/** @param {Line} line @returns {{text: string, kind: string, note?: string, isToHave?: boolean}} */
+function standOf(line) {
+  const { available, held, sold, on_sale_at: opens } = line;
+  if (line.cancelled) {
+    return { text: t("Cancelled"), kind: "muted" };
+  }
+  if (isPast(line) || hasCome(line.card.off_sale_at)) {
+    return { text: t("No longer on sale"), kind: "muted" };
+  }
+  if (!hasCome(opens)) {
+    const hasDate = Date.parse(opens) < Date.parse(line.starts_at);
+    return { text: t("Not on sale yet"), kind: "", note: hasDate ? t("Sale begins: {time}", { time: when(opens, line.time_zone) }) : "", isToHave: true };
+  }
+  if (available === 0) {
+    return { text: held > 0 ? t("None free just now") : t("Sold out"), kind: "bad" };
+  }
+  return available <= FEW * (available + held + sold) ? { text: t("Few left"), kind: "few", isToHave: true } : { text: t("On sale"), kind: "good", isToHave: true };
+}
+
+/** @param {Line} line */
+function priceText(line) {
+  const lowest = standOf(line).isToHave && line.card.price_from;
+  return lowest ? t("from {money}", { money: money(lowest) }) : "";
+}
+
+/** Each show's dates together, in the order of the first ones. @param {Line[]} lines */
+export function byShow(lines) {
+  /** @type {Map<string, Line[]>} */
+  const shows = new Map();
+  for (const line of lines) {
+    const id = line.card.series_id ?? line.event_id;
+    shows.set(id, [...(shows.get(id) ?? []), line]);
+  }
+  return [...shows.values()];
+}
+
+/** A picture in its frame, over a poster in the colours of a name, which stays where there is none. @param {string} name @param {string | null | undefined} id */
+export function cover(name, id, isLarge = false) {
+  const letters = [...name];
+  const frame = make("span", { class: "cover", "aria-hidden": "true", "data-letter": letters.find((one) => /[\p{L}\p{N}]/u.test(one)) ?? "" });
+  frame.style.setProperty("--hue", String(HUES.from + letters.reduce((hue, one) => (hue * 31 + (one.codePointAt(0) ?? 0)) % HUES.count, 0)));
+  if (id) {
+    const sizes = { srcset: `${photoAddress(id, "small")} 400w, ${photoAddress(id, "large")} 1600w`, sizes: "(min-width: 640px) 720px, 130px" };
+    const image = make("img", { loading: "lazy", decoding: "async", fetchpriority: "low", alt: "", ...(isLarge ? sizes : {}), src: photoAddress(id, "small") });
+    image.addEventListener("error", () => image.remove());
+    frame.append(image);
+  }
+  return frame;
+}
+
+/** @param {Line} line */
+function leaf({ starts_at, time_zone }) {
+  const [day, month] = dayAndMonth(starts_at, time_zone);
+  return make("span", { class: "leaf", "aria-hidden": "true" }, make("b", {}, day), month);
+}
+
+/** It leads to the first date that can be had. @param {Line[]} dates of one show @param {"h2" | "h3"} heading */
+export function showCard(dates, heading, isLead = false) {
+  const line = dates.find((one) => standOf(one).isToHave) ?? dates.find((one) => !one.cancelled) ?? dates[0];
+  const { text, kind, note } = standOf(line);
+  const others = dates.filter((one) => one !== line && !one.cancelled).length;
+  const picture = cover(line.artist || line.name, line.card.picture, isLead);
+  picture.append(leaf(line));
+  picture.classList.toggle("called-off", Boolean(line.cancelled));
+  const words = make(
+    "div",
+    { class: "show-words" },
+    make(heading, { dir: "auto" }, line.name),
+    line.artist && line.artist !== line.name ? make("p", { class: "show-artist", dir: "auto" }, line.artist) : null,
+    make("p", { class: "hint" }, when(line.starts_at, line.time_zone), others > 0 ? make("strong", {}, ` · ${t("{count} more dates", { count: others })}`) : null),
+    make("p", { class: "hint", dir: "auto" }, line.venue),
+    note ? make("p", { class: "hint" }, note) : null,
+    make("p", { class: "card-foot" }, make("strong", {}, priceText(line)), badge(text, kind)),
+  );
+  return make("li", { class: isLead && "show-lead" }, make("a", { class: "card show-card", href: `/event/${line.event_id}` }, picture, words));
+}
+
+/** @param {Line} line */
+export function dateRow(line) {
+  const { text, kind } = standOf(line);
+  const words = make("span", { class: "date-words" }, make("strong", { dir: "auto" }, line.name), make("span", { class: "hint" }, when(line.starts_at, line.time_zone), " · ", make("bdi", {}, line.venue)));
+  return make("li", {}, make("a", { href: `/event/${line.event_id}` }, leaf(line), words, make("span", { class: "date-stand" }, priceText(line), badge(text, kind))));
+}
