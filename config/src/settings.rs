@@ -250,6 +250,9 @@ pub struct GatewaySettings {
     pub time_zone: Option<String>,
     /// Its name, colours, logo and legal pages.
     pub house: HouseSettings,
+    /// Whether the counter takes cash. Default: yes, unless payments get fiscal receipts, for the counter gives none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub counter_takes_cash: Option<bool>,
     /// A TrueType or OpenType font for printed tickets, where events are named in another script than Latin, Greek or
     /// Cyrillic. Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -296,6 +299,7 @@ impl Default for GatewaySettings {
             public_url: None,
             time_zone: None,
             house: HouseSettings::default(),
+            counter_takes_cash: None,
             ticket_font_file: None,
             passes: PassSettings::default(),
             admin_token_file: None,

@@ -100,6 +100,8 @@ impl Action {
     const OWN_SESSION: Self = Self::new("own_session", Who::Owner);
     /// Print one's own tickets.
     const OWN_HOLDINGS: Self = Self::new("own_holdings", Who::Owner);
+    /// Print an order's tickets; the event says who is of its staff.
+    const PRINT_ORDER: Self = Self::new("print_order", Who::Known);
     /// Give the house a picture.
     const ADD_PICTURE: Self = Self::new("add_picture", Who::Seller);
 
@@ -130,7 +132,7 @@ pub(crate) fn allows(action: Action, caller: Option<&Caller>, guests_may_watch: 
 }
 
 /// The addresses under `/v1/` that are no calls.
-const ADDRESSES: [(Method, &str, Action); 16] = [
+const ADDRESSES: [(Method, &str, Action); 17] = [
     (Method::GET, "/v1/login", Action::SEE_PUBLIC),
     (Method::POST, "/v1/login/tokens", Action::SEE_PUBLIC),
     (Method::POST, "/v1/guests", Action::SEE_PUBLIC),
@@ -147,6 +149,11 @@ const ADDRESSES: [(Method, &str, Action); 16] = [
     (Method::POST, "/v1/ws-tickets", Action::OWN_SESSION),
     (Method::POST, "/v1/logout", Action::OWN_SESSION),
     (Method::GET, "/v1/events/{id}/layout", Action::WATCH),
+    (
+        Method::GET,
+        "/v1/events/{id}/orders/{order_id}/pdf",
+        Action::PRINT_ORDER,
+    ),
     (Method::GET, "/v1/me/{what}", Action::OWN_HOLDINGS),
     (Method::GET, "/v1/route", Action::SEE_PUBLIC),
     (Method::POST, "/v1/pictures", Action::ADD_PICTURE),

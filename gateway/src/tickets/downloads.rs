@@ -46,7 +46,7 @@ async fn ticket(
     let holder = person
         .name_at(EventId(own.event_id), &own.ticket.seat)
         .cloned();
-    let mut ticket = printing::printed(holder, own, &event);
+    let mut ticket = printing::printed(&shared, holder, own, &event).await?;
     if format.name() == GOOGLE.name() {
         shared.google.introduce(&shared.house, &mut ticket).await;
     }

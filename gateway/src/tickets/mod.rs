@@ -1,5 +1,6 @@
 //! What goes out to buyers: tickets as pages, mails and passes for phones; and what payment providers say before.
 
+pub(crate) mod at_counter;
 pub(crate) mod downloads;
 pub(crate) mod google;
 pub(crate) mod mails;

@@ -18,21 +18,19 @@ use axum::routing::{get, post};
 use grid::Read;
 use processing_unit::domains::{Answer, Command, Done, Question};
 use processing_unit::passes::{self, Kept, PUSH_BYTES_MAX, SavedPass};
-use processing_unit::{Currency, EventId, Named, Query, RULES_TICKETS, TicketId, UserId, order};
+use processing_unit::{EventId, Named, Query, RULES_TICKETS, TicketId, UserId};
 use serde::Deserialize;
 use serde_json::json;
-use tickets::{APPLE, ApplePush, GoogleClass, House, PrintedTicket, Serial};
+use tickets::{APPLE, ApplePush, GoogleClass, House, Serial};
 use uuid::Uuid;
 
 use super::printing::{self, KnownEvent};
 use crate::calls;
 use crate::connection::http::{Body, Problem, ok};
-use crate::convert;
 use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::people::profile;
 use crate::protocol::code::ErrorCode;
-use crate::seats;
 use crate::shared::Shared;
 
 /// What tells the library's name of a device from other ids.
@@ -246,21 +244,9 @@ async fn show(
 ) -> Result<Response, Problem> {
     let pass = known_pass(&shared, &headers, (&pass_type, &serial))?;
     let event_id = EventId(pass.event_id);
-    let question = Question::Tickets(order::Question::Ticket {
-        event_id,
-        seat: pass.seat_label.clone(),
-        ticket_id: TicketId(pass.ticket_id),
-    });
-    let asked = calls::answer(&shared.grid, event_id.0, question, Read::Linearizable);
-    let (Answer::Tickets(order::Answer::Ticket(found)), _) = asked.await? else {
-        return Err(Failure::unexpected("a ticket was asked for").into());
-    };
     let event = KnownEvent::of(&shared.grid, event_id).await?;
-    let mut printed = event.printed();
-    // One that was given away or back is shown to be good no more.
-    printed.is_cancelled |= found.is_none();
-    let currency: Currency = event.view.currency;
-    let price = convert::money(found.as_ref().map_or(0, |found| found.price), currency);
+    let which = (TicketId(pass.ticket_id), pass.seat_label.as_str());
+    let found = event.ticket(&shared.grid, which).await?;
     let holder = match &found {
         Some(found) => {
             let person = profile::of(&shared.grid, found.holder).await?;
@@ -268,18 +254,9 @@ async fn show(
         }
         None => None,
     };
-    let ticket = PrintedTicket {
-        ticket_id: pass.ticket_id,
-        event: printed,
-        seat: seats::seat_name(&pass.seat_label),
-        code: shared
-            .signer
-            .code(pass.ticket_id, pass.event_id, &pass.seat_label),
-        seat_label: pass.seat_label,
-        holder,
-        price: format!("{} {}", price.amount, price.currency),
-        is_known_to_google: false,
-    };
+    let mut ticket = event.printed_ticket(&shared.signer, which, found.as_ref(), holder);
+    // One that was given away or back is shown to be good no more.
+    ticket.event.is_cancelled |= found.is_none();
     let written = printing::print(&shared.house, ticket, APPLE).await?;
     Ok(([(header::CONTENT_TYPE, APPLE.media_type())], written).into_response())
 }

@@ -4,17 +4,20 @@ use std::sync::Arc;
 
 use grid::Read;
 use jiff::tz::TimeZone;
+use processing_unit::box_office::{HYPHEN, RowKind};
 use processing_unit::domains::{Answer, Question};
-use processing_unit::{EventId, box_office, order, person};
-use tickets::{House, PrintedEvent, PrintedTicket, TicketFormat};
+use processing_unit::{EventId, RULES_HALLS, TicketId, box_office, order, person};
+use tickets::{House, PrintedEvent, PrintedTicket, TicketFormat, TicketSigner, Unwritable};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::calls;
+use crate::convert;
 use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::view::OwnTicketView;
 use crate::seats;
+use crate::shared::Shared;
 
 /// A name of more characters says something else.
 const NAME_CHARS_MAX: usize = 60;
@@ -56,6 +59,46 @@ impl KnownEvent {
             is_cancelled: self.rules.cancelled.is_some(),
         }
     }
+
+    /// What is known of one of its tickets, unless that is good no more.
+    pub(crate) async fn ticket(
+        &self,
+        grid: &Grid,
+        (ticket_id, seat): (TicketId, &str),
+    ) -> Result<Option<order::TicketHolder>, Failure> {
+        let event_id = self.view.event_id;
+        let question = Question::Tickets(order::Question::Ticket {
+            event_id,
+            seat: seat.to_owned(),
+            ticket_id,
+        });
+        match calls::answer(grid, event_id.0, question, Read::Linearizable).await? {
+            (Answer::Tickets(order::Answer::Ticket(good)), _) => Ok(good),
+            _ => Err(Failure::unexpected("a ticket was asked for")),
+        }
+    }
+
+    /// One of its tickets, with what [`Self::ticket`] has told of it.
+    pub(crate) fn printed_ticket(
+        &self,
+        signer: &TicketSigner,
+        (ticket_id, seat): (TicketId, &str),
+        good: Option<&order::TicketHolder>,
+        holder: Option<String>,
+    ) -> PrintedTicket {
+        let price = convert::money(good.map_or(0, |good| good.price), self.view.currency);
+        PrintedTicket {
+            ticket_id: ticket_id.0,
+            event: self.printed(),
+            seat: seat_words(seat, good.map(|good| good.kind).unwrap_or_default()),
+            seat_label: seat.to_owned(),
+            holder,
+            group: good.and_then(|good| good.group.clone()),
+            price: format!("{} {}", price.amount, price.currency),
+            code: signer.code(ticket_id.0, self.view.event_id.0, seat),
+            is_known_to_google: false,
+        }
+    }
 }
 
 async fn event(grid: &Grid, event_id: EventId) -> Result<box_office::EventView, Failure> {
@@ -69,23 +112,41 @@ async fn event(grid: &Grid, event_id: EventId) -> Result<box_office::EventView, 
     }
 }
 
-/// A ticket as it is printed; `holder` is what whoever has it is called (see `person`).
-pub(crate) fn printed(
+/// A seat as people say it. Fonts lack the hyphen that names of rows and seats are kept with.
+fn seat_words(label: &str, kind: RowKind) -> String {
+    let mut parts = label.rsplitn(3, '-');
+    let words = match (kind, parts.next(), parts.next(), parts.next()) {
+        (RowKind::Standing, .., Some(section)) => format!("{section}, standing place"),
+        (RowKind::Table, Some(seat), Some(table), Some(section)) => {
+            // Plans often have the word in the name already, in their language.
+            let mut words = table.split(|one: char| !one.is_alphabetic());
+            let is_said = words.any(|word| word.chars().count() > 3);
+            let word = if is_said { "" } else { "table " };
+            format!("{section}, {word}{table}, seat {seat}")
+        }
+        _ => seats::seat_name(label),
+    };
+    words.replace(HYPHEN, "-")
+}
+
+/// Somebody's ticket as it is printed; `holder` is what they are called (see `person`).
+pub(crate) async fn printed(
+    shared: &Shared,
     holder: Option<String>,
     own: OwnTicketView,
     event: &KnownEvent,
-) -> PrintedTicket {
+) -> Result<PrintedTicket, Failure> {
+    let which = (TicketId(own.ticket.ticket_id), own.ticket.seat.as_str());
+    // Before, there are neither groups nor tables, and a node may not know the question.
+    let good = match shared.grid.client.rules() >= RULES_HALLS {
+        true => event.ticket(&shared.grid, which).await?,
+        false => None,
+    };
     let price = &own.ticket.price;
-    PrintedTicket {
-        ticket_id: own.ticket.ticket_id,
-        event: event.printed(),
-        seat: seats::seat_name(&own.ticket.seat),
-        holder,
+    Ok(PrintedTicket {
         price: format!("{} {}", price.amount, price.currency),
-        code: own.ticket.code,
-        seat_label: own.ticket.seat,
-        is_known_to_google: false,
-    }
+        ..event.printed_ticket(&shared.signer, which, good.as_ref(), holder)
+    })
 }
 
 /// Writes a ticket in one of its forms.
@@ -95,9 +156,24 @@ pub(crate) async fn print(
     format: &'static dyn TicketFormat,
 ) -> Result<Vec<u8>, Failure> {
     let house = Arc::clone(house);
-    // Drawing takes some milliseconds.
-    let writing = tokio::task::spawn_blocking(move || format.write(&ticket, &house));
-    let written = writing.await.map_err(|error| error.to_string());
+    aside(move || format.write(&ticket, &house)).await
+}
+
+/// Writes one PDF of several.
+pub(crate) async fn print_pages(
+    house: &Arc<House>,
+    all: Vec<PrintedTicket>,
+) -> Result<Vec<u8>, Failure> {
+    let house = Arc::clone(house);
+    aside(move || tickets::pages(&all, &house)).await
+}
+
+/// Drawing takes some milliseconds.
+async fn aside(
+    write: impl FnOnce() -> Result<Vec<u8>, Unwritable> + Send + 'static,
+) -> Result<Vec<u8>, Failure> {
+    let written = tokio::task::spawn_blocking(write).await;
+    let written = written.map_err(|error| error.to_string());
     let written = written.and_then(|written| written.map_err(|error| error.to_string()));
     written.map_err(|error| {
         tracing::error!(%error, "a ticket cannot be written");
@@ -135,6 +211,18 @@ fn is_plain_name(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn places_are_said_as_what_they_are() {
+        for (label, kind, words) in [
+            ("Pit-GA-17", RowKind::Standing, "Pit, standing place"),
+            ("Gala-4-2", RowKind::Table, "Gala, table 4, seat 2"),
+            ("Gala-Table 4-2", RowKind::Table, "Gala, Table 4, seat 2"),
+            ("A-B-C\u{2010}1-2", RowKind::Seats, "A-B, row C-1, seat 2"),
+        ] {
+            assert_eq!(seat_words(label, kind), words);
+        }
+    }
 
     #[test]
     fn names_are_told_from_advertisements() {

@@ -5,6 +5,7 @@ mod accounts;
 mod bad_input;
 mod bidding;
 mod closing;
+mod counter;
 mod described;
 mod fan_out;
 mod halls;

@@ -261,6 +261,9 @@ impl AppleIssuer {
         if let Some(holder) = &ticket.holder {
             more.push(field("holder", "Name", holder));
         }
+        if let Some(group) = &ticket.group {
+            more.push(field("group", "For", group));
+        }
         let serial = Serial {
             event_id: event.event_id,
             ticket_id: ticket.ticket_id,

@@ -174,6 +174,9 @@ impl TicketFormat for GooglePass {
         if let Some(holder) = &ticket.holder {
             object["ticketHolderName"] = holder.as_str().into();
         }
+        if let Some(group) = &ticket.group {
+            object["ticketType"] = localized(group);
+        }
         if ticket.is_known_to_google {
             return account.link(&object, &[]).map(String::into_bytes);
         }

@@ -35,6 +35,7 @@ pub use apple::{ApplePush, PassService, Serial};
 pub use code::{NotRead, TicketSigner, VerifiedTicket, read_scanned, verify_ticket_code};
 pub use google::GoogleClass;
 use google::GoogleIssuer;
+pub use page::pages;
 pub use picture::picture as scan_code;
 use text::Typesetter;
 
@@ -70,6 +71,8 @@ pub struct PrintedTicket {
     pub seat_label: String,
     /// Whose it is, if they have said what they are called.
     pub holder: Option<String>,
+    /// For whom it is, where it is not for everybody.
+    pub group: Option<String>,
     /// With its currency.
     pub price: String,
     /// What is scanned at the door.
@@ -230,6 +233,7 @@ mod fixtures {
             seat: "Block 1, row 2, seat 3".to_owned(),
             seat_label: "Block 1-2-3".to_owned(),
             holder: Some("Анна Lee".to_owned()),
+            group: Some("Children".to_owned()),
             price: "45.00 EUR".to_owned(),
             code: "A".repeat(180),
             is_known_to_google: false,

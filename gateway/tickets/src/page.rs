@@ -93,51 +93,75 @@ impl TicketFormat for PdfPage {
     }
 
     fn write(&self, ticket: &PrintedTicket, house: &House) -> Result<Vec<u8>, Unwritable> {
-        let mut typesetter = house.typesetter();
-        let event = &ticket.event;
-        let mut document = Document::new();
-        document.set_metadata(Metadata::new().title(event.name.clone()));
-        let settings = PageSettings::from_wh(PAGE.0, PAGE.1);
-        let settings = settings.ok_or_else(|| Unwritable("a page of no size".to_owned()))?;
-        let mut page = document.start_page_with(settings);
-        let mut surface = page.surface();
-        surface.set_fill(Some(black()));
-        let mut column = Column {
-            surface: &mut surface,
-            typesetter: &mut typesetter,
-            y: MARGIN - 10.0,
-        };
-        column.write(&event.name, TITLE_SIZE);
-        column.write(&event.place, 13.0);
-        column.y += 8.0;
-        column.write(&event.starts_at(house), 13.0);
-        column.y += 8.0;
-        column.write(&ticket.seat, 18.0);
-        if let Some(holder) = &ticket.holder {
-            column.write(holder, 13.0);
-        }
-        column.write(&ticket.price, 11.0);
-        let top = column.y + 14.0;
-        draw_code(
-            &mut surface,
-            &ticket.code,
-            ((PAGE.0 - CODE_SIZE) / 2.0, top),
-        )?;
-        let mut column = Column {
-            surface: &mut surface,
-            typesetter: &mut typesetter,
-            y: top + CODE_SIZE + 4.0,
-        };
-        column.write(
-            "One person comes in with this code, once. Whoever has a copy of it can be first.",
-            9.0,
-        );
-        surface.finish();
-        page.finish();
-        document
-            .finish()
-            .map_err(|error| Unwritable(format!("{error:?}")))
+        pages(std::slice::from_ref(ticket), house)
     }
+}
+
+/// One PDF with a page for each ticket.
+///
+/// # Errors
+/// See [`Unwritable`].
+pub fn pages(tickets: &[PrintedTicket], house: &House) -> Result<Vec<u8>, Unwritable> {
+    let mut document = Document::new();
+    if let Some(first) = tickets.first() {
+        document.set_metadata(Metadata::new().title(first.event.name.clone()));
+    }
+    for ticket in tickets {
+        add_page(&mut document, ticket, house)?;
+    }
+    document
+        .finish()
+        .map_err(|error| Unwritable(format!("{error:?}")))
+}
+
+fn add_page(
+    document: &mut Document,
+    ticket: &PrintedTicket,
+    house: &House,
+) -> Result<(), Unwritable> {
+    let mut typesetter = house.typesetter();
+    let event = &ticket.event;
+    let settings = PageSettings::from_wh(PAGE.0, PAGE.1);
+    let settings = settings.ok_or_else(|| Unwritable("a page of no size".to_owned()))?;
+    let mut page = document.start_page_with(settings);
+    let mut surface = page.surface();
+    surface.set_fill(Some(black()));
+    let mut column = Column {
+        surface: &mut surface,
+        typesetter: &mut typesetter,
+        y: MARGIN - 10.0,
+    };
+    column.write(&event.name, TITLE_SIZE);
+    column.write(&event.place, 13.0);
+    column.y += 8.0;
+    column.write(&event.starts_at(house), 13.0);
+    column.y += 8.0;
+    column.write(&ticket.seat, 18.0);
+    if let Some(holder) = &ticket.holder {
+        column.write(holder, 13.0);
+    }
+    match &ticket.group {
+        Some(group) => column.write(&format!("{group}: {}", ticket.price), 13.0),
+        None => column.write(&ticket.price, 11.0),
+    }
+    let top = column.y + 14.0;
+    draw_code(
+        &mut surface,
+        &ticket.code,
+        ((PAGE.0 - CODE_SIZE) / 2.0, top),
+    )?;
+    let mut column = Column {
+        surface: &mut surface,
+        typesetter: &mut typesetter,
+        y: top + CODE_SIZE + 4.0,
+    };
+    column.write(
+        "One person comes in with this code, once. Whoever has a copy of it can be first.",
+        9.0,
+    );
+    surface.finish();
+    page.finish();
+    Ok(())
 }
 
 #[cfg(test)]
@@ -163,5 +187,12 @@ mod tests {
                 page.len()
             );
         }
+    }
+
+    #[test]
+    fn several_tickets_have_a_page_each() {
+        let written = pages(&[ticket("Jazz"), ticket("Jazz")], &House::default());
+        let written = written.expect("written");
+        assert!(String::from_utf8_lossy(&written).contains("/Count 2"));
     }
 }

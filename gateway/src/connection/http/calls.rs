@@ -52,6 +52,8 @@ pub(super) fn price(call: Option<&Call>, uri: &Uri) -> u64 {
         Some(call) => call.price,
         // A ticket that is to be printed is looked for everywhere.
         None if uri.path().starts_with("/v1/me/") => Price::AllPartitions,
+        // Drawing an order's pages is as much work.
+        None if uri.path().ends_with("/pdf") => Price::AllPartitions,
         None => Price::One,
     };
     price.of(Sent::Query(uri))

@@ -17,7 +17,7 @@ use crate::failure::Failure;
 use crate::pages::Pages;
 use crate::people::sessions;
 use crate::shared::{Shared, time_zone};
-use crate::tickets::{downloads, mails, payment_news, phones};
+use crate::tickets::{at_counter, downloads, mails, payment_news, phones};
 use crate::{admin, pictures, seats};
 
 pub(crate) fn router(shared: Arc<Shared>) -> Router {
@@ -33,6 +33,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .route("/v1/route", get(route::route))
         .merge(sessions::routes())
         .merge(downloads::routes())
+        .merge(at_counter::routes())
         .route("/v1/events/{id}/layout", get(seats::map::show))
         .merge(calls::routes())
         .merge(payment_news::routes())
