@@ -19,6 +19,9 @@ const digitsOf = (/** @type {Uint8Array} */ bytes) => Array.from(bytes, (byte) =
 /** @param {string} label @param {...Uint8Array} parts */
 const hash = (label, ...parts) => sha256(text.encode(label), ...parts);
 
+/** What is published of a secret before the draw; both in hexadecimal digits. @param {string} secret */
+export const sealOf = (secret) => digitsOf(hash("spacegrid room commitment", bytesOf(secret)));
+
 /** @param {number} number */
 function fourBytes(number) {
   const bytes = new Uint8Array(4);
@@ -66,8 +69,7 @@ export async function checkDraw(eventId, { commitment, own, onProgress }) {
   const must = (/** @type {boolean} */ isSo, /** @type {string} */ otherwise) => isSo || wrong.push(otherwise);
 
   const secret = bytesOf(room.secret ?? "");
-  const seal = hash("spacegrid room commitment", secret);
-  must(digitsOf(seal) === commitment, t("The secret is not the one that was sealed before the draw."));
+  must(sealOf(room.secret ?? "") === commitment, t("The secret is not the one that was sealed before the draw."));
   const isWhole = rows.length === room.early && rows.every((row, index) => row.number === index);
   must(isWhole, t("The list has gaps."));
   must(own === null || rows[own.number]?.pseudonym === own.pseudonym, t("You are not in the list."));

@@ -305,20 +305,24 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
     click(&mut ann, "#back-dialog button[value=yes]").await;
     ann.until(&says("past", "could not go back yet")).await;
 
-    let address = format!("{}/sale/{event}", grid.gateway(1));
+    let address = format!("{}/sale/{event}#activity", grid.gateway(1));
     let mut host = browser.page(&address, PHONE).await;
-    host.until(&shows("#needing li", 1)).await;
+    host.until(&shows("#needing > li", 1)).await;
     host.until(&says("needing", "could not be sent back")).await;
     host.picture("sale-1-stuck.png").await;
     assert_usable(&mut host).await;
-    click(&mut host, "#needing button:not(.primary)").await;
+    click(&mut host, "#needing [data-deed=settle]").await;
     host.picture("sale-1-settle.png").await;
-    click(&mut host, "#settle-dialog button[value=yes]").await;
-    host.until(&shows("#needing li", 0)).await;
+    click(&mut host, "#question-yes").await;
+    host.until(&shows("#needing > li", 0)).await;
     ann.until(&says("past", "was paid back to you by the organiser"))
         .await;
 
+    host.until(&says("deeds", "Refund paid by hand")).await;
+
     // One field alone is a mistake, not a rule.
+    click(&mut host, "#tab-rules").await;
+    host.until("document.getElementById('percent-0')").await;
     host.eval("document.getElementById('percent-0').value = ''")
         .await;
     click(&mut host, "#returns button[type=submit]").await;
@@ -337,7 +341,7 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
     host.eval("document.getElementById('new-venue').value = 'City Hall'")
         .await;
     click(&mut host, "#move button").await;
-    click(&mut host, "#move-dialog button[value=yes]").await;
+    click(&mut host, "#question-yes").await;
     host.until(&says("about", "City Hall")).await;
     host.until(&says("about", "2031")).await;
     ann.eval("location.reload()").await;
@@ -352,20 +356,22 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
     );
 
     click(&mut host, "#cancel").await;
-    host.eval("document.getElementById('reason').value = 'The singer has a <b>cold</b>.'")
-        .await;
+    fill(&mut host, "field-reason", "The singer has a <b>cold</b>.").await;
     host.picture("sale-2-cancel.png").await;
-    click(&mut host, "#cancel-dialog button[value=yes]").await;
+    click(&mut host, "#question-yes").await;
     host.until(&says("about", "cancelled")).await;
     ann.until(&shows("ul.tickets > li", 0)).await;
     ann.until(&says("events", "cancelled. The singer has a <b>cold</b>."))
         .await;
     ann.picture("ticket-9-cancelled.png").await;
+    click(&mut host, "#tab-activity").await;
     host.until(&says("needing", "could not be sent back")).await;
     refuses_refunds(&provider, false).await;
-    click(&mut host, "#needing button.primary").await;
-    host.until(&shows("#needing li", 0)).await;
-    host.until(&says("orders", "sent back")).await;
+    click(&mut host, "#needing [data-deed=retry]").await;
+    click(&mut host, "#question-yes").await;
+    host.until(&shows("#needing > li", 0)).await;
+    click(&mut host, "#tab-orders").await;
+    host.until(&says("orders-list", "sent back")).await;
     ann.until(&says("past", "went back")).await;
     host.picture("sale-3-cancelled.png").await;
     let cancelled = mail(&provider, "is cancelled").await;

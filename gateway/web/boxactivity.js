@@ -1,0 +1,72 @@
+/** What of an event needs somebody, and who did what to it. */
+/** @import { BuyerName, DeedKind, EventDeed, EventOrders, FoundOrders, Order } from "./calls.js" */
+import { nameOf, showOrders } from "./boxorder.js";
+import { ask, may, number, redraw, shortTime, stand } from "./boxstand.js";
+import { t } from "./language.js";
+import { at, make, show } from "./page.js";
+
+/** Of further orders that need somebody, the buyer's number is shown. */
+const NAMED_MAX = 20;
+/** @type {Record<DeedKind, string>} */
+const DEEDS = {
+  edited: t("Event edited"),
+  prices_set: t("Prices changed"),
+  staff_set: t("Staff changed"),
+  sale_opened: t("Sale opened"),
+  sale_closed: t("Sale closed"),
+  hall_edited: t("Hall edited"),
+  seats_added: t("Seats added"),
+  seats_repriced: t("Seats repriced"),
+  seats_held_back: t("Seats held back"),
+  seats_released: t("Seats released"),
+  seats_taken_out: t("Seats taken out"),
+  moved: t("Event moved"),
+  cancelled: t("Event cancelled"),
+  tickets_taken_back: t("Tickets taken back"),
+  tickets_moved: t("Ticket moved to another seat"),
+  tickets_sent: t("Tickets mailed again"),
+  refund_settled: t("Refund paid by hand"),
+};
+
+/** @param {EventDeed} deed */
+function deedLine({ at: time, by, kind, seats, note }) {
+  return make(
+    "li",
+    {},
+    make("strong", {}, seats ? `${DEEDS[kind]}: ${number(seats)}` : DEEDS[kind]),
+    make("span", { class: "hint" }, make("bdi", {}, nameOf(by, stand.office.people ?? [])), ` · ${shortTime(time)}`),
+    note ? make("p", { class: "hint", dir: "auto" }, note) : null,
+  );
+}
+
+/** Who has those orders, by order; each takes a search. @type {Map<string, BuyerName[]>} */
+let names = new Map();
+
+/** @param {Order[]} orders */
+async function peopleOf(orders) {
+  const named = may("orders") && !at("panel-activity").hidden ? orders.slice(0, NAMED_MAX) : [];
+  const find = (/** @type {string} */ id) => ask("/v1/shows/orders", { q: id }).then((/** @type {FoundOrders} */ { people }) => people);
+  names = new Map(await Promise.all(named.map(async ({ order_id: id }) => /** @type {const} */ ([id, names.get(id) ?? (await find(id))]))));
+  return [...names.values()].flat();
+}
+
+/** Whatever tab is open: its link says how many orders need somebody. */
+export async function countNeeding() {
+  const sees = may("orders", "refunds");
+  /** @type {Partial<EventOrders>} */
+  const { orders = [], next } = sees ? await ask("/v1/sales/orders", { needing_somebody: "true" }) : {};
+  at("needing-count").textContent = number(orders.length);
+  show(at("needing-count"), orders.length > 0);
+  show(at("needing-part"), sees);
+  showOrders(at("needing"), orders, await peopleOf(orders));
+  const more = typeof next === "number" ? t("Only the newest are shown. Search to find others.") : "";
+  at("needing-note").textContent = orders.length === 0 ? t("None. Money that goes back is on its way.") : more;
+}
+
+export function lookAtActivity() {
+  const { deeds, people, is_clearing: isClearing } = stand.office;
+  show(at("clearing"), isClearing);
+  show(at("deeds-part"), may("edit"));
+  show(at("no-deeds"), deeds.length === 0);
+  redraw(at("deeds"), [deeds, people], () => deeds.map(deedLine));
+}

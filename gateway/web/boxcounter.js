@@ -1,0 +1,239 @@
+/**
+ * The counter: what is wished is priced by a dry run, and sold for the sum that was shown.
+ *
+ *     empty ──► asking ──► ready ──► selling ──► empty
+ *                  └─► refused          └─► doubt: no answer came. Only the same sale, under the same key, can be sent then.
+ */
+/**
+ * @import { CounterSale, FoundOrders, Money, Order } from "./calls.js"
+ * @typedef {"empty" | "asking" | "refused" | "ready" | "selling" | "doubt"} State
+ * @typedef {{body: object, key: string, sinceMs: number, offer: CounterSale, change: Money | null}} Sending
+ */
+import { freshOrder, printTickets, ticketName } from "./boxdeeds.js";
+import { placesName } from "./boxhall.js";
+import { showOrders } from "./boxorder.js";
+import { ask, eventId, isInDoubt, isToday, lookAgain, trying } from "./boxstand.js";
+import { clearWish, readWish, showChoices, startWish } from "./boxwish.js";
+import { Mistake } from "./forms.js";
+import { t } from "./language.js";
+import { digitsOf, isBelow, less, show as money, typed, withoutSign } from "./money.js";
+import { at, codeOf, failureText, grid, make, say, show } from "./page.js";
+import { newKey } from "./spacegrid.js";
+import { device, store, stored, tab } from "./storage.js";
+
+const PATH = "/v1/shows/counter";
+/** So that not every key is a dry run. */
+const TYPING_MS = 150;
+/** Half of the time for which the grid remembers a key. */
+const RETRY_MS_MAX = 300_000;
+const SALES_SHOWN_MAX = 10;
+const SENDING_AS = `spacegrid.counter.${eventId}`;
+const PRINTS_AS = "spacegrid.counter.prints";
+
+/** @type {State} */
+let state = "empty";
+/** What the last dry run has said. @type {CounterSale | null} */
+let offer = null;
+/** Counts the wishes: the price of an earlier one is not shown. */
+let wishes = 0;
+/** It outlasts a reload of the page. @type {Sending | null} */
+let sending = stored(tab, SENDING_AS);
+/** The newest first. Sales online would push them out of what the grid tells, so they are kept. @type {Order[]} */
+let sales = [];
+/** The one of them whose button was pressed last: it is looked up by itself. */
+let touched = "";
+
+/** @param {State} next @param {CounterSale | null} priced */
+function become(next, priced = offer) {
+  [state, offer] = [next, priced];
+  const isSent = next === "selling" || next === "doubt";
+  at("counter-form").dataset.state = next;
+  at("counter-wish").inert = isSent;
+  at("counter-way").inert = isSent;
+  at("counter-sell").ariaDisabled = String(next !== "ready" && next !== "doubt");
+  const selling = offer ? t("Sell for {money}", { money: money(offer.total) }) : t("Sell");
+  at("counter-sell").textContent = next === "doubt" ? t("Try again") : selling;
+  at("counter-total").textContent = offer ? money(offer.total) : "–";
+  at("counter-lines").replaceChildren(...(offer?.seats ?? []).map(({ seat, group, price }) => make("li", {}, make("span", {}, ticketName({ seat, group })), make("span", {}, money(price)))));
+  showChange();
+}
+
+/** What the buyer gets back; null where nothing is typed. Throws a `Mistake` where it is too little. @param {Money} total */
+function change(total) {
+  const field = at("counter-given");
+  if (!at("counter-cash").checked || field.value.trim() === "") {
+    return null;
+  }
+  const amount = typed(withoutSign(field.value, total.currency), digitsOf(total.amount));
+  if (amount === null) {
+    throw new Mistake(field, t("Please type an amount, such as 25."));
+  }
+  if (isBelow({ ...total, amount }, total)) {
+    throw new Mistake(field, t("{money} is missing.", { money: money(less(total, { ...total, amount })) }));
+  }
+  return less({ ...total, amount }, total);
+}
+
+function showChange() {
+  show(at("counter-cash-part"), at("counter-cash").checked);
+  show(at("counter-terminal-hint"), !at("counter-cash").checked);
+  try {
+    const back = offer && change(offer.total);
+    at("counter-change").textContent = back ? money(back) : "–";
+  } catch {
+    // It is being typed; selling says what is wrong with it.
+    at("counter-change").textContent = "–";
+  }
+}
+
+/** @param {Money} [total] */
+function body(total) {
+  const wanted = readWish();
+  return wanted && { event_id: eventId, wish: { ...wanted.wish, total }, groups: wanted.groups, way: at("counter-cash").checked ? "cash" : "terminal" };
+}
+
+function withoutCash() {
+  at("counter-terminal").checked = true;
+  show(at("counter-cash-choice"), false);
+  show(at("counter-no-cash"), true);
+}
+
+/** @param {unknown} error */
+function refusalText(error) {
+  const own = /** @type {Record<string, string>} */ ({
+    not_enough_seats: t("There are not that many seats side by side. Choose another section, or let them sit apart."),
+    price_changed: t("Nothing was sold: the sum is another one now. Please look at it, and sell again."),
+  });
+  return own[codeOf(error)] ?? failureText(error);
+}
+
+/** Asks what the wish costs. @param {string} why it is asked again, for the seller */
+async function price(why = "") {
+  const own = (wishes += 1);
+  say(at("counter-message"), "error", why);
+  become("asking");
+  await new Promise((go) => setTimeout(go, TYPING_MS));
+  try {
+    const wanted = own === wishes && body();
+    const priced = wanted ? await grid.post(PATH, { ...wanted, dry_run: true }) : null;
+    if (own === wishes) {
+      become(priced ? "ready" : "empty", priced);
+    }
+  } catch (error) {
+    if (own === wishes && codeOf(error) === "no_cash") {
+      withoutCash();
+      await price(why);
+    } else if (own === wishes) {
+      become("refused", null);
+      say(at("counter-message"), "error", refusalText(error));
+    }
+  }
+}
+
+/** @param {Sending | null} next */
+function remember(next) {
+  sending = next;
+  store(tab, SENDING_AS, next);
+}
+
+/** Nothing is wished then, so a second click sells nothing. */
+function startOver() {
+  wishes += 1;
+  remember(null);
+  clearWish();
+  at("counter-given").value = "";
+  say(at("counter-message"), "error", "");
+  become("empty", null);
+}
+
+/** @param {Order} order @param {Money | null} back */
+function showSold(order, back) {
+  const printing = make("button", { id: "counter-print", type: "button", click: () => trying(() => printTickets(order)) }, t("Print the tickets"));
+  const sold = [t("Sold for {money}.", { money: money(order.total) }), back ? t("Change to give: {money}.", { money: money(back) }) : ""];
+  at("counter-done").replaceChildren(make("div", {}, make("strong", {}, sold.join(" ")), make("p", {}, placesName(order.seats))), printing);
+  if (at("counter-auto-print").checked) {
+    trying(() => printTickets(order));
+  }
+  (at("counter-auto-print").checked && at("counter-by-best").checked ? at("counter-quantity") : printing).focus({ preventScroll: true });
+  at("counter-done").scrollIntoView({ block: "nearest" });
+}
+
+/** @param {Sending} sale */
+function doubt(sale) {
+  become("doubt", sale.offer);
+  say(at("counter-message"), "error", t("No answer came, so this may have been sold. Try again: it will not count twice."));
+}
+
+/** @param {Sending} sale */
+async function send(sale) {
+  remember(sale);
+  at("counter-done").replaceChildren();
+  say(at("counter-message"), "error", "");
+  become("selling");
+  try {
+    /** @type {CounterSale & {order: Order}} */
+    const { order } = await grid.post(PATH, sale.body, { key: sale.key });
+    startOver();
+    keep([order]);
+    showSold(order, sale.change);
+    lookAgain();
+  } catch (error) {
+    if (isInDoubt(error) || ["rate_limited", "overloaded", "unauthenticated"].includes(codeOf(error))) {
+      return doubt(sale);
+    }
+    remember(null);
+    await price(refusalText(error));
+  }
+}
+
+async function sell() {
+  if (state === "doubt" && sending && Date.now() - sending.sinceMs > RETRY_MS_MAX) {
+    startOver();
+    say(at("counter-message"), "error", t("That was too long ago to try again. Look among the last sales whether it was sold."));
+  } else if (state === "doubt" && sending) {
+    await send(sending);
+  } else if (state === "ready" && offer) {
+    try {
+      await send({ body: body(offer.total) ?? {}, key: newKey(), sinceMs: Date.now(), offer, change: change(offer.total) });
+    } catch (error) {
+      say(at("counter-message"), "error", failureText(error));
+      at("counter-given").focus();
+    }
+  }
+}
+
+/** @param {Order[]} orders as they stand now */
+function keep(orders) {
+  const all = new Map([...sales, ...orders].map((order) => [order.order_id, order]));
+  const todays = [...all.values()].filter((order) => order.counter && isToday(order.ordered_at));
+  sales = todays.sort((one, other) => Date.parse(other.ordered_at) - Date.parse(one.ordered_at)).slice(0, SALES_SHOWN_MAX);
+}
+
+export async function lookAtCounter() {
+  showChoices();
+  /** @type {FoundOrders} */
+  const { orders } = await ask("/v1/shows/orders");
+  keep(orders);
+  const older = sales.filter((sale) => sale.order_id === touched && !orders.includes(sale));
+  keep((await Promise.all(older.map((sale) => freshOrder(sale.order_id)))).filter((order) => order !== undefined));
+  showOrders(at("counter-sales"), sales, []);
+  show(at("counter-no-sales"), sales.length === 0);
+}
+
+export function startCounter() {
+  startWish(() => state !== "selling" && state !== "doubt" && void price());
+  at("counter-way").addEventListener("input", showChange);
+  at("counter-form").addEventListener("submit", (submit) => {
+    submit.preventDefault();
+    void sell();
+  });
+  at("counter-sales").addEventListener("click", ({ target }) => (touched = (target instanceof Element && target.closest(".card")?.getAttribute("data-order")) || touched));
+  at("counter-clear").addEventListener("click", () => state !== "selling" && startOver());
+  at("counter-auto-print").checked = stored(device, PRINTS_AS) === true;
+  at("counter-auto-print").addEventListener("change", () => store(device, PRINTS_AS, at("counter-auto-print").checked));
+  if (sending) {
+    doubt(sending);
+  } else {
+    become("empty");
+  }
+}

@@ -1,0 +1,86 @@
+/** The overview of a sale: money, sales and doors, with charts. */
+/** @import { EventFigures, FiguresOverTime, Money, PaidBy } from "./calls.js" */
+import { ask, dayAndTime, figure, number, redraw, stand } from "./boxstand.js";
+import { barChart, spanChart } from "./chart.js";
+import { locale, t } from "./language.js";
+import { less, show as money } from "./money.js";
+import { at } from "./page.js";
+import { exactly } from "./times.js";
+
+/** With fewer, one sale would be a wall. */
+const COLUMNS_MIN = 12;
+/** Earlier spans are left out; only a sale of years has them. */
+const COLUMNS_MAX = 120;
+
+/** @type {Record<PaidBy, string>} */
+export const WAYS = { online: t("Online"), cash: t("Cash"), terminal: t("Card terminal") };
+
+/** @param {FiguresOverTime} figures */
+function withoutGaps({ span_seconds: seconds, spans }) {
+  if (spans.length === 0) {
+    return [];
+  }
+  const known = new Map(spans.map((span) => [Date.parse(span.at), span]));
+  const [stepMs, last] = [seconds * 1_000, Date.parse(spans[spans.length - 1].at)];
+  const length = Math.min(COLUMNS_MAX, Math.max(COLUMNS_MIN, (last - Date.parse(spans[0].at)) / stepMs + 1));
+  return Array.from({ length }, (_, place) => {
+    const begins = last - (length - 1 - place) * stepMs;
+    const { count = 0, money: sum } = known.get(begins) ?? {};
+    return { name: dayAndTime(begins), value: count, cells: [number(count), ...(sum ? [money(sum)] : [])] };
+  });
+}
+
+/** Each sum as a share of the largest; good enough for drawing. @param {Money[]} sums */
+function shares(sums) {
+  const largest = Math.max(...sums.map(({ amount }) => Number(amount)));
+  return sums.map(({ amount }) => [Number(amount) / largest]);
+}
+
+/** @param {EventFigures} figures */
+function charts({ sections, groups, ways, sales, doors }) {
+  const bySection = sections.map(({ name, sold, held, held_back: kept, available, takings }) => ({
+    name,
+    shares: [sold, held, kept, available].map((count) => count / (sold + held + kept + available)),
+    cells: [number(sold), number(available), money(takings)],
+  }));
+  const ofGroups = shares(groups.map(({ takings }) => takings));
+  const byGroup = groups.map(({ group, tickets, takings }, place) => ({ name: group ?? t("Full price"), shares: ofGroups[place], cells: [number(tickets), money(takings)] }));
+  const kept = ways.map(({ paid, gone_back: back }) => less(paid, back));
+  const byWay = ways.map(({ way, orders }, place) => ({ name: WAYS[way], shares: shares(kept)[place], cells: [number(orders), money(kept[place])] }));
+  const every = (/** @type {FiguresOverTime} */ { span_seconds: seconds }) => t("Per {time}", { time: exactly(seconds) });
+  return [
+    spanChart(t("Sales over time"), [every(sales), t("Tickets"), t("Paid")], withoutGaps(sales), number),
+    barChart(t("By section"), [t("Section"), t("Seats sold"), t("Seats free"), t("Takings")], bySection, [
+      { name: t("Seats sold"), kind: "first" },
+      { name: t("Being bought"), kind: "second" },
+      { name: t("Seats held back"), kind: "third" },
+      { name: t("Seats free"), kind: "rest" },
+    ]),
+    barChart(t("By price group"), [t("Price group"), t("Tickets"), t("Takings")], byGroup),
+    barChart(t("By way of paying"), [t("Way of paying"), t("Orders"), t("Takings")], byWay),
+    spanChart(t("At the doors"), [every(doors), t("People let in")], withoutGaps(doors), number),
+  ];
+}
+
+/** @param {EventFigures} figures */
+function tiles({ sections, let_in: letIn, being_paid: paying, settlement }) {
+  const all = (/** @type {"sold" | "held" | "available" | "held_back"} */ what) => sections.reduce((sum, section) => sum + section[what], 0);
+  const share = (/** @type {number} */ part, /** @type {number} */ whole) =>
+    whole > 0 ? t("{share} of {all}", { share: (part / whole).toLocaleString(locale, { style: "percent" }), all: number(whole) }) : "";
+  return [
+    figure(t("Takings"), money(less(settlement.paid, settlement.gone_back)), t("Refunded: {money}", { money: money(settlement.gone_back) })),
+    figure(t("For the host"), money(settlement.for_host)),
+    figure(t("Seats sold"), number(all("sold")), share(all("sold"), all("sold") + all("held") + all("available") + all("held_back"))),
+    figure(t("Being bought"), number(all("held")), t("Open payments: {number}", { number: number(paying) })),
+    figure(t("Seats free"), number(all("available")), t("Held back besides: {number}", { number: number(all("held_back")) })),
+    figure(t("People let in"), number(letIn), share(letIn, all("sold"))),
+  ];
+}
+
+export async function lookAtFigures() {
+  /** @type {EventFigures} */
+  const figures = await ask("/v1/shows/figures");
+  redraw(at("figures"), figures, () => tiles(figures));
+  redraw(at("sale-charts"), [figures, stand.event.time_zone], () => charts(figures));
+  at("figures").ariaBusy = "false";
+}

@@ -1,0 +1,85 @@
+/** Finding an event's orders, and the list of all its tickets. */
+/** @import { BuyerName, FoundOrders, Order } from "./calls.js" */
+import { WAYS } from "./boxfigures.js";
+import { showOrders } from "./boxorder.js";
+import { ask, stand, tell, trying } from "./boxstand.js";
+import { saveTable } from "./download.js";
+import { t } from "./language.js";
+import { at } from "./page.js";
+
+/** As many as the grid tells at most. */
+const FOUND_MAX = 50;
+/** A search looks at every buyer's name, so it is repeated seldom. */
+const SEARCH_PERIOD_MS = 30_000;
+
+/** What was searched for; the field may have something else by now. */
+let query = "";
+let searchedAtMs = 0;
+let isListing = false;
+
+/** @param {boolean} isRoutine whether nothing but time has passed since the last look */
+export async function lookAtOrders(isRoutine = false) {
+  const asked = query;
+  if (isRoutine && asked !== "" && Date.now() - searchedAtMs < SEARCH_PERIOD_MS) {
+    return;
+  }
+  searchedAtMs = Date.now();
+  /** @type {FoundOrders} */
+  const { orders, people } = await ask("/v1/shows/orders", { q: asked });
+  if (asked !== query) {
+    return;
+  }
+  showOrders(at("orders-list"), orders, people);
+  const title = asked === "" ? t("Latest orders") : t("{count} orders found", { count: orders.length });
+  if (at("orders-title").textContent !== title) {
+    at("orders-title").textContent = title;
+  }
+  const none = asked === "" ? t("None yet.") : t("Try a part of the name, or section, row and seat.");
+  const more = orders.length >= FOUND_MAX ? t("Only the newest are shown. Search to find others.") : "";
+  at("orders-note").textContent = orders.length === 0 ? none : more;
+}
+
+/** @param {Order} order @param {BuyerName[]} people */
+function ticketRows({ order_id, ordered_at, buyer, counter, tickets = [] }, people) {
+  return tickets.map(({ ticket_id, seat, group, price, passed_to: to, let_in: letIn }) => {
+    const holder = to?.user ?? buyer;
+    const { name, mail } = people.find(({ user }) => user === holder) ?? {};
+    return [seat, name ?? "", mail ?? "", group ?? "", price.amount, price.currency, WAYS[counter?.way ?? "online"], ordered_at, letIn ?? "", order_id, ticket_id, holder];
+  });
+}
+
+async function saveHolders() {
+  const rows = [];
+  /** @type {Order[]} */
+  let page = [];
+  do {
+    const last = page.at(-1);
+    /** @type {FoundOrders} */
+    const { orders, people } = await ask("/v1/shows/orders", last ? { before: last.order_id } : {});
+    rows.push(...orders.flatMap((order) => ticketRows(order, people)));
+    tell("info", t("{count} tickets listed", { count: rows.length }));
+    page = orders;
+  } while (page.length >= FOUND_MAX);
+  const bySeat = new Intl.Collator(undefined, { numeric: true });
+  rows.sort(([one], [other]) => bySeat.compare(one, other));
+  const heads = ["seat", "name", "mail", "group", "price", "currency", "paid_by", "ordered_at", "let_in_at", "order_id", "ticket_id", "holder_id"];
+  saveTable([heads, ...rows], `${t("Tickets")} ${stand.event.name}`);
+}
+
+export function startOrders() {
+  const search = () => {
+    query = at("orders-query").value.trim();
+    trying(lookAtOrders);
+  };
+  at("orders-form").addEventListener("submit", (submit) => {
+    submit.preventDefault();
+    search();
+  });
+  at("orders-query").addEventListener("input", () => at("orders-query").value === "" && search());
+  at("orders-csv").addEventListener("click", () => {
+    if (!isListing) {
+      isListing = true;
+      trying(() => saveHolders().finally(() => (isListing = false)));
+    }
+  });
+}

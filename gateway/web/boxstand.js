@@ -1,0 +1,114 @@
+/** What all tabs of an event's sale share: how the event stands, what the visitor may do, and the ways to ask, order and redraw. */
+/**
+ * @import { BuyerName, EventOffice, Right, SaleRules } from "./calls.js"
+ * @import { EventDescription } from "./spacegrid.js"
+ * @typedef {{office: EventOffice & {people?: BuyerName[]}, event: EventDescription, rules: SaleRules}} Stand
+ */
+import { locale } from "./language.js";
+import { at, failureText, grid, idInAddress, make, sayForNow } from "./page.js";
+import { newKey, SpacegridError } from "./spacegrid.js";
+import { forField } from "./times.js";
+
+export const eventId = idInAddress();
+
+/** Filled before any tab is shown. */
+export const stand = /** @type {Stand} */ ({});
+
+/** Whether the visitor has one of these. @param {Right[]} rights */
+export const may = (...rights) => rights.some((right) => stand.office.may.includes(right));
+
+/** @param {string} path @param {Record<string, string>} more */
+export const ask = (path, more = {}) => grid.get(`${path}?${new URLSearchParams({ event_id: eventId, ...more }).toString()}`);
+
+/** @param {"sold" | "held" | "available"} what */
+export const seats = (what) => stand.event.sections.reduce((sum, section) => sum + section[what], 0);
+
+/** Whether what failed may have been done all the same. @param {unknown} error */
+export const isInDoubt = (error) => !(error instanceof SpacegridError) || ["deadline_exceeded", "unavailable", "internal", "aborted"].includes(error.code);
+
+/** The key of the last command, while nobody knows what came of it. */
+let doubted = { said: "", key: "" };
+
+/** Orders something of the event. Sent again after no answer came, it counts once. @param {string} path @param {object} fields */
+export async function order(path, fields) {
+  const body = { event_id: eventId, ...fields };
+  const said = path + JSON.stringify(body);
+  const key = doubted.said === said ? doubted.key : newKey();
+  doubted = { said: "", key: "" };
+  try {
+    return await grid.post(path, body, { key });
+  } catch (error) {
+    if (isInDoubt(error)) {
+      doubted = { said, key };
+    }
+    throw error;
+  }
+}
+
+/** Has the page look at everything anew. */
+export const lookAgain = () => at("main").dispatchEvent(new Event("outdated"));
+
+/** Says what came of something; it lies over the page, so it goes by itself. @param {"error" | "good" | "info"} kind @param {string} text */
+export const tell = (kind, text) => sayForNow(at("said"), kind, text);
+
+/** @param {string} text */
+export function done(text) {
+  tell("good", text);
+  lookAgain();
+}
+
+/** Does something that has no form of its own to say its failure in. @param {() => Promise<unknown>} deed */
+export const trying = (deed) => void deed().catch((error) => tell("error", failureText(error)));
+
+/** What elements were made of last. @type {WeakMap<Element, string>} */
+const drawn = new WeakMap();
+
+/** Whether an element is to show something else than the last time. @param {Element} element @param {unknown} data */
+export function isNew(element, data) {
+  const text = JSON.stringify(data);
+  const before = drawn.get(element);
+  drawn.set(element, text);
+  return before !== text;
+}
+
+/**
+ * Fills an element anew if its data has changed. Children with a `data-key` keep the focus, and how far they are scrolled.
+ * @param {Element} element @param {unknown} data @param {() => (Node | null)[]} children
+ */
+export function redraw(element, data, children) {
+  if (!isNew(element, data)) {
+    return;
+  }
+  const keyed = () => [.../** @type {NodeListOf<HTMLElement>} */ (element.querySelectorAll("[data-key]"))];
+  const before = new Map(keyed().map((one) => [one.dataset.key, { top: one.scrollTop, hasFocus: one === document.activeElement }]));
+  element.replaceChildren(...children().filter((child) => child !== null));
+  for (const one of keyed()) {
+    const was = before.get(one.dataset.key);
+    one.scrollTop = was?.top ?? 0;
+    if (was?.hasFocus) {
+      one.focus({ preventScroll: true });
+    }
+  }
+}
+
+/** Of the hall's time, which is given to them as if it were UTC. */
+const TIME = new Intl.DateTimeFormat(locale, { hour: "2-digit", minute: "2-digit", timeZone: "UTC" });
+const DAY_AND_TIME = new Intl.DateTimeFormat(locale, { day: "numeric", month: "short", hour: "2-digit", minute: "2-digit", timeZone: "UTC" });
+
+const inHall = (/** @type {string | number} */ time) => forField(new Date(time).toISOString(), stand.event.time_zone);
+
+/** By the hall's clocks, as all that follows. @param {string | number} time */
+export const isToday = (time) => inHall(time).split("T")[0] === inHall(grid.serverNow()).split("T")[0];
+
+/** @param {string | number} time */
+export const dayAndTime = (time) => DAY_AND_TIME.format(new Date(`${inHall(time)}Z`));
+
+/** Without the day where it is today. @param {string} time */
+export const shortTime = (time) => (isToday(time) ? TIME.format(new Date(`${inHall(time)}Z`)) : dayAndTime(time));
+
+export const number = (/** @type {number} */ count) => count.toLocaleString(locale);
+
+/** One of the figures of a `dl`. @param {string} label @param {string} value @param {string} [note] */
+export function figure(label, value, note) {
+  return make("div", {}, make("dt", { class: "label" }, label), make("dd", { class: "time" }, value), note ? make("dd", { class: "hint" }, note) : null);
+}
