@@ -6,34 +6,31 @@
  * reloaded page repeats the same request instead of making a new one. Paying here is the till's matter (`till.js`).
  */
 /**
- * @import { HoldPrices, Person } from "./calls.js"
+ * @import { HoldPrices } from "./calls.js"
  * @import { HallView } from "./hallview.js"
  * @import { Wish } from "./holding.js"
  * @import { Reductions } from "./reductions.js"
  * @import { Mark } from "./seatmarks.js"
  * @import { Hold, Money, OwnHold, OwnTicket, Page, SeatState, Ticket } from "./spacegrid.js"
+ * @import { Till } from "./till.js"
  * @import { Seat } from "./venue.js"
  * @typedef {"early" | "open" | "closed"} Stage of the sale
  */
 import { t } from "./language.js";
 import { description, hasAccount, isKnown, isPassing } from "./identity.js";
-import { announce, at, codeOf, Countdown, duration, failureText, grid, make, say, sayForNow, show, spokenDuration } from "./page.js";
+import { announce, at, codeOf, Countdown, duration, failureText, grid, say, sayForNow, show, spokenDuration } from "./page.js";
 import { SeatTaken, SpacegridError } from "./spacegrid.js";
 import { show as money, sum } from "./money.js";
-import { keepBuyer, readPerson, showBuyer } from "./buyer.js";
 import { Choice } from "./choice.js";
+import { HadSeats } from "./hadseats.js";
 import { Holding } from "./holding.js";
-import { codePicture } from "./paying.js";
 import { fillSeats, seatLine } from "./seatlines.js";
 import { grouped, seatsWords, seatWords } from "./seatwords.js";
-import { Till } from "./till.js";
 import { followHold } from "./watchlist.js";
 
 const LIST_LIMIT = 1_000;
 /** Changes of the visitor's seats that come together are asked about together. */
 const ASK_AFTER_MS = 200;
-/** The grid may end a hold before the page has the hall without its seats: for so long it is remembered whose they were. */
-const REMEMBERED_MS = 120_000;
 /** What the visitor's other tabs are called. */
 const TABS_AS = "spacegrid.basket.";
 /** A message about the basket: on a phone it lies over the page, so it goes by itself. @param {"error" | "good" | "info"} kind @param {string} text */
@@ -51,8 +48,7 @@ export class Basket {
     this.holding = new Holding(eventId, (label) => this.choice.swap(label));
     /** What the holds cost seat by seat, as it was agreed. @type {Map<string, HoldPrices>} */
     this.prices = new Map();
-    /** What the visitor had, and until when. @type {Map<string, {mark: Mark, until: number}>} */
-    this.had = new Map();
+    this.had = new HadSeats(hall);
     /** @type {Reductions | null} */
     this.reductions = null;
     /** What the visitor has typed, for the next hold. */
@@ -75,17 +71,14 @@ export class Basket {
     this.tabs.addEventListener("message", () => this.load());
     /** Whether the grid takes the payment; else the shop does, and gives a reference. */
     this.paysHere = false;
-    /** What the buyer has said of themselves. @type {Promise<Person> | null} */
-    this.buyer = null;
     /** Whether the form that says who buys what is on the screen. */
     this.isFormSeen = false;
-    this.till = new Till({
-      eventId,
-      seatsText: (labels) => this.seatsText(labels),
-      onChange: () => this.showAll(),
-      onNone: (text) => void this.load().then(() => tell("error", text)),
-      onError: (text) => tell("error", text),
-    });
+    /** Here before any hold is shown. @type {Till | null} */
+    this.till = null;
+    for (const kind of ["pointerdown", "keydown"]) {
+      // Whoever needs it says what is wrong.
+      addEventListener(kind, () => this.loadTill().catch(() => {}), { once: true });
+    }
     description().then(
       (login) => {
         this.paysHere = login.pays_here ?? false;
@@ -127,6 +120,18 @@ export class Basket {
     this.showAll();
   }
 
+  /** Who only looks does without it. */
+  async loadTill() {
+    const { Till } = await import("./till.js");
+    this.till ??= new Till({
+      eventId: this.eventId,
+      seatsText: (labels) => this.seatsText(labels),
+      onChange: () => this.showAll(),
+      onNone: (text) => void this.load().then(() => tell("error", text)),
+      onError: (text) => tell("error", text),
+    });
+  }
+
   /** Labels. */
   get picked() {
     return this.choice.labels;
@@ -143,6 +148,9 @@ export class Basket {
         grid.get(`/v1/me/holds?limit=${LIST_LIMIT}`),
         grid.get(`/v1/me/tickets?limit=${LIST_LIMIT}`),
       ]);
+      if (!this.till && holds.items.some((hold) => hold.event_id === this.eventId)) {
+        await this.loadTill();
+      }
       this.holds = new Map(holds.items.filter((hold) => hold.event_id === this.eventId && !this.isDoomed(hold)).map((hold) => [hold.hold_id, hold]));
       this.tickets = tickets.items.filter((ticket) => ticket.event_id === this.eventId);
       this.changed();
@@ -223,7 +231,7 @@ export class Basket {
 
   /** What there is to pay for. */
   get payable() {
-    return [...this.holds.values()].filter((hold) => !this.till.isPromised(hold));
+    return [...this.holds.values()].filter((hold) => !this.till?.isPromised(hold));
   }
 
   get ownCount() {
@@ -269,20 +277,12 @@ export class Basket {
   hallChanged() {
     this.choice.restore();
     this.whyNot && this.picked.clear();
-    const isGone = (/** @type {string} */ label) => this.hall.venue.seat(label)?.use === "taken_out";
-    const gone = [...this.had].filter(([label, { until }]) => isGone(label) && until > performance.now());
-    const [held, bought] = ["mine", "ticket"].map((kind) => this.seatsText(gone.filter(([, { mark }]) => mark === kind).map(([label]) => label)));
     this.holds.forEach((hold) => this.isDoomed(hold) && this.holds.delete(hold.hold_id));
     const lost = this.choice.dropKept();
-    const news = [
-      held && t("The organiser has taken out seats that were held for you: {seats}. That hold has ended, and anything that you paid for it comes back. Please choose again.", { seats: held }),
-      bought && t("The organiser has taken out seats that you have tickets for: {seats}. You get other seats or your money back; your tickets' page says which.", { seats: bought }),
-      lost.length > 0 && t("No longer for sale: {seats}.", { seats: this.seatsText(lost) }),
-    ];
+    const news = [...this.had.takenOut(), ...(lost.length > 0 ? [t("No longer for sale: {seats}.", { seats: this.seatsText(lost) })] : [])];
     this.changed();
-    gone.forEach(([label]) => this.had.delete(label));
-    if (news.some(Boolean)) {
-      say(at("taken-out"), "error", news.filter(Boolean).join(" "));
+    if (news.length > 0) {
+      say(at("taken-out"), "error", news.join(" "));
       at("taken-out").scrollIntoView({ block: "nearest" });
     }
   }
@@ -343,7 +343,7 @@ export class Basket {
     this.isTaking = true;
     say(message, "info", "");
     try {
-      const hold = await this.holding.take({ ...wish, code: this.code });
+      const [hold] = await Promise.all([this.holding.take({ ...wish, code: this.code }), this.loadTill()]);
       hold && this.held(hold);
     } catch (error) {
       sayForNow(message, "error", this.refusal(error, wish));
@@ -352,6 +352,9 @@ export class Basket {
       } else if (codeOf(error) === "whole_table") {
         // A seat at the table has come back meanwhile.
         /** @type {SpacegridError} */ (error).detail?.seats?.forEach((label) => this.picked.add(label));
+      } else if (codeOf(error) === "code_unknown") {
+        this.code = "";
+        say(at("price-code-message"), "info", t("No code is used."));
       } else if (codeOf(error) === "waiting_room_required") {
         this.onNotAdmitted();
       }
@@ -455,11 +458,7 @@ export class Basket {
     this.isTaking = true;
     tell("info", t("You are taken to the payment page…"));
     try {
-      if (this.buyer) {
-        await keepBuyer(await this.buyer);
-        this.buyer = null;
-      }
-      if (!(await this.till.pay())) {
+      if (!(await this.till?.pay())) {
         await this.load();
         tell("error", t("You changed your seats elsewhere. Please look at the sum, and pay again."));
       }
@@ -541,10 +540,8 @@ export class Basket {
   }
 
   changed() {
-    const now = performance.now();
     const marks = this.marks();
-    this.had.forEach((one, label) => (one.until < now ? this.had.delete(label) : (one.until = Math.min(one.until, now + REMEMBERED_MS))));
-    marks.forEach((mark, label) => mark !== "picked" && this.hall.venue.seat(label)?.use !== "taken_out" && this.had.set(label, { mark, until: Infinity }));
+    this.had.note(marks);
     this.choice.keep();
     this.showAll();
     this.hall.setMarks(marks);
@@ -558,7 +555,7 @@ export class Basket {
     at("hold-bar").style.transform = `scaleX(${Math.min(1, Math.max(0, leftMs / (this.holdSeconds * 1_000)))})`;
     if (leftMs <= 0) {
       this.clock.at = null;
-      this.till.draw();
+      this.till?.draw();
     }
   }
 
@@ -596,28 +593,22 @@ export class Basket {
     at("total").textContent = total ? money(total) : "";
     show(at("reference-part"), !this.paysHere);
     show(at("buyer-part"), this.paysHere);
-    if (this.paysHere && holds.length > 0 && !this.buyer) {
-      this.buyer = readPerson();
-      this.buyer.then(showBuyer, () => (this.buyer = null));
-    }
     if (this.paysHere) {
-      this.till.show([...this.holds.values()]);
+      this.till?.show([...this.holds.values()]);
     }
-    const first = holds.map((hold) => this.till.endOf(hold)).sort()[0] ?? null;
+    const first = holds.map((hold) => this.till?.endOf(hold)).sort()[0] ?? null;
     this.clock.at = first;
     this.showNext();
     show(at("tickets-part"), this.tickets.length > 0);
-    at("tickets").replaceChildren(
-      ...this.tickets.map((ticket) =>
-        make(
-          "li",
-          {},
-          make("strong", {}, this.seatText(ticket.seat)),
-          make("span", { class: "hint" }, ` ${money(ticket.price)}`),
-          codePicture(ticket.ticket_id, this.seatText(ticket.seat), 220),
-          make("details", {}, make("summary", {}, t("Code as text")), make("code", { "aria-label": t("Ticket code") }, ticket.code)),
-        ),
-      ),
-    );
+    this.showTickets().catch((error) => tell("error", failureText(error)));
+  }
+
+  async showTickets() {
+    if (this.tickets.length === 0) {
+      at("tickets").replaceChildren();
+      return;
+    }
+    const { ticketLine } = await import("./ticketline.js");
+    at("tickets").replaceChildren(...this.tickets.map((ticket) => ticketLine(ticket, this.seatText(ticket.seat))));
   }
 }

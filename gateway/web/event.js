@@ -100,7 +100,9 @@ function tick() {
   }
   if (event && !isCancelled) {
     showSale(event, pricing.phase, drawn !== "" && hall.venue.available === 0);
-    basket.setStage(stageOf(event));
+    const stage = stageOf(event);
+    show(at("available"), stage !== "closed");
+    basket.setStage(stage);
   }
 }
 

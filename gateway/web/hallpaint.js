@@ -13,7 +13,7 @@ import { pricesOf } from "./venue.js";
 
 /** From so many pixels a seat, seats are dots, marks, and have their rows' and their own names. */
 export const DOTS_FROM_PX = 3.4;
-const MARKS_FROM_PX = 8;
+const MARKS_FROM_PX = 10;
 const ROW_NAMES_FROM_PX = 15;
 const NAMES_FROM_PX = 24;
 /** How much of its colour a shape has, and a seat of a price that was not asked for. */
@@ -173,14 +173,17 @@ export class HallPainter {
       this.spritesFor = `${pixels} ${darkTheme.matches}`;
       this.sprites.clear();
     }
+    const { stage, on } = theme();
+    const colours = map.venue.byPrice.map((_, rank) => priceColour(rank));
     let dot = "";
     for (const seat of seats) {
-      const [x, y] = [seat.x * scale + left, seat.y * scale + top];
+      const x = seat.x * scale + left;
+      const y = seat.y * scale + top;
       const kind = map.kindOf(seat);
       const rank = kind === "available" ? map.venue.ranks.get(seat.price) : undefined;
       const isPale = kind === "available" && map.only !== null && rank !== map.only;
       if (scale < MARKS_FROM_PX) {
-        const colour = kind === "available" && !isPale ? priceColour(rank) : theme().stage;
+        const colour = kind === "available" && !isPale ? colours[rank ?? 0] : stage;
         // Setting it costs more than a dot does.
         if (colour !== dot) {
           context.fillStyle = dot = colour;
@@ -189,12 +192,13 @@ export class HallPainter {
         continue;
       }
       const sign = signOf(seat);
-      const sprite = this.sprites.get(kind + sign + rank) ?? markOf({ kind, sign, rank }, pixels);
-      this.sprites.set(kind + sign + rank, sprite);
+      const key = kind + sign + rank;
+      const sprite = this.sprites.get(key) ?? markOf({ kind, sign, rank }, pixels);
+      this.sprites.set(key, sprite);
       context.globalAlpha = isPale ? PALE : 1;
       context.drawImage(sprite, x - scale / 2, y - scale / 2, scale, scale);
       if (scale >= NAMES_FROM_PX && kind === "available" && sign === "" && seat.name.length <= 4) {
-        this.text(seat.name, [x, y + 1], scale * (seat.name.length > 2 ? 0.3 : 0.42), theme().on, 600);
+        this.text(seat.name, [x, y + 1], scale * (seat.name.length > 2 ? 0.3 : 0.42), on, 600);
       }
     }
     context.globalAlpha = 1;

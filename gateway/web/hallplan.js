@@ -33,7 +33,10 @@ const TABLE_CORNERS = 20;
 export function boxOf(points, margin = 0) {
   const box = [Infinity, Infinity, -Infinity, -Infinity];
   for (const [x, y] of points) {
-    [box[0], box[1], box[2], box[3]] = [Math.min(box[0], x - margin), Math.min(box[1], y - margin), Math.max(box[2], x + margin), Math.max(box[3], y + margin)];
+    box[0] = Math.min(box[0], x - margin);
+    box[1] = Math.min(box[1], y - margin);
+    box[2] = Math.max(box[2], x + margin);
+    box[3] = Math.max(box[3], y + margin);
   }
   return box;
 }
@@ -49,15 +52,17 @@ export const pointOf = ({ x, y }) => [x, y];
 const around = ([x, y], radius, count) =>
   Array.from({ length: count }, (_, place) => [x + radius * Math.sin((2 * Math.PI * place) / count), y - radius * Math.cos((2 * Math.PI * place) / count)]);
 
+/** Whether a way turns right. @param {Point} a @param {Point} b @param {Point} c */
+const bends = (a, b, c) => (b[0] - a[0]) * (c[1] - a[1]) > (b[1] - a[1]) * (c[0] - a[0]);
+
 /** The line that a string around all would take. @param {Point[]} points */
 function hullOf(points) {
   const sorted = [...points].sort((a, b) => a[0] - b[0] || a[1] - b[1]);
   return [sorted, [...sorted].reverse()].flatMap((all) => {
     /** @type {Point[]} */
     const half = [];
-    const bends = (/** @type {Point} */ [x, y], [[ax, ay], [bx, by]] = half.slice(-2)) => (bx - ax) * (y - ay) > (by - ay) * (x - ax);
     for (const point of all) {
-      while (half.length > 1 && !bends(point)) {
+      while (half.length > 1 && !bends(half[half.length - 2], half[half.length - 1], point)) {
         half.pop();
       }
       half.push(point);
@@ -78,8 +83,10 @@ function isInside([x, y], shape) {
 /** @param {Part} part @param {(point: Point) => Point} moved */
 function move(part, moved) {
   part.shape = part.shape.map(moved);
-  for (const seat of part.seats) {
-    [seat.x, seat.y] = moved(pointOf(seat));
+  for (const seat of part.row.kind === "standing" ? [] : part.seats) {
+    const point = moved([seat.x, seat.y]);
+    seat.x = point[0];
+    seat.y = point[1];
   }
 }
 
@@ -197,16 +204,19 @@ function drawnOf(row, scaled) {
   return { row, seats: row.seats, shape: shape.length > 0 ? shape : cornersOf(boxOf(seats.map(pointOf), 1.5)) };
 }
 
-/** @param {Part} part */
-const pointsOf = ({ row, seats, shape }) => (row.kind === "standing" ? shape : [...shape, ...seats.map(pointOf)]);
+/** Enough to say how far it reaches. @param {Part} part */
+function pointsOf({ row, seats, shape }) {
+  const isStraight = row.kind === "seats" && seats.length > 2 && !seats[0].point;
+  return row.kind === "standing" ? shape : [...shape, ...(isStraight ? [seats[0], seats[seats.length - 1]] : seats).map(pointOf)];
+}
 
 /** @param {{section: Section, parts: Part[], title?: Point}} placed @param {(seat: Seat) => boolean} isDrawn @returns {Block[]} none of nothing */
 function finish({ section, parts: all, title }, isDrawn) {
   const parts = all.map((part) => ({ ...part, seats: part.seats.filter(isDrawn) })).filter(({ seats }) => seats.length > 0);
   const seated = parts.filter(({ row }) => row.kind !== "standing");
-  for (const part of parts.filter((one) => !seated.includes(one))) {
-    const middle = middleOf(boxOf(part.shape));
-    part.seats.forEach((seat) => ([seat.x, seat.y] = middle));
+  for (const part of parts.filter(({ row }) => row.kind === "standing")) {
+    const [x, y] = middleOf(boxOf(part.shape));
+    part.seats.forEach((seat) => Object.assign(seat, { x, y }));
   }
   const seats = seated.flatMap((part) => part.seats);
   const hull = hullOf(hullOf(seated.flatMap(pointsOf)).flatMap((point) => around(point, 0.8, 8)));

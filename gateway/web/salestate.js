@@ -41,7 +41,7 @@ export function showSale(times, phase, isSoldOut) {
   const stage = stageOf(times);
   const time = (/** @type {string} */ text) => ({ time: when(text, times.time_zone) });
   const leftMs = Date.parse(times.on_sale_at) - grid.serverNow();
-  let note = "";
+  let note;
   if (stage === "closed") {
     showBadge(t("Sale closed"), "muted");
     note = t("The sale has ended.");

@@ -47,7 +47,10 @@ export function seatWords({ row, name, section }) {
 export function grouped(seats, keyOf) {
   /** @type {Map<Key, Seat[]>} */
   const groups = new Map();
-  seats.forEach((seat) => groups.get(keyOf(seat))?.push(seat) ?? groups.set(keyOf(seat), [seat]));
+  for (const seat of seats) {
+    const key = keyOf(seat);
+    groups.get(key)?.push(seat) ?? groups.set(key, [seat]);
+  }
   return [...groups.values()];
 }
 

@@ -13,7 +13,7 @@ export function anyOf(seats, count) {
 }
 
 /** What makes one standing place of an area as good as another. @param {Seat} seat */
-export const sortOf = (seat) => [seat.price.amount, seat.use, ...signWords([seat])].join();
+export const sortOf = (seat) => `${seat.price.amount} ${seat.use} ${seat.accessible} ${seat.companion} ${seat.poorView}`;
 
 export class StandingAreas {
   /** @param {HallView} view */
@@ -39,10 +39,11 @@ export class StandingAreas {
     const { view } = this;
     const [{ row, price, use }] = seats;
     const name = [rowWords(row), ...signWords([seats[0]]), ...(use === "on_sale" ? [] : [KIND_WORDS[use === "held_back" ? "kept" : use]])].join(" · ");
-    const picked = () => seats.filter((seat) => view.isPicked(seat));
-    const open = () => seats.filter((seat) => !view.isPicked(seat) && view.options.canPick(seat));
+    const sort = sortOf(seats[0]);
+    const picked = () => view.map.marked.filter((seat) => seat.row === row && view.isPicked(seat) && sortOf(seat) === sort);
+    const isOpen = (/** @type {Seat} */ seat) => view.options.canPick(seat) && !view.isPicked(seat);
     const want = (/** @type {number} */ count) => {
-      const [own, others] = [picked(), open()];
+      const [own, others] = [picked(), seats.filter(isOpen)];
       // Places that nobody has go first.
       const free = anyOf(others.filter((seat) => seat.state === "available"), count);
       const more = [...free, ...others.filter((seat) => seat.state !== "available")].slice(0, Math.max(0, count - own.length));
@@ -51,6 +52,7 @@ export class StandingAreas {
       update();
     };
     const about = make("span", { class: "hint" });
+    /** @type {HTMLInputElement} */
     const number = make("input", { type: "number", min: 0, inputmode: "numeric", change: () => want(Math.floor(Number(number.value))) });
     const fewer = make("button", { type: "button", "aria-label": t("One place fewer: {place}", { place: name }), click: () => want(picked().length - 1) }, "−");
     const more = make("button", { type: "button", "aria-label": t("One place more: {place}", { place: name }), click: () => want(picked().length + 1) }, "+");
@@ -59,7 +61,7 @@ export class StandingAreas {
     this.element.append(make("li", {}, make("span", { dir: "auto" }, make("strong", {}, name), about), stepper));
     let shown = -1;
     const update = (isForced = true) => {
-      const count = seats.filter((seat) => seat.state === "available").length;
+      const count = seats.reduce((all, seat) => all + Number(seat.state === "available"), 0);
       about.textContent = `${money(view.map.priceNow(price))} · ${use === "on_sale" ? t("{count} standing places free", { count }) : t("{count} standing places", { count: seats.length })}`;
       const own = picked().length;
       // What others buy meanwhile must not take away a number that is being typed.
@@ -67,7 +69,7 @@ export class StandingAreas {
         number.value = String((shown = own));
       }
       fewer.ariaDisabled = String(own === 0);
-      more.ariaDisabled = String(open().length === 0);
+      more.ariaDisabled = String(!seats.some(isOpen));
     };
     return { row, more, update: () => update(false) };
   }

@@ -2,12 +2,13 @@
  * Where seats on hold are paid: what an earlier payment means for them, what the wallet pays, and the button. The sum on the
  * button is the one that the payment page asks for.
  */
-/** @import { OrderChanged, Own, Posted } from "./calls.js" */
+/** @import { OrderChanged, Own, Person, Posted } from "./calls.js" */
 /** @import { Hold, Money } from "./spacegrid.js" */
 import { t } from "./language.js";
 import { at, failureText, grid, say, show, watchOwn } from "./page.js";
 import { isByLink } from "./identity.js";
 import { minorOf, digitsOf, show as money, sum } from "./money.js";
+import { keepBuyer, readPerson, showBuyer } from "./buyer.js";
 import { PaymentPage } from "./checkout.js";
 import { moment } from "./times.js";
 
@@ -36,6 +37,8 @@ export class Till {
     /** What there is to pay for. @type {Hold[]} */
     this.holds = [];
     this.isWatching = false;
+    /** What the buyer has said of themselves. @type {Promise<Person> | null} */
+    this.buyer = null;
     at("from-wallet").addEventListener("change", () => this.draw());
   }
 
@@ -109,6 +112,10 @@ export class Till {
       this.watch();
     }
     this.holds = holds.filter((hold) => !this.isPromised(hold));
+    if (this.holds.length > 0 && !this.buyer) {
+      this.buyer = readPerson();
+      this.buyer.then(showBuyer, () => (this.buyer = null));
+    }
     const promised = holds.filter((hold) => this.isPromised(hold));
     const seats = this.seatsText(promised.flatMap((hold) => hold.seats));
     const until = promised.map((hold) => this.endOf(hold)).sort()[0];
@@ -158,6 +165,10 @@ export class Till {
 
   /** Goes to the payment page. Returns whether it is for the sum that stands here. */
   async pay() {
+    if (this.buyer) {
+      await keepBuyer(await this.buyer);
+      this.buyer = null;
+    }
     const [first, ...others] = this.holds.map((hold) => hold.hold_id);
     const share = at("from-wallet").checked ? this.share : null;
     const wanted = {

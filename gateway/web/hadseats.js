@@ -1,0 +1,41 @@
+/** The seats that the visitor has, or had a moment ago: so that nobody loses one in silence when the organiser takes it out. */
+/** @import { HallView } from "./hallview.js" */
+/** @import { Mark } from "./seatmarks.js" */
+import { t } from "./language.js";
+import { seatsWords } from "./seatwords.js";
+
+/** The grid may end a hold before the page has the hall without its seats: for so long it is remembered whose they were. */
+const REMEMBERED_MS = 120_000;
+
+export class HadSeats {
+  /** @param {HallView} hall */
+  constructor(hall) {
+    this.hall = hall;
+    /** By label. @type {Map<string, {mark: Mark, until: number}>} */
+    this.all = new Map();
+  }
+
+  /** @param {Map<string, Mark>} marks what seats are to the visitor now */
+  note(marks) {
+    const now = performance.now();
+    this.all.forEach((one, label) => (one.until < now ? this.all.delete(label) : (one.until = Math.min(one.until, now + REMEMBERED_MS))));
+    for (const [label, mark] of marks) {
+      if (mark !== "picked" && this.hall.venue.seat(label)?.use !== "taken_out") {
+        this.all.set(label, { mark, until: Infinity });
+      }
+    }
+  }
+
+  /** What is to be said of those that the hall has no more, once. */
+  takenOut() {
+    const lost = [...this.all].flatMap(([label, { mark, until }]) => {
+      const seat = this.hall.venue.seat(label);
+      return seat?.use === "taken_out" && this.all.delete(label) && until > performance.now() ? [{ seat, mark }] : [];
+    });
+    const [held, bought] = ["mine", "ticket"].map((kind) => seatsWords(lost.filter(({ mark }) => mark === kind).map(({ seat }) => seat)));
+    return [
+      held && t("The organiser has taken out seats that were held for you: {seats}. That hold has ended, and anything that you paid for it comes back. Please choose again.", { seats: held }),
+      bought && t("The organiser has taken out seats that you have tickets for: {seats}. You get other seats or your money back; your tickets' page says which.", { seats: bought }),
+    ].filter(Boolean);
+  }
+}

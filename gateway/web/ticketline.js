@@ -1,0 +1,18 @@
+/** A ticket as an event's page shows it to whoever has it. */
+/** @import { Ticket } from "./spacegrid.js" */
+import { t } from "./language.js";
+import { make } from "./elements.js";
+import { show as money } from "./money.js";
+import { codePicture } from "./paying.js";
+
+/** @param {Ticket} ticket @param {string} seat as people say it */
+export function ticketLine(ticket, seat) {
+  return make(
+    "li",
+    {},
+    make("strong", { dir: "auto" }, seat),
+    make("span", { class: "hint" }, ` ${money(ticket.price)}`),
+    codePicture(ticket.ticket_id, seat, 220),
+    make("details", {}, make("summary", {}, t("Code as text")), make("code", { "aria-label": t("Ticket code") }, ticket.code)),
+  );
+}
