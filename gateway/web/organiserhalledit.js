@@ -52,9 +52,9 @@ export class HallEdit {
   async send(how) {
     const { event } = this;
     for (let tries = 1; ; tries += 1) {
+      await this.drawn();
       if (event.show.hall_version !== this.hallVersion) {
         this.hallVersion = event.show.hall_version;
-        await this.drawn();
         throw new Said(t("Somebody else has just changed the hall, and the drawing shows that now. Look at it, and do yours again if it still fits."));
       }
       try {

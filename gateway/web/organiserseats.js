@@ -73,15 +73,12 @@ export function withRowsJoined(section) {
 
 /** One change for each row with some of these seats; a whole section's is one. @param {Seat[]} seats @param {Partial<SeatChange>} change @returns {SeatChange[]} */
 export function changesFor(seats, change) {
-  /** @type {Map<Seat["section"], Map<string, string[]>>} */
-  const sections = new Map();
-  for (const { section, row, name } of seats) {
-    const rows = sections.get(section) ?? new Map();
-    sections.set(section, rows);
-    rows.has(row.name) ? rows.get(row.name).push(name) : rows.set(row.name, [name]);
-  }
-  return [...sections].flatMap(([section, rows]) => {
-    const isWhole = [...rows.values()].reduce((sum, names) => sum + names.length, 0) === section.seats.length;
-    return isWhole ? [{ ...change, section: section.name }] : [...rows].map(([row, names]) => ({ ...change, section: section.name, row, seats: names }));
+  /** @type {Map<Seat["row"], string[]>} */
+  const rows = new Map(seats.map(({ row }) => [row, []]));
+  seats.forEach(({ row, name }) => rows.get(row)?.push(name));
+  const isWhole = (/** @type {Seat["row"]} */ row) => rows.get(row)?.length === row.seats.length;
+  return [...new Set(seats.map(({ section }) => section))].flatMap((section) => {
+    const all = { ...change, section: section.name };
+    return section.rows.every(isWhole) ? [all] : section.rows.filter((row) => rows.has(row)).map((row) => ({ ...all, row: row.name, seats: isWhole(row) ? [] : rows.get(row) }));
   });
 }
