@@ -17,6 +17,7 @@ use crate::plan::Plan;
 use crate::random::Random;
 use crate::requests::{Asked, Request, Result as Ended, Ticket};
 
+mod halls;
 mod shows;
 
 use shows::Shows;

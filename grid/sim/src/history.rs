@@ -7,6 +7,7 @@ use std::sync::Arc;
 use grid_core::{
     ChangeBatch, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState, StateHash, Timestamp,
 };
+use processing_unit::box_office::{self, TicketEnd};
 use processing_unit::{Change, Reply, Unit};
 
 /// An entry of the log with what it brought about.
@@ -72,6 +73,23 @@ impl History {
     /// All logs.
     pub(crate) fn logs(&self) -> impl Iterator<Item = (&PartitionId, &Log)> {
         self.logs.iter()
+    }
+
+    /// How many sales have lost their seats to an edit.
+    pub(crate) fn displaced(&self) -> u64 {
+        let entries = self.logs.values().flat_map(|log| log.entries.values());
+        let batches = entries.filter_map(|entry| entry.batch.as_ref());
+        let is_displaced = |change: &&Change| {
+            matches!(
+                change,
+                Change::BoxOffice(box_office::Change::TicketsEnded {
+                    end: TicketEnd::Moved | TicketEnd::TakenOut,
+                    ..
+                })
+            )
+        };
+        let changes = batches.flat_map(|batch| &batch.changes);
+        changes.filter(is_displaced).count() as u64
     }
 
     /// Takes in that a node applied an entry; returns it when no node had applied it before.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use grid_core::{ChangeBatch, Timestamp};
 use processing_unit::auction::{self, Outcome};
-use processing_unit::box_office::{self, ReleaseReason};
+use processing_unit::box_office::{self, ReleaseReason, SeatUse};
 use processing_unit::{AuctionId, Change, EventId, HoldId, UserId};
 
 /// A seat's state.
@@ -18,6 +18,8 @@ pub(crate) enum Holder {
         until: Timestamp,
     },
     Sold,
+    /// The house: it is held back, or taken out.
+    House,
 }
 
 /// Values with the index from which each is valid.
@@ -78,6 +80,29 @@ impl Model {
         Ok(())
     }
 
+    /// The seats of a change's event, with those that it brings.
+    fn seats_after(
+        &mut self,
+        index: u64,
+        change: &box_office::Change,
+    ) -> Result<&mut Vec<Timeline<Holder>>, String> {
+        use box_office::Change as C;
+        let event_id = change.event_id();
+        let is_new = matches!(change, C::EventCreated { .. });
+        if is_new && self.events.insert(event_id, Vec::new()).is_some() {
+            return Err(format!("event {event_id} is created twice"));
+        }
+        let seats = self.events.get_mut(&event_id);
+        let seats = seats.ok_or_else(|| format!("event {event_id} does not exist"))?;
+        if let C::EventCreated { event, .. } | C::EventEdited { event, .. } = change {
+            if event.seat_count() < seats.len() {
+                return Err(format!("event {event_id} loses seats by an edit"));
+            }
+            seats.resize(event.seat_count(), Timeline::new(index, Holder::Nobody));
+        }
+        Ok(seats)
+    }
+
     fn take_seats(
         &mut self,
         batch: &ChangeBatch<Change>,
@@ -85,22 +110,8 @@ impl Model {
     ) -> Result<(), String> {
         use box_office::Change as C;
         let index = batch.index;
-        if let C::EventCreated { event, .. } = change {
-            let rows = event.sections.iter().flat_map(|section| &section.rows);
-            let seats = rows.map(|row| match &row.seats {
-                box_office::RowSeats::Count(count) => *count as usize,
-                box_office::RowSeats::Labels(labels) => labels.len(),
-            });
-            let seats = seats.sum();
-            let free = vec![Timeline::new(index, Holder::Nobody); seats];
-            if self.events.insert(event.event_id, free).is_some() {
-                return Err(format!("event {} is created twice", event.event_id));
-            }
-            return Ok(());
-        }
         let event_id = change.event_id();
-        let seats = self.events.get_mut(&event_id);
-        let seats = seats.ok_or_else(|| format!("event {event_id} does not exist"))?;
+        let seats = self.seats_after(index, change)?;
         let mut move_seat = |seat: u32, allowed: &dyn Fn(Holder) -> bool, to: Holder| {
             let timeline = seats.get_mut(seat as usize);
             let timeline = timeline.ok_or_else(|| format!("there is no seat {seat}"))?;
@@ -114,7 +125,19 @@ impl Model {
             Ok(())
         };
         match change {
-            C::EventCreated { .. } | C::EventMoved { .. } => {}
+            C::EventCreated { .. } | C::EventMoved { .. } | C::EventEdited { .. } => {}
+            C::SeatsKept {
+                seats, seat_use, ..
+            } => {
+                let to = match seat_use {
+                    SeatUse::OnSale => Holder::Nobody,
+                    SeatUse::HeldBack | SeatUse::TakenOut => Holder::House,
+                };
+                let allowed = |from| matches!(from, Holder::Nobody | Holder::House);
+                for seat in seats {
+                    move_seat(*seat, &allowed, to)?;
+                }
+            }
             C::SeatsHeld {
                 hold_id: hold,
                 buyer,

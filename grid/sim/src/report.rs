@@ -13,13 +13,14 @@ pub(crate) fn repeat_command(seed: u64, changes: &[String]) -> String {
 
 fn words(summary: &Summary) -> String {
     format!(
-        "{:.1} s simulated, {} log entries, {} commands, {} queries, {} given up, {} faults, trace {:016x}",
+        "{:.1} s simulated, {} log entries, {} commands, {} queries, {} given up, {} faults, {} displaced, trace {:016x}",
         summary.simulated_ms as f64 / 1_000.0,
         summary.entries,
         summary.commands,
         summary.queries,
         summary.unknown,
         summary.faults,
+        summary.displaced,
         summary.trace
     )
 }
@@ -47,6 +48,7 @@ pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, changes: &[String], json: 
             "queries": summary.queries,
             "unknown": summary.unknown,
             "faults": summary.faults,
+            "displaced": summary.displaced,
             "violation": wrong,
         });
         println!("{line}");

@@ -46,6 +46,8 @@ pub struct Summary {
     pub unknown: u64,
     /// Faults that struck.
     pub faults: u64,
+    /// Sales whose seats were taken out of their hall: they were moved, or refunded.
+    pub displaced: u64,
 }
 
 /// How a run ended.
@@ -139,6 +141,7 @@ impl Run<'_> {
             queries: counts.queries,
             unknown: counts.unknown,
             faults: self.faults.count(),
+            displaced: self.history.displaced(),
         }
     }
 

@@ -25,6 +25,8 @@ fn different_seeds_give_different_runs() {
     let (_, second) = simulate(&["run", "--seed", "5", "--json"]);
     let trace = |text: &str| text.split("\"trace\":").nth(1).map(str::to_owned);
     assert!(trace(&first).is_some() && trace(&first) != trace(&second));
+    let is_quiet = |text: &str| text.contains("\"displaced\":0");
+    assert!(!is_quiet(&first) || !is_quiet(&second), "{first}{second}");
 }
 
 #[test]

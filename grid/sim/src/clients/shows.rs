@@ -5,7 +5,7 @@ use grid_core::{PartitionId, Slot, SlotLayout, Timestamp};
 use processing_unit::auction::{
     self, Actor, IncrementStep, ItemChoice, NewAuction, NewItem, SoftClose,
 };
-use processing_unit::box_office::{self, NewEvent, Row, RowSeats, Section};
+use processing_unit::box_office::{self, NewEvent};
 use processing_unit::order::{
     Checkout, GiveBack, LeaveSeats, LookAgain, OrderCommand, RetryRefunds, SetPayments,
     SettleRefund,
@@ -14,17 +14,18 @@ use processing_unit::person::SetPerson;
 use processing_unit::wallet::{TopUp, Transfer};
 use processing_unit::{
     AuctionId, Command, Currency, EventId, HoldId, ItemId, Money, Named, Query, UserId, domains,
+    show,
 };
 use uuid::Uuid;
 
-use super::{Held, Owed};
+use super::{Held, Owed, halls};
 use crate::random::Random;
 
 const HOST: UserId = UserId(Uuid::from_u128(0x99));
 const EVENTS: u128 = 2;
 const AUCTIONS: u128 = 3;
-const ROWS: u64 = 2;
-const SEATS: u64 = 5;
+/// Events begin so long after the run, whose clocks jump by an hour: no sale comes to its end.
+const EVENTS_IN_MS: u64 = 86_400_000;
 
 /// Of a hundred commands, so many are about what is the buyer's own.
 const OWN_PERCENT: u64 = 35;
@@ -178,10 +179,25 @@ impl Shows {
         events.chain(auctions).collect()
     }
 
+    /// The event with a hall as halls are. The others stay as they are made.
+    fn edited(&self) -> EventId {
+        self.events[self.events.len() - 1]
+    }
+
+    fn edit_hall(&self, random: &mut Random) -> Command {
+        let edit = halls::edit(random, self.edited(), currency());
+        let by = Actor {
+            user: HOST,
+            is_manager: false,
+        };
+        let command = show::Command::EditHall(edit).into();
+        Command::Domain(Named(domains::Issued { by, command }))
+    }
+
     fn create_event(&self, event_id: EventId) -> Command {
-        let row = |number: u64| Row {
-            name: number.to_string(),
-            seats: RowSeats::Count(SEATS as u32),
+        let sections = match event_id == self.edited() {
+            true => halls::planned(),
+            false => halls::plain(),
         };
         Command::BoxOffice(box_office::Command::CreateEvent {
             host: HOST,
@@ -190,16 +206,12 @@ impl Shows {
                 name: "Concert".to_owned(),
                 artist: String::new(),
                 venue: String::new(),
-                starts_at: Timestamp::from_millis(WALL_EPOCH_MS + 86_400_000),
+                starts_at: Timestamp::from_millis(WALL_EPOCH_MS + EVENTS_IN_MS),
                 on_sale_at: Timestamp::ZERO,
                 currency: currency(),
                 max_seats_per_buyer: 8,
                 hold_ms: self.hold_ms,
-                sections: vec![Section {
-                    name: "A".to_owned(),
-                    price: 1_000,
-                    rows: (1..=ROWS).map(row).collect(),
-                }],
+                sections,
             }),
         })
     }
@@ -307,8 +319,7 @@ impl Shows {
         if kind < 60 {
             let mut seats: Vec<String> = Vec::new();
             for _ in 0..random.between(1, 2) {
-                let (row, seat) = (random.between(1, ROWS), random.between(1, SEATS));
-                let label = format!("A-{row}-{seat}");
+                let label = halls::seat(random);
                 if !seats.contains(&label) {
                     seats.push(label);
                 }
@@ -328,6 +339,9 @@ impl Shows {
                 quantity: random.between(1, 3) as u32,
             };
             return (event_id.0, Command::BoxOffice(command));
+        }
+        if kind < 74 {
+            return (self.edited().0, self.edit_hall(random));
         }
         let (item, auction_id) = self.auctions[random.next() as usize % self.auctions.len()];
         // Most are too low once an auction has run for a while, some are not.

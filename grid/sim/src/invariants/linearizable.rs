@@ -40,12 +40,13 @@ impl Linearizable {
             ) => {
                 let letter = |holder| match holder {
                     Holder::Nobody => b'a',
-                    Holder::Held { .. } => b'h',
+                    Holder::Held { .. } | Holder::House => b'h',
                     Holder::Sold => b's',
                 };
                 let expected: Option<Vec<u8>> = model.events.get(event_id).and_then(|seats| {
-                    let states = seats.iter().map(|seat| seat.at(index).map(letter));
-                    states.collect()
+                    // Seats that are added later come last.
+                    let states = seats.iter().map_while(|seat| seat.at(index).map(letter));
+                    Some(states.collect::<Vec<u8>>()).filter(|states| !states.is_empty())
                 });
                 if seats.as_ref().map(|seats| &seats.states) != expected.as_ref() {
                     return wrong(&expected);

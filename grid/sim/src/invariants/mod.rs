@@ -11,6 +11,7 @@ mod nodes_stand;
 mod once;
 mod one_leader;
 mod one_owner;
+mod prices;
 mod refused_is_not_done;
 mod replicas_agree;
 mod seats_and_bids;
@@ -142,6 +143,7 @@ impl Invariants {
             Box::new(refused_is_not_done::RefusedIsNotDone::default()),
             Box::new(once::Once),
             Box::new(seats_and_bids::SeatsAndBids::default()),
+            Box::new(prices::Prices::default()),
             Box::new(linearizable::Linearizable::default()),
             Box::new(feed_is_the_log::FeedIsTheLog::default()),
             Box::new(one_leader::OneLeader::default()),

@@ -1,0 +1,181 @@
+//! Nobody pays another price than their hold's, however the hall's list changes meanwhile: told from changes and replies alone.
+
+use std::collections::BTreeMap;
+
+use grid_core::Outcome;
+use processing_unit::box_office::{self, ReleaseReason, SeatIndex, SoldSeat, TicketEnd};
+use processing_unit::{Change, EventId, HoldId, Reply, UserId};
+
+use super::{Fact, Invariant};
+use crate::history::{Committed, History};
+
+type SeatPrices = BTreeMap<SeatIndex, i64>;
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct Prices {
+    lists: BTreeMap<EventId, Vec<i64>>,
+    /// Ended ones too: their payments may come late.
+    holds: BTreeMap<(EventId, UserId), BTreeMap<HoldId, SeatPrices>>,
+}
+
+/// What one entry has said so far.
+#[derive(Default)]
+struct Said {
+    /// The totals that buyers were told of their new holds.
+    shown: BTreeMap<HoldId, i64>,
+    /// Of seats that were let go: they may go on in a hold with more or fewer seats.
+    let_go: BTreeMap<(EventId, SeatIndex), i64>,
+    /// Of the tickets that get other seats with the next hold.
+    moved: Vec<i64>,
+}
+
+impl Said {
+    fn new(entry: &Committed) -> Self {
+        let shown = entry
+            .outcomes
+            .iter()
+            .filter_map(|(_, outcome)| match outcome {
+                Outcome::Reply {
+                    reply: Reply::BoxOffice(Ok(box_office::Reply::Held { hold_id, total, .. })),
+                    ..
+                } => Some((*hold_id, *total)),
+                _ => None,
+            });
+        Self {
+            shown: shown.collect(),
+            ..Self::default()
+        }
+    }
+
+    /// What a new hold must cost; `None` for one that sells seats whose payment came after their hold had ended.
+    fn prices(
+        &mut self,
+        (event_id, hold_id): (EventId, HoldId),
+        (seats, list): (&[SeatIndex], &[i64]),
+        is_sold_at_once: bool,
+    ) -> Result<Option<SeatPrices>, String> {
+        let moved = std::mem::take(&mut self.moved);
+        let shown = self.shown.get(&hold_id);
+        if moved.is_empty() && shown.is_none() && is_sold_at_once {
+            return Ok(None);
+        }
+        let price = |(place, seat): (usize, &SeatIndex)| {
+            let price = match shown {
+                Some(_) => list.get(*seat as usize),
+                None if moved.is_empty() => self.let_go.get(&(event_id, *seat)),
+                None => moved.get(place),
+            };
+            Some((*seat, *price?))
+        };
+        let prices: Option<SeatPrices> = seats.iter().enumerate().map(price).collect();
+        let prices = prices.ok_or_else(|| format!("nobody asked for hold {hold_id}"))?;
+        match shown {
+            Some(total) if *total != prices.values().sum::<i64>() => Err(format!(
+                "hold {hold_id} costs {total}, and the list says {prices:?}"
+            )),
+            _ => Ok(Some(prices)),
+        }
+    }
+}
+
+/// `holds` are the buyer's. A late payment is shared out among its seats, so only its sum is known.
+fn is_as_held(holds: &BTreeMap<HoldId, SeatPrices>, hold_id: HoldId, tickets: &[SoldSeat]) -> bool {
+    let paid: SeatPrices = tickets.iter().map(|sold| (sold.seat, sold.price)).collect();
+    let is_its_sum = |held: &SeatPrices| {
+        held.keys().eq(paid.keys()) && held.values().sum::<i64>() == paid.values().sum::<i64>()
+    };
+    match holds.get(&hold_id) {
+        Some(held) => *held == paid,
+        None => holds.values().any(is_its_sum),
+    }
+}
+
+impl Prices {
+    fn take(
+        &mut self,
+        said: &mut Said,
+        change: &box_office::Change,
+        next: Option<&Change>,
+    ) -> Result<(), String> {
+        use box_office::Change as C;
+        let event_id = change.event_id();
+        match change {
+            C::EventCreated { event, .. } | C::EventEdited { event, .. } => {
+                let list = event.hall().map(|seat| seat.price()).collect();
+                self.lists.insert(event_id, list);
+            }
+            C::SeatsHeld {
+                hold_id,
+                buyer,
+                seats,
+                ..
+            } => {
+                let list = self.lists.get(&event_id).map_or(&[][..], Vec::as_slice);
+                let is_sold = matches!(next, Some(Change::BoxOffice(C::SeatsSold { hold_id: sold, .. })) if sold == hold_id);
+                if let Some(prices) = said.prices((event_id, *hold_id), (seats, list), is_sold)? {
+                    let holds = self.holds.entry((event_id, *buyer)).or_default();
+                    holds.insert(*hold_id, prices);
+                }
+            }
+            C::SeatsReleased {
+                hold_id,
+                buyer,
+                reason: ReleaseReason::Released,
+                ..
+            } => {
+                let holds = self.holds.get(&(event_id, *buyer));
+                let prices = holds
+                    .and_then(|holds| holds.get(hold_id))
+                    .into_iter()
+                    .flatten();
+                said.let_go
+                    .extend(prices.map(|(seat, price)| ((event_id, *seat), *price)));
+            }
+            C::SeatsSold {
+                hold_id,
+                buyer,
+                tickets,
+                ..
+            } => {
+                let holds = self.holds.entry((event_id, *buyer)).or_default();
+                if !is_as_held(holds, *hold_id, tickets) {
+                    return Err(format!("{change:?}, and the buyer has held {holds:?}"));
+                }
+            }
+            C::TicketsEnded {
+                tickets,
+                end: TicketEnd::Moved,
+                ..
+            } => {
+                said.moved = tickets.iter().map(|ended| ended.price).collect();
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+impl Invariant for Prices {
+    fn name(&self) -> &'static str {
+        "prices"
+    }
+
+    fn check(&mut self, _history: &History, fact: &Fact<'_>) -> Result<(), String> {
+        let Fact::Committed(entry) = fact else {
+            return Ok(());
+        };
+        let Some(batch) = &entry.batch else {
+            return Ok(());
+        };
+        let mut said = Said::new(entry);
+        for (place, change) in batch.changes.iter().enumerate() {
+            if let Change::BoxOffice(change) = change {
+                let taken = self.take(&mut said, change, batch.changes.get(place + 1));
+                let (partition, index) = (entry.partition, entry.index);
+                taken.map_err(|what| format!("partition {partition} entry {index}: {what}"))?;
+            }
+        }
+        Ok(())
+    }
+}
