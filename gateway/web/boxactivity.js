@@ -34,7 +34,7 @@ function deedLine({ at: time, by, kind, seats, note }) {
     "li",
     {},
     make("strong", {}, seats ? `${DEEDS[kind]}: ${number(seats)}` : DEEDS[kind]),
-    make("span", { class: "hint" }, make("bdi", {}, nameOf(by, stand.office.people ?? [])), ` · ${shortTime(time)}`),
+    make("span", { class: "hint" }, make("bdi", {}, nameOf(by, stand.office.people)), ` · ${shortTime(time)}`),
     note ? make("p", { class: "hint", dir: "auto" }, note) : null,
   );
 }

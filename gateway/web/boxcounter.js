@@ -24,6 +24,8 @@ import { device, store, stored, tab } from "./storage.js";
 const PATH = "/v1/shows/counter";
 /** So that not every key is a dry run. */
 const TYPING_MS = 150;
+/** After a refusal: the second half of a double click must not sell for a sum that nobody has read. */
+const READING_MS = 800;
 /** Half of the time for which the grid remembers a key. */
 const RETRY_MS_MAX = 300_000;
 const SALES_SHOWN_MAX = 10;
@@ -112,7 +114,7 @@ async function price(why = "") {
   const own = (wishes += 1);
   say(at("counter-message"), "error", why);
   become("asking");
-  await new Promise((go) => setTimeout(go, TYPING_MS));
+  await new Promise((go) => setTimeout(go, why ? READING_MS : TYPING_MS));
   try {
     const wanted = own === wishes && body();
     const priced = wanted ? await grid.post(PATH, { ...wanted, dry_run: true }) : null;

@@ -112,7 +112,7 @@ export async function move({ tickets = [], counter }) {
   await askFirst({
     title: t("Move to another seat?"),
     text: counter ? t("The price stays. The old ticket is good no more: print the new one.") : t("The price stays. The old ticket is good no more: its holder gets a mail with the new one."),
-    parts: [which.element, hall.element, to.element],
+    parts: [which.element, to.element, hall.element],
     yes: t("Move this ticket"),
     deed: async () => {
       const { ticket_id, seat } = tickets.find((ticket) => ticket.ticket_id === which.needed()) ?? tickets[0];

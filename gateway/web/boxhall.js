@@ -35,7 +35,12 @@ async function load() {
   watching?.close();
   watching = grid.watchEvent(eventId, {
     onSnapshot: (data) => pickers.forEach((picker) => picker.setStates(data.sections)),
-    onEvent: (type, data) => type === "seats_changed" && pickers.forEach((picker) => picker.changeSeats(data.seats)),
+    onEvent: (type, data) => {
+      if (type === "seats_changed") {
+        const { seats } = data;
+        pickers.forEach((picker) => picker.changeSeats(seats));
+      }
+    },
   });
 }
 

@@ -84,7 +84,7 @@ function buttons(order, people) {
   const invoice = () => openInvoice(order, { to: person?.name ? { name: person.name } : {} }).then(lookAgain);
   const settling = failed.map((one) => {
     const text = failed.length > 1 ? t("{money} settled by other means", { money: money(one.money) }) : t("Settled by other means");
-    return button("settle", text, () => settle(order, one));
+    return button("settle", isOwedAtCounter(one) ? t("{money} paid out", { money: money(one.money) }) : text, () => settle(order, one));
   });
   return [
     again.length > 0 && button("retry", t("Send the money again"), () => sendMoneyAgain(order, again)),

@@ -6,7 +6,7 @@ import { beside, folded, textField, timeField, wholeField } from "./fields.js";
 import { t } from "./language.js";
 import { at, grid, make } from "./page.js";
 import { askFirst } from "./question.js";
-import { when } from "./times.js";
+import { fromField, when } from "./times.js";
 
 const PATH = `/v1/events/${eventId}/waiting-room`;
 /** The grid's limits, and what `grid waitingroom create` takes unless it is told. */
@@ -28,6 +28,7 @@ function secretField(hint) {
 function create() {
   const rate = rateField(RATE.usual);
   const opens = timeField("opens", t("Time of the draw"), undefined, { hint: t("Empty: when the sale begins.") });
+  opens.parse = (text) => fromField(text, stand.event.time_zone) ?? opens.refuse(t("Please fill this in."));
   const pass = wholeField("pass", t("Seconds that a turn lasts"), PASS_SECONDS.usual, [1, PASS_SECONDS.most]);
   const passes = wholeField("passes", t("Turns at a time, in percent of what the seats suffice for"), PASSES_PERCENT.least, [PASSES_PERCENT.least, PASSES_PERCENT.most]);
   const entries = wholeField("entries", t("People in the room at most"), ENTRIES_MAX, [1, ENTRIES_MAX]);

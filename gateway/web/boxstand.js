@@ -1,8 +1,8 @@
 /** What all tabs of an event's sale share: how the event stands, what the visitor may do, and the ways to ask, order and redraw. */
 /**
- * @import { BuyerName, EventOffice, Right, SaleRules } from "./calls.js"
+ * @import { Calls, Right, SaleRules } from "./calls.js"
  * @import { EventDescription } from "./spacegrid.js"
- * @typedef {{office: EventOffice & {people?: BuyerName[]}, event: EventDescription, rules: SaleRules}} Stand
+ * @typedef {{office: Calls["event_office"]["answer"], event: EventDescription, rules: SaleRules}} Stand
  */
 import { locale } from "./language.js";
 import { at, failureText, grid, idInAddress, make, sayForNow } from "./page.js";
