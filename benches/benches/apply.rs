@@ -1,14 +1,14 @@
 //! What one replica spends on a command: decoding, the rules, the reply, the idempotency record and
-//! the running hash, over entries of 256 single-seat holds; and the search for two seats side by side in
-//! a house that has only single ones left.
+//! the running hash, over entries of 256 single-seat holds; the search for two seats side by side in
+//! a house that has only single ones left; and parties who take the best available until a hall is full.
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
-use grid_core::entry::{ENTRY_FORMAT, RULES_FIRST};
+use grid_core::entry::ENTRY_FORMAT;
 use grid_core::{
-    CommandRecord, Entry, IdempotencyKey, PartitionId, PartitionState, Timestamp, codec,
+    CommandRecord, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState, Timestamp, codec,
 };
-use processing_unit::box_office::{self, NewEvent, Row, RowSeats, Section};
-use processing_unit::{Command, Currency, EventId, Unit, UserId};
+use processing_unit::box_office::{self, NewEvent, Row, RowKind, RowPlan, RowSeats, Section};
+use processing_unit::{Command, Currency, EventId, RULES_HALLS, Reply, Unit, UserId};
 use uuid::Uuid;
 
 const ENTRY_COMMANDS: u32 = 256;
@@ -27,7 +27,7 @@ fn entry(first_key: u32, commands: &[Vec<u8>]) -> Vec<u8> {
         .collect();
     let entry = Entry {
         format: ENTRY_FORMAT,
-        rules: RULES_FIRST,
+        rules: RULES_HALLS,
         now: Timestamp::from_millis(1_000),
         entropy: 7,
         pumped_index: None,
@@ -41,11 +41,42 @@ fn encoded(command: box_office::Command) -> Vec<u8> {
     codec::encode(&Command::BoxOffice(command)).expect("plain values encode")
 }
 
-fn hall(event_id: EventId) -> box_office::Command {
+fn section(name: &str, rows: u32, seats: &RowSeats) -> Section {
     let row = |number: u32| Row {
         name: number.to_string(),
-        seats: RowSeats::Count(SEATS_IN_ROW),
+        seats: seats.clone(),
     };
+    Section {
+        name: name.to_owned(),
+        price: 5_000,
+        rows: (1..=rows).map(row).collect(),
+    }
+}
+
+fn plain() -> Vec<Section> {
+    vec![section("A", ROWS, &RowSeats::Count(SEATS_IN_ROW))]
+}
+
+/// As many places: a tenth to stand, and rows with two aisles, between which seats cost more.
+fn as_halls_are() -> Vec<Section> {
+    let floor = RowPlan {
+        count: ROWS / 10 * SEATS_IN_ROW,
+        kind: RowKind::Standing,
+        ..RowPlan::default()
+    };
+    let row = RowPlan {
+        count: SEATS_IN_ROW,
+        aisles_after: [24, 74].into(),
+        prices: (25..75).map(|place| (place, 7_000)).collect(),
+        ..RowPlan::default()
+    };
+    vec![
+        section("Floor", 1, &floor.into()),
+        section("A", ROWS - ROWS / 10, &row.into()),
+    ]
+}
+
+fn hall(event_id: EventId, sections: Vec<Section>) -> box_office::Command {
     box_office::Command::CreateEvent {
         host: UserId(Uuid::nil()),
         event: Box::new(NewEvent {
@@ -58,18 +89,14 @@ fn hall(event_id: EventId) -> box_office::Command {
             currency: Currency::from_code("EUR").expect("known"),
             max_seats_per_buyer: 1_000_000,
             hold_ms: 300_000,
-            sections: vec![Section {
-                name: "A".to_owned(),
-                price: 5_000,
-                rows: (1..=ROWS).map(row).collect(),
-            }],
+            sections,
         }),
     }
 }
 
 fn holds(criterion: &mut Criterion) {
     let event_id = EventId(Uuid::from_u128(1));
-    let create = entry(1_000_000, &[encoded(hall(event_id))]);
+    let create = entry(1_000_000, &[encoded(hall(event_id, plain()))]);
     let entries: Vec<Vec<u8>> = (0..ROWS * SEATS_IN_ROW / ENTRY_COMMANDS)
         .map(|batch| {
             let commands: Vec<Vec<u8>> = (0..ENTRY_COMMANDS)
@@ -133,7 +160,7 @@ fn scattered_house(criterion: &mut Criterion) {
         })
         .collect();
     let prepare = [
-        entry(1_000_000, &[encoded(hall(event_id))]),
+        entry(1_000_000, &[encoded(hall(event_id, plain()))]),
         entry(2_000_000, &take_every_second),
     ];
     let ask = entry(3_000_000, &ask);
@@ -158,5 +185,53 @@ fn scattered_house(criterion: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, holds, scattered_house);
+fn filling_halls(criterion: &mut Criterion) {
+    let event_id = EventId(Uuid::from_u128(1));
+    // Couples, threes and fours by turns want every place; the last find none side by side.
+    let parties: Vec<Vec<u8>> = (0..ROWS * SEATS_IN_ROW / 3)
+        .map(|number| {
+            encoded(box_office::Command::HoldBestAvailable {
+                event_id,
+                buyer: UserId(Uuid::from_u128(u128::from(number))),
+                section: None,
+                quantity: 2 + number % 3,
+            })
+        })
+        .collect();
+    let entries: Vec<Vec<u8>> = (0..)
+        .zip(parties.chunks(ENTRY_COMMANDS as usize))
+        .map(|(batch, commands)| entry(batch * ENTRY_COMMANDS, commands))
+        .collect();
+    let fill = |mut state: PartitionState<Unit>| {
+        let mut seated = 0;
+        for (index, entry) in (2..).zip(&entries) {
+            for outcome in state.apply(index, entry).expect("applied").outcomes {
+                if let Outcome::Reply { reply, .. } = outcome {
+                    seated += usize::from(matches!(reply, Reply::BoxOffice(Ok(_))));
+                }
+            }
+        }
+        assert!(seated > parties.len() * 9 / 10, "only {seated} are seated");
+        state
+    };
+    let mut group = criterion.benchmark_group("apply");
+    group.throughput(Throughput::Elements(parties.len() as u64));
+    for (name, sections) in [
+        ("best available, a plain hall", plain()),
+        ("best available, aisles, prices, standing", as_halls_are()),
+    ] {
+        let create = entry(1_000_000, &[encoded(hall(event_id, sections))]);
+        let empty = || {
+            let mut state = PartitionState::<Unit>::new(PartitionId(0));
+            state.apply(1, &create).expect("created");
+            state
+        };
+        group.bench_function(name, |bencher| {
+            bencher.iter_batched(empty, fill, BatchSize::LargeInput);
+        });
+    }
+    group.finish();
+}
+
+criterion_group!(benches, holds, scattered_house, filling_halls);
 criterion_main!(benches);

@@ -24,6 +24,7 @@ mod commands;
 mod crowd;
 mod database;
 mod desk;
+mod edits;
 mod fault;
 mod hand;
 mod idle;

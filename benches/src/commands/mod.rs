@@ -3,6 +3,7 @@
 mod accounts;
 mod closing;
 mod desk;
+mod edits;
 mod neighbours;
 mod payments;
 mod pump_loads;
@@ -24,6 +25,7 @@ use crate::api::{Api, random_uuid};
 use crate::check::Checker;
 use crate::context::Context;
 use crate::database::Database;
+use crate::edits::visitors::{self, VisitorsArgs};
 use crate::failure::Failure;
 use crate::fault::Fault;
 use crate::onsale::Offer;
@@ -38,6 +40,7 @@ use crate::{bidding, idle, onsale};
 use accounts::AccountsArgs;
 use closing::ClosingArgs;
 use desk::DeskArgs;
+use edits::EditsArgs;
 use neighbours::NeighboursArgs;
 use payments::PaymentsArgs;
 use pump_loads::{DatabaseAwayArgs, PumpFaultsArgs, PumpLagArgs};
@@ -110,6 +113,11 @@ pub(crate) enum LoadCommand {
     /// Many who watch one auction are cut off at once and come back: how soon all are, and whether anybody
     /// misses anything
     Storm(StormArgs),
+    /// Many on an event's page while it is edited and some of them buy: whether each edit reaches everybody once, and whether
+    /// everybody pays what they were shown (needs the sandbox of `grid up --demo`, or --paying 0)
+    Edits(EditsArgs),
+    #[command(hide = true)]
+    Visitors(VisitorsArgs),
     #[command(hide = true)]
     Watchers(WatchersArgs),
     #[command(hide = true)]
@@ -262,6 +270,7 @@ impl LoadCommand {
             Self::Idle(_) | Self::Rush(_) | Self::Watch(_) | Self::Storm(_) => 1,
             Self::Neighbours(_) | Self::Transfers(_) | Self::Desk(_) | Self::Year(_) => 1,
             Self::Closing(_) | Self::WatchSale(_) | Self::Watchers(_) | Self::BareWriter(_) => 1,
+            Self::Edits(_) | Self::Visitors(_) => 1,
             Self::Snapshot(args) => args.common.threads,
             Self::Recovery(args) => args.threads,
             Self::PumpLag(args) => args.common.threads,
@@ -331,6 +340,8 @@ pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Resu
         LoadCommand::Watch(args) => watch::watch(context, args).await,
         LoadCommand::WatchSale(args) => watch::watch_sale(context, args).await,
         LoadCommand::Storm(args) => watch::storm(context, args).await,
+        LoadCommand::Edits(args) => edits::run(context, args).await,
+        LoadCommand::Visitors(args) => visitors::run(args).await,
         LoadCommand::Watchers(args) => watch::watchers(args).await,
         LoadCommand::BareWriter(args) => watch::bare_writer(args),
     }

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -131,16 +132,19 @@ impl Order {
 }
 
 /// All orders of an event, the newest first.
-pub(crate) async fn orders(api: &Api, event_id: Uuid) -> anyhow::Result<Vec<Order>> {
+pub(crate) async fn orders<T: DeserializeOwned>(
+    api: &Api,
+    event_id: Uuid,
+) -> anyhow::Result<Vec<T>> {
     #[derive(Deserialize)]
-    struct Page {
-        orders: Vec<Order>,
+    struct Page<T> {
+        orders: Vec<T>,
         next: Option<u32>,
     }
     let (mut all, mut before) = (Vec::new(), String::new());
     loop {
         let path = format!("/v1/sales/orders?event_id={event_id}{before}");
-        let page: Page = api.get(&path).await?;
+        let page: Page<T> = api.get(&path).await?;
         all.extend(page.orders);
         match page.next {
             Some(next) => before = format!("&before={next}"),
@@ -179,7 +183,7 @@ pub(crate) async fn settled(
 ) -> anyhow::Result<Compared> {
     let bar = output.bar(1, "orders settled");
     loop {
-        let mut orders = orders(api, event_id).await?;
+        let mut orders: Vec<Order> = orders(api, event_id).await?;
         let book = provider.book(event_id).await?;
         name_payments(&mut orders, &book);
         let settled = orders.iter().filter(|order| order.is_settled()).count();

@@ -17,4 +17,4 @@ mod sandbox;
 pub(crate) use at_once::{AtOnce, Crowd};
 pub(crate) use books::{Order, Settled, orders, settled};
 pub(crate) use buyers::{Buyers, Habits, Held, Served};
-pub(crate) use sandbox::{Provider, top_up};
+pub(crate) use sandbox::{Provider, choose, top_up};

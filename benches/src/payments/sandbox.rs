@@ -127,7 +127,7 @@ pub(crate) async fn top_up(api: &Api, minor: i64, choice: &str) -> anyhow::Resul
 }
 
 /// Does what a person does at a payment's page: `pay` or `decline`.
-async fn choose(http: &reqwest::Client, url: &str, choice: &str) -> anyhow::Result<()> {
+pub(crate) async fn choose(http: &reqwest::Client, url: &str, choice: &str) -> anyhow::Result<()> {
     let page = http.post(url);
     let page = page.header("content-type", "application/x-www-form-urlencoded");
     let chosen = page.body(format!("choice={choice}")).send().await?;
@@ -158,6 +158,16 @@ impl Provider {
     /// Pays at a payment's page.
     pub(super) async fn pay(&self, url: &str) -> anyhow::Result<()> {
         choose(&self.http, url, "pay").await
+    }
+
+    /// What people have paid for an event, with their orders' ids.
+    pub(crate) async fn taken(&self, event_id: Uuid) -> anyhow::Result<Vec<(Uuid, Money)>> {
+        let paid = self.book(event_id).await?.into_iter();
+        let paid = paid.filter(Payment::is_paid).map(|payment| {
+            let (amount, currency) = (payment.amount, payment.currency);
+            (payment.payment_id, Money { amount, currency })
+        });
+        Ok(paid.collect())
     }
 
     /// What it knows of payments for an event.

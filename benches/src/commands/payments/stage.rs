@@ -251,7 +251,7 @@ impl Stage<'_> {
         // Looking at the orders costs the sale too, so it is done seldom.
         while began.elapsed() < REFUNDS_TIMEOUT {
             tokio::time::sleep(Duration::from_secs(5)).await;
-            let all = orders(self.api, event_id).await?;
+            let all: Vec<Order> = orders(self.api, event_id).await?;
             if all.iter().all(Order::has_its_money) {
                 break;
             }

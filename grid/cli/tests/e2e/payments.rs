@@ -8,6 +8,7 @@ use crate::support::Grid;
 async fn with_a_killed_leader_and_a_provider_that_is_away_every_payment_has_seats_or_its_money() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--demo"]);
+    edits_reach_everybody_and_buyers_pay_what_they_were_shown(&grid);
     let arguments = [
         "load",
         "payments",
@@ -50,4 +51,26 @@ async fn with_a_killed_leader_and_a_provider_that_is_away_every_payment_has_seat
         .done();
     grid.run(&["verify"]).done();
     grid.stop().await;
+}
+
+/// While the sandbox still does as people say.
+fn edits_reach_everybody_and_buyers_pay_what_they_were_shown(grid: &Grid) {
+    let small = [
+        "load",
+        "edits",
+        "--buyers=60",
+        "--shoppers=40",
+        "--pause=200ms",
+    ];
+    let report = tokio::task::block_in_place(|| grid.run(&small)).done();
+    assert_eq!(report["once_in_order"], 60, "{report:#}");
+    assert_eq!(report["wrong"], json!([]), "{report:#}");
+    assert_eq!(
+        report["edits"].as_array().map(Vec::len),
+        Some(6),
+        "{report:#}"
+    );
+    for case in ["price_changed", "paid_after_a_rise", "tickets", "payments"] {
+        assert!(report[case].as_u64() > Some(0), "no {case}: {report:#}");
+    }
 }

@@ -1,0 +1,71 @@
+//! `grid load edits`
+
+use clap::Args;
+use jiff::SignedDuration;
+
+use super::positive;
+use crate::context::Context;
+use crate::edits::{self, EditsPlan};
+use crate::failure::Failure;
+
+/// One address has some 28,000 ports for a gateway, and looking for a free one takes ever longer when half are gone.
+const BUYERS_PER_GATEWAY_MAX: usize = 14_000;
+
+/// `grid load edits`
+#[derive(Debug, Args)]
+pub(crate) struct EditsArgs {
+    /// People on the event's page, in as many processes as it takes
+    #[arg(long, value_name = "N", default_value_t = 20_000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    buyers: u32,
+    /// So many of them hold one to four seats and pay; all, where there are fewer
+    #[arg(long, value_name = "N", default_value_t = 3_000, value_parser = clap::value_parser!(u32).range(0..=20_000))]
+    shoppers: u32,
+    /// Shoppers who pay at the sandbox; the others confirm their holds. With 0 no sandbox is needed
+    #[arg(long, value_name = "PERCENT", default_value_t = 50, value_parser = clap::value_parser!(u8).range(0..=100))]
+    paying: u8,
+    /// By turns: prices, the name, a row added, prices, a row taken out, prices
+    #[arg(long, value_name = "N", default_value_t = 6, value_parser = clap::value_parser!(u32).range(1..=60))]
+    edits: u32,
+    /// Before each edit, at most 30s
+    #[arg(long, default_value = "10s")]
+    pause: SignedDuration,
+    /// Pages hear of seats so often at most: 5, 2, 1, 0.5 or 0.2 [default: as often as the gateway tells]
+    #[arg(long, value_name = "N")]
+    updates_per_s: Option<f64>,
+    /// Gateways that the pages connect to, separated by commas [default: all that are asked]
+    #[arg(long, value_name = "URL", value_delimiter = ',')]
+    at: Vec<String>,
+}
+
+pub(super) async fn run(context: &Context, args: &EditsArgs) -> anyhow::Result<()> {
+    let api = context.api()?;
+    let gateways = match args.at.as_slice() {
+        [] => api.gateways(),
+        at => at,
+    };
+    let usage = |text: String| Err(Failure::Usage(text).into());
+    if args.buyers as usize > BUYERS_PER_GATEWAY_MAX * gateways.len() {
+        return usage(format!(
+            "--buyers: at most {BUYERS_PER_GATEWAY_MAX} a gateway; start more with `grid up --gateways N`"
+        ));
+    }
+    // All edits are made while the first holds last.
+    if args.pause > SignedDuration::from_secs(30) {
+        return usage("--pause is at most 30s".to_owned());
+    }
+    if (args.updates_per_s).is_some_and(|pace| !(0.2..=5.0).contains(&pace)) {
+        return usage("--updates-per-s is between 0.2 and 5".to_owned());
+    }
+    let plan = EditsPlan {
+        gateways: gateways.to_vec(),
+        buyers: args.buyers,
+        shoppers: args.shoppers.min(args.buyers),
+        paying_percent: args.paying,
+        edits: args.edits,
+        pause: positive(args.pause, "--pause")?,
+        updates_per_s: args.updates_per_s,
+    };
+    let edited = edits::run(context.output, &api, &plan).await?;
+    edited.print(context.output)?;
+    Failure::reported_unless(edited.ok)
+}

@@ -1,0 +1,224 @@
+//! A process full of visitors of the page, for one may have only some 20,000 files open. It takes orders on standard input
+//! and answers each with a line of JSON:
+//!
+//! ```text
+//!   arrive ─► how many see the page      shop ─► nothing: edits begin      report VERSION ─► what they saw, once they have that
+//! ```
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use clap::Args;
+use serde::{Deserialize, Serialize};
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::sync::{Semaphore, watch};
+use tokio::task::JoinSet;
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+use super::hall::Edition;
+use super::page::{Page, Site};
+use super::shopper::{Purchase, Shopper, Till};
+use crate::output::Output;
+use crate::sequence::Sequence;
+
+/// How long everybody may take to see the page, and to be through after the last edit.
+pub(super) const PATIENCE: Duration = Duration::from_secs(240);
+
+/// A process full of visitors
+#[derive(Debug, Args)]
+pub(crate) struct VisitorsArgs {
+    #[arg(long, value_delimiter = ',')]
+    gateways: Vec<String>,
+    #[arg(long)]
+    event: Uuid,
+    /// Of all processes' visitors it has this one ...
+    #[arg(long)]
+    first: u32,
+    /// ... and every so manieth after it.
+    #[arg(long)]
+    every: usize,
+    #[arg(long)]
+    buyers: u32,
+    #[arg(long)]
+    shoppers: u32,
+    #[arg(long)]
+    paying: u8,
+    #[arg(long)]
+    over_ms: u64,
+    #[arg(long)]
+    updates_per_s: Option<f64>,
+}
+
+/// What visitors saw.
+#[derive(Debug, Default, Deserialize, Serialize)]
+pub(super) struct Seen {
+    /// What pages were told, one after the other, with how many pages each.
+    pub(super) stories: Vec<(Vec<Edition>, u64)>,
+    /// When each version of the event came to a page, in ms since 1970 ...
+    pub(super) told_ms: BTreeMap<u32, Vec<u64>>,
+    /// ... and when a page had each version of the hall, or a later one.
+    pub(super) drawn_ms: BTreeMap<u32, Vec<u64>>,
+    /// Pages that in the end lack the last edit, its hall, or the state of a seat.
+    pub(super) behind: u64,
+    pub(super) stale_layouts: u64,
+    pub(super) seat_messages: u64,
+    /// Why connections ended, or were not made.
+    pub(super) cuts: BTreeMap<String, u64>,
+    pub(super) purchases: Vec<Purchase>,
+}
+
+impl Seen {
+    fn note(&mut self, page: &Page, last: u32) {
+        for (edition, at) in page.editions.iter().skip(1) {
+            self.told_ms.entry(edition.version).or_default().push(*at);
+        }
+        let story = page.editions.iter().map(|(edition, _)| edition.clone());
+        let story: Vec<Edition> = story.collect();
+        match self.stories.iter_mut().find(|(known, _)| *known == story) {
+            Some((_, pages)) => *pages += 1,
+            None => self.stories.push((story, 1)),
+        }
+        let drawn = page.drawn.borrow();
+        for ((before, _), (after, at)) in drawn.came.iter().zip(drawn.came.iter().skip(1)) {
+            for version in before + 1..=*after {
+                self.drawn_ms.entry(version).or_default().push(*at);
+            }
+        }
+        self.stale_layouts += drawn.stale;
+        drop(drawn);
+        self.behind += u64::from(!page.shows(last));
+        self.seat_messages += page.seat_messages;
+        for why in &page.cuts {
+            *self.cuts.entry(why.clone()).or_default() += 1;
+        }
+    }
+
+    /// Adds what another process's have seen.
+    pub(super) fn add(&mut self, other: Self) {
+        self.stories.extend(other.stories);
+        for (version, times) in other.told_ms {
+            self.told_ms.entry(version).or_default().extend(times);
+        }
+        for (version, times) in other.drawn_ms {
+            self.drawn_ms.entry(version).or_default().extend(times);
+        }
+        self.behind += other.behind;
+        self.stale_layouts += other.stale_layouts;
+        self.seat_messages += other.seat_messages;
+        for (why, count) in other.cuts {
+            *self.cuts.entry(why).or_default() += count;
+        }
+        self.purchases.extend(other.purchases);
+    }
+}
+
+/// What the visitors of a process wait for, and where they say how far they are.
+struct Cues {
+    till: Till,
+    over: Duration,
+    /// Each adds a permit when they see the page, and one when they are through.
+    reached: Semaphore,
+    shop: CancellationToken,
+    /// The event's last version, once there is one.
+    last: watch::Sender<Option<u32>>,
+    leave: CancellationToken,
+}
+
+impl Cues {
+    /// Waits until so many have reached their next stop, but not for ever. Returns how many have.
+    async fn await_all(&self, visitors: u32) -> usize {
+        let all = tokio::time::timeout(PATIENCE, self.reached.acquire_many(visitors)).await;
+        drop(all);
+        self.reached.forget_permits(visitors as usize)
+    }
+}
+
+async fn visit(
+    cues: &Cues,
+    page: &mut Page,
+    mut shopper: Option<&mut Shopper>,
+) -> anyhow::Result<()> {
+    page.until(|page| page.shows(0)).await;
+    if let Some(shopper) = &mut shopper {
+        shopper.arrive(page).await?;
+    }
+    cues.reached.add_permits(1);
+    if let Some(shopper) = shopper {
+        page.during(cues.shop.cancelled()).await;
+        shopper.shop(page, &cues.till, cues.over).await?;
+    }
+    let mut last = cues.last.subscribe();
+    let last = page.during(async { last.wait_for(Option::is_some).await.map(|last| *last) });
+    let last = last.await?.unwrap_or_default();
+    page.until(|page| page.shows(last)).await;
+    cues.reached.add_permits(1);
+    // What comes twice may come late.
+    page.during(std::future::pending()).await
+}
+
+type Visits = JoinSet<anyhow::Result<(Page, Option<Purchase>)>>;
+
+fn send_in(args: &VisitorsArgs, cues: &Arc<Cues>) -> anyhow::Result<Visits> {
+    let site = Arc::new(Site::new(&args.gateways, args.event, args.updates_per_s)?);
+    let mut random = Sequence::new(args.event.as_u128() as u64 ^ u64::from(args.first));
+    let mut visits = JoinSet::new();
+    // Gateways are taken by turns within each process.
+    for (turn, number) in (args.first..args.buyers).step_by(args.every).enumerate() {
+        let user = random.uuid();
+        let mut shopper = (number < args.shoppers).then(|| Shopper::new(number, user, args.paying));
+        let picked = shopper.as_ref().and_then(|shopper| shopper.picked.as_ref());
+        let row = picked.map(|(row, _)| row.clone());
+        let mut page = Page::new(Arc::clone(&site), (turn, user), shopper.is_some(), row);
+        let cues = Arc::clone(cues);
+        visits.spawn(async move {
+            let visit = visit(&cues, &mut page, shopper.as_mut());
+            cues.leave.run_until_cancelled(visit).await.transpose()?;
+            Ok((page, shopper.map(|shopper| shopper.purchase)))
+        });
+    }
+    Ok(visits)
+}
+
+/// Does as it is told until it has reported.
+pub(crate) async fn run(args: &VisitorsArgs) -> anyhow::Result<()> {
+    // Whoever started it reads it, whatever that was asked to print.
+    let output = Output { json: true };
+    let cues = Arc::new(Cues {
+        till: Till::new()?,
+        over: Duration::from_millis(args.over_ms),
+        reached: Semaphore::new(0),
+        shop: CancellationToken::new(),
+        last: watch::Sender::new(None),
+        leave: CancellationToken::new(),
+    });
+    let mut visits = Visits::new();
+    let mut lines = BufReader::new(tokio::io::stdin()).lines();
+    while let Some(line) = lines.next_line().await? {
+        match line.split_once(' ').unwrap_or((&line, "")) {
+            ("arrive", _) => {
+                visits = send_in(args, &cues)?;
+                let arrived = cues.await_all(u32::try_from(visits.len())?).await;
+                output.result(&arrived, String::new)?;
+            }
+            ("shop", _) => cues.shop.cancel(),
+            ("report", last) => {
+                let last = last.parse().context("no version is named")?;
+                cues.last.send_replace(Some(last));
+                cues.await_all(u32::try_from(visits.len())?).await;
+                cues.leave.cancel();
+                let mut seen = Seen::default();
+                while let Some(visit) = visits.join_next().await {
+                    let (page, purchase) = visit??;
+                    seen.note(&page, last);
+                    seen.purchases.extend(purchase);
+                }
+                return output.result(&seen, String::new);
+            }
+            _ => anyhow::bail!("an unknown order: {line}"),
+        }
+    }
+    Ok(())
+}
