@@ -10,6 +10,7 @@ mod absences;
 mod accounts;
 mod audit;
 mod backups;
+mod best_available;
 mod books;
 mod browser;
 mod buyers;

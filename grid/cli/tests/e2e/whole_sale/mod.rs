@@ -261,6 +261,7 @@ async fn a_model_in_python_computes_a_whole_sale_from_the_logs_inputs() {
     check_secrecy(&grid, &mut sql, &crowd.sale_id, price.expect("a price")).await;
     let draws = list(&model["draws"]).len();
     stranger.checks_all(&crowd, draws).await;
+    crate::best_available::is_what_a_model_chooses(&grid);
     tokio::task::block_in_place(|| grid.run(&["verify"])).done();
     grid.stop().await;
 }
