@@ -201,7 +201,7 @@ pub(super) async fn ask_one(
 }
 
 /// The rows that `pick` takes of every partition's answer.
-pub(super) async fn ask_all<T>(
+pub(crate) async fn ask_all<T>(
     asked: Asked<'_>,
     question: Question,
     pick: fn(Answer) -> Option<Vec<T>>,

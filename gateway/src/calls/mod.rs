@@ -28,7 +28,7 @@ pub use crate::people::authorisation::Who;
 pub(crate) use asked::{Asked, At};
 pub use call::Call;
 pub(crate) use call::{Price, Work};
-pub(crate) use declared::{ask, order};
+pub(crate) use declared::{ask, ask_all, order};
 pub(crate) use domains::{answer, execute, on_own_behalf, plain, refused};
 pub(crate) use offered::{check as check_offered, not_offered};
 pub(crate) use operation::{Asker, Operation, minted, minted_id};

@@ -30,6 +30,7 @@ pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
         news(),
         saleroom::calls(),
         shows::calls(),
+        seats::plans::calls(),
     ];
     let mut calls: Vec<Call> = tables.into_iter().flatten().collect();
     for (number, call) in calls.iter_mut().enumerate() {

@@ -1,11 +1,14 @@
 //! Events, their seats, holds and tickets at the gateway: what clients do and ask, and what they are told.
 
 mod about;
+pub(crate) mod hall;
 pub(crate) mod map;
 pub(crate) mod operations;
+pub(crate) mod plans;
 pub(crate) mod questions;
 mod refusals;
 mod terms;
+pub(crate) mod till;
 mod views;
 pub(crate) mod zones;
 

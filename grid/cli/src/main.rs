@@ -8,7 +8,6 @@
 //!
 //! What it deliberately does not do: hold logic of auctions, seats or replication.
 
-mod amount;
 mod audit_log;
 mod backup;
 mod cause;
@@ -48,6 +47,7 @@ use grid_console::{
     admin_token, api, beside, context, data_dir, draw, failure, membership, output, private_file,
     question, rolling, seat_map, sequence, writers,
 };
+use sheets::amount;
 
 use cli::Cli;
 use context::Context;

@@ -58,12 +58,17 @@ fn crates_depend_only_downwards() {
                 "tickets",
                 "credentials",
                 "pictures",
+                "plans",
+                "sheets",
             ][..],
         ),
         // Tickets are made of what they are told: it knows neither the grid nor its rules.
         ("gateway/tickets", &["grid-config"][..]),
         ("gateway/credentials", &[][..]),
         ("gateway/pictures", &[][..]),
+        // Of the rules they know currencies and the limits of halls.
+        ("gateway/sheets", &["processing-unit"][..]),
+        ("gateway/plans", &["processing-unit", "sheets"][..]),
         (
             "gateway/errands",
             &[
@@ -94,6 +99,8 @@ fn crates_depend_only_downwards() {
                 "gateway",
                 "errands",
                 "pictures",
+                "plans",
+                "sheets",
                 "grid-console",
             ][..],
         ),
@@ -109,6 +116,8 @@ fn crates_depend_only_downwards() {
         "tickets",
         "credentials",
         "pictures",
+        "plans",
+        "sheets",
         "spacegrid-client",
         "grid-console",
         "grid-cli",

@@ -1,211 +1,25 @@
-//! Files as they lie on disk, and the text in them whatever its encoding.
+//! Files as they lie on disk.
 
 use std::path::Path;
 
-use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1252};
-
-use super::Mistake;
 use crate::failure::Failure;
 
 /// The largest file that is read, in bytes; the gateway takes no larger body.
 const FILE_BYTES_MAX: u64 = 16 << 20;
-/// Pairs of bytes that are looked at to recognise UTF-16 without its mark.
-const PAIRS_LOOKED_AT: usize = 100;
-/// How the letters of western languages begin in UTF-8. What is left of one that was cut off looks so, too.
-const BEGINNINGS: [u8; 6] = [0xc2, 0xc3, 0xc5, 0xc6, 0xcb, 0xe2];
-
-/// A text, and what whoever asked for it should know.
-#[derive(Debug)]
-pub(crate) struct Decoded {
-    pub(crate) text: String,
-    /// Set where the encoding was guessed.
-    pub(crate) note: Option<String>,
-}
 
 /// Reads a whole file.
 pub(crate) fn read(path: &Path) -> anyhow::Result<Vec<u8>> {
+    read_within(path, FILE_BYTES_MAX)
+}
+
+/// The same of a kind of file that has another limit.
+pub(crate) fn read_within(path: &Path, bytes_max: u64) -> anyhow::Result<Vec<u8>> {
     let wrong = |why: String| Failure::BadInput(format!("{}: {why}", path.display()));
     let length = std::fs::metadata(path)
         .map_err(|error| wrong(error.to_string()))?
         .len();
-    if length > FILE_BYTES_MAX {
-        return Err(wrong(format!("larger than {} MiB", FILE_BYTES_MAX >> 20)).into());
+    if length > bytes_max {
+        return Err(wrong(format!("larger than {} MiB", bytes_max >> 20)).into());
     }
     Ok(std::fs::read(path).map_err(|error| wrong(error.to_string()))?)
-}
-
-/// An encoding by its name, such as `windows-1250`.
-pub(crate) fn encoding(name: &str) -> Result<&'static Encoding, String> {
-    Encoding::for_label(name.as_bytes())
-        .ok_or_else(|| "no encoding is called so; one is windows-1252".to_owned())
-}
-
-/// The text of a file. A mark at its beginning counts most, then `named`, then what the bytes look like.
-pub(crate) fn decode(bytes: &[u8], named: Option<&'static Encoding>) -> Result<Decoded, Mistake> {
-    let (known, start) = match Encoding::for_bom(bytes) {
-        Some((encoding, length)) => (Some(encoding), length),
-        None => (named.or_else(|| utf16_without_mark(bytes)), 0),
-    };
-    let body = &bytes[start..];
-    let Some(encoding) = known else {
-        return match std::str::from_utf8(body) {
-            Ok(text) => Ok(Decoded {
-                text: text.to_owned(),
-                note: None,
-            }),
-            Err(error) => code_page(body, line_at(body, error.valid_up_to())),
-        };
-    };
-    let (text, is_damaged) = encoding.decode_without_bom_handling(body);
-    if is_damaged {
-        let before = text.split('\u{fffd}').next().unwrap_or_default();
-        let line = line_at(before.as_bytes(), before.len());
-        return Err(Mistake::of_line(line, format!("not {}", encoding.name())));
-    }
-    Ok(Decoded {
-        text: text.into_owned(),
-        note: None,
-    })
-}
-
-fn line_at(bytes: &[u8], at: usize) -> u64 {
-    1 + bytes[..at].iter().filter(|byte| **byte == b'\n').count() as u64
-}
-
-/// Half of the bytes of western text in UTF-16 are zero, always the same half.
-fn utf16_without_mark(bytes: &[u8]) -> Option<&'static Encoding> {
-    let pairs = || bytes.chunks_exact(2).take(PAIRS_LOOKED_AT);
-    let half = pairs().count() / 2;
-    let zeros = |place: usize| pairs().filter(|pair| pair[place] == 0).count();
-    match (zeros(0), zeros(1)) {
-        (0, low) if low > half => Some(UTF_16LE),
-        (high, 0) if high > half => Some(UTF_16BE),
-        _ => None,
-    }
-}
-
-/// Text that is no UTF-8. Windows-1252 is told from others by what letters stand side by side, and is read; any other
-/// code page has to be named, for a wrong one turns names into other names.
-fn code_page(bytes: &[u8], line: u64) -> Result<Decoded, Mistake> {
-    let as_utf8 = String::from_utf8_lossy(bytes);
-    let letters = || as_utf8.chars().filter(|c| !c.is_ascii());
-    let broken = letters().filter(|c| *c == '\u{fffd}').count();
-    if letters().count() >= 2 * broken {
-        let reason = "a letter here is not UTF-8, and the rest of the file is: type it again";
-        let text = with_strays(bytes).ok_or_else(|| Mistake::of_line(line, reason))?;
-        let note = format!(
-            "line {line}: a letter that is not UTF-8 is read as Windows-1252: {}",
-            first_word(text.lines().nth(line as usize - 1).unwrap_or_default())
-        );
-        return Ok(Decoded {
-            text,
-            note: Some(note),
-        });
-    }
-    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-    detector.feed(bytes, true);
-    let guess = detector.guess(None, Utf8Detection::Deny);
-    if guess != WINDOWS_1252 {
-        let wrong = bytes.split(|byte| *byte == b'\n').nth(line as usize - 1);
-        let as_in = |encoding: &'static Encoding| {
-            let (text, _) = encoding.decode_without_bom_handling(wrong.unwrap_or_default());
-            format!("“{}” in {}", first_word(&text), encoding.name())
-        };
-        let reason = format!(
-            "not UTF-8. There is {}, or {}: say which with --encoding",
-            as_in(guess),
-            as_in(WINDOWS_1252)
-        );
-        return Err(Mistake::of_line(line, reason));
-    }
-    let (text, _) = WINDOWS_1252.decode_without_bom_handling(bytes);
-    Ok(Decoded {
-        text: text.into_owned(),
-        note: Some("read as Windows-1252; --encoding names another code page".to_owned()),
-    })
-}
-
-/// UTF-8 in which single letters are of Windows-1252, as where a text was put together from two; none where they may be
-/// anything else.
-fn with_strays(bytes: &[u8]) -> Option<String> {
-    let mut text = String::with_capacity(bytes.len());
-    for chunk in bytes.utf8_chunks() {
-        let (_, _, has_other_letters) = WINDOWS_1252.encode(chunk.valid());
-        let is_stray = match chunk.invalid() {
-            [] => true,
-            [byte] => !BEGINNINGS.contains(byte),
-            _ => false,
-        };
-        if has_other_letters || !is_stray {
-            return None;
-        }
-        text.push_str(chunk.valid());
-        let (stray, _) = WINDOWS_1252.decode_without_bom_handling(chunk.invalid());
-        text.push_str(&stray);
-    }
-    Some(text)
-}
-
-/// The first word with a letter that is not ASCII, to be recognised by.
-fn first_word(line: &str) -> &str {
-    let mut words = line.split(|c: char| c.is_whitespace() || ",;|\"".contains(c));
-    words.find(|word| !word.is_ascii()).unwrap_or_default()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn text(bytes: &[u8]) -> Option<String> {
-        decode(bytes, None).ok().map(|decoded| decoded.text)
-    }
-
-    #[test]
-    fn a_text_is_read_in_the_encoding_that_it_was_saved_in() {
-        let words = "lot,title\n1,Café “Müller” – Straße\n2,Vase à décor\n";
-        let utf16 = |bytes: fn(u16) -> [u8; 2]| -> Vec<u8> {
-            words.encode_utf16().flat_map(bytes).collect()
-        };
-        let (latin, _, _) = WINDOWS_1252.encode(words);
-        for bytes in [
-            words.as_bytes().to_vec(),
-            [b"\xef\xbb\xbf", words.as_bytes()].concat(),
-            [b"\xff\xfe".to_vec(), utf16(u16::to_le_bytes)].concat(),
-            [b"\xfe\xff".to_vec(), utf16(u16::to_be_bytes)].concat(),
-            utf16(u16::to_le_bytes),
-            latin.to_vec(),
-        ] {
-            assert_eq!(text(&bytes).as_deref(), Some(words), "{bytes:?}");
-        }
-    }
-
-    #[test]
-    fn a_code_page_that_could_be_another_has_to_be_named() {
-        let words = "lot,title\n1,Подсвечник бронза\n2,Медаль серебро\n";
-        let cyrillic = encoding("windows-1251").expect("known");
-        let (bytes, _, _) = cyrillic.encode(words);
-        let mistake = decode(&bytes, None).expect_err("not guessed");
-        let choice = "“Подсвечник” in windows-1251, or “Ïîäñâå÷íèê” in windows-1252";
-        assert!(mistake.reason.contains(choice), "{mistake}");
-        let named = decode(&bytes, Some(cyrillic)).expect("named");
-        assert_eq!(named.text, words);
-        assert!(encoding("latin").is_err());
-    }
-
-    #[test]
-    fn one_letter_of_another_encoding_is_read_and_a_broken_one_is_named_by_its_line() {
-        let stray = decode(b"lot\nCaf\xc3\xa9 M\xc3\xbcller\nA vas\xe9\n", None).expect("read");
-        assert_eq!(stray.text, "lot\nCafé Müller\nA vasé\n");
-        assert!(stray.note.is_some_and(|note| note.ends_with("vasé")));
-        for broken in [
-            &b"lot\nCaf\xc3\xa9 M\xc3\xbcller\nVas\xc3\n"[..],
-            "lot\nŁódź Gdańsk\n".as_bytes(),
-        ] {
-            let broken = [broken, b"Vas\xe9\n"].concat();
-            assert!(decode(&broken, None).is_err());
-        }
-        let cut_off = decode(b"lot\nCaf\xc3\xa9 M\xc3\xbcller\nVas\xc3\n", None);
-        assert_eq!(cut_off.expect_err("broken").line, 3);
-    }
 }

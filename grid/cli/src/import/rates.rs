@@ -16,9 +16,9 @@ use encoding_rs::Encoding;
 use jiff::civil::Date;
 use processing_unit::Currency;
 use processing_unit::rates::Worth;
+use sheets::text::decode;
 
 use super::columns::{Columns, Field};
-use super::file::decode;
 use super::rates_prices::{self, Price};
 use super::table::{self, Format, Row, Table, is_workbook};
 use super::{Mistake, rates_xml, unless};

@@ -1,23 +1,20 @@
-//! A venue in JSON: the body of `POST /v1/events`, checked before it is sent.
+//! The body of `POST /v1/events`: the hall of a plan, and what a venue in JSON and the command line say besides.
 //!
 //! What only the grid can say (limits on lengths and numbers) it says when the body arrives.
 
-use std::collections::BTreeSet;
-
 use jiff::{SignedDuration, Timestamp};
-use json_strip_comments::strip_comments_in_place;
-use processing_unit::Currency;
-use serde_json::{Map, Value, json};
-
-use super::Mistake;
-use super::columns::is_near;
-use super::located::{Document, Fields, Located};
-use super::table::FENCE;
-use crate::amount;
+use plans::{Plan, Source, Wishes};
+use processing_unit::show::{AboutEvent, EventBilling, PriceCode, PriceGroup, PricePhase};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use sheets::columns::{Columns, is_near};
+use sheets::located::{Document, Fields, Located};
+use sheets::{Mistake, unless};
 
 /// When an event starts that says nothing of it: in 30 days.
 const STARTS_IN_HOURS: i64 = 30 * 24;
-/// What one buyer may have where the file says nothing.
+/// What one buyer may have where the file says nothing, and no table is larger.
 const MAX_SEATS_PER_BUYER: u32 = 8;
 
 const EVENT_FIELDS: &[&str] = &[
@@ -26,17 +23,18 @@ const EVENT_FIELDS: &[&str] = &[
     "venue",
     "starts_at",
     "on_sale_at",
+    "off_sale_at",
+    "time_zone",
     "currency",
     "max_seats_per_buyer",
     "hold_seconds",
     "sections",
-];
-
-/// Fields that only the plans of other programs have, and whose they are.
-const CHARTS: [(&str, &str); 3] = [
-    ("subChart", "seats.io"),
-    ("venueType", "seats.io"),
-    ("zones", "pretix"),
+    "landmarks",
+    "about",
+    "phases",
+    "groups",
+    "codes",
+    "billing",
 ];
 
 /// What the command line says instead of the file.
@@ -54,215 +52,151 @@ pub(crate) struct Overrides {
     pub(crate) hold_seconds: Option<u64>,
 }
 
-/// The JSON in a text, or none where it is a table. What people and chats write around JSON, and a comma behind the last
-/// of several, are blanked out: every place stays where it is.
-pub(crate) fn json_in(text: &str) -> Option<String> {
-    let is_fence = |line: &str| line.trim_start().starts_with(FENCE);
-    let lines = text.split('\n');
-    let lines = lines.map(|line| if is_fence(line) { "" } else { line });
-    let written = lines.collect::<Vec<_>>().join("\n");
-    let mut json = written.clone();
-    if strip_comments_in_place(&mut json).is_err() {
-        // The reader says what is wrong.
-        json = written;
-    }
-    json.trim_start().starts_with(['{', '[']).then_some(json)
-}
+/// The fields of a body that are not its hall.
+#[derive(Debug)]
+pub(crate) struct Terms(Value);
 
-/// Reads a venue into a request body. Adds to `notes` what people should know.
+/// Reads a file, or names every mistake in it.
 pub(crate) fn read(
-    text: &str,
-    with: &Overrides,
+    source: &Source<'_>,
+    columns: Columns,
+    (wishes, with): (&Wishes, &Overrides),
     now: Timestamp,
-    notes: &mut Vec<String>,
-) -> Result<Value, Vec<Mistake>> {
-    let (mut document, root) = Document::parse(text)?;
-    let body = event(&mut document, &root, with, now, notes);
-    document.finish(body)
+) -> Result<(Plan, Terms), Vec<Mistake>> {
+    let mut notes = Vec::new();
+    let (mut document, root) = Document::parse(source.venue().unwrap_or("{}"))?;
+    let fields = document.object(&root);
+    let terms = fields.map(|fields| {
+        if source.venue().is_some() && with.name.is_none() {
+            document.required(&fields, "name");
+        }
+        let (remarks, others): (Vec<_>, Vec<_>) =
+            fields.others(EVENT_FIELDS).into_iter().partition(is_remark);
+        notes.extend(remarks.iter().map(|it| format!("not used: {}", it.path())));
+        for field in &others {
+            document.unknown(field, EVENT_FIELDS);
+        }
+        terms(&mut document, &fields, with, now)
+    });
+    match (source.read(columns, wishes), document.finish(terms)) {
+        (Ok(mut plan), Ok(terms)) => {
+            plan.notes.append(&mut notes);
+            Ok((plan, terms))
+        }
+        (plan, terms) => {
+            let mut mistakes: Vec<_> = plan
+                .err()
+                .into_iter()
+                .chain(terms.err())
+                .flatten()
+                .collect();
+            mistakes.sort_by_key(|mistake| (mistake.line, mistake.column));
+            Err(mistakes)
+        }
+    }
 }
 
-fn event<'a>(
+fn terms<'a>(
     document: &mut Document<'a>,
-    root: &Located<'a>,
+    fields: &Fields<'a>,
     with: &Overrides,
     now: Timestamp,
-    notes: &mut Vec<String>,
-) -> Option<Value> {
-    let fields = document.object(root)?;
-    if let Some((_, program)) = CHARTS.iter().find(|(field, _)| fields.get(field).is_some()) {
-        let reason = format!(
-            "this is a chart of {program}: export its seats as a table with section, row, seat and price, \
-             and import that"
-        );
-        document.wrong(root, reason);
-        return None;
-    }
-    let (remarks, others): (Vec<_>, Vec<_>) =
-        fields.others(EVENT_FIELDS).into_iter().partition(is_remark);
-    notes.extend(
-        remarks
-            .iter()
-            .map(|text| format!("not used: {}", text.path())),
-    );
-    refuse_unknown(document, &others, EVENT_FIELDS);
-    let mut body = Map::new();
-    let name = match &with.name {
-        Some(name) => Some(name.clone()),
-        None => document
-            .required(&fields, "name")
-            .and_then(|name| document.string(&name)),
-    };
-    body.insert("name".to_owned(), json!(name));
-    for field in ["artist", "venue"] {
-        if let Some(value) = fields.get(field) {
-            body.insert(field.to_owned(), json!(document.string(&value)));
+) -> Terms {
+    let mut body = json!({});
+    let mut set = |field: &str, value: Option<Value>| {
+        if let Some(value) = value {
+            body[field] = value;
         }
+    };
+    for (field, given) in [
+        ("name", with.name.clone()),
+        ("artist", None),
+        ("venue", None),
+        ("time_zone", None),
+    ] {
+        let text = given.or_else(|| document.string(&fields.get(field)?));
+        set(field, text.map(Value::from));
     }
     let later = now + SignedDuration::from_hours(STARTS_IN_HOURS);
     for (field, given, default) in [
-        ("starts_at", with.starts_at, later),
-        ("on_sale_at", with.on_sale_at, now),
+        ("starts_at", with.starts_at, Some(later)),
+        ("on_sale_at", with.on_sale_at, Some(now)),
+        ("off_sale_at", None, None),
     ] {
-        let time = match (given, fields.get(field)) {
-            (Some(given), _) => given,
-            (None, Some(value)) => time(document, &value).unwrap_or(default),
-            (None, None) => default,
-        };
-        body.insert(field.to_owned(), json!(time.to_string()));
+        let time = given.or_else(|| time(document, &fields.get(field)?));
+        set(field, time.or(default).map(|time| time.to_string().into()));
     }
-    let limit = match (with.max_seats_per_buyer, fields.get("max_seats_per_buyer")) {
-        (Some(limit), _) => Some(u64::from(limit)),
-        (None, Some(value)) => document.number(&value, 1),
-        (None, None) => Some(MAX_SEATS_PER_BUYER.into()),
-    };
-    body.insert("max_seats_per_buyer".to_owned(), json!(limit));
-    let hold = match (with.hold_seconds, fields.get("hold_seconds")) {
-        (None, Some(value)) => document.number(&value, 1),
-        (given, _) => given,
-    };
-    if let Some(hold) = hold {
-        body.insert("hold_seconds".to_owned(), json!(hold));
+    for (field, given) in [
+        (
+            "max_seats_per_buyer",
+            with.max_seats_per_buyer.map(u64::from),
+        ),
+        ("hold_seconds", with.hold_seconds),
+    ] {
+        let number = given.or_else(|| document.number(&fields.get(field)?, 1));
+        set(field, number.map(Value::from));
     }
-    let currency = document.required(&fields, "currency").and_then(|value| {
-        let code = document.string(&value)?;
-        let currency = amount::currency(&code);
-        if currency.is_none() {
-            document.wrong(&value, format!("{code} is no currency this build knows"));
-        }
-        currency
-    });
-    body.insert(
-        "currency".to_owned(),
-        json!(currency.map(|known| known.code().to_owned())),
+    set("about", checked::<AboutEvent>(document, fields, "about"));
+    set(
+        "phases",
+        checked::<Vec<PricePhase>>(document, fields, "phases"),
     );
-    let sections = document.required(&fields, "sections")?;
-    body.insert(
-        "sections".to_owned(),
-        read_sections(document, &sections, currency)?,
+    set(
+        "groups",
+        checked::<Vec<PriceGroup>>(document, fields, "groups"),
     );
-    Some(Value::Object(body))
+    set(
+        "codes",
+        checked::<Vec<PriceCode>>(document, fields, "codes"),
+    );
+    set(
+        "billing",
+        checked::<EventBilling>(document, fields, "billing"),
+    );
+    Terms(body)
 }
 
-fn read_sections<'a>(
-    document: &mut Document<'a>,
-    value: &Located<'a>,
-    currency: Option<Currency>,
-) -> Option<Value> {
-    let sections = document.array(value)?;
-    if sections.is_empty() {
-        document.wrong(value, "must have at least one section");
-    }
-    let mut names = BTreeSet::new();
-    let read = sections.iter().filter_map(|section| {
-        let fields = document.object(section)?;
-        unknown(document, &fields, &["name", "price", "rows"]);
-        let name = label(document, &fields, &mut names, true);
-        let price = document
-            .required(&fields, "price")
-            .and_then(|price| amount(document, &price, currency));
-        let rows = document.required(&fields, "rows")?;
-        let rows = read_rows(document, &rows)?;
-        Some(json!({"name": name, "price": price, "rows": rows}))
-    });
-    Some(Value::Array(read.collect()))
-}
-
-fn read_rows<'a>(document: &mut Document<'a>, value: &Located<'a>) -> Option<Value> {
-    let rows = document.array(value)?;
-    if rows.is_empty() {
-        document.wrong(value, "must have at least one row");
-    }
-    let mut names = BTreeSet::new();
-    let read = rows.iter().filter_map(|row| {
-        let fields = document.object(row)?;
-        unknown(document, &fields, &["name", "seats"]);
-        let name = label(document, &fields, &mut names, false);
-        let seats = document.required(&fields, "seats")?;
-        Some(json!({"name": name, "seats": read_seats(document, &seats)}))
-    });
-    Some(Value::Array(read.collect()))
-}
-
-/// A row's seats: how many, or their labels.
-fn read_seats<'a>(document: &mut Document<'a>, value: &Located<'a>) -> Option<Value> {
-    if !value.json().starts_with('[') {
-        let is_number = value
-            .json()
-            .starts_with(|c: char| c.is_ascii_digit() || c == '-');
-        if !is_number {
-            document.wrong(value, "must be a number of seats or an array of labels");
-            return None;
-        }
-        return document.number(value, 1).map(|count| json!(count));
-    }
-    let labels = document.array(value)?;
-    if labels.is_empty() {
-        document.wrong(value, "must have at least one seat");
-    }
-    let mut known = BTreeSet::new();
-    let mut read = Vec::with_capacity(labels.len());
-    for label in &labels {
-        let Some(text) = document.string(label) else {
-            continue;
-        };
-        check_label(document, label, &text, false);
-        if !known.insert(text.clone()) {
-            document.wrong(label, format!("seat {text} is twice in its row"));
-        }
-        read.push(json!(text));
-    }
-    Some(Value::Array(read))
-}
-
-/// The name of a section or row, which no other of them has.
-fn label<'a>(
+/// A field that is read as the grid will read it.
+fn checked<'a, T: DeserializeOwned + Serialize>(
     document: &mut Document<'a>,
     fields: &Fields<'a>,
-    names: &mut BTreeSet<String>,
-    may_have_hyphen: bool,
-) -> Option<String> {
-    let value = document.required(fields, "name")?;
-    let name = document.string(&value)?;
-    check_label(document, &value, &name, may_have_hyphen);
-    if !names.insert(name.clone()) {
-        document.wrong(&value, format!("the name {name} is there twice"));
-    }
-    Some(name)
+    name: &str,
+) -> Option<Value> {
+    let read: T = document.typed(&fields.get(name)?)?;
+    Some(json!(read))
 }
 
-fn check_label<'a>(
-    document: &mut Document<'a>,
-    value: &Located<'a>,
-    label: &str,
-    may_have_hyphen: bool,
-) {
-    if label.is_empty() {
-        document.wrong(value, "must not be empty");
-    } else if !may_have_hyphen && label.contains('-') {
-        document.wrong(
-            value,
-            "must not contain '-', which separates SECTION-ROW-SEAT",
-        );
+impl Terms {
+    /// The whole body, unless nothing says what some seats cost. `file_name` names an event that nothing else does.
+    pub(crate) fn body(self, plan: &Plan, file_name: &str) -> Result<Value, Vec<Mistake>> {
+        let unpriced = plan.categories.iter().filter(|it| it.price.is_none());
+        let mut missing: Vec<String> = unpriced
+            .map(|it| {
+                format!(
+                    "nothing says what {0} costs: give it with --price '{0}=AMOUNT'",
+                    it.name
+                )
+            })
+            .collect();
+        if plan.currency.is_none() {
+            missing = vec!["nothing says the currency: give it with --currency".to_owned()];
+        }
+        let mut body = unless(self.0, missing.into_iter().map(Mistake::of_file).collect())?;
+        let rows = plan.sections.iter().flat_map(|section| &section.rows);
+        let tables = rows.filter(|row| row.table).map(|row| row.seats.count());
+        let limit = tables.fold(MAX_SEATS_PER_BUYER, u32::max);
+        let name = plan.title.as_deref().unwrap_or(file_name);
+        for (field, default) in [("name", json!(name)), ("max_seats_per_buyer", json!(limit))] {
+            if body.get(field).is_none() {
+                body[field] = default;
+            }
+        }
+        body["currency"] = json!(plan.currency.map(|it| it.code().to_owned()));
+        body["sections"] = json!(plan.sections);
+        if !plan.landmarks.is_empty() {
+            body["about"]["landmarks"] = json!(plan.landmarks);
+        }
+        Ok(body)
     }
 }
 
@@ -277,30 +211,6 @@ fn time<'a>(document: &mut Document<'a>, value: &Located<'a>) -> Option<Timestam
     }
 }
 
-fn amount<'a>(
-    document: &mut Document<'a>,
-    value: &Located<'a>,
-    currency: Option<Currency>,
-) -> Option<String> {
-    let is_number = value
-        .json()
-        .starts_with(|c: char| c.is_ascii_digit() || c == '-');
-    let text = match is_number {
-        true => value.json().to_owned(),
-        false => document.string(value)?,
-    };
-    let Some(currency) = currency else {
-        return Some(text);
-    };
-    match amount::typed(&text, currency) {
-        Ok(minor) => Some(currency.format_amount(minor)),
-        Err(error) => {
-            document.wrong(value, error.to_string());
-            None
-        }
-    }
-}
-
 /// Whether a field of the venue is a text about it that changes nothing: a number may be a fee, a list may be seats, and
 /// a name that is nearly known is a misspelt one.
 fn is_remark(field: &Located<'_>) -> bool {
@@ -308,26 +218,25 @@ fn is_remark(field: &Located<'_>) -> bool {
     field.json().starts_with('"') && !EVENT_FIELDS.iter().any(is_slip)
 }
 
-/// A field that is not known is a misspelt one.
-fn unknown<'a>(document: &mut Document<'a>, fields: &Fields<'a>, known: &[&str]) {
-    refuse_unknown(document, &fields.others(known), known);
-}
-
-fn refuse_unknown<'a>(document: &mut Document<'a>, fields: &[Located<'a>], known: &[&str]) {
-    for field in fields {
-        document.wrong(
-            field,
-            format!("unknown field; known are {}", known.join(", ")),
-        );
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use processing_unit::Currency;
+    use sheets::table::Format;
+
     use super::*;
 
-    fn read(text: &str, with: &Overrides, now: Timestamp) -> Result<Value, Vec<Mistake>> {
-        super::read(text, with, now, &mut Vec::new())
+    fn read_with(
+        text: &str,
+        said: (&Wishes, &Overrides),
+    ) -> Result<(Value, Vec<String>), Vec<Mistake>> {
+        let source = Source::of(text.as_bytes(), Format::default())?;
+        let columns = Columns::new(plans::FIELDS, &[], &[], &[]).expect("no options");
+        let (plan, terms) = super::read(&source, columns, said, now())?;
+        Ok((terms.body(&plan, "file")?, plan.notes))
+    }
+
+    fn read(text: &str, with: &Overrides) -> Result<Value, Vec<Mistake>> {
+        read_with(text, (&Wishes::default(), with)).map(|(body, _)| body)
     }
 
     fn now() -> Timestamp {
@@ -342,7 +251,7 @@ mod tests {
             name: Some("Tour".to_owned()),
             ..Overrides::default()
         };
-        let body = read(text, &with, now()).expect("right");
+        let body = read(text, &with).expect("right");
         assert_eq!(body["name"], "Tour");
         assert_eq!(body["on_sale_at"], now().to_string());
         assert_eq!(body["max_seats_per_buyer"], 8);
@@ -350,44 +259,81 @@ mod tests {
     }
 
     #[test]
+    fn all_that_an_event_may_say_arrives_and_a_buyer_may_have_a_whole_table() {
+        let venue = json!({
+            "name": "Gala", "currency": "EUR", "time_zone": "Europe/Vienna", "off_sale_at": "2031-01-01T00:00:00Z",
+            "about": {"least_age": 18, "landmarks": [{"label": "Bar", "outline": [[0, 0]]}]},
+            "groups": [{"name": "Pupils", "off": {"percent": 50}}],
+            "codes": [{"code": "EARLY", "early": true}],
+            "billing": {"tax": "13"},
+            "sections": [{"name": "Tables", "price": "90.00", "rows": [{"name": "T-1", "seats": 10, "table": true}]}],
+        });
+        let body = read(&venue.to_string(), &Overrides::default()).expect("right");
+        for (field, value) in venue.as_object().expect("fields") {
+            assert_eq!(&body[field], value, "{field}");
+        }
+        assert_eq!(body["max_seats_per_buyer"], 10);
+    }
+
+    #[test]
+    fn no_seat_of_a_chart_is_sold_without_a_price() {
+        let mut wishes = Wishes {
+            currency: Currency::from_code("EUR"),
+            ..Wishes::default()
+        };
+        for category in ["floor", "Tables", "Gallery front", "Gallery"] {
+            wishes.prices.push((category.to_owned(), "20".to_owned()));
+        }
+        let read =
+            |wishes: &Wishes| read_with(crate::sample::CLUB, (wishes, &Overrides::default()));
+        let mistakes = read(&wishes).expect_err("one is missing");
+        let expected =
+            "nothing says what House hold costs: give it with --price 'House hold=AMOUNT'";
+        assert_eq!(mistakes, [Mistake::of_file(expected)]);
+        wishes
+            .prices
+            .push(("House hold".to_owned(), "0".to_owned()));
+        let (body, _) = read(&wishes).expect("right");
+        assert_eq!(body["name"], "The Lantern");
+        assert_eq!(body["about"]["landmarks"][0]["label"], "Stage");
+    }
+
+    #[test]
     fn what_programs_and_people_write_besides_changes_nothing() {
         let text = "```json\n// of the architect\n{\"name\":\"Arena\",\"currency\":\" eur\",\"remarks\":\"checked\",\n\
             \"max_seats_per_buyer\":\"4\",\"hold_seconds\":null,\n\
             \"sections\":[{\"name\":\"A\",\"price\":\"5 // 6\",\"rows\":[{\"name\":\"1\",\"seats\":2.0},]}]}\n```\n";
-        let json = json_in(text).expect("JSON");
-        let mut notes = Vec::new();
-        let mistakes = super::read(&json, &Overrides::default(), now(), &mut notes);
         // What stands in quotes is no comment, and what is wrong is named where it is.
-        let mistakes = mistakes.expect_err("no price");
+        let mistakes = read(text, &Overrides::default()).expect_err("no price");
         assert_eq!((mistakes.len(), mistakes[0].line), (1, 5), "{mistakes:?}");
+        let right = text.replace("5 // 6", "5");
+        let (body, notes) =
+            read_with(&right, (&Wishes::default(), &Overrides::default())).expect("right");
         assert_eq!(notes, ["not used: remarks"]);
-        let right = json.replace("5 // 6", "5");
-        let body = read(&right, &Overrides::default(), now()).expect("right");
         assert_eq!(body["currency"], "EUR");
         assert_eq!(body["max_seats_per_buyer"], 4);
         assert_eq!(body["sections"][0]["rows"][0]["seats"], 2);
-        assert_eq!(json_in("# exported\nsection,row,seat,price\n"), None);
     }
 
     #[test]
     fn every_mistake_is_named() {
-        let text = r#"{"name":7,"currency":"EUR","colour":["red"],"starts_at":"soon",
+        let text = r#"{"name":7,"currency":"EUR","colour":["red"],"starts_at":"soon","about":{"age":1},
 "sections":[
- {"name":"A","price":"50.005","rows":[{"name":"1-2","seats":0},{"name":"1-2","seats":["x","x"]}]},
+ {"name":"A","price":"50.005","rows":[{"name":"1","seats":0},{"name":"2","seats":["x","x"],"held_back":["y"]}]},
  {"name":"A","price":-1,"rows":[]},
  {"price":"1.00"}
 ]}"#;
-        let mistakes = read(text, &Overrides::default(), now()).expect_err("wrong");
+        let mistakes = read(text, &Overrides::default()).expect_err("wrong");
         let text: Vec<String> = mistakes.iter().map(ToString::to_string).collect();
         for expected in [
             "line 1, column 37, colour: unknown field",
             "line 1, column 9, name: must be a string",
             "starts_at: must be a time",
+            "about: unknown field `age`",
             "line 3, column 22, sections[0].price: ",
-            "sections[0].rows[0].name: must not contain '-'",
             "sections[0].rows[0].seats: must be a whole number",
-            "sections[0].rows[1].name: the name 1-2 is there twice",
             "sections[0].rows[1].seats[1]: seat x is twice",
+            "sections[0].rows[1].held_back[0]: is no seat of this row",
             "line 4, column 10, sections[1].name: the name A is there twice",
             "sections[1].price: ",
             "sections[1].rows: must have at least one row",
@@ -402,13 +348,10 @@ mod tests {
     }
 
     #[test]
-    fn the_sample_is_right() {
+    fn the_sample_is_sent_as_it_is_written() {
         let sample = crate::sample::venue().expect("made");
-        let body = read(&sample, &Overrides::default(), now()).expect("right");
-        assert!(
-            body["sections"]
-                .as_array()
-                .is_some_and(|sections| sections.len() > 20)
-        );
+        let body = read(&sample, &Overrides::default()).expect("right");
+        let written: Value = serde_json::from_str(&sample).expect("JSON");
+        assert_eq!(body["sections"], written["sections"]);
     }
 }

@@ -3,11 +3,16 @@
 mod arena;
 mod catalogue;
 pub(crate) mod pictures;
+pub(crate) mod programme;
 mod sale;
+mod theatre;
 
 pub(crate) use arena::venue;
 pub(crate) use catalogue::{Sample, lots};
 pub(crate) use sale::{charity, sale, table};
+
+/// A club with a standing floor, tables and a gallery, as a chart of seats.io. It is written by hand.
+pub(crate) const CLUB: &str = include_str!("../../../../samples/club.seatsio.json");
 
 #[cfg(test)]
 mod tests {

@@ -8,9 +8,11 @@ mod venue;
 
 use std::path::Path;
 
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use encoding_rs::Encoding;
 use jiff::tz::TimeZone;
+use sheets::text;
 
 use crate::amount::DecimalSign;
 use crate::context::Context;
@@ -18,7 +20,6 @@ use crate::date;
 use crate::failure::Failure;
 use crate::import::Mistake;
 use crate::import::columns::{Columns, Field};
-use crate::import::file;
 use crate::import::table::Format;
 
 pub(crate) use venue::{VenueArgs, import_venue};
@@ -31,7 +32,7 @@ const LOTS_SHOWN_MAX: usize = 20;
 /// `grid import …`
 #[derive(Debug, Subcommand)]
 pub(crate) enum ImportCommand {
-    /// A venue, as a new sale: JSON, or a table of its rows or seats (CSV, .xlsx)
+    /// A hall, as a new sale: a plan of pretix, seats.io or Seatmap.pro, our JSON, or a table of its seats (CSV, .xlsx)
     Venue(Box<VenueArgs>),
     /// Lots in a table (CSV, .xlsx), as auctions or as one sale with pictures
     Lots(Box<lots::LotsArgs>),
@@ -53,14 +54,23 @@ pub(crate) struct TableArgs {
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
     /// The encoding of a text [default: by its mark, else UTF-8 or Windows-1252]
-    #[arg(long, value_name = "NAME", value_parser = file::encoding)]
+    #[arg(long, value_name = "NAME", value_parser = text::encoding)]
     encoding: Option<&'static Encoding>,
     /// What separates decimals [default: as the amounts show together]
-    #[arg(long, value_enum)]
+    #[arg(long, value_parser = decimal_sign())]
     decimal: Option<DecimalSign>,
     /// Where times are that do not say it, such as Europe/Berlin
     #[arg(long, value_name = "ZONE", value_parser = date::zone)]
     time_zone: Option<TimeZone>,
+}
+
+fn decimal_sign() -> impl TypedValueParser<Value = DecimalSign> {
+    let signs = [("point", "1,250.50"), ("comma", "1.250,50")];
+    let signs = signs.map(|(name, example)| PossibleValue::new(name).help(example));
+    PossibleValuesParser::new(signs).map(|name| match name.as_str() {
+        "comma" => DecimalSign::Comma,
+        _ => DecimalSign::Point,
+    })
 }
 
 impl TableArgs {
@@ -69,7 +79,8 @@ impl TableArgs {
         fields: &'static [Field],
         repeated: &'static [&'static str],
     ) -> anyhow::Result<Columns> {
-        Columns::new(fields, repeated, &self.map, &self.leave_out)
+        let columns = Columns::new(fields, repeated, &self.map, &self.leave_out);
+        Ok(columns.map_err(Failure::Usage)?)
     }
 
     fn format(&self) -> Format<'_> {

@@ -1,9 +1,10 @@
-//! `grid import venue`: a venue of a file becomes a sale.
+//! `grid import venue`: the hall of a file becomes a sale.
 
 use std::path::PathBuf;
 
 use clap::Args;
 use jiff::Timestamp;
+use plans::{Plan, Source, Wishes};
 use processing_unit::Currency;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -11,14 +12,18 @@ use serde_json::{Value, json};
 use super::{TableArgs, refuse};
 use crate::amount;
 use crate::context::Context;
-use crate::import::{Mistake, file, manifest, table, venue};
-use crate::output::grouped;
+use crate::import::{Mistake, file, venue};
+use crate::output::{grouped, plain, table};
+
+/// The largest plan, in bytes: other programs write some hundred for each seat.
+const PLAN_BYTES_MAX: u64 = 128 << 20;
 
 /// `grid import venue`
 #[derive(Debug, Default, Args)]
 pub(crate) struct VenueArgs {
-    /// The body of POST /v1/events, whose fields that the options give may be left out; or a table
-    /// with the columns section, row, seat_from, seat_to (or seat, or seats), price or price_code
+    /// A plan of pretix, a chart of seats.io, a draft of Seatmap.pro; the body of POST /v1/events, whose fields that
+    /// the options give may be left out; or a table with the columns section, row, seat_from, seat_to (or seat, or
+    /// seats), price or price_code
     file: PathBuf,
     /// Check the file and show how it is read, and import nothing
     #[arg(long)]
@@ -38,12 +43,18 @@ pub(crate) struct VenueArgs {
     /// How long a hold lasts
     #[arg(long, value_name = "SECONDS")]
     hold_seconds: Option<u64>,
-    /// Of a table that names none
+    /// Of a file that names none
     #[arg(long, value_parser = amount::named_currency)]
     currency: Option<Currency>,
-    /// What a table's price code stands for, such as P1=50.00
-    #[arg(long, value_name = "CODE=AMOUNT", value_parser = price)]
+    /// What the seats of a category or a price code cost, such as P1=50.00
+    #[arg(long, value_name = "CATEGORY=AMOUNT", value_parser = price)]
     price: Vec<(String, String)>,
+    /// A category that is not on sale until it is released, besides those whose names say so
+    #[arg(long, value_name = "CATEGORY")]
+    hold_back: Vec<String>,
+    /// A category that is on sale, whatever its name says
+    #[arg(long, value_name = "CATEGORY")]
+    sell: Vec<String>,
     /// Leave out the seats of a table that are not on sale
     #[arg(long)]
     only_open: bool,
@@ -55,8 +66,8 @@ pub(crate) struct VenueArgs {
 }
 
 fn price(text: &str) -> Result<(String, String), String> {
-    let (code, amount) = text.split_once('=').ok_or("give CODE=AMOUNT")?;
-    Ok((code.trim().to_owned(), amount.to_owned()))
+    let (category, amount) = text.rsplit_once('=').ok_or("give CATEGORY=AMOUNT")?;
+    Ok((category.trim().to_owned(), amount.to_owned()))
 }
 
 #[derive(Debug, Deserialize)]
@@ -74,51 +85,71 @@ impl VenueArgs {
         }
     }
 
-    /// The venue as JSON, whatever it was written in, and what was guessed or left out.
-    fn json(&self, bytes: &[u8]) -> anyhow::Result<(String, Vec<String>)> {
+    /// The file's hall, and what it and the options say of the event.
+    fn read(&self) -> anyhow::Result<(Plan, venue::Terms)> {
+        let bytes = file::read_within(&self.file, PLAN_BYTES_MAX)?;
         let refuse = |mistakes: Vec<Mistake>| refuse(&self.file, &mistakes);
-        if !table::is_workbook(bytes) {
-            let decoded = file::decode(bytes, self.table.encoding);
-            let decoded = decoded.map_err(|mistake| refuse(vec![mistake]))?;
-            if let Some(json) = venue::json_in(&decoded.text) {
-                return Ok((json, decoded.note.into_iter().collect()));
-            }
-        }
-        let columns = self.table.columns(manifest::FIELDS, &[])?;
-        let mut table = table::read(bytes, self.table.format(), &columns).map_err(refuse)?;
-        let file_name = self.file.file_stem().map(|name| name.to_string_lossy());
-        let options = manifest::Options {
-            name: file_name.unwrap_or_default().into_owned(),
+        let source = Source::of(&bytes, self.table.format()).map_err(refuse)?;
+        let wishes = Wishes {
             currency: self.currency,
-            prices: self.price.iter().cloned().collect(),
+            prices: self.price.clone(),
+            hold_back: self.hold_back.clone(),
+            sell: self.sell.clone(),
+            sell_others: false,
             decimal: self.table.decimal,
             only_open: self.only_open,
         };
-        let mut notes = std::mem::take(&mut table.notes);
-        let text = manifest::read(&table, &options, &mut notes).map_err(refuse)?;
-        Ok((text, notes))
+        let with = venue::Overrides {
+            name: self.event_name.clone(),
+            starts_at: self.starts_at,
+            on_sale_at: self.on_sale_at,
+            max_seats_per_buyer: self.max_seats_per_buyer,
+            hold_seconds: self.hold_seconds,
+        };
+        let columns = self.table.columns(plans::FIELDS, &[])?;
+        let read = venue::read(&source, columns, (&wishes, &with), Timestamp::now());
+        Ok(read.map_err(refuse)?)
     }
+}
+
+/// For people to check.
+fn categories(plan: &Plan) -> String {
+    let mut rows = table(["category", "seats", "price", ""]);
+    for category in &plan.categories {
+        rows.add_row([
+            &*plain(&category.name),
+            &*grouped(category.seats.into()),
+            category.price.as_deref().unwrap_or("?"),
+            if category.held_back { "held back" } else { "" },
+        ]);
+    }
+    let (format, seats) = (plan.format.name(), grouped(plan.seats.into()));
+    format!("{format} with {seats} seats\n{rows}")
 }
 
 /// Creates a sale from a file.
 pub(crate) async fn import_venue(context: &Context, args: &VenueArgs) -> anyhow::Result<()> {
-    let (text, mut notes) = args.json(&file::read(&args.file)?)?;
-    let with = venue::Overrides {
-        name: args.event_name.clone(),
-        starts_at: args.starts_at,
-        on_sale_at: args.on_sale_at,
-        max_seats_per_buyer: args.max_seats_per_buyer,
-        hold_seconds: args.hold_seconds,
-    };
-    let body = venue::read(&text, &with, Timestamp::now(), &mut notes)
-        .map_err(|mistakes| refuse(&args.file, &mistakes))?;
-    for note in &notes {
+    let (plan, terms) = args.read()?;
+    if args.dry_run {
+        context.output.say(&categories(&plan))?;
+    }
+    for note in &plan.notes {
         context.output.say(note)?;
     }
+    let file_name = args.file.file_stem().unwrap_or_default().to_string_lossy();
+    let body = terms.body(&plan, &file_name);
+    let body = body.map_err(|mistakes| refuse(&args.file, &mistakes))?;
     if args.dry_run {
-        let document = json!({"dry_run": true, "notes": notes, "request": body});
+        let mut document = json!({
+            "dry_run": true,
+            "format": plan.format,
+            "seats": plan.seats,
+            "categories": plan.categories,
+            "notes": plan.notes,
+        });
+        document["request"] = body;
         return context.output.result(&document, || {
-            let sections = body["sections"].as_array().map_or(0, Vec::len);
+            let sections = plan.sections.len();
             format!("{sections} sections are right; nothing was imported")
         });
     }

@@ -7,10 +7,11 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::demo_sales::Sale;
+use super::demo_shows::{self, Show};
 use crate::api::Api;
 use crate::data_dir::DataDir;
 use crate::failure::Failure;
-use crate::sample;
+use crate::sample::{self, programme};
 
 /// When the demo's auctions end, in minutes from now, and what they sell.
 const AUCTIONS: &[(i64, &str, &str, &str)] = &[
@@ -48,7 +49,7 @@ pub(crate) struct Stage {
     pub(crate) mails: String,
     /// Whether no other provider would be asked for money.
     pub(crate) sandbox_pays: bool,
-    /// How many lots of each sale get pictures.
+    /// How many shows, and lots of each sale, get pictures.
     pub(crate) pictured: usize,
 }
 
@@ -57,6 +58,8 @@ pub(crate) struct Stage {
 pub(crate) struct Demo {
     event_id: String,
     seats: u64,
+    /// The first is the arena's.
+    shows: Vec<Show>,
     auctions: Vec<(String, &'static str)>,
     sale: Sale,
     charity: Sale,
@@ -94,11 +97,12 @@ async fn set_rates(api: &Api) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn create_event(api: &Api, data_dir: &DataDir) -> anyhow::Result<CreatedEvent> {
-    let now = jiff::Timestamp::now();
+async fn create_events(api: &Api, data_dir: &DataDir) -> anyhow::Result<(CreatedEvent, Vec<Show>)> {
+    let now = jiff::Zoned::now();
     let mut venue: Value = serde_json::from_str(&sample::venue()?)?;
-    venue["on_sale_at"] = json!(now.to_string());
-    venue["starts_at"] = json!((now + jiff::SignedDuration::from_hours(24 * 30)).to_string());
+    venue["on_sale_at"] = json!(now.timestamp());
+    let (days, time) = programme::CONCERT;
+    venue["starts_at"] = json!(programme::evening(&now, days, time)?);
     let event: CreatedEvent = api
         .post("/v1/events", &venue, None)
         .await
@@ -111,7 +115,10 @@ async fn create_event(api: &Api, data_dir: &DataDir) -> anyhow::Result<CreatedEv
         .post("/v1/sales/returns", &returns, None)
         .await
         .context("what comes back for tickets of the demo's sale")?;
-    Ok(event)
+    // A grid of an older feature level has none of that, and the rest of the demo all the same.
+    let shows = demo_shows::create(api, &now, &event.event_id).await;
+    let shows = shows.inspect_err(|error| tracing::warn!("the demo lacks shows: {error:#}"));
+    Ok((event, shows.unwrap_or_default()))
 }
 
 async fn create_auctions(api: &Api) -> anyhow::Result<Vec<(String, &'static str)>> {
@@ -139,8 +146,8 @@ async fn create_auctions(api: &Api) -> anyhow::Result<Vec<(String, &'static str)
 /// Creates the sales, the auctions and the exchange rates.
 pub(crate) async fn create(api: &Api, data_dir: &DataDir, stage: Stage) -> anyhow::Result<Demo> {
     let login: Login = api.get("/v1/login").await?;
-    let (event, auctions, sale, charity, ()) = tokio::try_join!(
-        create_event(api, data_dir),
+    let ((event, shows), auctions, sale, charity, ()) = tokio::try_join!(
+        Box::pin(create_events(api, data_dir)),
         create_auctions(api),
         async { Sale::of_the_house(api).await.context("the demo's lots") },
         async {
@@ -153,6 +160,7 @@ pub(crate) async fn create(api: &Api, data_dir: &DataDir, stage: Stage) -> anyho
     Ok(Demo {
         event_id: event.event_id,
         seats: event.seats,
+        shows,
         auctions,
         sale,
         charity,
@@ -172,6 +180,11 @@ impl Demo {
             }
         };
         let drawing = async {
+            for show in self.shows.iter().take(self.stage.pictured) {
+                if let Err(error) = show.illustrate(api).await {
+                    tracing::warn!("a show of the demo stays without its poster: {error:#}");
+                }
+            }
             for sale in [&self.charity, &self.sale] {
                 if let Err(error) = sale.illustrate(api, self.stage.pictured).await {
                     return tracing::warn!("lots of the demo stay without pictures: {error:#}");
@@ -184,7 +197,10 @@ impl Demo {
     /// For programs.
     pub(crate) fn document(&self) -> Value {
         let auctions: Vec<&str> = self.auctions.iter().map(|(id, _)| id.as_str()).collect();
+        let shows = self.shows.iter().skip(1);
+        let shows = shows.map(|show| json!({"name": show.name, "event_ids": show.event_ids}));
         json!({
+            "shows": shows.collect::<Vec<_>>(),
             "event_id": self.event_id,
             "seats": self.seats,
             "auctions": auctions,
@@ -198,6 +214,10 @@ impl Demo {
     pub(crate) fn text(&self, gateway: &str) -> String {
         let event = &self.event_id;
         let mut text = format!("A sale of {} seats: {event}\n", self.seats);
+        for show in self.shows.iter().skip(1) {
+            let ids = show.event_ids.join(" ");
+            text.push_str(&format!("A show: {ids}  {}\n", show.name));
+        }
         for (id, title) in &self.auctions {
             text.push_str(&format!("An auction: {id}  {title}\n"));
         }

@@ -9,6 +9,7 @@ mod clock;
 mod database;
 mod demo;
 mod demo_sales;
+mod demo_shows;
 mod memory;
 mod processes;
 mod ready;
@@ -96,7 +97,7 @@ pub(crate) struct UpArgs {
     /// Create sample sales of seats and of lots and a few auctions, and say how to take part
     #[arg(long)]
     demo: bool,
-    /// How many lots of the demo's sales get pictures, which keeps a core busy for a minute or two
+    /// How many of the demo's shows, and lots of each sale, get pictures, which keeps a core busy for a minute or two
     #[arg(long, value_name = "LOTS", default_value_t = 500, requires = "demo")]
     demo_pictures: usize,
 }

@@ -1,10 +1,11 @@
-//! Pictures of the sample lots. They are drawn here, so that they are nobody else's and git holds none.
+//! Pictures of the sample lots and shows. They are drawn here, so that they are nobody else's and git holds none.
 
 mod furniture;
 mod jewels;
 mod music;
 mod paper;
 mod pen;
+mod posters;
 mod scenes;
 mod vessels;
 
@@ -12,6 +13,7 @@ use anyhow::Context as _;
 use tiny_skia::Pixmap;
 
 use super::catalogue::Sample;
+use super::programme::Motif;
 use pen::{Ink, Pen, oval, panel, tone};
 
 const WIDTH_PX: u32 = 800;
@@ -51,6 +53,15 @@ pub(crate) fn draw(lot: &Sample, view: u64) -> anyhow::Result<Vec<u8>> {
     Ok(pictures::jpeg(pen.paper.data(), WIDTH_PX, HEIGHT_PX)?.bytes)
 }
 
+/// The JPEG of a show's poster, which is shown larger than a lot.
+pub(crate) fn poster(motif: Motif) -> anyhow::Result<Vec<u8>> {
+    let (width, height) = (WIDTH_PX * 3 / 2, HEIGHT_PX * 3 / 2);
+    let paper = Pixmap::new(width, height).context("no room for a poster")?;
+    let mut pen = Pen::new(paper, 1);
+    posters::draw(&mut pen, motif);
+    Ok(pictures::jpeg(pen.paper.data(), width, height)?.bytes)
+}
+
 fn thing(pen: &mut Pen, lot: &Sample) {
     let Sample { thing, maker, .. } = *lot;
     match lot.category {
@@ -75,6 +86,16 @@ mod tests {
 
     use super::*;
     use crate::sample::catalogue::samples;
+
+    #[test]
+    fn every_poster_is_drawn_and_none_like_another() {
+        let drawn = [Motif::Aurora, Motif::Moon, Motif::Trumpet, Motif::Candles].map(|motif| {
+            let mut pen = Pen::new(Pixmap::new(80, 60).expect("room"), 1);
+            posters::draw(&mut pen, motif);
+            pen.paper.take()
+        });
+        assert_eq!(BTreeSet::from(drawn).len(), 4);
+    }
 
     /// An outline that cannot be read would panic.
     #[test]

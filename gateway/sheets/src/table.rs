@@ -9,20 +9,21 @@ use calamine::{Data, Reader, SheetVisible};
 use encoding_rs::Encoding;
 use html_escape::decode_html_entities;
 
-use super::columns::{Columns, Layout};
-use super::file::decode;
-use super::{Mistake, unless};
 use crate::amount::{self, DecimalSign};
+use crate::columns::{Columns, Layout};
+use crate::mistake::{Mistake, unless};
+pub use crate::row::Row;
+use crate::text::decode;
 
-/// The most rows of a table.
-const ROWS_MAX: usize = 100_000;
+/// The most cells of a text. Each takes memory, however empty.
+const CELLS_MAX: usize = 8_000_000;
 /// The largest workbook, in bytes once it is unpacked.
 const UNPACKED_BYTES_MAX: u64 = 256 << 20;
 /// Rows that are searched for the headings.
 const HEADING_ROWS_MAX: usize = 30;
 const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
 /// What a chat puts around a table.
-pub(super) const FENCE: &str = "```";
+pub(crate) const FENCE: &str = "```";
 /// What programs write for an empty cell.
 const NO_NUMBER: &str = "NaN";
 /// What the line with the sums below a table begins with.
@@ -41,40 +42,33 @@ const WORKBOOKS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
 
 /// What the command line says of a file.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Format<'a> {
+pub struct Format<'a> {
     /// Of a text without a mark.
-    pub(crate) encoding: Option<&'static Encoding>,
+    pub encoding: Option<&'static Encoding>,
     /// Of a workbook.
-    pub(crate) sheet: Option<&'a str>,
+    pub sheet: Option<&'a str>,
 }
 
 /// A table below its headings, without empty rows.
 #[derive(Debug)]
-pub(crate) struct Table {
-    pub(crate) layout: Layout,
-    pub(crate) rows: Vec<Row>,
+pub struct Table {
+    /// Where its fields are.
+    pub layout: Layout,
+    /// In the order of the file.
+    pub rows: Vec<Row>,
     /// The line of the headings.
-    pub(crate) line: u64,
+    pub line: u64,
     /// What stands above them.
-    pub(super) above: Vec<Row>,
+    pub above: Vec<Row>,
     /// What separates decimals where such files come from.
-    pub(crate) usual_decimal: DecimalSign,
+    pub usual_decimal: DecimalSign,
     /// What was guessed or left out, for people.
-    pub(crate) notes: Vec<String>,
-}
-
-/// A row.
-#[derive(Clone, Debug)]
-pub(crate) struct Row {
-    /// The line that it begins on, or its number in a workbook, from 1.
-    pub(crate) line: u64,
-    /// Without spaces around them.
-    pub(crate) cells: Vec<String>,
+    pub notes: Vec<String>,
 }
 
 impl Table {
     /// Whether any row says something of a field.
-    pub(super) fn has(&self, field: &str) -> bool {
+    pub fn has(&self, field: &str) -> bool {
         let places = self.layout.places(field);
         let says = |row: &Row| places.iter().any(|place| !row.cell(*place).is_empty());
         self.rows.iter().any(says)
@@ -82,11 +76,6 @@ impl Table {
 }
 
 impl Row {
-    /// The text of a cell; an empty one where the row is shorter.
-    pub(super) fn cell(&self, place: usize) -> &str {
-        self.cells.get(place).map_or("", String::as_str)
-    }
-
     /// Whether the row has nothing but units, as one below the headings may: currencies, and dashes where there are none.
     fn has_units(&self) -> bool {
         let is_unit = |cell: &String| {
@@ -107,16 +96,12 @@ impl Row {
 }
 
 /// Whether a file is a workbook and no text.
-pub(crate) fn is_workbook(bytes: &[u8]) -> bool {
+pub fn is_workbook(bytes: &[u8]) -> bool {
     WORKBOOKS.iter().any(|start| bytes.starts_with(start))
 }
 
 /// Finds the table in a file, or names what is wrong.
-pub(crate) fn read(
-    bytes: &[u8],
-    format: Format<'_>,
-    columns: &Columns,
-) -> Result<Table, Vec<Mistake>> {
+pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table, Vec<Mistake>> {
     let mut notes = Vec::new();
     let (rows, usual_decimal) = if is_workbook(bytes) {
         (sheet(bytes, format.sheet, columns)?, DecimalSign::Point)
@@ -136,7 +121,9 @@ pub(crate) fn read(
             b';' => decode_html_entities(&text),
             _ => text.as_str().into(),
         };
-        let (rows, mistake) = separated(&text, separator, usize::MAX);
+        // Enough to see that there are too many, with all that may stand around them.
+        let enough = columns.rows_max.0 + 2 * HEADING_ROWS_MAX;
+        let (rows, mistake) = separated(&text, separator, enough);
         match mistake {
             Some(mistake) if heading(&rows, columns).1.is_some() => return Err(vec![mistake]),
             _ => (rows, usual),
@@ -172,9 +159,10 @@ pub(crate) fn read(
     if let Some(totals) = below.pop_if(|row| row.has_totals()) {
         notes.push(format!("left out: the totals in line {}", totals.line));
     }
-    if below.len() > ROWS_MAX {
-        let reason = format!("more than {ROWS_MAX} rows: import it in parts");
-        return Err(vec![Mistake::of_line(below[ROWS_MAX].line, reason)]);
+    let (most, advice) = columns.rows_max;
+    if let Some(row) = below.get(most) {
+        let reason = format!("more than {most} rows: {advice}");
+        return Err(vec![Mistake::of_line(row.line, reason)]);
     }
     let layout = columns.layout(heading, &below)?;
     check_widths(heading, &below, &layout)?;
@@ -230,7 +218,7 @@ fn separated(text: &str, separator: u8, rows_max: usize) -> (Vec<Row>, Option<Mi
         .delimiter(separator)
         .from_reader(text.as_bytes());
     let mut record = csv::StringRecord::new();
-    let mut rows = Vec::new();
+    let (mut rows, mut cells) = (Vec::new(), 0);
     while rows.len() < rows_max {
         let before = reader.position().clone();
         match reader.read_record(&mut record) {
@@ -249,8 +237,19 @@ fn separated(text: &str, separator: u8, rows_max: usize) -> (Vec<Row>, Option<Mi
             let reason = "a quotation mark here belongs to no other: within a cell in quotation marks it is doubled";
             return (rows, Some(Mistake::of_line(line, reason)));
         }
-        let cells = record.iter().map(trimmed).collect();
-        rows.push(Row { line, cells });
+        if record.iter().all(|cell| cell.trim().is_empty()) {
+            continue;
+        }
+        cells += record.len();
+        if cells > CELLS_MAX {
+            let reason =
+                format!("more than {CELLS_MAX} cells: delete the columns that are not needed");
+            return (rows, Some(Mistake::of_line(line, reason)));
+        }
+        let cells: Vec<String> = record.iter().map(trimmed).collect();
+        if cells.iter().any(|cell| !cell.is_empty() && cell != FENCE) {
+            rows.push(Row { line, cells });
+        }
     }
     (rows, None)
 }
@@ -418,7 +417,22 @@ mod tests {
     use std::io::Write;
 
     use super::*;
-    use crate::import::lots::{FIELDS, REPEATED};
+    use crate::columns::Field;
+
+    const FIELDS: &[Field] = &[
+        Field {
+            name: "lot",
+            also: &[],
+        },
+        Field {
+            name: "title",
+            also: &[],
+        },
+        Field {
+            name: "starting_price",
+            also: &["price"],
+        },
+    ];
 
     /// A workbook with a sheet for each name, of rows as they stand in its XML.
     fn workbook(sheets: &[(&str, &str)]) -> Vec<u8> {
@@ -473,7 +487,7 @@ mod tests {
     }
 
     fn table(bytes: &[u8], sheet: Option<&str>) -> Result<Table, Vec<Mistake>> {
-        let columns = Columns::new(FIELDS, REPEATED, &[], &[]).expect("known fields");
+        let columns = Columns::new(FIELDS, &[], &[], &[]).expect("known fields");
         let format = Format {
             sheet,
             ..Format::default()

@@ -82,8 +82,8 @@ const ABOUT: [&str; 10] = [
 ];
 
 /// What separates the decimals.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(crate) enum DecimalSign {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DecimalSign {
     /// 1,250.50
     Point,
     /// 1.250,50
@@ -92,7 +92,7 @@ pub(crate) enum DecimalSign {
 
 /// What is known of the decimal sign where an amount was written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Habit {
+pub enum Habit {
     /// Other amounts show it, or somebody said it.
     Known(DecimalSign),
     /// Nothing shows it, and this one is usual there.
@@ -103,20 +103,23 @@ pub(crate) enum Habit {
 
 /// An amount as far as its text alone tells.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Reading {
+pub enum Reading {
     /// One amount, in minor units, and the decimal sign that it shows.
     One(i64, Option<DecimalSign>),
     /// One separator before three digits: decimals, if it is this sign, or else thousands.
     Two {
+        /// The separator.
         sign: DecimalSign,
+        /// The amount where it separates decimals.
         decimal: Result<i64, AmountError>,
+        /// The amount where it does not.
         thousands: i64,
     },
 }
 
 /// Why a text is no amount. Whoever wrote it must write it another way.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum NotAnAmount {
+pub enum NotAnAmount {
     /// No number, negative, or not in the currency's units.
     #[error(transparent)]
     Amount(#[from] AmountError),
@@ -140,7 +143,7 @@ pub(crate) enum NotAnAmount {
 }
 
 /// An estimate without the word that says that it is one.
-pub(crate) fn estimated(text: &str) -> &str {
+pub fn estimated(text: &str) -> &str {
     let text = text.trim_start_matches(['~', '≈']).trim_start();
     match text.split_once(char::is_whitespace) {
         Some((word, amount)) => {
@@ -155,12 +158,12 @@ pub(crate) fn estimated(text: &str) -> &str {
 }
 
 /// An amount that stands alone, as on a command line.
-pub(crate) fn typed(text: &str, currency: Currency) -> Result<i64, NotAnAmount> {
+pub fn typed(text: &str, currency: Currency) -> Result<i64, NotAnAmount> {
     read(text, currency)?.minor(Habit::Usual(DecimalSign::Point), currency)
 }
 
 /// What a text says by itself.
-pub(crate) fn read(text: &str, currency: Currency) -> Result<Reading, NotAnAmount> {
+pub fn read(text: &str, currency: Currency) -> Result<Reading, NotAnAmount> {
     if text.starts_with('#') {
         return Err(NotAnAmount::OfSpreadsheet);
     }
@@ -228,7 +231,7 @@ fn plain(c: char) -> Option<char> {
 }
 
 /// Whether a sign or a code is one of the currency's.
-pub(crate) fn stands_for(sign: &str, currency: Currency) -> bool {
+pub fn stands_for(sign: &str, currency: Currency) -> bool {
     let sign = bare(sign);
     let known = SIGNS.iter().find(|(code, _)| *code == currency.code());
     sign.eq_ignore_ascii_case(currency.code())
@@ -236,7 +239,7 @@ pub(crate) fn stands_for(sign: &str, currency: Currency) -> bool {
 }
 
 /// The currency that a code or a sign names; none for a sign that several have, as `$`.
-pub(crate) fn currency(text: &str) -> Option<Currency> {
+pub fn currency(text: &str) -> Option<Currency> {
     let sign = bare(text);
     let mut named = SIGNS
         .iter()
@@ -248,12 +251,12 @@ pub(crate) fn currency(text: &str) -> Option<Currency> {
 }
 
 /// The same of a command line's option.
-pub(crate) fn named_currency(text: &str) -> Result<Currency, String> {
+pub fn named_currency(text: &str) -> Result<Currency, String> {
     currency(text).ok_or_else(|| "no currency this build knows; one is EUR".to_owned())
 }
 
 /// The signs and codes of currencies in a heading such as `Estimate (£)`.
-pub(crate) fn signs_in(heading: &str) -> Vec<&str> {
+pub fn signs_in(heading: &str) -> Vec<&str> {
     let words = heading.split(|c: char| c.is_whitespace() || "()[]_:,/".contains(c));
     let is_sign = |word: &&str| {
         let sign = bare(word);
@@ -342,7 +345,7 @@ fn ungrouped(text: &str, separator: char) -> Option<String> {
 
 impl Reading {
     /// The amount in minor units, given what is known besides.
-    pub(crate) fn minor(&self, habit: Habit, currency: Currency) -> Result<i64, NotAnAmount> {
+    pub fn minor(&self, habit: Habit, currency: Currency) -> Result<i64, NotAnAmount> {
         let (sign, decimal, thousands) = match *self {
             Self::One(minor, _) => return Ok(minor),
             Self::Two {
@@ -370,10 +373,7 @@ impl Reading {
 }
 
 /// What the amounts of a file show together.
-pub(crate) fn habit<'a>(
-    readings: impl IntoIterator<Item = &'a Reading>,
-    usual: DecimalSign,
-) -> Habit {
+pub fn habit<'a>(readings: impl IntoIterator<Item = &'a Reading>, usual: DecimalSign) -> Habit {
     let mut habit = Habit::Usual(usual);
     for reading in readings {
         let Reading::One(_, Some(shown)) = *reading else {

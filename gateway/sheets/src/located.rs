@@ -4,15 +4,25 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use json_strip_comments::strip_comments_in_place;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
-use super::Mistake;
-use super::plain_text::whole;
+use crate::mistake::Mistake;
+use crate::plain_text::whole;
+use crate::table::FENCE;
+
+/// The most mistakes that are placed: each takes a walk through the text.
+const MISTAKES_MAX: usize = 200;
+/// The longest array.
+const ELEMENTS_MAX: usize = 200_000;
+/// The longest explanation of the parser, in bytes: it quotes what it did not expect.
+const REASON_BYTES_MAX: usize = 300;
 
 /// A value of a JSON text.
 #[derive(Clone, Debug)]
-pub(super) struct Located<'a> {
+pub struct Located<'a> {
     raw: &'a RawValue,
     /// Such as `sections[2].price`.
     path: String,
@@ -20,14 +30,14 @@ pub(super) struct Located<'a> {
 
 /// The fields of an object.
 #[derive(Debug)]
-pub(super) struct Fields<'a> {
+pub struct Fields<'a> {
     owner: Located<'a>,
     fields: BTreeMap<String, &'a RawValue>,
 }
 
 /// A text with the mistakes found in it so far.
 #[derive(Debug)]
-pub(super) struct Document<'a> {
+pub struct Document<'a> {
     text: &'a str,
     mistakes: Vec<Mistake>,
 }
@@ -36,9 +46,24 @@ pub(super) struct Document<'a> {
 #[derive(Deserialize)]
 struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
 
+/// The JSON in a text, or none where it is a table. What people and chats write around JSON, and a comma behind the last
+/// of several, are blanked out: every place stays where it is.
+pub fn json_in(text: &str) -> Option<String> {
+    let is_fence = |line: &str| line.trim_start().starts_with(FENCE);
+    let lines = text.split('\n');
+    let lines = lines.map(|line| if is_fence(line) { "" } else { line });
+    let written = lines.collect::<Vec<_>>().join("\n");
+    let mut json = written.clone();
+    if strip_comments_in_place(&mut json).is_err() {
+        // The reader says what is wrong.
+        json = written;
+    }
+    json.trim_start().starts_with(['{', '[']).then_some(json)
+}
+
 impl<'a> Document<'a> {
     /// Reads the outermost value. A text that is no JSON has one mistake.
-    pub(super) fn parse(text: &'a str) -> Result<(Self, Located<'a>), Vec<Mistake>> {
+    pub fn parse(text: &'a str) -> Result<(Self, Located<'a>), Vec<Mistake>> {
         match serde_json::from_str::<&RawValue>(text) {
             Ok(raw) => {
                 let document = Self {
@@ -53,17 +78,15 @@ impl<'a> Document<'a> {
                     },
                 ))
             }
-            Err(error) => Err(vec![Mistake {
-                line: error.line() as u64,
-                column: Some(error.column() as u64),
-                place: String::new(),
-                reason: format!("no JSON: {}", without_place(&error.to_string())),
-            }]),
+            Err(error) => Err(vec![unreadable("no JSON", &error)]),
         }
     }
 
     /// Notes a mistake.
-    pub(super) fn wrong(&mut self, value: &Located<'a>, reason: impl Into<String>) {
+    pub fn wrong(&mut self, value: &Located<'a>, reason: impl Into<String>) {
+        if self.mistakes.len() == MISTAKES_MAX {
+            return;
+        }
         // A raw value is a slice of the text.
         let offset =
             (value.raw.get().as_ptr() as usize).saturating_sub(self.text.as_ptr() as usize);
@@ -78,7 +101,7 @@ impl<'a> Document<'a> {
     }
 
     /// The value, or every mistake in the text's order.
-    pub(super) fn finish<T>(mut self, value: Option<T>) -> Result<T, Vec<Mistake>> {
+    pub fn finish<T>(mut self, value: Option<T>) -> Result<T, Vec<Mistake>> {
         self.mistakes
             .sort_by_key(|mistake| (mistake.line, mistake.column));
         match value {
@@ -88,7 +111,7 @@ impl<'a> Document<'a> {
     }
 
     /// The fields of an object.
-    pub(super) fn object(&mut self, value: &Located<'a>) -> Option<Fields<'a>> {
+    pub fn object(&mut self, value: &Located<'a>) -> Option<Fields<'a>> {
         match serde_json::from_str(value.raw.get()) {
             Ok(fields) => Some(Fields {
                 owner: value.clone(),
@@ -102,8 +125,12 @@ impl<'a> Document<'a> {
     }
 
     /// The elements of an array.
-    pub(super) fn array(&mut self, value: &Located<'a>) -> Option<Vec<Located<'a>>> {
+    pub fn array(&mut self, value: &Located<'a>) -> Option<Vec<Located<'a>>> {
         match serde_json::from_str::<Vec<&RawValue>>(value.raw.get()) {
+            Ok(elements) if elements.len() > ELEMENTS_MAX => {
+                self.wrong(value, format!("must have at most {ELEMENTS_MAX} entries"));
+                None
+            }
             Ok(elements) => Some(
                 elements
                     .into_iter()
@@ -122,7 +149,7 @@ impl<'a> Document<'a> {
     }
 
     /// A string.
-    pub(super) fn string(&mut self, value: &Located<'a>) -> Option<String> {
+    pub fn string(&mut self, value: &Located<'a>) -> Option<String> {
         match serde_json::from_str::<Text<'_>>(value.raw.get()) {
             Ok(Text(text)) => Some(text.into_owned()),
             Err(_) => {
@@ -133,7 +160,7 @@ impl<'a> Document<'a> {
     }
 
     /// A whole number from `least` on. Programs write it as a text too, or with a fraction of nothing.
-    pub(super) fn number(&mut self, value: &Located<'a>, least: u64) -> Option<u64> {
+    pub fn number(&mut self, value: &Located<'a>, least: u64) -> Option<u64> {
         match whole(value.raw.get().trim_matches('"')).parse::<u64>() {
             Ok(number) if number >= least => Some(number),
             _ => {
@@ -143,8 +170,28 @@ impl<'a> Document<'a> {
         }
     }
 
+    /// A value of a type that says itself what is wrong with it.
+    pub fn typed<T: DeserializeOwned>(&mut self, value: &Located<'a>) -> Option<T> {
+        let read = serde_json::from_str(value.raw.get());
+        read.map_err(|error| self.wrong(value, without_place(&error.to_string())))
+            .ok()
+    }
+
+    /// Refuses a field that is none of these: it is a misspelt one.
+    pub fn unknown(&mut self, field: &Located<'a>, known: &[&str]) {
+        let reason = format!("unknown field; known are {}", known.join(", "));
+        self.wrong(field, reason);
+    }
+
+    /// Refuses all fields but these.
+    pub fn only(&mut self, fields: &Fields<'a>, known: &[&str]) {
+        for field in fields.others(known) {
+            self.unknown(&field, known);
+        }
+    }
+
     /// A field that must be there.
-    pub(super) fn required(&mut self, fields: &Fields<'a>, name: &str) -> Option<Located<'a>> {
+    pub fn required(&mut self, fields: &Fields<'a>, name: &str) -> Option<Located<'a>> {
         let found = fields.get(name);
         if found.is_none() {
             self.wrong(&fields.owner, format!("`{name}` is missing"));
@@ -155,13 +202,13 @@ impl<'a> Document<'a> {
 
 impl<'a> Fields<'a> {
     /// A field that may be there; one that is null is not.
-    pub(super) fn get(&self, name: &str) -> Option<Located<'a>> {
+    pub fn get(&self, name: &str) -> Option<Located<'a>> {
         let raw = self.fields.get(name).filter(|raw| raw.get() != "null")?;
         Some(self.locate(name, raw))
     }
 
     /// Fields by other names, as when one is misspelt.
-    pub(super) fn others(&self, known: &[&str]) -> Vec<Located<'a>> {
+    pub fn others(&self, known: &[&str]) -> Vec<Located<'a>> {
         self.fields
             .iter()
             .filter(|(name, _)| !known.contains(&name.as_str()))
@@ -182,20 +229,30 @@ impl<'a> Fields<'a> {
 
 impl Located<'_> {
     /// The JSON itself.
-    pub(super) fn json(&self) -> &str {
+    pub fn json(&self) -> &str {
         self.raw.get()
     }
 
     /// Where it is, such as `sections[2].price`.
-    pub(super) fn path(&self) -> &str {
+    pub fn path(&self) -> &str {
         &self.path
     }
 }
 
+/// What the parser says of a whole text, after what the text therefore is.
+pub fn unreadable(what: &str, error: &serde_json::Error) -> Mistake {
+    Mistake {
+        line: error.line() as u64,
+        column: Some(error.column() as u64),
+        place: String::new(),
+        reason: format!("{what}: {}", without_place(&error.to_string())),
+    }
+}
+
 fn without_place(message: &str) -> &str {
-    message
-        .rsplit_once(" at line ")
-        .map_or(message, |(reason, _)| reason)
+    let placed = message.rsplit_once(" at line ");
+    let reason = placed.map_or(message, |(reason, _)| reason);
+    &reason[..reason.floor_char_boundary(REASON_BYTES_MAX)]
 }
 
 #[cfg(test)]

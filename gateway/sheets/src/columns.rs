@@ -6,24 +6,26 @@
 
 use std::collections::BTreeMap;
 
-use super::table::Row;
-use super::{Mistake, unless};
-use crate::failure::Failure;
+use crate::mistake::{Mistake, unless};
+use crate::row::Row;
 
+/// The most rows of a table, unless its kind says otherwise.
+const ROWS_MAX: usize = 100_000;
 /// The longest heading that can be a slip for a known one, in bytes.
 const HEADING_BYTES_MAX: usize = 64;
 
 /// What a column can hold.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Field {
-    pub(crate) name: &'static str,
-    /// How others head it, as [`bare`] has it.
-    pub(crate) also: &'static [&'static str],
+pub struct Field {
+    /// As options and mistakes call it.
+    pub name: &'static str,
+    /// How others head it, in lower case and without signs.
+    pub also: &'static [&'static str],
 }
 
 /// The fields of a kind of table, and what the command line says of this one.
 #[derive(Debug)]
-pub(crate) struct Columns {
+pub struct Columns {
     fields: &'static [Field],
     /// Fields of which there may be many columns, numbered or not.
     repeated: &'static [&'static str],
@@ -31,48 +33,59 @@ pub(crate) struct Columns {
     mapped: Vec<(&'static str, String)>,
     /// Headings of columns that are left out.
     left_out: Vec<String>,
+    /// The most rows, and what to do about more.
+    pub(crate) rows_max: (usize, &'static str),
 }
 
 /// Which columns hold a field.
 #[derive(Debug)]
-pub(crate) struct Layout {
+pub struct Layout {
     places: BTreeMap<&'static str, Vec<usize>>,
-    pub(super) headings: Vec<String>,
+    /// Of all columns.
+    pub headings: Vec<String>,
     /// The first column behind all fields that come once.
-    pub(super) end: usize,
+    pub(crate) end: usize,
     /// Headings of columns with values that no field takes, and that nobody has left out.
-    pub(crate) unused: Vec<String>,
+    pub unused: Vec<String>,
 }
 
 impl Columns {
     /// `mapped` has entries such as `lot=LotNum`, `left_out` headings.
-    pub(crate) fn new(
+    pub fn new(
         fields: &'static [Field],
         repeated: &'static [&'static str],
         mapped: &[String],
         left_out: &[String],
-    ) -> anyhow::Result<Self> {
+    ) -> Result<Self, String> {
         let mapped = mapped.iter().map(|entry| {
             let (name, heading) = entry.split_once('=').unwrap_or((entry.as_str(), ""));
             let field = fields.iter().find(|field| field.name == name.trim());
             match field {
                 Some(field) if !heading.trim().is_empty() => Ok((field.name, heading.to_owned())),
-                _ => Err(Failure::Usage(format!(
+                _ => Err(format!(
                     "--map {entry}: give FIELD=COLUMN; the fields are {}",
                     names(fields)
-                ))),
+                )),
             }
         });
         Ok(Self {
             fields,
             repeated,
-            mapped: mapped.collect::<Result<_, Failure>>()?,
+            mapped: mapped.collect::<Result<_, String>>()?,
             left_out: left_out.to_vec(),
+            rows_max: (ROWS_MAX, "import it in parts"),
         })
     }
 
+    /// Of a kind of table that may have so many rows, with what to do about more.
+    #[must_use]
+    pub const fn at_most(mut self, rows: usize, advice: &'static str) -> Self {
+        self.rows_max = (rows, advice);
+        self
+    }
+
     /// How many fields a row names, as a heading would.
-    pub(super) fn known_in(&self, row: &Row) -> usize {
+    pub(crate) fn known_in(&self, row: &Row) -> usize {
         let mut known: Vec<&str> = row
             .cells
             .iter()
@@ -105,7 +118,7 @@ impl Columns {
     }
 
     /// Finds a place for every column, or says which cannot have one.
-    pub(super) fn layout(&self, heading: &Row, rows: &[Row]) -> Result<Layout, Vec<Mistake>> {
+    pub(crate) fn layout(&self, heading: &Row, rows: &[Row]) -> Result<Layout, Vec<Mistake>> {
         let mut layout = Layout {
             places: BTreeMap::new(),
             headings: heading.cells.clone(),
@@ -174,7 +187,7 @@ impl Columns {
     }
 
     /// For a file without any heading that is known.
-    pub(super) fn missing(&self) -> String {
+    pub(crate) fn missing(&self) -> String {
         format!(
             "no line has the headings of a table. Known are {}; say --map FIELD=COLUMN for others",
             names(self.fields)
@@ -184,18 +197,18 @@ impl Columns {
 
 impl Layout {
     /// Where a field's columns are.
-    pub(crate) fn places(&self, field: &str) -> &[usize] {
+    pub fn places(&self, field: &str) -> &[usize] {
         self.places.get(field).map_or(&[][..], Vec::as_slice)
     }
 
     /// How a field's column is headed here.
-    pub(crate) fn heading(&self, field: &str) -> Option<&str> {
+    pub fn heading(&self, field: &str) -> Option<&str> {
         let place = self.places(field).first()?;
         self.headings.get(*place).map(String::as_str)
     }
 
     /// The heading of each field, for people to check.
-    pub(crate) fn known(&self) -> impl Iterator<Item = (&'static str, &str)> {
+    pub fn known(&self) -> impl Iterator<Item = (&'static str, &str)> {
         self.places
             .keys()
             .filter_map(|field| Some((*field, self.heading(field)?)))
@@ -203,7 +216,7 @@ impl Layout {
 }
 
 /// Whether a heading is a name with a letter or two changed. A reserve is one whatever stands beside it.
-pub(super) fn is_near(heading: &str, name: &str) -> bool {
+pub fn is_near(heading: &str, name: &str) -> bool {
     let (heading, name) = (bare(heading), bare(name));
     if heading.len() > HEADING_BYTES_MAX {
         return false;

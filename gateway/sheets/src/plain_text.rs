@@ -19,12 +19,12 @@ const EMPHASIS: [&str; 2] = ["**", "__"];
 const OPENING_CHARS_MAX: usize = 80;
 
 /// A text in one line, as a name has to be.
-pub(super) fn one_line(text: &str) -> String {
+pub fn one_line(text: &str) -> String {
     plain_text(text).replace('\n', " ")
 }
 
 /// The first line of a text, cut between two words where it is long.
-pub(super) fn opening(text: &str) -> String {
+pub fn opening(text: &str) -> String {
     let plain = plain_text(text);
     let line = plain.lines().next().unwrap_or_default();
     let Some((end, _)) = line.char_indices().nth(OPENING_CHARS_MAX) else {
@@ -35,7 +35,7 @@ pub(super) fn opening(text: &str) -> String {
 }
 
 /// A number that counts or names something; programs that take it for a fraction write `7.0`.
-pub(super) fn whole(text: &str) -> &str {
+pub fn whole(text: &str) -> &str {
     match text.strip_suffix(".0") {
         Some(whole) if whole.bytes().all(|byte| byte.is_ascii_digit()) => whole,
         _ => text,
@@ -43,7 +43,7 @@ pub(super) fn whole(text: &str) -> &str {
 }
 
 /// The words of a text, without tags, entities, colours and control characters. What only looks like a tag stays.
-pub(super) fn plain_text(text: &str) -> String {
+pub fn plain_text(text: &str) -> String {
     let untagged = without_tags(&without_colours(text));
     let decoded = match untagged.contains('&') {
         true => decode_html_entities(&untagged).into_owned(),

@@ -1,0 +1,248 @@
+//! What seats are sold as: categories with their prices, and what their names say of them.
+
+use std::collections::HashMap;
+
+use processing_unit::Currency;
+use processing_unit::box_office::SECTIONS_MAX;
+use sheets::{Mistake, amount, unless};
+use unicode_normalization::UnicodeNormalization;
+
+use crate::wishes::Wishes;
+
+/// What stands between a category and a price in the name of its part.
+pub(crate) const AT: &str = " at ";
+/// As many as a hall may have prices.
+const CATEGORIES_MAX: usize = SECTIONS_MAX;
+/// The longest name of one, in bytes.
+const NAME_BYTES_MAX: usize = 200;
+/// Categories that a refusal lists.
+const LISTED_MAX: usize = 20;
+
+// Whole words; or how words begin, where a `*` follows.
+const HELD_BACK: &[&str] = &[
+    "hold",
+    "holds",
+    "held",
+    "kill",
+    "kills",
+    "killed",
+    "blocked",
+    "comp",
+    "comps",
+    "staff",
+    "crew",
+    "unavailable",
+    "gesperrt*",
+    "sperr*",
+    "dienstpl*",
+    "bloqué*",
+    "bloquead*",
+];
+const ACCESSIBLE: &[&str] = &[
+    "wheelchair*",
+    "accessible",
+    "wc",
+    "ada",
+    "rollstuhl*",
+    "pmr",
+    "ufr",
+];
+const COMPANION: &[&str] = &[
+    "companion*",
+    "carer*",
+    "begleit*",
+    "accompagn*",
+    "acompañante*",
+];
+const POOR_VIEW: &[&str] = &[
+    "restricted",
+    "obstructed",
+    "sightline*",
+    "sichtbehindert*",
+    "sichteinschr*",
+    "hörpl*",
+];
+
+/// What is special about a seat.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Marks {
+    pub(crate) held_back: bool,
+    pub(crate) taken_out: bool,
+    pub(crate) accessible: bool,
+    pub(crate) companion: bool,
+    pub(crate) poor_view: bool,
+}
+
+impl Marks {
+    /// What the name of a category or a status says of its seats.
+    pub(crate) fn said_by(name: &str) -> Self {
+        let name = name.nfkc().collect::<String>().to_lowercase();
+        let has = |known: &[&str]| {
+            name.split(|c: char| !c.is_alphabetic()).any(|word| {
+                known.iter().any(|known| match known.strip_suffix('*') {
+                    Some(beginning) => word.starts_with(beginning),
+                    None => word == *known,
+                })
+            })
+        };
+        let companion = has(COMPANION);
+        Self {
+            held_back: has(HELD_BACK) || name.contains("not for sale"),
+            taken_out: false,
+            // A "wheelchair companion" has a seat.
+            accessible: has(ACCESSIBLE) && !companion,
+            companion,
+            poor_view: has(POOR_VIEW),
+        }
+    }
+
+    pub(crate) const fn and(self, other: Self) -> Self {
+        Self {
+            held_back: self.held_back || other.held_back,
+            taken_out: self.taken_out || other.taken_out,
+            accessible: self.accessible || other.accessible,
+            companion: self.companion || other.companion,
+            poor_view: self.poor_view || other.poor_view,
+        }
+    }
+}
+
+/// Seats of one price.
+#[derive(Debug)]
+pub(crate) struct Category {
+    pub(crate) name: String,
+    /// In minor units.
+    pub(crate) price: Option<i64>,
+    /// Of all its seats.
+    pub(crate) marks: Marks,
+}
+
+/// Those of a plan, in its order. Seats know theirs by its number.
+#[derive(Debug, Default)]
+pub(crate) struct Categories {
+    pub(crate) all: Vec<Category>,
+    numbers: HashMap<String, usize>,
+}
+
+impl Categories {
+    /// The one of a name, which proposes its marks.
+    pub(crate) fn named(&mut self, name: &str) -> Result<usize, String> {
+        self.find_or_add(name, || Marks::said_by(name))
+    }
+
+    /// The one of a name that says nothing, as that of a section.
+    pub(crate) fn plain(&mut self, name: &str) -> Result<usize, String> {
+        self.find_or_add(name, Marks::default)
+    }
+
+    fn find_or_add(&mut self, name: &str, marks: impl FnOnce() -> Marks) -> Result<usize, String> {
+        if let Some(number) = self.numbers.get(name) {
+            return Ok(*number);
+        }
+        if name.len() > NAME_BYTES_MAX {
+            return Err(format!(
+                "a category's name has more than {NAME_BYTES_MAX} bytes: shorten it"
+            ));
+        }
+        let number = self.all.len();
+        if number == CATEGORIES_MAX {
+            return Err(format!(
+                "more than {CATEGORIES_MAX} categories and prices: join some"
+            ));
+        }
+        self.numbers.insert(name.to_owned(), number);
+        self.all.push(Category {
+            name: name.to_owned(),
+            price: None,
+            marks: marks(),
+        });
+        Ok(number)
+    }
+
+    /// A category at a price: itself, or a part of it where it has another one already.
+    pub(crate) fn at_price(
+        &mut self,
+        whole: usize,
+        price: i64,
+        currency: Currency,
+    ) -> Result<usize, String> {
+        let category = &mut self.all[whole];
+        if *category.price.get_or_insert(price) == price {
+            return Ok(whole);
+        }
+        let name = format!("{}{AT}{}", category.name, currency.format_amount(price));
+        let marks = category.marks;
+        let part = self.find_or_add(&name, || marks)?;
+        match *self.all[part].price.get_or_insert(price) == price {
+            true => Ok(part),
+            false => Err(format!("{name} has two prices: call it otherwise")),
+        }
+    }
+
+    fn meant_by(&self, name: &str) -> Result<usize, String> {
+        let lower = name.trim().to_lowercase();
+        let is_alike = |known: &Category| known.name.to_lowercase() == lower;
+        let found = self.numbers.get(name.trim()).copied();
+        found
+            .or_else(|| self.all.iter().position(is_alike))
+            .ok_or_else(|| {
+                let names = self.all.iter().take(LISTED_MAX);
+                let names: Vec<&str> = names.map(|known| known.name.as_str()).collect();
+                let name = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
+                format!(
+                    "there is no category {name}; there are {}",
+                    names.join(", ")
+                )
+            })
+    }
+
+    /// Gives categories the prices that are wished, and holds them back or not.
+    pub(crate) fn grant(
+        &mut self,
+        wishes: &Wishes,
+        currency: Option<Currency>,
+        notes: &mut Vec<String>,
+    ) -> Result<(), Vec<Mistake>> {
+        if wishes.prices.len().max(wishes.hold_back.len()) > CATEGORIES_MAX {
+            let reason = format!("name at most {CATEGORIES_MAX} categories");
+            return Err(vec![Mistake::of_file(reason)]);
+        }
+        let mut wrong = Vec::new();
+        let mut prices = HashMap::new();
+        for (name, text) in &wishes.prices {
+            // One list of prices may serve several halls.
+            let Ok(number) = self.meant_by(name) else {
+                let name = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
+                notes.push(format!(
+                    "not used: the price of {name}, which is no category"
+                ));
+                continue;
+            };
+            let name = &self.all[number].name;
+            match currency.map(|currency| amount::typed(text, currency)) {
+                Some(Ok(price)) => drop(prices.insert(number, price)),
+                Some(Err(error)) => wrong.push(format!("the price of {name}: {error}")),
+                None => {}
+            }
+        }
+        let mut held = HashMap::new();
+        for (names, is_held) in [(&wishes.sell, false), (&wishes.hold_back, true)] {
+            for name in names {
+                match self.meant_by(name) {
+                    Ok(number) => drop(held.insert(number, is_held)),
+                    Err(reason) => wrong.push(reason),
+                }
+            }
+        }
+        for (number, category) in self.all.iter_mut().enumerate() {
+            category.price = prices.get(&number).copied().or(category.price);
+            let is_held = held.get(&number).copied();
+            let is_held = is_held.or(wishes.sell_others.then_some(false));
+            if is_held.is_none() && category.marks.held_back {
+                notes.push(format!("held back, as its name says: {}", category.name));
+            }
+            category.marks.held_back = is_held.unwrap_or(category.marks.held_back);
+        }
+        unless((), wrong.into_iter().map(Mistake::of_file).collect())
+    }
+}

@@ -1,0 +1,163 @@
+//! Seating plans of pretix: zones of rows, and drawn areas. Every position is relative to what it is in.
+
+use serde::Deserialize;
+use sheets::Mistake;
+
+use crate::draft::{self, Draft, Landmark, ONLY_SECTION};
+use crate::fields::{Label, Reading, parse};
+use crate::geometry::{Spot, ellipse, placed, rectangle};
+use crate::plan::Format;
+
+/// What a row is called that has no number, as where seats are numbered through.
+const UNNUMBERED_ROW: &str = "0";
+const NO_CATEGORY: &str = "No category";
+
+#[derive(Deserialize)]
+struct Plan {
+    #[serde(default)]
+    name: Label,
+    #[serde(default)]
+    categories: Vec<Category>,
+    zones: Vec<Zone>,
+}
+
+#[derive(Deserialize)]
+struct Category {
+    name: Label,
+}
+
+#[derive(Deserialize)]
+struct Zone {
+    #[serde(default)]
+    name: Label,
+    #[serde(default)]
+    position: Spot,
+    #[serde(default)]
+    rows: Vec<Row>,
+    #[serde(default)]
+    areas: Vec<Area>,
+}
+
+#[derive(Deserialize)]
+struct Row {
+    #[serde(default)]
+    row_number: Label,
+    #[serde(default)]
+    position: Spot,
+    seats: Vec<Seat>,
+}
+
+#[derive(Deserialize)]
+struct Seat {
+    seat_number: Label,
+    position: Spot,
+    #[serde(default)]
+    category: Label,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Area {
+    shape: Label,
+    position: Spot,
+    rotation: f64,
+    rectangle: Option<Size>,
+    circle: Option<Round<f64>>,
+    ellipse: Option<Round<Spot>>,
+    polygon: Option<Polygon>,
+    text: Option<Text>,
+}
+
+#[derive(Deserialize)]
+struct Size {
+    width: f64,
+    height: f64,
+}
+
+#[derive(Deserialize)]
+struct Round<T> {
+    radius: T,
+}
+
+#[derive(Deserialize)]
+struct Polygon {
+    points: Vec<Spot>,
+}
+
+#[derive(Deserialize)]
+struct Text {
+    text: Label,
+    #[serde(default)]
+    position: Spot,
+}
+
+impl Area {
+    /// About its position.
+    fn outline(&self) -> Option<Vec<Spot>> {
+        Some(match self.shape.0.as_str() {
+            "rectangle" => {
+                let size = self.rectangle.as_ref()?;
+                let size = Spot::new(size.width, size.height);
+                placed(&rectangle(size), 0., size * 0.5)
+            }
+            "circle" => ellipse(Spot::new(1., 1.) * self.circle.as_ref()?.radius),
+            "ellipse" => ellipse(self.ellipse.as_ref()?.radius),
+            "polygon" => self.polygon.as_ref()?.points.clone(),
+            _ => vec![self.text.as_ref()?.position],
+        })
+    }
+}
+
+pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
+    let plan: Plan = parse(json, Format::Pretix)?;
+    let mut reading = Reading::default();
+    reading.draft.title = plan.name.said().map(str::to_owned);
+    for name in plan.categories.iter().filter_map(|it| it.name.said()) {
+        reading.take(|draft| draft.categories.named(name).map(drop));
+    }
+    for zone in &plan.zones {
+        for row in zone.rows.iter().filter(|row| !row.seats.is_empty()) {
+            reading.take(|draft| add_row(draft, zone, row));
+        }
+        let landmarks = zone.areas.iter().map(|area| Landmark {
+            label: area
+                .text
+                .as_ref()
+                .map(|it| it.text.0.clone())
+                .unwrap_or_default(),
+            outline: placed(
+                &area.outline().unwrap_or_default(),
+                area.rotation,
+                zone.position + area.position,
+            ),
+            floor: None,
+            is_stage: false,
+        });
+        reading.draft.landmarks.extend(landmarks);
+    }
+    reading.finish()
+}
+
+fn add_row(draft: &mut Draft, zone: &Zone, row: &Row) -> Result<(), String> {
+    draft.count(row.seats.len() as u64)?;
+    let section = draft.section(zone.name.said().unwrap_or(ONLY_SECTION))?;
+    if row.row_number.said().is_none() {
+        draft.note(format!("rows without a number are called {UNNUMBERED_ROW}"));
+    }
+    let seats = row.seats.iter().map(|seat| {
+        let category = seat.category.said().unwrap_or(NO_CATEGORY);
+        Ok(draft::Seat {
+            at: Some(zone.position + row.position + seat.position),
+            ..draft::Seat::new(
+                seat.seat_number.0.clone(),
+                draft.categories.named(category)?,
+            )
+        })
+    });
+    let row = draft::Row {
+        name: row.row_number.said().unwrap_or(UNNUMBERED_ROW).to_owned(),
+        seats: seats.collect::<Result<_, String>>()?,
+        ..draft::Row::default()
+    };
+    draft.add(section, row)
+}

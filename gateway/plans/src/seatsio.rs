@@ -1,0 +1,356 @@
+//! Charts of seats.io: a drawing, or one a floor, whose sections each have a drawing of their own.
+
+use std::collections::HashMap;
+
+use serde::Deserialize;
+use sheets::Mistake;
+
+use crate::categories::Marks;
+use crate::draft::{self, Draft, Kind, Landmark, ONLY_SECTION, STANDING_ROW, shortened};
+use crate::fields::{Label, Reading, parse};
+use crate::geometry::{Spot, bounds, ellipse, middle, placed, rectangle};
+use crate::plan::Format;
+
+/// The sections of what is in none.
+const TABLES: &str = "Tables";
+const BOOTHS: &str = "Booths";
+const NO_CATEGORY: &str = "No category";
+/// The label of what was given none.
+const UNLABELLED: &str = "?";
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Chart {
+    name: Label,
+    categories: Categories,
+    /// How much larger the drawings of sections are, in percent.
+    section_scale_factor: Option<f64>,
+    sub_chart: Option<Drawing>,
+    sub_chart_floors: Option<Vec<Drawing>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Categories {
+    list: Vec<Category>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Category {
+    key: Label,
+    label: Label,
+    accessible: Option<bool>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Drawing {
+    floor_name: Label,
+    floor_display_name: Label,
+    focal_point: Option<Spot>,
+    rows: Option<Vec<Object>>,
+    tables: Option<Vec<Object>>,
+    booths: Option<Vec<Object>>,
+    general_admission_areas: Option<Vec<Object>>,
+    sections: Option<Vec<Object>>,
+    shapes: Option<Vec<Object>>,
+    texts: Option<Vec<Object>>,
+}
+
+/// Anything on a drawing: all have the same names for what they share.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Object {
+    #[serde(alias = "text")]
+    label: Label,
+    display_label: Label,
+    section_label: Label,
+    category_key: Label,
+    category_label: Label,
+    smart_type: Label,
+    seats: Option<Vec<Seat>>,
+    capacity: Option<u64>,
+    #[serde(rename = "bookAsAWhole")]
+    is_booked_whole: Option<bool>,
+    center: Option<Spot>,
+    center_x: Option<f64>,
+    center_y: Option<f64>,
+    rotation_angle: Option<f64>,
+    width: Option<f64>,
+    height: Option<f64>,
+    #[serde(alias = "radius1")]
+    radius: Option<f64>,
+    radius2: Option<f64>,
+    points: Option<Vec<Spot>>,
+    top_left: Option<Spot>,
+    sub_chart: Option<Box<Drawing>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Seat {
+    x: f64,
+    y: f64,
+    #[serde(default)]
+    label: Label,
+    #[serde(default)]
+    display_label: Label,
+    #[serde(default)]
+    category_key: Label,
+    #[serde(default)]
+    category_label: Label,
+    accessible: Option<bool>,
+    category_accessible: Option<bool>,
+    companion_seat: Option<bool>,
+    restricted_view: Option<bool>,
+}
+
+/// Where a drawing lies, and what its objects have that say nothing else.
+#[derive(Clone, Copy)]
+struct Within<'a> {
+    /// The names of categories by their keys; what objects have beside a key is not kept up to date.
+    categories: &'a HashMap<&'a str, &'a str>,
+    /// Whether the labels that buyers are shown count, where they differ.
+    as_displayed: bool,
+    section_scale: f64,
+    floor: Option<&'a str>,
+    section: Option<&'a str>,
+    category: &'a str,
+    origin: Spot,
+    scale: f64,
+}
+
+pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
+    let chart: Chart = parse(json, Format::Seatsio)?;
+    // Only the labels of the chart's own have to be unique.
+    chart.draft(true).or_else(|_| {
+        let mut draft = chart.draft(false)?;
+        draft.note("the displayed labels do not tell all seats apart: the chart's own are used");
+        Ok(draft)
+    })
+}
+
+impl Chart {
+    fn draft(&self, as_displayed: bool) -> Result<Draft, Vec<Mistake>> {
+        let mut reading = Reading::default();
+        reading.draft.title = self.name.said().map(str::to_owned);
+        let mut categories = HashMap::new();
+        for category in &self.categories.list {
+            let name = category.label.said().unwrap_or(NO_CATEGORY);
+            categories.extend(category.key.said().map(|key| (key, name)));
+            reading.take(|draft| {
+                let number = draft.categories.named(name)?;
+                draft.categories.all[number].marks.accessible |= category.accessible == Some(true);
+                Ok(())
+            });
+        }
+        let percent = self.section_scale_factor.filter(|percent| *percent > 0.);
+        let floors = self.sub_chart_floors.as_deref().unwrap_or_default();
+        let floors = match floors.is_empty() {
+            true => self.sub_chart.as_slice(),
+            false => floors,
+        };
+        for (number, floor) in (1..).zip(floors) {
+            let name = floor.floor_display_name.said().or(floor.floor_name.said());
+            let name = name.map_or_else(|| format!("Floor {number}"), str::to_owned);
+            let within = Within {
+                categories: &categories,
+                as_displayed,
+                section_scale: percent.map_or(1., |percent| 100. / percent),
+                floor: (floors.len() > 1).then(|| shortened(&name)),
+                section: None,
+                category: NO_CATEGORY,
+                origin: Spot::default(),
+                scale: 1.,
+            };
+            let focus = floor.focal_point.map(|focus| (within.floor(), focus));
+            reading.draft.focuses.extend(focus);
+            within.drawing(&mut reading, floor);
+        }
+        reading.finish()
+    }
+}
+
+fn each(objects: &Option<Vec<Object>>) -> impl Iterator<Item = &Object> {
+    objects.iter().flatten()
+}
+
+impl<'a> Within<'a> {
+    fn floor(&self) -> Option<String> {
+        self.floor.map(str::to_owned)
+    }
+
+    fn spot(&self, spot: Spot) -> Spot {
+        self.origin + spot * self.scale
+    }
+
+    fn label(&self, own: &'a Label, displayed: &'a Label) -> &'a str {
+        let displayed = displayed.said().filter(|_| self.as_displayed);
+        let label = displayed.or(own.said());
+        label.filter(|label| *label != UNLABELLED).unwrap_or("")
+    }
+
+    fn name(&self, object: &'a Object) -> &'a str {
+        self.label(&object.label, &object.display_label)
+    }
+
+    fn category(&self, key: &Label, label: &'a Label) -> Option<&'a str> {
+        let listed = self.categories.get(key.0.as_str()).copied();
+        listed.or(label.said())
+    }
+
+    fn category_of(&self, object: &'a Object) -> &'a str {
+        let own = self.category(&object.category_key, &object.category_label);
+        own.unwrap_or(self.category)
+    }
+
+    /// The section of an object, or what stands for one.
+    fn section(&self, draft: &mut Draft, object: &Object, or: &str) -> Result<usize, String> {
+        match (self.section.or(object.section_label.said()), self.floor) {
+            (Some(name), _) => draft.section(name),
+            (None, Some(floor)) if or == ONLY_SECTION => draft.section(floor),
+            (None, Some(floor)) => draft.section(&format!("{or}, {floor}")),
+            (None, None) => draft.section(or),
+        }
+    }
+
+    fn outline(&self, object: &Object) -> Vec<Spot> {
+        let said = object.center_x.zip(object.center_y);
+        let centre = object.center.or(said.map(|(x, y)| Spot::new(x, y)));
+        let about_centre = match (object.radius, object.width.zip(object.height)) {
+            (Some(radius), _) => ellipse(Spot::new(radius, object.radius2.unwrap_or(radius))),
+            (None, Some((width, height))) => rectangle(Spot::new(width, height)),
+            (None, None) => vec![Spot::default()],
+        };
+        let outline = match (&object.points, centre) {
+            (Some(points), _) if !points.is_empty() => placed(points, 0., Spot::default()),
+            (_, Some(centre)) => placed(&about_centre, object.rotation_angle.unwrap_or(0.), centre),
+            (_, None) => Vec::new(),
+        };
+        outline.into_iter().map(|spot| self.spot(spot)).collect()
+    }
+
+    fn drawing(self, reading: &mut Reading, drawing: &'a Drawing) {
+        for row in each(&drawing.rows) {
+            reading.take(|draft| self.row(draft, row));
+        }
+        for table in each(&drawing.tables) {
+            reading.take(|draft| self.table(draft, table));
+        }
+        for booth in each(&drawing.booths) {
+            reading.take(|draft| self.one_place(draft, booth, BOOTHS));
+        }
+        for area in each(&drawing.general_admission_areas) {
+            reading.take(|draft| self.standing(draft, area));
+        }
+        let landmarks = each(&drawing.shapes).chain(each(&drawing.texts));
+        let landmarks = landmarks.map(|shape| {
+            let is_stage = shape.smart_type.0 == "stage";
+            let unlabelled = if is_stage { "Stage" } else { "" };
+            Landmark {
+                label: shape.label.said().unwrap_or(unlabelled).to_owned(),
+                outline: self.outline(shape),
+                floor: self.floor(),
+                is_stage,
+            }
+        });
+        reading.draft.landmarks.extend(landmarks);
+        for section in each(&drawing.sections) {
+            let corners = section.points.iter().flatten().copied();
+            let corner = section.top_left.or(bounds(corners).map(|(least, _)| least));
+            let name = self.name(section);
+            let within = Self {
+                section: Some(if name.is_empty() { ONLY_SECTION } else { name }),
+                category: self.category_of(section),
+                origin: self.spot(corner.unwrap_or_default()),
+                scale: self.scale * self.section_scale,
+                ..self
+            };
+            if let Some(drawing) = &section.sub_chart {
+                within.drawing(reading, drawing);
+            }
+        }
+    }
+
+    fn seats(&self, draft: &mut Draft, object: &'a Object) -> Result<draft::Row, String> {
+        let seats = object.seats.as_deref().unwrap_or_default();
+        draft.count(seats.len() as u64)?;
+        let usual = self.category_of(object);
+        let seats = seats.iter().map(|seat| {
+            let category = self.category(&seat.category_key, &seat.category_label);
+            Ok(draft::Seat {
+                name: self.label(&seat.label, &seat.display_label).to_owned(),
+                category: draft.categories.named(category.unwrap_or(usual))?,
+                marks: Marks {
+                    accessible: seat.accessible == Some(true)
+                        || seat.category_accessible == Some(true),
+                    companion: seat.companion_seat == Some(true),
+                    poor_view: seat.restricted_view == Some(true),
+                    ..Marks::default()
+                },
+                at: Some(self.spot(Spot::new(seat.x, seat.y))),
+                aisle_after: false,
+            })
+        });
+        Ok(draft::Row {
+            name: self.name(object).to_owned(),
+            seats: seats.collect::<Result<_, String>>()?,
+            floor: self.floor(),
+            ..draft::Row::default()
+        })
+    }
+
+    fn row(&self, draft: &mut Draft, object: &'a Object) -> Result<(), String> {
+        let row = self.seats(draft, object)?;
+        let section = self.section(draft, object, ONLY_SECTION)?;
+        draft.add(section, row)
+    }
+
+    fn table(&self, draft: &mut Draft, object: &'a Object) -> Result<(), String> {
+        let mut row = self.seats(draft, object)?;
+        if row.seats.is_empty() {
+            return self.one_place(draft, object, TABLES);
+        }
+        row.outline = self.outline(object);
+        row.kind = match object.is_booked_whole {
+            Some(true) => Kind::WholeTable,
+            Some(false) | None => Kind::SharedTable,
+        };
+        let section = self.section(draft, object, TABLES)?;
+        draft.add(section, row)
+    }
+
+    fn one_place(&self, draft: &mut Draft, object: &'a Object, or: &str) -> Result<(), String> {
+        let category = draft.categories.named(self.category_of(object))?;
+        let mut row = draft.counted(self.name(object), 1, category)?;
+        (row.kind, row.floor, row.outline) = (Kind::WholeTable, self.floor(), self.outline(object));
+        row.seats[0].at = middle(&row.outline);
+        draft.note("a booth, or a table without seats, is one ticket");
+        let section = self.section(draft, object, or)?;
+        draft.add(section, row)
+    }
+
+    fn standing(&self, draft: &mut Draft, area: &'a Object) -> Result<(), String> {
+        let name = self.name(area);
+        let capacity = area.capacity.filter(|capacity| *capacity > 0);
+        let Some(capacity) = capacity.filter(|_| !name.is_empty()) else {
+            return Err(format!(
+                "the general admission area “{}” needs a label and a capacity: give it both",
+                shortened(name)
+            ));
+        };
+        if area.is_booked_whole == Some(true) {
+            draft.note("general admission areas that were booked whole are sold place by place");
+        }
+        let (section, row) = match self.section.or(area.section_label.said()) {
+            Some(section) => (section, name),
+            None => (name, STANDING_ROW),
+        };
+        let category = draft.categories.named(self.category_of(area))?;
+        let mut row = draft.counted(row, capacity, category)?;
+        (row.kind, row.floor, row.outline) = (Kind::Standing, self.floor(), self.outline(area));
+        let section = draft.section(section)?;
+        draft.add(section, row)
+    }
+}

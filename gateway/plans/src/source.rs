@@ -1,0 +1,123 @@
+//! What kind of plan a file is, and the steps from there to its hall.
+
+use sheets::columns::Columns;
+use sheets::located::{Document, json_in};
+use sheets::{Mistake, table, text};
+
+use crate::draft::Draft;
+use crate::plan::{Format, Plan};
+use crate::wishes::Wishes;
+use crate::{drawing, manifest, own, pretix, ranking, seatmap_pro, seatsio, spelling};
+
+/// The most objects and lists of a plan in JSON: four for each seat that a hall may have. Each takes memory, however empty.
+const BRACKETS_MAX: usize = 800_000;
+/// Fields that only the plans of other programs have, and whose they are.
+const SIGNS: [(&str, Format); 4] = [
+    ("subChart", Format::Seatsio),
+    ("subChartFloors", Format::Seatsio),
+    ("zones", Format::Pretix),
+    ("schema", Format::SeatmapPro),
+];
+const KNOWN: &str = "a plan of pretix, a chart of seats.io, a draft of Seatmap.pro, a table with section, row and \
+                     seats, or a venue with `sections`";
+
+/// A file whose format is known.
+#[derive(Debug)]
+pub struct Source<'a> {
+    bytes: &'a [u8],
+    saved: table::Format<'a>,
+    format: Format,
+    /// Empty for a table.
+    json: String,
+    note: Option<String>,
+}
+
+fn refusal(reason: impl Into<String>) -> Vec<Mistake> {
+    vec![Mistake::of_file(reason)]
+}
+
+fn format_of(json: &str) -> Result<Format, Vec<Mistake>> {
+    let mut brackets = json.bytes().filter(|byte| matches!(byte, b'{' | b'['));
+    if brackets.nth(BRACKETS_MAX).is_some() {
+        return Err(refusal(format!(
+            "more than {BRACKETS_MAX} objects, which no hall has: make several plans of it"
+        )));
+    }
+    let (mut document, root) = Document::parse(json)?;
+    let fields = document.object(&root);
+    let has = |field: &str| fields.as_ref().is_some_and(|it| it.get(field).is_some());
+    match SIGNS.iter().find(|(field, _)| has(field)) {
+        Some((_, format)) => Ok(*format),
+        None if has("sections") => Ok(Format::Spacegrid),
+        None => Err(refusal(format!("this is no seating plan: give {KNOWN}"))),
+    }
+}
+
+impl<'a> Source<'a> {
+    /// Finds out what a file is.
+    ///
+    /// # Errors
+    /// It is no text that can be read, or JSON that is no plan.
+    pub fn of(bytes: &'a [u8], saved: table::Format<'a>) -> Result<Self, Vec<Mistake>> {
+        let mut source = Self {
+            bytes,
+            saved,
+            format: Format::Table,
+            json: String::new(),
+            note: None,
+        };
+        if table::is_workbook(bytes) {
+            return Ok(source);
+        }
+        if text::is_binary(bytes) {
+            return Err(refusal(format!(
+                "this is no text, and no seating plan: give {KNOWN}"
+            )));
+        }
+        let decoded = text::decode(bytes, saved.encoding).map_err(|mistake| vec![mistake])?;
+        if let Some(json) = json_in(&decoded.text) {
+            (source.format, source.json, source.note) = (format_of(&json)?, json, decoded.note);
+        }
+        Ok(source)
+    }
+
+    /// The JSON of a venue as the API spells it, which may say more than its hall.
+    #[must_use]
+    pub fn venue(&self) -> Option<&str> {
+        (self.format == Format::Spacegrid).then_some(&self.json)
+    }
+
+    /// Reads the hall. `columns` are of [`crate::FIELDS`], and count for a table.
+    ///
+    /// # Errors
+    /// What is wrong with the plan, or with the wishes.
+    pub fn read(&self, columns: Columns, wishes: &Wishes) -> Result<Plan, Vec<Mistake>> {
+        let mut draft = match self.format {
+            Format::Pretix => drawn(pretix::read(&self.json)?)?,
+            Format::Seatsio => drawn(seatsio::read(&self.json)?)?,
+            Format::SeatmapPro => drawn(seatmap_pro::read(&self.json)?)?,
+            Format::Table => manifest::read(self.bytes, self.saved, columns, wishes)?,
+            Format::Spacegrid => own::read(&self.json, wishes.currency)?,
+        };
+        draft.notes.splice(..0, self.note.clone());
+        draft.currency = draft.currency.or(wishes.currency);
+        draft
+            .categories
+            .grant(wishes, draft.currency, &mut draft.notes)?;
+        spelling::plan(draft, self.format)
+    }
+}
+
+/// Completes a draft by what its drawing shows.
+fn drawn(mut draft: Draft) -> Result<Draft, Vec<Mistake>> {
+    draft.sections.retain(|section| !section.rows.is_empty());
+    if draft.sections.is_empty() {
+        return Err(refusal(
+            "the plan has no rows, tables or standing areas: draw some, and export it again",
+        ));
+    }
+    drawing::measure(&mut draft).map_err(refusal)?;
+    ranking::by_drawing(&mut draft);
+    drawing::unstack(&mut draft);
+    Ok(draft)
+}

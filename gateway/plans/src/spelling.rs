@@ -1,0 +1,171 @@
+//! A finished draft in the words of the API.
+
+use std::collections::BTreeMap;
+
+use sheets::Mistake;
+
+use crate::categories::{self, Marks};
+use crate::draft::{self, Draft, Kind, NOTES_MAX, Seat};
+use crate::geometry::Spot;
+use crate::plan::{Category, Format, Landmark, Plan, Row, RowPrice, Seats, Section};
+
+/// What seats cost in a hall as long as their category has no price.
+const NO_PRICE: &str = "0";
+
+/// The categories of a draft, each with its price as it is written.
+struct List<'a> {
+    categories: &'a [categories::Category],
+    prices: Vec<Option<String>>,
+}
+
+fn points(spots: &[Spot]) -> Vec<[i32; 2]> {
+    spots.iter().map(|spot| spot.point()).collect()
+}
+
+/// The plan, unless it has no seats or its standing places differ.
+pub(crate) fn plan(mut draft: Draft, format: Format) -> Result<Plan, Vec<Mistake>> {
+    let categories = &draft.categories.all;
+    let written = |category: &categories::Category| {
+        let (currency, price) = draft.currency.zip(category.price)?;
+        Some(currency.format_amount(price))
+    };
+    let list = List {
+        categories,
+        prices: categories.iter().map(written).collect(),
+    };
+    let mut counts = vec![0; categories.len()];
+    for section in &draft.sections {
+        for row in &section.rows {
+            list.check_standing(&section.name, row, &mut draft.notes)
+                .map_err(|reason| vec![Mistake::of_file(reason)])?;
+            row.seats.iter().for_each(|seat| counts[seat.category] += 1);
+        }
+    }
+    let listed = categories.iter().zip(&list.prices).zip(&counts);
+    let listed = listed.filter(|(_, seats)| **seats > 0);
+    let listed = listed.map(|((category, price), seats)| Category {
+        name: category.name.clone(),
+        seats: *seats,
+        price: price.clone(),
+        held_back: category.marks.held_back,
+    });
+    let landmarks = draft.landmarks.into_iter().map(|landmark| Landmark {
+        label: landmark.label,
+        outline: points(&landmark.outline),
+        floor: landmark.floor,
+    });
+    draft.notes.truncate(NOTES_MAX);
+    Ok(Plan {
+        format,
+        title: draft.title,
+        currency: draft.currency,
+        seats: counts.iter().sum(),
+        categories: listed.collect(),
+        sections: draft.sections.iter().map(|it| list.section(it)).collect(),
+        landmarks: landmarks.collect(),
+        notes: draft.notes,
+    })
+}
+
+impl List<'_> {
+    fn price(&self, category: usize) -> &str {
+        self.prices[category].as_deref().unwrap_or(NO_PRICE)
+    }
+
+    fn marks(&self, seat: &Seat) -> Marks {
+        seat.marks.and(self.categories[seat.category].marks)
+    }
+
+    fn check_standing(
+        &self,
+        section: &str,
+        row: &draft::Row,
+        notes: &mut Vec<String>,
+    ) -> Result<(), String> {
+        if row.kind != Kind::Standing {
+            return Ok(());
+        }
+        let label = format!("{section}-{}", row.name);
+        let marks = row.seats.iter().map(|seat| self.marks(seat));
+        let marks = marks.fold(Marks::default(), Marks::and);
+        if marks.accessible || marks.companion || marks.poor_view {
+            notes.push(format!(
+                "standing places are all alike: what is said of wheelchairs or the view in {label} is lost"
+            ));
+        }
+        let prices = row.seats.iter();
+        let prices = prices.filter_map(|seat| self.categories[seat.category].price);
+        match prices.clone().min() == prices.max() {
+            true => Ok(()),
+            false => Err(format!(
+                "the standing places of {label} have several prices: make an area of each"
+            )),
+        }
+    }
+
+    fn section(&self, section: &draft::Section) -> Section {
+        let usual = section.category.unwrap_or_else(|| {
+            let mut counts = BTreeMap::new();
+            for seat in section.rows.iter().flat_map(|row| &row.seats) {
+                *counts.entry(seat.category).or_insert(0_u32) += 1;
+            }
+            let most = counts.into_iter().rev().max_by_key(|(_, count)| *count);
+            most.map_or(0, |(category, _)| category)
+        });
+        let price = self.price(usual);
+        Section {
+            name: section.name.clone(),
+            price: price.to_owned(),
+            rank: section.rank,
+            rows: section
+                .rows
+                .iter()
+                .map(|row| self.row(row, price))
+                .collect(),
+        }
+    }
+
+    fn row(&self, row: &draft::Row, usual: &str) -> Row {
+        let is_standing = row.kind == Kind::Standing;
+        let names = |is_so: &dyn Fn(&Seat) -> bool| -> Vec<String> {
+            let seats = row.seats.iter().filter(|seat| is_so(seat));
+            seats.map(|seat| seat.name.clone()).collect()
+        };
+        let seated = |is_so: &dyn Fn(&Seat) -> bool| names(&|seat| !is_standing && is_so(seat));
+        let mut prices: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        for seat in row
+            .seats
+            .iter()
+            .filter(|it| self.price(it.category) != usual)
+        {
+            let named = prices.entry(self.price(seat.category)).or_default();
+            named.push(seat.name.clone());
+        }
+        let prices = prices.into_iter().map(|(price, seats)| RowPrice {
+            price: price.to_owned(),
+            seats,
+        });
+        let last = row.seats.last().map(|seat| &seat.name);
+        let spots: Option<Vec<Spot>> = row.seats.iter().map(|seat| seat.at).collect();
+        Row {
+            name: row.name.clone(),
+            seats: match row.is_counted {
+                true => Seats::Count(row.seats.len() as u32),
+                false => Seats::Names(names(&|_| true)),
+            },
+            standing: is_standing,
+            table: row.kind == Kind::WholeTable,
+            aisles_after: seated(&|seat| seat.aisle_after && Some(&seat.name) != last),
+            held_back: names(&|seat| self.marks(seat).held_back && !seat.marks.taken_out),
+            taken_out: names(&|seat| seat.marks.taken_out),
+            accessible: seated(&|seat| self.marks(seat).accessible),
+            companion: seated(&|seat| self.marks(seat).companion),
+            poor_view: seated(&|seat| self.marks(seat).poor_view),
+            prices: prices.collect(),
+            rank: row.rank,
+            floor: row.floor.clone(),
+            points: points(&spots.unwrap_or_default()),
+            outline: points(&row.outline),
+        }
+    }
+}

@@ -1,0 +1,62 @@
+//! What is wrong in a file, and where.
+
+use std::fmt;
+
+/// Something wrong in a file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Mistake {
+    /// From 1; 0 where it is about no line.
+    pub line: u64,
+    /// From 1, where it is known.
+    pub column: Option<u64>,
+    /// What it is about, such as `sections[2].price` or a column's name.
+    pub place: String,
+    /// What is wrong and what would be right.
+    pub reason: String,
+}
+
+impl Mistake {
+    /// About what has no line, as a seat of a drawing.
+    pub fn of_file(reason: impl Into<String>) -> Self {
+        Self::of_line(0, reason)
+    }
+
+    /// About a whole line.
+    pub fn of_line(line: u64, reason: impl Into<String>) -> Self {
+        Self::at(line, "", reason)
+    }
+
+    /// About something in a line.
+    pub fn at(line: u64, place: &str, reason: impl Into<String>) -> Self {
+        Self {
+            line,
+            column: None,
+            place: place.to_owned(),
+            reason: reason.into(),
+        }
+    }
+}
+
+impl fmt::Display for Mistake {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.line == 0 {
+            return f.write_str(&self.reason);
+        }
+        write!(f, "line {}", self.line)?;
+        if let Some(column) = self.column {
+            write!(f, ", column {column}")?;
+        }
+        if !self.place.is_empty() {
+            write!(f, ", {}", self.place)?;
+        }
+        write!(f, ": {}", self.reason)
+    }
+}
+
+/// What was read, unless there are mistakes.
+pub fn unless<T>(value: T, mistakes: Vec<Mistake>) -> Result<T, Vec<Mistake>> {
+    match mistakes.is_empty() {
+        true => Ok(value),
+        false => Err(mistakes),
+    }
+}

@@ -1,0 +1,172 @@
+//! Reads the seating plan that an organiser sends. Nothing is kept: the hall comes back, to be looked at and made an event of.
+
+use axum::http::Method;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use plans::{Plan, Source, Wishes};
+use processing_unit::domains;
+use processing_unit::show::{self, AskShows, Right};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use sheets::columns::Columns;
+use sheets::{Mistake, table};
+use tokio::sync::Semaphore;
+
+use crate::calls::{Asked, Call, Price, Who, ask_all};
+use crate::convert::currency_from;
+use crate::failure::Failure;
+use crate::people::authorisation::{Action, allows};
+use crate::protocol::code::ErrorCode;
+
+/// The largest plan, in bytes. In base64 it fits the 16 MiB of a body.
+const FILE_BYTES_MAX: usize = 12_000_000;
+/// With room for the prices of all categories.
+const BODY_BYTES_MAX: usize = FILE_BYTES_MAX / 3 * 4 + (512 << 10);
+/// Mistakes that are told; the rest is counted.
+const MISTAKES_TOLD_MAX: usize = 20;
+/// The longest that is told whole, in bytes: they quote the file.
+const MISTAKE_BYTES_MAX: usize = 400;
+/// When whoever was refused tries again, in ms.
+const RETRY_AFTER_MS: u64 = 1_000;
+
+/// For plans that are read or wait for it; one more is refused. Of the process, whose memory they take.
+static PLACES: Semaphore = Semaphore::const_new(8);
+/// One is read at a time, so that buyers keep the other cores.
+static TURN: Semaphore = Semaphore::const_new(1);
+
+pub(crate) fn calls() -> Vec<Call> {
+    let route = (Method::POST, "/v1/halls/read");
+    let read = Call::new("read_plan", route, Who::Known, read_plan);
+    vec![read.at_most(BODY_BYTES_MAX).priced(Price::AllPartitions)]
+}
+
+/// Reads a seating plan into a hall, and keeps nothing. For whoever may sell, or may edit an event.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ReadPlan {
+    /// In base64, 12 MB at most: of pretix, seats.io or Seatmap.pro, a table in CSV, or the body of an event.
+    file: String,
+    /// Of all prices.
+    currency: String,
+    /// In place of the file's own.
+    #[serde(default)]
+    prices: Vec<CategoryPrice>,
+    /// All categories that are held back. Left out, they are those whose names say so.
+    held_back: Option<Vec<String>>,
+}
+
+/// What the seats of a category cost.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct CategoryPrice {
+    /// Its name.
+    category: String,
+    /// Such as `28.00`.
+    price: String,
+}
+
+async fn read_plan(asked: Asked<'_>, (): (), sent: ReadPlan) -> Result<Plan, Failure> {
+    check_allowed(asked).await?;
+    let busy = || {
+        let text = "many plans are being read: send this one again in a moment";
+        Failure::later(ErrorCode::Overloaded, text, RETRY_AFTER_MS)
+    };
+    let place = PLACES.try_acquire().map_err(|_| busy())?;
+    let turn = TURN.acquire().await.map_err(|_| busy())?;
+    let reading = tokio::task::spawn_blocking(move || {
+        // The work goes on when its client has gone.
+        let _held = (place, turn);
+        sent.read()
+    });
+    let gave_up = |_| {
+        Err(Failure::bad_request(
+            "the plan cannot be read: export it again",
+        ))
+    };
+    reading.await.unwrap_or_else(gave_up)
+}
+
+/// An event's staff are so by that event, and not by their login.
+async fn check_allowed(asked: Asked<'_>) -> Result<(), Failure> {
+    let selling = Action {
+        name: asked.name,
+        who: Who::Seller,
+    };
+    if allows(selling, Some(&asked.by.caller), false) {
+        return Ok(());
+    }
+    let mine = AskShows {
+        mine: true,
+        limit: Some(show::LINES_MAX as u32),
+        ..AskShows::default()
+    };
+    let lines = ask_all(asked, mine.into(), |answer| match answer {
+        domains::Answer::Show(show::Answer::Shows(lines)) => Some(lines),
+        _ => None,
+    });
+    let may_edit = |line: &show::ShowLine| line.may.contains(&Right::Edit);
+    match lines.await?.iter().any(may_edit) {
+        true => Ok(()),
+        false => Err(Failure::new(
+            ErrorCode::Forbidden,
+            "that needs the role host or manager, or the right to edit an event",
+        )),
+    }
+}
+
+impl ReadPlan {
+    fn read(self) -> Result<Plan, Failure> {
+        let currency = currency_from(&self.currency)?;
+        let file = STANDARD.decode(&self.file);
+        let file = file.map_err(|_| Failure::bad_request("`file` is no base64"))?;
+        if file.len() > FILE_BYTES_MAX {
+            let megabytes = FILE_BYTES_MAX / 1_000_000;
+            let text =
+                format!("a plan has {megabytes} MB at most: `grid import venue` takes larger ones");
+            return Err(Failure::new(ErrorCode::MessageTooLarge, text));
+        }
+        // A few bytes of one can ask for all the memory that a node has.
+        if table::is_workbook(&file) {
+            return Err(Failure::bad_request(
+                "this is a workbook or an archive: save the table as CSV, and send that",
+            ));
+        }
+        let prices = self.prices.into_iter();
+        let wishes = Wishes {
+            currency: Some(currency),
+            prices: prices.map(|it| (it.category, it.price)).collect(),
+            sell_others: self.held_back.is_some(),
+            hold_back: self.held_back.unwrap_or_default(),
+            ..Wishes::default()
+        };
+        let columns = Columns::new(plans::FIELDS, &[], &[], &[]).map_err(Failure::bad_request)?;
+        let plan = Source::of(&file, table::Format::default())
+            .and_then(|source| source.read(columns, &wishes))
+            .map_err(|mistakes| refusal(&mistakes))?;
+        match plan.currency.filter(|own| *own != currency) {
+            Some(own) => Err(Failure::bad_request(format!(
+                "the plan's prices are in {own}, and the event's in {currency}: change one of them"
+            ))),
+            None => Ok(plan),
+        }
+    }
+}
+
+/// A mistake a line.
+fn refusal(mistakes: &[Mistake]) -> Failure {
+    let told = mistakes.iter().take(MISTAKES_TOLD_MAX).map(|mistake| {
+        let mut line = mistake.to_string().replace(char::is_control, " ");
+        line.truncate(line.floor_char_boundary(MISTAKE_BYTES_MAX));
+        line
+    });
+    let mut lines: Vec<String> = told.collect();
+    if let more @ 1.. = mistakes.len() - lines.len() {
+        lines.push(format!("and {more} more"));
+    }
+    if lines.iter().any(|line| line.contains(" --")) {
+        lines.push(
+            "options such as these are those of `grid import venue`: here, change the file".into(),
+        );
+    }
+    Failure::bad_request(lines.join("\n"))
+}

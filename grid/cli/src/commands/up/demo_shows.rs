@@ -1,0 +1,88 @@
+//! The shows of `grid up --demo`: their artists, dates and posters.
+
+use anyhow::{Context as _, bail};
+use futures_util::future::try_join_all;
+use jiff::Zoned;
+use serde_json::{Value, json};
+
+use crate::api::Api;
+use crate::saleroom::{self, Sent};
+use crate::sample;
+use crate::sample::programme::{self, Bill, Motif};
+
+/// A show that is on.
+#[derive(Debug)]
+pub(super) struct Show {
+    motif: Motif,
+    /// As the grid has it.
+    artist: Value,
+    pub(super) name: String,
+    /// Its dates.
+    pub(super) event_ids: Vec<String>,
+}
+
+fn id_of(event: &Value) -> anyhow::Result<String> {
+    Ok(event["event_id"]
+        .as_str()
+        .context("an event without an id")?
+        .to_owned())
+}
+
+/// The arena's concert, which is on sale already, and then the others.
+pub(super) async fn create(api: &Api, now: &Zoned, concert_id: &str) -> anyhow::Result<Vec<Show>> {
+    let concert = (programme::concert(now)?, Some(concert_id));
+    let others = programme::bills(now)?.into_iter().map(|bill| (bill, None));
+    let bills = [concert].into_iter().chain(others);
+    try_join_all(bills.map(|(bill, event_id)| Show::create(api, bill, event_id))).await
+}
+
+impl Show {
+    async fn create(api: &Api, bill: Bill, event_id: Option<&str>) -> anyhow::Result<Self> {
+        let mut event = bill.event;
+        let about = json!({"about": bill.artist});
+        let artist: Value = api.post("/v1/artists/set", &about, None).await?;
+        event["about"]["artist_id"] = artist["artist_id"].clone();
+        let path = match event_id {
+            Some(event_id) => {
+                event["event_id"] = json!(event_id);
+                "/v1/shows/edit"
+            }
+            None => "/v1/events",
+        };
+        let first = id_of(&api.post(path, &event, None).await?)?;
+        let mut event_ids = vec![first.clone()];
+        for starts_at in bill.dates {
+            let date = json!({"event_id": first, "starts_at": starts_at});
+            event_ids.push(id_of(&api.post("/v1/shows/add-date", &date, None).await?)?);
+        }
+        Ok(Self {
+            motif: bill.motif,
+            artist,
+            name: event["name"].as_str().unwrap_or_default().to_owned(),
+            event_ids,
+        })
+    }
+
+    /// Draws its poster, for its dates and its artist. What somebody has edited meanwhile stays.
+    pub(super) async fn illustrate(&self, api: &Api) -> anyhow::Result<()> {
+        let motif = self.motif;
+        let drawn = tokio::task::spawn_blocking(move || sample::pictures::poster(motif));
+        let picture = match saleroom::send_picture(api, &drawn.await??).await? {
+            Sent::New(id) | Sent::Known(id) => id,
+            Sent::Unfit(why) => bail!(why),
+        };
+        for event_id in &self.event_ids {
+            let mut show: Value = api
+                .get(&format!("/v1/shows/one?event_id={event_id}"))
+                .await?;
+            let mut edit = json!({"event_id": event_id, "version": show["version"], "about": show["about"].take()});
+            edit["about"]["pictures"] = json!([picture]);
+            let _: Value = api.post("/v1/shows/edit", &edit, None).await?;
+        }
+        let Self { artist, .. } = self;
+        let mut edit = json!({"artist_id": artist["artist_id"], "version": artist["version"], "about": artist["about"]});
+        edit["about"]["picture"] = json!(picture);
+        let _: Value = api.post("/v1/artists/set", &edit, None).await?;
+        Ok(())
+    }
+}

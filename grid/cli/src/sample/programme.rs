@@ -1,0 +1,191 @@
+//! What is on in the demo's town. Everybody and everything in it is made up.
+
+use anyhow::{Context as _, anyhow};
+use jiff::{Span, Timestamp, Zoned};
+use plans::{Source, Wishes};
+use processing_unit::Currency;
+use serde_json::{Value, json};
+use sheets::columns::Columns;
+use sheets::table::Format;
+
+use super::{CLUB, theatre};
+
+const CLUB_PRICES: [(&str, &str); 5] = [
+    ("Floor", "19.00"),
+    ("Tables", "36.00"),
+    ("Gallery front", "32.00"),
+    ("Gallery", "24.00"),
+    ("House hold", "24.00"),
+];
+const THEATRE: &str = "Old Corn Theatre";
+const THEATRE_ADDRESS: &str = "3 Granary Square\nHarbour Town";
+
+/// What a poster shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Motif {
+    Aurora,
+    Moon,
+    Trumpet,
+    Candles,
+}
+
+/// A show, with who gives it.
+#[derive(Debug)]
+pub(crate) struct Bill {
+    pub(crate) motif: Motif,
+    /// The `about` of `set_artist`.
+    pub(crate) artist: Value,
+    /// The body of `create_event`; of the arena's, which is made without it, only `about`.
+    pub(crate) event: Value,
+    /// Those after the first.
+    pub(crate) dates: Vec<Timestamp>,
+}
+
+/// So many days from now, by the clocks of the town.
+pub(crate) fn evening(
+    now: &Zoned,
+    days: i64,
+    (hour, minute): (i8, i8),
+) -> anyhow::Result<Timestamp> {
+    let day = now.date().checked_add(Span::new().days(days))?;
+    let then = day
+        .at(hour, minute, 0, 0)
+        .to_zoned(now.time_zone().clone())?;
+    Ok(then.timestamp())
+}
+
+/// In how many days the arena's concert begins, and when.
+pub(crate) const CONCERT: (i64, (i8, i8)) = (30, (20, 0));
+
+/// The arena's concert.
+pub(crate) fn concert(now: &Zoned) -> anyhow::Result<Bill> {
+    Ok(Bill {
+        motif: Motif::Aurora,
+        artist: json!({
+            "name": "The Northern Lights", "kind": "band", "genre": "Indie rock",
+            "biography": "Four school friends began in a boathouse that was too cold to tune in. Twelve years on they \
+                still open every night with the song that they wrote there.\n\nTheir last tour ended with a \
+                whole harbour singing from the quays.",
+            "works": ["Boathouse", "Salt and Static", "Polar Night"],
+        }),
+        event: json!({"about": {
+            "description": "The band comes home, with the new album, all the old songs, and a ceiling of light as wide as \
+                the arena.\n\nTwo and a half hours, no interval. The last trams wait for the encore.",
+            "doors_at": evening(now, CONCERT.0, (18, 30))?,
+            "address": "1 Pier Road\nHarbour Town",
+        }}),
+        dates: Vec::new(),
+    })
+}
+
+/// The other shows. They come after the concert, which stays the first of every list.
+pub(crate) fn bills(now: &Zoned) -> anyhow::Result<Vec<Bill>> {
+    Ok(vec![jazz(now)?, dance(now)?, strings(now)?])
+}
+
+/// An event in a hall, with what all have in common.
+fn staged(mut event: Value, mut hall: Value) -> Value {
+    event["sections"] = hall["sections"].take();
+    event["about"]["landmarks"] = hall["landmarks"].take();
+    event["currency"] = json!("EUR");
+    event["max_seats_per_buyer"] = json!(8);
+    let issuer =
+        json!({"name": "Harbour Town Stages", "address": THEATRE_ADDRESS, "tax_id": "XX000000000"});
+    event["billing"] = json!({"issuer": issuer, "tax": "7"});
+    event
+}
+
+fn club() -> anyhow::Result<Value> {
+    let wishes = Wishes {
+        currency: Currency::from_code("EUR"),
+        prices: CLUB_PRICES
+            .map(|(name, price)| (name.to_owned(), price.to_owned()))
+            .into(),
+        ..Wishes::default()
+    };
+    let columns = Columns::new(plans::FIELDS, &[], &[], &[]).map_err(anyhow::Error::msg)?;
+    let plan = Source::of(CLUB.as_bytes(), Format::default())
+        .and_then(|source| source.read(columns, &wishes))
+        .map_err(|mistakes| anyhow!("{mistakes:?}"));
+    Ok(json!(plan.context("the sample club")?))
+}
+
+fn jazz(now: &Zoned) -> anyhow::Result<Bill> {
+    let event = json!({
+        "name": "After Midnight", "artist": "Ida Marlowe Quartet", "venue": "The Lantern",
+        "starts_at": evening(now, 33, (21, 30))?, "on_sale_at": now.timestamp(),
+        "about": {
+            "description": "One trumpet, three old friends, and no list of songs: they play until the room has had \
+                enough, which has not happened yet.\n\nStand by the stage, look down from the gallery, or take a \
+                table for four.",
+            "doors_at": evening(now, 33, (20, 30))?, "least_age": 18,
+            "address": "The cellar of 17 Ropemakers' Lane\nHarbour Town",
+        },
+        "codes": [{"code": "FRIENDS", "off": {"percent": 20}, "seats_max": 40}],
+    });
+    Ok(Bill {
+        motif: Motif::Trumpet,
+        artist: json!({
+            "name": "Ida Marlowe Quartet", "kind": "band", "genre": "Jazz",
+            "biography": "Ida Marlowe learnt the trumpet in a ferry's band, two crossings a night. She met her pianist, \
+                her bassist and her drummer as passengers, and none of them has quite gone ashore since.",
+            "works": ["Night Crossing", "Blue Hour, Live at the Lantern"],
+        }),
+        event: staged(event, club()?),
+        dates: Vec::new(),
+    })
+}
+
+fn dance(now: &Zoned) -> anyhow::Result<Bill> {
+    let event = json!({
+        "name": "The Paper Moon", "artist": "Halcyon Dance Company", "venue": THEATRE,
+        "starts_at": evening(now, 40, (19, 30))?, "on_sale_at": now.timestamp(),
+        "about": {
+            "description": "A girl cuts a moon out of paper, and it rises. Nine dancers, a string trio and eleven metres \
+                of silk follow it across one night.\n\nFor everybody from six. An hour and forty minutes, with an interval.",
+            "doors_at": evening(now, 40, (18, 45))?, "ends_at": evening(now, 40, (21, 10))?, "least_age": 6,
+            "address": THEATRE_ADDRESS,
+        },
+        "phases": [{"name": "Early bird", "until": evening(now, 5, (23, 59))?, "off": {"percent": 15}}],
+        "groups": [
+            {"name": "Children", "off": {"percent": 50}, "proof": "Up to 14 years"},
+            {"name": "Students", "off": {"percent": 25}, "proof": "A student's card"},
+        ],
+    });
+    Ok(Bill {
+        motif: Motif::Moon,
+        artist: json!({
+            "name": "Halcyon Dance Company", "kind": "company", "genre": "Dance",
+            "biography": "Nine dancers from seven countries, at home in a former grain store. They make one piece a year, \
+                build its stage themselves, and try it out on the children of their street first.",
+            "works": ["The Paper Moon", "Low Tide", "A House of Stairs"],
+        }),
+        event: staged(event, theatre::hall()),
+        dates: vec![evening(now, 41, (19, 30))?, evening(now, 42, (15, 0))?],
+    })
+}
+
+fn strings(now: &Zoned) -> anyhow::Result<Bill> {
+    let event = json!({
+        "name": "Seasons by Candlelight", "artist": "Camerata Aurelia", "venue": THEATRE,
+        "starts_at": evening(now, 75, (20, 0))?, "on_sale_at": evening(now, 10, (10, 0))?,
+        "about": {
+            "description": "Vivaldi's Four Seasons, played standing and by heart, among a thousand candles.\n\nFriends of \
+                the house book before the sale opens, with the code CANDLE.",
+            "doors_at": evening(now, 75, (19, 15))?,
+            "address": THEATRE_ADDRESS,
+        },
+        "codes": [{"code": "CANDLE", "early": true}],
+    });
+    Ok(Bill {
+        motif: Motif::Candles,
+        artist: json!({
+            "name": "Camerata Aurelia", "kind": "orchestra", "genre": "Baroque",
+            "biography": "Fourteen strings and a harpsichord, without a conductor and without music stands. Whoever has \
+                the tune leads.",
+            "works": ["The Four Seasons", "Venetian Evenings"],
+        }),
+        event: staged(event, theatre::hall()),
+        dates: Vec::new(),
+    })
+}
