@@ -43,7 +43,7 @@ export class HallPainter {
     const blocks = map.floor.blocks.filter(({ box }) => box[2] > left - 2 && box[0] < right + 2 && box[3] > top - 2 && box[1] < bottom + 2);
     const isFar = map.view.scale < DOTS_FROM_PX;
     map.floor.landmarks.forEach(({ shape }) => this.fill(shape, theme().stage));
-    blocks.forEach((block) => (isFar ? this.farBlock(block) : this.fill(block.hull, theme().ground)));
+    blocks.forEach((block) => (isFar ? this.farBlock(block) : block.isScattered || this.fill(block.hull, theme().ground)));
     map.floor.landmarks.forEach(({ label, shape }) => this.caption([label], boxOf(shape, shape.length > 2 ? 0 : 4)));
     blocks.forEach((block) => block.parts.forEach((part) => (part.row.kind === "standing" ? this.area(part) : isFar || this.furniture(part))));
     blocks.forEach((block) => this.title(block, isFar));
@@ -136,7 +136,7 @@ export class HallPainter {
   furniture({ row, seats, shape }) {
     const { map } = this;
     const { scale } = map.view;
-    if (row.kind === "table") {
+    if (row.kind === "table" || shape.length > 0) {
       this.fill(shape, theme().stage);
       this.caption([row.name], boxOf(shape.length > 0 ? shape : seats.map(pointOf)));
     } else if (scale >= ROW_NAMES_FROM_PX) {

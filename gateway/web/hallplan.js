@@ -13,7 +13,7 @@ import { pricesOf } from "./venue.js";
  * @typedef {number[]} Point to the right, and down
  * @typedef {number[]} Box left, top, right, bottom
  * @typedef {{row: Row, seats: Seat[], shape: Point[]}} Part of a row; `shape` is that of a standing area or a table
- * @typedef {{section: Section, parts: Part[], seats: Seat[], hull: Point[], box: Box, title: Point, prices: Money[]}} Block
+ * @typedef {{section: Section, parts: Part[], seats: Seat[], hull: Point[], isScattered: boolean, box: Box, title: Point, prices: Money[]}} Block
  *   what a section has on one floor; `seats` are without standing places
  * @typedef {{name: string, blocks: Block[], landmarks: {label: string, shape: Point[]}[], box: Box}} Floor
  * @typedef {{section: Section, parts: Part[], width: number, depth: number, title?: Point}} Loose a block that is still to be put somewhere
@@ -199,7 +199,7 @@ function drawnOf(row, scaled) {
   seats.forEach((seat) => ([seat.x, seat.y] = scaled(seat.point ?? [])));
   const shape = row.outline.length > 2 ? row.outline.map(scaled) : [];
   if (row.kind !== "standing" || seats.length + shape.length === 0) {
-    return { row, seats, shape: row.kind === "table" ? shape : [] };
+    return { row, seats, shape };
   }
   return { row, seats: row.seats, shape: shape.length > 0 ? shape : cornersOf(boxOf(seats.map(pointOf), 1.5)) };
 }
@@ -220,9 +220,11 @@ function finish({ section, parts: all, title }, isDrawn) {
   }
   const seats = seated.flatMap((part) => part.seats);
   const hull = hullOf(hullOf(seated.flatMap(pointsOf)).flatMap((point) => around(point, 0.8, 8)));
-  const own = boxOf(hull);
+  // A plan's tables may stand all around something else, which their name must not seem to be of.
+  const isScattered = seated.length > 0 && seated.every(({ row, seats: [first] }) => row.kind === "table" && first.point);
+  const own = isScattered ? boxOf(pointsOf(seated[0]), 0.6) : boxOf(hull);
   const box = boxOf([...hull, ...parts.flatMap(({ shape }) => shape)]);
-  return parts.length === 0 ? [] : [{ section, parts, seats, hull, box, title: title ?? [middleOf(own)[0], own[1] - 0.5], prices: pricesOf(seats) }];
+  return parts.length === 0 ? [] : [{ section, parts, seats, hull, isScattered, box, title: title ?? [middleOf(own)[0], own[1] - 0.5], prices: pricesOf(seats) }];
 }
 
 /** Gives each seat its `x` and `y`, and returns the drawings. @param {Venue} venue @param {(seat: Seat) => boolean} isDrawn @returns {Floor[]} */
@@ -273,7 +275,7 @@ export function findAt({ blocks }, point) {
     }
   }
   for (const block of found.seat ? [] : near) {
-    const part = block.parts.find(({ shape }) => isInside(point, shape));
+    const part = block.parts.find(({ row, shape }) => row.kind !== "seats" && isInside(point, shape));
     if (part) {
       return { block, seat: part.seats.find((seat) => seat.state === "available") ?? part.seats[0] };
     }
