@@ -10,6 +10,44 @@ export type About = {
   kind: AboutKind;
 };
 
+/** What is told of an artist. */
+export type AboutArtist = {
+  /** Plain text, in paragraphs. */
+  biography?: string | null;
+  /** What they play. */
+  genre?: string | null;
+  /** What they are. */
+  kind?: ArtistKind;
+  /** What they are known as. */
+  name: string;
+  /** The id of a picture that the house has. */
+  picture?: string | null;
+  /** Albums, pieces, programmes: a line each. */
+  works?: Array<string>;
+};
+
+/** What an event's page tells. */
+export type AboutEvent = {
+  /** Of the hall, in lines. */
+  address?: string | null;
+  /** Who performs. */
+  artist_id?: string | null;
+  /** Plain text, in paragraphs. */
+  description?: string | null;
+  /** When people are let in. */
+  doors_at?: string | null;
+  /** When it is over. */
+  ends_at?: string | null;
+  /** What the hall's drawing has besides seats. */
+  landmarks?: Array<Landmark>;
+  /** How old one must be, in years. */
+  least_age?: number | null;
+  /** Ids of pictures that the house has, the best first. */
+  pictures?: Array<string>;
+  /** What all dates of one show have in common. */
+  series_id?: string | null;
+};
+
 /** What a request can be about. "event": An event. "order": An order of tickets. "ticket": A ticket. "auction": An auction. "payment": A payment into or out of a wallet. "other": Anything else. */
 export type AboutKind = "event" | "order" | "ticket" | "auction" | "payment" | "other";
 
@@ -19,6 +57,16 @@ export type Account = "available" | "held" | "clearing" | "cash" | "position" | 
 /** What of an account has changed. */
 export type AccountPart = "name" | "mail" | "phone" | "login" | "password" | "passkey" | "roles";
 
+/** Makes another date of an event's show, as an event of the caller's: the same hall, texts, prices, staff and rules. */
+export type AddDate = {
+  /** One of its dates. */
+  event_id: string;
+  /** When its sale begins; when the other's does, unless it says so. */
+  on_sale_at?: string | null;
+  /** When the new one begins. */
+  starts_at: string;
+};
+
 /** Somebody was let in. */
 export type Admission = {
   /** When. */
@@ -27,6 +75,8 @@ export type Admission = {
   by?: string;
   /** Where. */
   door?: string;
+  /** The group that the ticket is for. */
+  group?: string;
   /** To which seat. */
   seat: string;
   /** By which ticket. */
@@ -51,10 +101,42 @@ export type AnswerSecondOffer = {
   sale_id: string;
 };
 
+/** An artist. */
+export type Artist = {
+  /** What is told. */
+  about: AboutArtist;
+  /** By which events name them. */
+  artist_id: string;
+  /** Who may edit this, besides managers. */
+  owner: string;
+  /** Counts the edits, from 1. */
+  version: number;
+};
+
+/** What kind of artist. */
+export type ArtistKind = "solo" | "band" | "orchestra" | "choir" | "company" | "team" | "other";
+
+/** Artists by name. */
+export type ArtistList = {
+  artists: Array<Artist>;
+};
+
 /** Asks for an account. */
 export type AskAccount = {
   /** Whose, for managers; one's own, unless it says so. */
   user?: string | null;
+};
+
+/** Asks for an artist. */
+export type AskArtist = {
+  /** Which. */
+  artist_id: string;
+};
+
+/** Asks for at most 200 artists, by name. */
+export type AskArtists = {
+  /** Part of a name. */
+  q?: string | null;
 };
 
 /** Asks for auctions, by id. */
@@ -115,6 +197,12 @@ export type AskDraws = {
   sale_id: string;
 };
 
+/** Asks for an event's money, sales and doors. */
+export type AskEventFigures = {
+  /** Which. */
+  event_id: string;
+};
+
 /** Asks for events, by id. */
 export type AskEvents = {
   /** `next` of the page before. */
@@ -139,6 +227,14 @@ export type AskGift = {
   link: string;
   /** The address of that page, such as `https://tickets.example/gift`, for a code to scan. */
   page?: string | null;
+};
+
+/** Asks what the seats of the caller's hold cost, one by one. */
+export type AskHoldPrices = {
+  /** Which event. */
+  event_id: string;
+  /** Which hold. */
+  hold_id: string;
 };
 
 /** Asks for an invoice or a credit note: one's own, or of a sale that one runs. */
@@ -175,6 +271,12 @@ export type AskLotCost = {
   lot: number;
   /** Of which sale. */
   sale_id: string;
+};
+
+/** Asks for an event as those see it who run it. */
+export type AskOffice = {
+  /** Which. */
+  event_id: string;
 };
 
 /** Asks for the orders of an event, the newest first. */
@@ -257,6 +359,28 @@ export type AskSales = {
   own?: boolean;
 };
 
+/** Asks for an event as everybody sees it. */
+export type AskShow = {
+  /** Which. */
+  event_id: string;
+};
+
+/** Asks for at most 200 events that are not archived: the next first, or with `before` the latest. */
+export type AskShows = {
+  /** Those of an artist. */
+  artist_id?: string | null;
+  /** Those that begin earlier. */
+  before?: string | null;
+  /** Those that begin then, or later. */
+  from?: string | null;
+  /** So many at most. */
+  limit?: number | null;
+  /** Those that the caller runs, or works for. */
+  mine?: boolean;
+  /** The dates of one show. */
+  series_id?: string | null;
+};
+
 /** Asks what other systems were told of a desk's requests, the newest first. */
 export type AskSignals = {
   /** Only those before this number. */
@@ -265,6 +389,14 @@ export type AskSignals = {
   desk_id?: string | null;
   /** Only of this receiver. */
   receiver?: string | null;
+};
+
+/** Asks for the invoice of an order, as its buyer or one of the event's staff. */
+export type AskTicketInvoice = {
+  /** Which event. */
+  event_id: string;
+  /** Which order. */
+  order_id: string;
 };
 
 /** Asks whom an address or a number reaches, before anything is sent there. */
@@ -283,6 +415,14 @@ export type Assign = {
   request_id: string;
   /** Who gets it; oneself, unless it says so. */
   to?: string | null;
+};
+
+/** A sale at the counter. */
+export type AtCounter = {
+  /** Who sold. */
+  by: string;
+  /** How they were paid. */
+  way: PaidBy;
 };
 
 /** An auction. `reserve_price` is there for its host only. */
@@ -388,6 +528,16 @@ export type BidStep = {
   step: Money;
 };
 
+/** Somebody as those see them whom they have bought from. */
+export type BuyerName = {
+  /** Where their mails go. */
+  mail?: string;
+  /** What they are called. */
+  name?: string;
+  /** Who. */
+  user: string;
+};
+
 /** Cancels an event. Everybody who has paid gets their money back. */
 export type CancelEvent = {
   /** Which event. */
@@ -432,6 +582,14 @@ export type Catalogue = {
   total: number;
 };
 
+/** What the seats of a category cost. */
+export type CategoryPrice = {
+  /** Its name. */
+  category: string;
+  /** Such as `28.00`. */
+  price: string;
+};
+
 /** What a passkey is to sign, within five minutes. */
 export type Challenge = {
   /** In base64url. */
@@ -456,6 +614,114 @@ export type ChangeAccount = {
   phone?: string | null;
   /** The `id` of one that does not. */
   remove_passkey?: string | null;
+};
+
+/** Changes an event's hall, in the order `replace`, `add`, `changes`. Whoever has a seat keeps it and its price, unless it is taken out. */
+export type ChangeHall = {
+  /** New sections, and new rows and seats of known ones. */
+  add?: Array<{
+  /** So many stand in it, in a row called `GA`. */
+  capacity?: number | null;
+  name: string;
+  price: Amount;
+  /** The lower, the better; its place among the sections, from 1, unless it says so. */
+  rank?: number | null;
+  rows?: Array<{
+  /** Places for wheelchairs. */
+  accessible?: boolean | Array<string> | null;
+  /** Seats that are not beside the next one. */
+  aisles_after?: boolean | Array<string> | null;
+  /** Seats for who comes with somebody in a wheelchair. */
+  companion?: boolean | Array<string> | null;
+  /** The drawing that it is on, where there are several. */
+  floor?: string | null;
+  /** Seats that only the counter sells, until they are released. */
+  held_back?: boolean | Array<string> | null;
+  name: string;
+  /** The corners of a standing area or a table. */
+  outline?: Array<Array<number>>;
+  /** Where each seat is drawn: to the right, and down. Neighbours are about 30 apart. */
+  points?: Array<Array<number>>;
+  /** Seats from which not all is seen. */
+  poor_view?: boolean | Array<string> | null;
+  prices?: Array<{
+  price: Amount;
+  /** Some seats of a row: their names, or `true` for all. */
+  seats: boolean | Array<string>;
+}>;
+  /** The lower, the better; its place in the section, from 1, unless it says so. */
+  rank?: number | null;
+  /** A row's seats: how many, or their labels. */
+  seats: number | Array<string>;
+  /** Whether its places have no neighbours. */
+  standing?: boolean | null;
+  /** Whether its seats are sold together. */
+  table?: boolean | null;
+  /** Seats that are not there. */
+  taken_out?: boolean | Array<string> | null;
+}>;
+  /** Whether people stand in all its rows. */
+  standing?: boolean | null;
+}>;
+  /** What becomes of tickets whose seats are taken out. */
+  buyers?: Displaced;
+  /** Of seats that are there by then. */
+  changes?: Array<SeatChange>;
+  /** Whether it only says what would happen. */
+  dry_run?: boolean;
+  /** Which event's. */
+  event_id: string;
+  /** Why, for the other staff. */
+  note?: string | null;
+  /** Another hall: seats of the same labels stay whose they are, the others are taken out. */
+  replace?: Array<{
+  /** So many stand in it, in a row called `GA`. */
+  capacity?: number | null;
+  name: string;
+  price: Amount;
+  /** The lower, the better; its place among the sections, from 1, unless it says so. */
+  rank?: number | null;
+  rows?: Array<{
+  /** Places for wheelchairs. */
+  accessible?: boolean | Array<string> | null;
+  /** Seats that are not beside the next one. */
+  aisles_after?: boolean | Array<string> | null;
+  /** Seats for who comes with somebody in a wheelchair. */
+  companion?: boolean | Array<string> | null;
+  /** The drawing that it is on, where there are several. */
+  floor?: string | null;
+  /** Seats that only the counter sells, until they are released. */
+  held_back?: boolean | Array<string> | null;
+  name: string;
+  /** The corners of a standing area or a table. */
+  outline?: Array<Array<number>>;
+  /** Where each seat is drawn: to the right, and down. Neighbours are about 30 apart. */
+  points?: Array<Array<number>>;
+  /** Seats from which not all is seen. */
+  poor_view?: boolean | Array<string> | null;
+  prices?: Array<{
+  price: Amount;
+  /** Some seats of a row: their names, or `true` for all. */
+  seats: boolean | Array<string>;
+}>;
+  /** The lower, the better; its place in the section, from 1, unless it says so. */
+  rank?: number | null;
+  /** A row's seats: how many, or their labels. */
+  seats: number | Array<string>;
+  /** Whether its places have no neighbours. */
+  standing?: boolean | null;
+  /** Whether its seats are sold together. */
+  table?: boolean | null;
+  /** Seats that are not there. */
+  taken_out?: boolean | Array<string> | null;
+}>;
+  /** Whether people stand in all its rows. */
+  standing?: boolean | null;
+}> | null;
+  /** Nothing happens where it would take more tickets' seats out. */
+  tickets_max?: number | null;
+  /** What the editor has seen: a newer one is not overwritten. */
+  version?: number | null;
 };
 
 /** Something that was said in a request. */
@@ -497,6 +763,18 @@ export type Checkout = {
   with?: Array<string>;
 };
 
+/** Says for whom the seats of a hold are, and types a code. A payment that was open for it is closed, and the hold has another number then. */
+export type ChoosePrices = {
+  /** An empty one takes the hold's away. */
+  code?: string | null;
+  /** Which event. */
+  event_id: string;
+  /** The other seats cost their full price. */
+  groups?: Array<SeatGroup>;
+  /** The buyer's hold. */
+  hold_id: string;
+};
+
 /** How a lot is bid for, and ends. "timed": Each bid is above the price; a late one moves the end. "silent": Each bid is above the bidder's own; the end stays. */
 export type Closing = "timed" | "silent";
 
@@ -504,6 +782,14 @@ export type Closing = "timed" | "silent";
 export type CodeSent = {
   /** For how long it is good, in seconds. */
   good_for_s: number;
+};
+
+/** How much a code is used. */
+export type CodeUse = {
+  /** Which. */
+  code: string;
+  /** Held and sold. */
+  seats: number;
 };
 
 /** Types the code that a new mail address was sent. */
@@ -539,6 +825,16 @@ export type CorrectInvoice = {
   number: number;
   /** Of which sale. */
   sale_id: string;
+};
+
+/** What the counter has sold, or would. */
+export type CounterSale = {
+  /** Unless it was only tried. */
+  order?: Order;
+  /** Seat by seat. */
+  seats: Array<SeatPrice>;
+  /** In all. */
+  total: Money;
 };
 
 /** Makes a sale with lots, as a draft. */
@@ -597,6 +893,9 @@ export type Deed = {
   /** What that is called. */
   sale_title: string;
 };
+
+/** See [`EventDeed`]. */
+export type DeedKind = "edited" | "prices_set" | "staff_set" | "sale_opened" | "sale_closed" | "hall_edited" | "seats_added" | "seats_repriced" | "seats_held_back" | "seats_released" | "seats_taken_out" | "moved" | "cancelled" | "tickets_taken_back" | "tickets_moved" | "tickets_sent" | "refund_settled";
 
 /** Where a deposit is. "not_needed": The sale asks for none, or not of this bidder. "asked": The wallet is being asked. "paying": The bidder is to go to the provider's page. "in_wallet": The wallet holds it. "on_card": A card holds it. "charged": It was paid, and will be sent back. "failed": There was not enough, the card said no, or nobody paid. "returned": It is released, or on its way back. "forfeited": The house keeps it, or a part, for an invoice that was not paid. */
 export type DepositState = "not_needed" | "asked" | "paying" | "in_wallet" | "on_card" | "charged" | "failed" | "returned" | "forfeited";
@@ -716,6 +1015,9 @@ export type Details = {
   delivery?: string | null;
 };
 
+/** What becomes of a ticket whose seat is taken out. "move": It gets an equal seat, and can be given back for all its money; where there is none the money goes back. "refund": Its money goes back. */
+export type Displaced = "move" | "refund";
+
 /** A payment that the buyer's bank wants back. */
 export type Dispute = {
   /** How much. */
@@ -737,6 +1039,42 @@ export type DrawnAmong = {
   among?: Array<Array<number>>;
   /** See there. */
   draw: PromoterDraw;
+};
+
+/** Edits an event. What is left out stays as it is; `move_event` gives it another time or place. */
+export type EditEvent = {
+  /** All that its page tells. */
+  about?: AboutEvent | null;
+  /** Who performs, as tickets say it. */
+  artist?: string | null;
+  /** What invoices say. */
+  billing?: EventBilling | null;
+  /** All codes. */
+  codes?: Array<PriceCode> | null;
+  /** Which. */
+  event_id: string;
+  /** All prices by group. */
+  groups?: Array<PriceGroup> | null;
+  /** How long a hold lasts. */
+  hold_seconds?: number | null;
+  /** Held and sold together. */
+  max_seats_per_buyer?: number | null;
+  /** What it is called. */
+  name?: string | null;
+  /** When it ends. */
+  off_sale_at?: string | null;
+  /** When the sale begins. */
+  on_sale_at?: string | null;
+  /** All prices by date. */
+  phases?: Array<PricePhase> | null;
+  /** In place of those two. */
+  sale?: SaleStep | null;
+  /** Managers alone change it. */
+  share?: HouseShare | null;
+  /** All of them; hosts and managers alone change it. */
+  staff?: Array<EventStaff> | null;
+  /** What the editor has seen: a newer one is not overwritten. */
+  version?: number | null;
 };
 
 /** A positive reply that has nothing to say. */
@@ -809,6 +1147,8 @@ export type Event = {
   on_sale_at: Time;
   seats: number;
   sections: Array<Section>;
+  /** What lists show besides. An event of an older build has none until it is edited. */
+  show?: ShowCard;
   starts_at: Time;
   /** By which clocks its times are told: the hall's, else the house's. */
   time_zone?: string;
@@ -817,9 +1157,53 @@ export type Event = {
   waiting_room?: boolean;
 };
 
+/** What invoices say. */
+export type EventBilling = {
+  /** Who writes them; there are none without. */
+  issuer?: Party | null;
+  /** The tax that prices contain. */
+  tax?: string;
+};
+
 export type EventCreated = {
   event_id: string;
   seats: number;
+};
+
+/** Something that was done to an event. */
+export type EventDeed = {
+  /** When. */
+  at: string;
+  /** Who did it. */
+  by: string;
+  /** What. */
+  kind: DeedKind;
+  /** Why. */
+  note?: string;
+  /** To so many seats or tickets. */
+  seats?: number;
+};
+
+/** Money, sales and doors. */
+export type EventFigures = {
+  /** Orders that can still be paid. */
+  being_paid: number;
+  /** People who came in. */
+  doors: FiguresOverTime;
+  /** By group. */
+  groups: Array<GroupFigures>;
+  /** All of those. */
+  let_in: number;
+  /** Orders whose money needs somebody of the house. */
+  needing_somebody: number;
+  /** Paid orders, by when they were begun. */
+  sales: FiguresOverTime;
+  /** By section. */
+  sections: Array<SectionFigures>;
+  /** What is the host's. */
+  settlement: HostSettlement;
+  /** By the way of paying. */
+  ways: Array<WayFigures>;
 };
 
 /** An event that was moved. */
@@ -844,10 +1228,26 @@ export type EventOrders = {
   total: number;
 };
 
+/** Somebody who works for an event. */
+export type EventStaff = {
+  /** What they were given. */
+  may: Array<Right>;
+  /** Who. */
+  user: string;
+};
+
 /** Exchanges money as a quote says. */
 export type Exchange = {
   /** Good once, for five minutes. */
   quote_id: string;
+};
+
+/** Figures over time; spans in which nothing happened are left out. */
+export type FiguresOverTime = {
+  /** How long each is. */
+  span_seconds: number;
+  /** The earliest first. */
+  spans: Array<SpanFigures>;
 };
 
 /** Asks a desk of the house. */
@@ -890,6 +1290,24 @@ export type FindLots = {
   skip?: number;
   /** In which order. */
   sort?: LotOrder;
+};
+
+/** Asks for at most 50 orders of an event, the newest first. */
+export type FindOrders = {
+  /** The last order of the page before. */
+  before?: string | null;
+  /** Which event. */
+  event_id: string;
+  /** Words of a name or a mail address, a seat, or the beginning of an order's number. */
+  q?: string;
+};
+
+/** Finds an account that is to work for an event, for its host and managers. */
+export type FindStaff = {
+  /** Which event. */
+  event_id: string;
+  /** The account's number, mail address, phone or login. */
+  who: string;
 };
 
 /** How many, of a list that has no further pages. */
@@ -968,6 +1386,13 @@ export type FoundLots = {
   total: number;
 };
 
+/** Orders that were looked for. */
+export type FoundOrders = {
+  orders: Array<Order>;
+  /** Their buyers, and who has their tickets, for those who may know. */
+  people: Array<BuyerName>;
+};
+
 /** A gift. It has ids only. */
 export type Gift = {
   /** By which it is withdrawn. */
@@ -1015,6 +1440,62 @@ export type GivenBack = {
   seats: Array<string>;
 };
 
+/** What a group has bought. */
+export type GroupFigures = {
+  /** None for those who pay in full. */
+  group?: string;
+  /** What they cost. */
+  takings: Money;
+  /** Good ones. */
+  tickets: number;
+};
+
+/** What an edit of a hall does, or would. */
+export type HallEffect = {
+  /** Seats that are new. */
+  added: number;
+  /** Free seats that cost no less than the cheapest of those tickets' seats. */
+  equal_free: number;
+  /** Seats that were not held back before. */
+  held_back: number;
+  /** Whether anything is different. */
+  is_changed: boolean;
+  /** ... so many of them on hold, or being paid for ... */
+  on_hold: number;
+  /** ... for this: the most that goes back. */
+  paid: Money;
+  /** So many have those, and are told. */
+  people: number;
+  /** Seats that were not on sale before. */
+  released: number;
+  /** Seats with another price in the list. */
+  repriced: number;
+  /** Seats that are not there any more ... */
+  taken_out: number;
+  /** ... and so many sold ... */
+  tickets: number;
+  /** The event's, afterwards. */
+  version: number;
+};
+
+/** A plan that was read. */
+export type HallPlan = {
+  /** Those that have seats. */
+  categories: Array<PlanCategory>;
+  /** What it was. */
+  format: PlanFormat;
+  /** For the event's `about`. */
+  landmarks: Array<PlanLandmark>;
+  /** What was guessed or lost, in English. */
+  notes: Array<string>;
+  /** With standing places, and those that are not on sale. */
+  seats: number;
+  /** The hall, the best first. Seats without a price cost `0` here. */
+  sections: Array<PlanSection>;
+  /** What it calls itself. */
+  title?: string;
+};
+
 /** How a buyer gets their lots. "pickup": They come for them. "shipping": Those that can be are sent to the invoice's address. */
 export type Handover = "pickup" | "shipping";
 
@@ -1023,6 +1504,44 @@ export type Hold = {
   hold_id: string;
   seats: Array<string>;
   total: Money;
+};
+
+/** What a hold costs. */
+export type HoldPrices = {
+  /** Until when it lasts. */
+  expires_at: string;
+  /** Its number. */
+  hold_id: string;
+  /** Seat by seat. */
+  seats: Array<SeatPrice>;
+  /** In all. */
+  total: Money;
+};
+
+/** What is the host's, as things stand. */
+export type HostSettlement = {
+  /** What tickets cost that have no order: their money is a shop's, and in none of the above. */
+  by_shops: Money;
+  /** The house's, of the rest. */
+  commission: Money;
+  /** The house's, of the good tickets. */
+  fees: Money;
+  /** Paid, less what went back, fees and commission. */
+  for_host: Money;
+  /** What went back, or is to. */
+  gone_back: Money;
+  /** All that buyers paid, in all ways. */
+  paid: Money;
+  /** What the difference contains. */
+  tax: Money;
+};
+
+/** What the house keeps of the prices. Buyers pay nothing on top. */
+export type HouseShare = {
+  /** Of the rest. */
+  commission?: string;
+  /** Of each ticket, at most its price. */
+  fee?: Money | null;
 };
 
 /** A step of an increment table. */
@@ -1105,6 +1624,16 @@ export type InvoiceLine = {
   title: string;
 };
 
+/** Writes the invoice of a paid order, for its buyer or the event's staff. Again gives the same invoice. */
+export type InvoiceOrder = {
+  /** Which event. */
+  event_id: string;
+  /** Which order. */
+  order_id: string;
+  /** To whom. */
+  to: Party;
+};
+
 /** An invoice as it is printed. */
 export type InvoicePage = {
   /** Whom it names: nobody after `kept_until`, nor for a single auction until its buyer says. */
@@ -1155,6 +1684,16 @@ export type Item = {
 
 export type ItemCreated = {
   item_id: string;
+};
+
+/** A stage, a bar, a door. */
+export type Landmark = {
+  /** The drawing that it is on, where there are several. */
+  floor?: string | null;
+  /** What is written on it. */
+  label: string;
+  /** Its corners; one, where it is only a word. */
+  outline: Array<Array<number>>;
 };
 
 /** What a bidder's reputation must be. */
@@ -1367,8 +1906,8 @@ export type LotsSet = {
   lots: Array<number>;
 };
 
-/** What a mail says. "code": The code for a new address. "tickets_ready": An order is paid. "ticket_came": Somebody else passed a ticket on. "payment_failed": A payment was declined. "paid_too_late": A payment came when the seats were gone. "money_back": Money went back. "event_moved": An event takes place at another time, or elsewhere. "event_cancelled": An event does not take place. "payment_promised": A payment is made, and the buyer's bank takes its time. "money_arrived": Money that went back by a slow bank is there. "money_came_back": The buyer's bank sent back what was sent to it. "money_in_wallet": Money went into the buyer's wallet. "payment_disputed": The buyer's bank was asked to take a payment back: no door takes its tickets. "dispute_over": The bank has left the payment as it was, and the tickets are good again. "access_code": The code for whoever came by a link and wants to do more than to look. "login_code": The code and the link by which somebody registers, logs in, or proves a new address. "phone_code": The same for a phone. "account_changed": Something of the account has changed. "gift_offered": Somebody offers a ticket or money. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined, or nobody accepted it in time. "outbid": Somebody has bid more. "won": The lot is theirs. "lost": It is not. "lot_soon": A lot ends soon. "hold_ending": A hold ends soon. "request_answered": A desk has answered. "invoice_issued": Lots are theirs, and are to be paid. "invoice_reminder": An invoice is still open. "invoice_credited": A credit note takes lots back: they were not paid in time, or the house has taken them. "invoice_paid": An invoice is paid. "nothing_won": A sale is over, and they owe nothing. "second_offer": A lot whose buyer did not pay is theirs if they like. "bid_doubled": The promoter has doubled their bid. "lot_withdrawn": A lot that they led is out of the sale. "proceeds_paid": What their lots brought is in their wallet. "leading_again": The bid that led is withdrawn, so theirs does. */
-export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered" | "invoice_issued" | "invoice_reminder" | "invoice_credited" | "invoice_paid" | "nothing_won" | "second_offer" | "bid_doubled" | "lot_withdrawn" | "proceeds_paid" | "leading_again";
+/** What a mail says. "code": The code for a new address. "tickets_ready": An order is paid. "ticket_came": Somebody else passed a ticket on. "payment_failed": A payment was declined. "paid_too_late": A payment came when the seats were gone. "money_back": Money went back. "event_moved": An event takes place at another time, or elsewhere. "event_cancelled": An event does not take place. "payment_promised": A payment is made, and the buyer's bank takes its time. "money_arrived": Money that went back by a slow bank is there. "money_came_back": The buyer's bank sent back what was sent to it. "money_in_wallet": Money went into the buyer's wallet. "payment_disputed": The buyer's bank was asked to take a payment back: no door takes its tickets. "dispute_over": The bank has left the payment as it was, and the tickets are good again. "access_code": The code for whoever came by a link and wants to do more than to look. "login_code": The code and the link by which somebody registers, logs in, or proves a new address. "phone_code": The same for a phone. "account_changed": Something of the account has changed. "gift_offered": Somebody offers a ticket or money. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined, or nobody accepted it in time. "outbid": Somebody has bid more. "won": The lot is theirs. "lost": It is not. "lot_soon": A lot ends soon. "hold_ending": A hold ends soon. "request_answered": A desk has answered. "invoice_issued": Lots are theirs, and are to be paid. "invoice_reminder": An invoice is still open. "invoice_credited": A credit note takes lots back: they were not paid in time, or the house has taken them. "invoice_paid": An invoice is paid. "nothing_won": A sale is over, and they owe nothing. "second_offer": A lot whose buyer did not pay is theirs if they like. "bid_doubled": The promoter has doubled their bid. "lot_withdrawn": A lot that they led is out of the sale. "proceeds_paid": What their lots brought is in their wallet. "leading_again": The bid that led is withdrawn, so theirs does. "seats_moved": They have other seats, with new tickets. "seats_taken_out": Their seats are not there any more, and the money goes back. "hold_taken_out": The same of seats that they had not paid for yet. "tickets_again": Their tickets once more, since the house was asked. */
+export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered" | "invoice_issued" | "invoice_reminder" | "invoice_credited" | "invoice_paid" | "nothing_won" | "second_offer" | "bid_doubled" | "lot_withdrawn" | "proceeds_paid" | "leading_again" | "seats_moved" | "seats_taken_out" | "hold_taken_out" | "tickets_again";
 
 /** One line of somebody's reputation. */
 export type Mark = {
@@ -1418,6 +1957,18 @@ export type MoveEvent = {
   time_zone?: string | null;
   /** Where, unless it is where it was. */
   venue?: string | null;
+};
+
+/** Gives a ticket's holder another seat, at the price that was paid, and tells them. The old ticket is good no more. */
+export type MoveTicket = {
+  /** Which event. */
+  event_id: string;
+  /** Its seat. */
+  seat: string;
+  /** The ticket. */
+  ticket_id: string;
+  /** One that is free, or held back. */
+  to: string;
 };
 
 /** A movement, and what is there after it. */
@@ -1472,20 +2023,64 @@ export type NewBid = {
 
 /** An event. */
 export type NewEvent = {
+  about?: AboutEvent | null;
   artist?: string;
+  billing?: EventBilling | null;
+  codes?: Array<PriceCode> | null;
   currency: string;
+  /** Prices by group. */
+  groups?: Array<PriceGroup> | null;
   hold_seconds?: number | null;
   max_seats_per_buyer: number;
   name: string;
+  /** When the sale ends; two hours after the beginning, unless it says so. */
+  off_sale_at?: string | null;
   on_sale_at: string;
+  /** Prices by date. */
+  phases?: Array<PricePhase> | null;
   sections: Array<{
+  /** So many stand in it, in a row called `GA`. */
+  capacity?: number | null;
   name: string;
   price: Amount;
-  rows: Array<{
+  /** The lower, the better; its place among the sections, from 1, unless it says so. */
+  rank?: number | null;
+  rows?: Array<{
+  /** Places for wheelchairs. */
+  accessible?: boolean | Array<string> | null;
+  /** Seats that are not beside the next one. */
+  aisles_after?: boolean | Array<string> | null;
+  /** Seats for who comes with somebody in a wheelchair. */
+  companion?: boolean | Array<string> | null;
+  /** The drawing that it is on, where there are several. */
+  floor?: string | null;
+  /** Seats that only the counter sells, until they are released. */
+  held_back?: boolean | Array<string> | null;
   name: string;
+  /** The corners of a standing area or a table. */
+  outline?: Array<Array<number>>;
+  /** Where each seat is drawn: to the right, and down. Neighbours are about 30 apart. */
+  points?: Array<Array<number>>;
+  /** Seats from which not all is seen. */
+  poor_view?: boolean | Array<string> | null;
+  prices?: Array<{
+  price: Amount;
+  /** Some seats of a row: their names, or `true` for all. */
+  seats: boolean | Array<string>;
+}>;
+  /** The lower, the better; its place in the section, from 1, unless it says so. */
+  rank?: number | null;
   /** A row's seats: how many, or their labels. */
   seats: number | Array<string>;
+  /** Whether its places have no neighbours. */
+  standing?: boolean | null;
+  /** Whether its seats are sold together. */
+  table?: boolean | null;
+  /** Seats that are not there. */
+  taken_out?: boolean | Array<string> | null;
 }>;
+  /** Whether people stand in all its rows. */
+  standing?: boolean | null;
 }>;
   starts_at: string;
   /** The hall's, such as `America/New_York`. Left out it is found by the city that `venue` ends with, else it is the house's. */
@@ -1495,12 +2090,22 @@ export type NewEvent = {
 
 /** Either `seats` by their labels, at most 100, or a `quantity` of the best available, in one `section` or anywhere. */
 export type NewHold = {
+  /** Whether they will sit apart, if it cannot be otherwise. */
+  apart?: boolean | null;
   best_available?: boolean | null;
+  /** One of the event's codes. */
+  code?: string | null;
   /** Of the event's waiting room, if it has one. */
   pass?: string | null;
+  /** The best available that have this price in the hall's list. */
+  price?: Money | null;
   quantity?: number | null;
   seats?: Array<string> | null;
   section?: string | null;
+  /** What the buyer was shown: at another sum nothing is held. */
+  total?: Money | null;
+  /** So many of them are places for wheelchairs. */
+  wheelchairs?: number | null;
 };
 
 /** An item, by itself or with a new auction. */
@@ -1706,16 +2311,40 @@ export type OfferedTicket = {
   ticket_id: string;
 };
 
+/** An event as those see it who run it. */
+export type OfficeWithPeople = {
+  /** The same. */
+  code_uses: Array<CodeUse>;
+  /** The same. */
+  codes: Array<PriceCode>;
+  /** The last 200, the newest first; the same. */
+  deeds: Array<EventDeed>;
+  /** Whether people are still being moved from seats that were taken out, or refunded. */
+  is_clearing: boolean;
+  /** What the caller may do. */
+  may: Array<Right>;
+  /** Its staff, and who did its deeds, as far as they have said who they are. */
+  people: Array<BuyerName>;
+  /** What everybody sees. */
+  show: Show;
+  /** For who may edit. */
+  terms?: ShowTerms;
+};
+
 /** Seats that somebody pays for, or has paid for. */
 export type Order = {
   /** Who pays. */
   buyer: string;
+  /** How it was sold at the counter, if it was. */
+  counter?: AtCounter;
   /** What the buyer's bank wants back, or has taken back. While that is open, no door takes the tickets. */
   disputes?: Array<Dispute>;
   /** Which event. */
   event_id: string;
   /** So much of it the buyer's wallet pays. */
   from_wallet?: Money;
+  /** Which of the event's invoices is its. */
+  invoice?: number;
   /** What was the hold. The payment provider knows the payment by it too. */
   order_id: string;
   /** When it was begun. */
@@ -1750,8 +2379,12 @@ export type OrderChanged = {
 
 /** A ticket of an order. */
 export type OrderTicket = {
+  /** The group that it is for. */
+  group?: string;
   /** When somebody came in with it. */
   let_in?: string;
+  /** The seat that it was bought for, where that was taken out. It can then be given back for all its money until the event begins. */
+  moved_from?: string;
   /** Who has it, if not the buyer. */
   passed_to?: PassedTo;
   /** What it cost. */
@@ -2026,6 +2659,9 @@ export type Paging = {
   limit?: number | null;
 };
 
+/** How an order was paid. "online": At a payment provider, or from a wallet. "cash": At the counter. "terminal": At the counter, by card, with a machine that the grid does not know. */
+export type PaidBy = "online" | "cash" | "terminal";
+
 /** Who writes or gets an invoice. */
 export type Party = {
   /** In lines. */
@@ -2048,7 +2684,7 @@ export type PassOn = {
   to: string;
 };
 
-/** What came of passing a ticket on. */
+/** What came of passing a ticket on, or of giving it another seat. */
 export type PassedOn = {
   /** Its seat. */
   seat: string;
@@ -2155,6 +2791,98 @@ export type PersonSaved = {
   needs_code: boolean;
 };
 
+/** What seats cost for a time. */
+export type PhasePrices = {
+  /** What the time is called. */
+  name: string;
+  /** One for each of the list's, in their order. */
+  prices: Array<Money>;
+  /** When it ends. */
+  until: string;
+};
+
+/** Seats that have one price. */
+export type PlanCategory = {
+  /** Whether it is held back as a whole. */
+  held_back: boolean;
+  /** As the plan calls it. */
+  name: string;
+  /** None as long as nobody says it. */
+  price?: string;
+  /** How many. */
+  seats: number;
+};
+
+/** Whose way of writing a plan. "pretix": A seating plan of pretix. "seatsio": A chart of seats.io. "seatmap_pro": A draft for the editor of Seatmap.pro. "table": A table of ranges or seats. "spacegrid": A hall as events are created with it. */
+export type PlanFormat = "pretix" | "seatsio" | "seatmap_pro" | "table" | "spacegrid";
+
+/** A stage, a bar, a word. */
+export type PlanLandmark = {
+  /** The drawing that it is on, where there are several. */
+  floor?: string;
+  /** What is written on it. */
+  label: string;
+  /** Its corners; one, where it is only a word. */
+  outline: Array<Array<number>>;
+};
+
+/** What some seats of a row cost. */
+export type PlanPrice = {
+  /** Each. */
+  price: string;
+  /** Which. */
+  seats: Array<string>;
+};
+
+/** A row, a table or a standing area. Its seats go by their names. */
+export type PlanRow = {
+  /** Places for wheelchairs. */
+  accessible?: Array<string>;
+  /** Those that are not beside the next one. */
+  aisles_after?: Array<string>;
+  /** Seats for who comes with somebody in a wheelchair. */
+  companion?: Array<string>;
+  /** The drawing that it is on, where there are several. */
+  floor?: string;
+  /** Those that only the house gives away. */
+  held_back?: Array<string>;
+  /** Unique in its section. */
+  name: string;
+  /** Around a standing area or a table. */
+  outline?: Array<Array<number>>;
+  /** Where each seat is drawn. */
+  points?: Array<Array<number>>;
+  /** Those from which not all is seen. */
+  poor_view?: Array<string>;
+  /** Where not the section's. */
+  prices?: Array<PlanPrice>;
+  /** Where it is not its place, from 1. */
+  rank?: number;
+  /** In their order along the row. */
+  seats: PlanSeats;
+  /** Whether none has neighbours. */
+  standing?: boolean;
+  /** Whether it is sold whole. */
+  table?: boolean;
+  /** Those that are not there. */
+  taken_out?: Array<string>;
+};
+
+/** A row's seats. */
+export type PlanSeats = number | Array<string>;
+
+/** A section. */
+export type PlanSection = {
+  /** Unique in the hall. */
+  name: string;
+  /** Of the seats that have none of their own. */
+  price: string;
+  /** Where it is not its place, from 1. */
+  rank?: number;
+  /** The best first. */
+  rows: Array<PlanRow>;
+};
+
 /** Money moved in a person's wallet of one currency. */
 export type Posted = {
   /** How much was booked ... */
@@ -2203,6 +2931,40 @@ export type PresenceChanged = {
   is_present: boolean;
   /** Who. */
   user: string;
+};
+
+/** A word by which one pays less, or buys sooner. */
+export type PriceCode = {
+  /** Case and spaces do not count. */
+  code: string;
+  /** Whether it buys before the sale begins. */
+  early?: boolean;
+  /** How much less. */
+  off?: Reduction;
+  /** So many seats at most are held and sold with it. */
+  seats_max?: number | null;
+  /** When it ends. */
+  until?: string | null;
+};
+
+/** People who pay less. */
+export type PriceGroup = {
+  /** Such as `Children`. */
+  name: string;
+  /** How much less. */
+  off: Reduction;
+  /** What they show at the door. */
+  proof?: string | null;
+};
+
+/** A time in which all seats cost less than the list says. */
+export type PricePhase = {
+  /** Such as `Early bird`. */
+  name: string;
+  /** How much less. */
+  off: Reduction;
+  /** It begins when the one before ends. */
+  until: string;
 };
 
 /** Why a price is what it is. "start": Nobody else has bid. "bid": The leader has bid just that. "above_next": It is at most one step above the next bid. "earlier": Another bid is as high, and came later. "reserve": The leader's maximum reaches the reserve. "doubled": The promoter has added to the leader's bid. "second_offer": The first buyer did not pay, and the leader took the lot for their own bid. */
@@ -2340,6 +3102,18 @@ export type ReadNews = {
   up_to: number;
 };
 
+/** Reads a seating plan into a hall, and keeps nothing. For whoever may sell, or may edit an event. */
+export type ReadPlan = {
+  /** Of all prices. */
+  currency: string;
+  /** In base64, 12 MB at most: of pretix, seats.io or Seatmap.pro, a table in CSV, or the body of an event. */
+  file: string;
+  /** All categories that are held back. Left out, they are those whose names say so. */
+  held_back?: Array<string> | null;
+  /** In place of the file's own. */
+  prices?: Array<CategoryPrice>;
+};
+
 /** Another system that is told when requests are solved, closed, cancelled or opened again. */
 export type Receiver = {
   /** What people call it. */
@@ -2360,6 +3134,14 @@ export type ReceiverNow = {
   signals: Array<SignalNow>;
   /** Where it is told. */
   url: string;
+};
+
+/** What is taken off a price, down to nothing: a share, then an amount. */
+export type Reduction = {
+  /** Of each seat. */
+  amount?: Money | null;
+  /** Rounded in the buyer's favour. */
+  percent?: number | null;
 };
 
 /** Money that goes back. */
@@ -2384,8 +3166,8 @@ export type Refund = {
   stage: RefundStage;
 };
 
-/** What is known of a refund besides how far it is. "with_bank": Under way: the buyer's bank has it, which may take days. "no_funds": Under way: the provider has too little of the house's money, and is asked again every hour. "came_back": Failed: the buyer's bank sent it back. "elsewhere": Sent: not by the grid, but at the payment provider's own page. "disputed": Sent: the buyer's bank took it. "by_hand": Sent: somebody of the house gave it to the buyer by other means. "to_wallet": It goes into the buyer's wallet. */
-export type RefundDetail = "with_bank" | "no_funds" | "came_back" | "elsewhere" | "disputed" | "by_hand" | "to_wallet";
+/** What is known of a refund besides how far it is. "with_bank": Under way: the buyer's bank has it, which may take days. "no_funds": Under way: the provider has too little of the house's money, and is asked again every hour. "came_back": Failed: the buyer's bank sent it back. "elsewhere": Sent: not by the grid, but at the payment provider's own page. "disputed": Sent: the buyer's bank took it. "by_hand": Sent: somebody of the house gave it to the buyer by other means. "to_wallet": It goes into the buyer's wallet. "at_counter": Failed: it was paid at the counter, and somebody there has to pay it back. */
+export type RefundDetail = "with_bank" | "no_funds" | "came_back" | "elsewhere" | "disputed" | "by_hand" | "to_wallet" | "at_counter";
 
 /** Gives a client their money back: tickets of an order end, and what they cost goes back, whatever the event's rules for buyers are. The request is solved once the money is on its way. */
 export type RefundRequest = {
@@ -2521,6 +3303,9 @@ export type ReturnStep = {
   percent: number;
 };
 
+/** What staff can be given. "edit": The event, its hall, prices and rules. "orders": Find buyers and orders, give other seats, send tickets again, write invoices. "refunds": Take tickets back, and look after their money. "counter": Sell at the counter, seats that are held back too. "doors": Let people in. "figures": See the money. "own": Name staff, and cancel: hosts and managers alone. */
+export type Right = "edit" | "orders" | "refunds" | "counter" | "doors" | "figures" | "own";
+
 export type RoomChanged = {
   paused: boolean;
   phase: RoomPhase;
@@ -2653,6 +3438,9 @@ export type SaleRules = {
 /** How far a sale is. "draft": Only its staff sees it. "open": It is published, and has lots that have not ended. "ended": All lots have ended: invoices go out, deposits go back. "cancelled": The same, and the lots that had not ended were withdrawn. */
 export type SaleStage = "draft" | "open" | "ended" | "cancelled";
 
+/** What happens to a sale at once. "open": It begins, or goes on after it was closed. "close": It ends. Holds can still be paid for. "usual_end": It will end two hours after the event has begun. */
+export type SaleStep = "open" | "close" | "usual_end";
+
 /** The rules of a sale. Once it is published only `title`, `description`, `place` and `staff` change. */
 export type SaleTerms = {
   /** What sellers leave of it to the house, at most half. */
@@ -2699,7 +3487,56 @@ export type SaleTerms = {
   title: string;
 };
 
+/** What changes for a section, a row, or some seats of a row. */
+export type SeatChange = {
+  /** Whether they are places for wheelchairs. */
+  accessible?: boolean | null;
+  /** Whether they are for companions. */
+  companion?: boolean | null;
+  /** ... and only so many: the last, and those that nobody has first. */
+  count?: number | null;
+  /** ... as far as they are this now. Seats that are taken out come back only where it names them. */
+  only?: SeatUse | null;
+  /** Whether not all is seen from them. */
+  poor_view?: boolean | null;
+  /** Their price in the list. */
+  price?: Money | null;
+  /** Only this row ... */
+  row?: string | null;
+  /** Whom they are there for from now on. */
+  seat_use?: SeatUse | null;
+  /** ... and only these seats of it, by their names in the row ... */
+  seats?: Array<string>;
+  /** Its name. */
+  section: string;
+};
+
+/** That one of some seats is for somebody of a group. */
+export type SeatGroup = {
+  /** Its name. */
+  group: string;
+  /** Which; the next that has no group, unless it says so. */
+  seat?: string | null;
+};
+
+/** What a seat costs somebody, all in. */
+export type SeatPrice = {
+  /** The code that they typed. */
+  code?: string;
+  /** For anybody, when it was held. */
+  full: Money;
+  /** For whom it is. */
+  group?: string;
+  /** For them. */
+  price: Money;
+  /** Its label. */
+  seat: string;
+};
+
 export type SeatState = "available" | "held" | "sold";
+
+/** Whom a seat is there for. "on_sale": Everybody. "held_back": Whomever the house gives it to at its counter. "taken_out": Nobody: it is not there. */
+export type SeatUse = "on_sale" | "held_back" | "taken_out";
 
 /** What is left of a hold, under a number of its own. */
 export type SeatsLeft = {
@@ -2721,6 +3558,40 @@ export type Section = {
   total: number;
 };
 
+/** How a section stands. */
+export type SectionFigures = {
+  /** Seats that are free. */
+  available: number;
+  /** Seats that buyers hold. */
+  held: number;
+  /** Seats that the house keeps. */
+  held_back: number;
+  /** Which. */
+  name: string;
+  /** Seats that are sold. */
+  sold: number;
+  /** Seats that are not there. */
+  taken_out: number;
+  /** What the sold ones cost. */
+  takings: Money;
+};
+
+/** Sells seats at the counter: held, paid for and tickets in one step, at any time. */
+export type SellAtCounter = {
+  /** Whose tickets they are; of somebody unknown, unless it says so. */
+  buyer?: string | null;
+  /** Whether it only says what it would sell. */
+  dry_run?: boolean;
+  /** Of which event. */
+  event_id: string;
+  /** For whom. */
+  groups?: Array<SeatGroup>;
+  /** How they pay: `cash` or `terminal`. */
+  way: PaidBy;
+  /** Which. Those that are held back can be named. */
+  wish: Wish;
+};
+
 /** Has something told again that a receiver did not take. */
 export type SendAgain = {
   /** At which desk; the house's, unless it says so. */
@@ -2729,6 +3600,24 @@ export type SendAgain = {
   number: number;
   /** The receiver. */
   receiver: string;
+};
+
+/** Has an order's tickets mailed to its buyer once more. */
+export type SendTickets = {
+  /** Which event. */
+  event_id: string;
+  /** Which order. */
+  order_id: string;
+};
+
+/** Makes an artist, or edits one. */
+export type SetArtist = {
+  /** All that is told. */
+  about: AboutArtist;
+  /** Which; a new one, unless it says so. */
+  artist_id?: string | null;
+  /** What the editor has seen: a newer one is not overwritten. */
+  version?: number | null;
 };
 
 /** Says how a desk works. What is left out stays as it is. A manager opens a further desk by giving it an id of its own. */
@@ -2901,6 +3790,131 @@ export type Settlement = {
   tax: Money;
 };
 
+/** An event as everybody sees it. */
+export type Show = {
+  /** What its page tells. */
+  about: AboutEvent;
+  /** Who performs. */
+  artist: string;
+  /** What invoices say. */
+  billing: EventBilling;
+  /** Which. */
+  event_id: string;
+  /** The fee that each price contains. */
+  fee?: Money;
+  /** Who pays less. */
+  groups: Array<PriceGroup>;
+  /** Counts those of its hall: its layout is asked for by this. */
+  hall_version: number;
+  /** How long a hold lasts. */
+  hold_seconds: number;
+  /** Held and sold together. */
+  max_seats_per_buyer: number;
+  /** What it is called. */
+  name: string;
+  /** When that ends, if ever. */
+  off_sale_at?: string;
+  /** When its sale begins. */
+  on_sale_at: string;
+  /** The first that has not ended says what seats cost; after the last, the list does. */
+  phases: Array<PhasePrices>;
+  /** The different prices of its hall's list, ascending. */
+  prices: Array<Money>;
+  /** When. */
+  starts_at: string;
+  /** Whether it has any. */
+  takes_codes: boolean;
+  /** Where. */
+  venue: string;
+  /** Counts its edits. */
+  version: number;
+};
+
+/** What lists show of an event beyond its terms. */
+export type ShowCard = {
+  /** Who performs. */
+  artist_id?: string;
+  /** When people are let in. */
+  doors_at?: string;
+  /** Counts those of its hall. */
+  hall_version: number;
+  /** In years. */
+  least_age?: number;
+  /** So many seats are held back or taken out; sections count them as `held`. */
+  not_for_sale: number;
+  /** When its sale ends, if ever. */
+  off_sale_at?: string;
+  /** Its best. */
+  picture?: string;
+  /** The lowest of the list ... */
+  price_from?: Money;
+  /** ... and the highest. */
+  price_to?: Money;
+  /** What all its dates have in common. */
+  series_id?: string;
+  /** Counts its edits. */
+  version: number;
+};
+
+/** An event in a list by time. */
+export type ShowLine = {
+  /** Who performs. */
+  artist: string;
+  /** Seats that are free. */
+  available: number;
+  /** Whether it does not take place. */
+  cancelled?: boolean;
+  /** What else lists show. */
+  card: ShowCard;
+  /** Which. */
+  event_id: string;
+  /** Seats that buyers hold. */
+  held: number;
+  /** What the caller may do for it. */
+  may?: Array<Right>;
+  /** What it is called. */
+  name: string;
+  /** When its sale begins. */
+  on_sale_at: string;
+  /** Seats that are sold. */
+  sold: number;
+  /** When. */
+  starts_at: string;
+  /** What those cost, for who may see it. */
+  takings?: Money;
+  /** By which clocks its times are told. */
+  time_zone?: string;
+  /** Where. */
+  venue: string;
+};
+
+/** Events by time. */
+export type ShowList = {
+  shows: Array<ShowLine>;
+};
+
+/** What was said of an event, without its codes. */
+export type ShowTerms = {
+  /** What its page tells. */
+  about: AboutEvent;
+  /** What invoices say. */
+  billing: EventBilling;
+  /** Which. */
+  event_id: string;
+  /** Prices by group. */
+  groups: Array<PriceGroup>;
+  /** When its sale ends, where that was said. */
+  off_sale_at?: string;
+  /** Prices by date. */
+  phases: Array<PricePhase>;
+  /** What the house keeps. */
+  share: HouseShare;
+  /** Who works for it. */
+  staff: Array<EventStaff>;
+  /** Counts its edits. */
+  version: number;
+};
+
 /** What `navigator.credentials.get` has given; bytes in base64url. */
 export type ShownPasskey = {
   /** Its `authenticatorData`. */
@@ -2964,6 +3978,16 @@ export type SoldLot = {
   seller: string;
   /** Once it is paid. */
   settlement?: Settlement;
+};
+
+/** What happened in a span of time. */
+export type SpanFigures = {
+  /** When it begins. */
+  at: string;
+  /** Tickets, or people. */
+  count: number;
+  /** What they were sold for. */
+  money?: Money;
 };
 
 /** Somebody who answers at a desk. */
@@ -3063,6 +4087,56 @@ export type TicketCame = {
   ticket_id: string;
   /** Who got it. */
   user: string;
+};
+
+/** Money that went back after an invoice was written. */
+export type TicketCreditNote = {
+  /** When. */
+  issued_at: string;
+  /** The invoice's, and which of its notes. */
+  number: string;
+  /** What it is for. */
+  seats: Array<string>;
+  /** What that contains. */
+  tax: Money;
+  /** With tax. */
+  total: Money;
+};
+
+/** The invoice of an order. */
+export type TicketInvoice = {
+  /** What went back since. */
+  credit_notes: Array<TicketCreditNote>;
+  /** For which event. */
+  event_id: string;
+  /** When. */
+  issued_at: string;
+  /** From whom. */
+  issuer: Party;
+  /** For what. */
+  lines: Array<TicketInvoiceLine>;
+  /** The event's mark, and a number without gaps in the event. */
+  number: string;
+  /** For which order. */
+  order_id: string;
+  /** What the total contains. */
+  tax: Money;
+  /** At which rate. */
+  tax_rate: string;
+  /** To whom. */
+  to: Party;
+  /** With tax; it is paid. */
+  total: Money;
+};
+
+/** A line of an invoice. */
+export type TicketInvoiceLine = {
+  /** For whom it is. */
+  group?: string;
+  /** With tax. */
+  price: Money;
+  /** None for what the house had kept or returned besides. */
+  seat?: string;
 };
 
 /** The name that an order was bought for. */
@@ -3195,6 +4269,18 @@ export type WatchLot = {
   stop?: boolean;
 };
 
+/** What came in one way. */
+export type WayFigures = {
+  /** What of that went back, or is to. */
+  gone_back: Money;
+  /** Paid ones. */
+  orders: number;
+  /** What they brought. */
+  paid: Money;
+  /** Which. */
+  way: PaidBy;
+};
+
 /** A ticket. */
 export type WhichTicket = {
   /** Of which event. */
@@ -3219,6 +4305,26 @@ export type Why = {
   load: number;
   /** How many were present. */
   present: number;
+};
+
+/** Which seats somebody wants: some by their labels, or a `quantity` of the best available. */
+export type Wish = {
+  /** ... and not side by side, if it cannot be otherwise. */
+  apart?: boolean;
+  /** One of the event's codes. */
+  code?: string | null;
+  /** ... that have this price in the hall's list ... */
+  price?: Money | null;
+  /** So many of the best available ... */
+  quantity?: number | null;
+  /** By their labels. */
+  seats?: Array<string>;
+  /** ... in this section ... */
+  section?: string | null;
+  /** What they were shown: at another sum nothing is held. */
+  total?: Money | null;
+  /** ... so many of them places for wheelchairs ... */
+  wheelchairs?: number;
 };
 
 /** Pays money out of one's own wallet. */
@@ -3264,11 +4370,12 @@ export type WriteNote = {
 };
 
 /** Why nothing was done. */
-export type RefusalCode = "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open";
+export type RefusalCode = "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up";
 
 /** By name: what is sent, and what comes back. */
 export interface Calls {
   account: { sent: AskAccount; answer: OwnAccount };
+  add_date: { sent: AddDate; answer: Show };
   answer_second_offer: { sent: AnswerSecondOffer; answer: LotNow };
   archived_auctions: { sent: AskAuctions; answer: {
   items: Array<Auction>;
@@ -3291,6 +4398,8 @@ export interface Calls {
   /** Give it as `after` for the next page; absent on the last. */
   next?: string;
 } };
+  artist: { sent: AskArtist; answer: Artist };
+  artists: { sent: AskArtists; answer: ArtistList };
   ask_code: { sent: AskCode; answer: CodeSent };
   assign: { sent: Assign; answer: DeskRequest };
   auction: { sent: {
@@ -3323,6 +4432,7 @@ export interface Calls {
   catalogue: { sent: AskCatalogue; answer: Catalogue };
   change_account: { sent: ChangeAccount; answer: OwnAccount };
   check_out: { sent: Checkout; answer: Order };
+  choose_prices: { sent: ChoosePrices; answer: HoldPrices };
   close_auction: { sent: {
   auction_id: string;
 }; answer: AuctionChanged };
@@ -3354,11 +4464,15 @@ export interface Calls {
   desk: { sent: AskDesk; answer: DeskNow };
   desk_figures: { sent: AskFigures; answer: DeskFigures };
   desk_requests: { sent: AskRequests; answer: RequestLines };
+  edit_event: { sent: EditEvent; answer: Show };
+  edit_hall: { sent: ChangeHall; answer: HallEffect };
   end_payment: { sent: EndPayment; answer: Payment };
   end_session: { sent: EndSession; answer: OwnAccount };
   event: { sent: {
   event_id: string;
 }; answer: Event };
+  event_figures: { sent: AskEventFigures; answer: EventFigures };
+  event_office: { sent: AskOffice; answer: OfficeWithPeople };
   event_orders: { sent: AskOrders; answer: EventOrders };
   events: { sent: AskEvents; answer: {
   items: Array<Event>;
@@ -3367,24 +4481,48 @@ export interface Calls {
 } };
   exchange: { sent: Exchange; answer: Moved };
   file_request: { sent: FileRequest; answer: OwnRequest };
+  find_event_staff: { sent: FindStaff; answer: BuyerName };
   find_lots: { sent: FindLots; answer: FoundLots };
+  find_orders: { sent: FindOrders; answer: FoundOrders };
   follow: { sent: Follow; answer: Followed };
   forget_person: { sent: ForgetPerson; answer: PersonSaved };
   gift: { sent: AskGift; answer: OfferedGift };
   gifts: { sent: undefined; answer: OwnGifts };
   give_back: { sent: GiveBack; answer: GivenBack };
   give_consent: { sent: GiveConsent; answer: PersonSaved };
+  hold_prices: { sent: AskHoldPrices; answer: HoldPrices };
   hold_seats: { sent: {
+  /** Whether they will sit apart, if it cannot be otherwise. */
+  apart?: boolean | null;
   best_available?: boolean | null;
+  /** One of the event's codes. */
+  code?: string | null;
   event_id: string;
   /** Of the event's waiting room, if it has one. */
   pass?: string | null;
+  /** The best available that have this price in the hall's list. */
+  price?: {
+  /** Decimal text with exactly the currency's minor digits. */
+  amount: string;
+  /** An ISO 4217 code. */
+  currency: string;
+} | null;
   quantity?: number | null;
   seats?: Array<string> | null;
   section?: string | null;
+  /** What the buyer was shown: at another sum nothing is held. */
+  total?: {
+  /** Decimal text with exactly the currency's minor digits. */
+  amount: string;
+  /** An ISO 4217 code. */
+  currency: string;
+} | null;
+  /** So many of them are places for wheelchairs. */
+  wheelchairs?: number | null;
 }; answer: Hold };
   invoice: { sent: AskInvoice; answer: InvoicePage };
   invoice_auction: { sent: InvoiceAuction; answer: SaleHead };
+  invoice_order: { sent: InvoiceOrder; answer: TicketInvoice };
   item: { sent: {
   item_id: string;
 }; answer: Item };
@@ -3403,6 +4541,7 @@ export interface Calls {
   lot_cost: { sent: AskLotCost; answer: LotCost };
   mark_read: { sent: MarkRead; answer: ChatStands };
   move_event: { sent: MoveEvent; answer: SaleRules };
+  move_ticket: { sent: MoveTicket; answer: PassedOn };
   my_sale: { sent: AskOwnSale; answer: OwnSale };
   my_sales: { sent: undefined; answer: OwnSales };
   news: { sent: undefined; answer: OwnNews };
@@ -3465,6 +4604,7 @@ export interface Calls {
 }; answer: RoomChanged };
   rates: { sent: undefined; answer: Rates };
   read_news: { sent: ReadNews; answer: PersonSaved };
+  read_plan: { sent: ReadPlan; answer: HallPlan };
   refund_request: { sent: RefundRequest; answer: DeskRequest };
   register_to_bid: { sent: RegisterToBid; answer: Paddle };
   release_hold: { sent: {
@@ -3493,7 +4633,10 @@ export interface Calls {
   section: string;
   states: string;
 } };
+  sell_at_counter: { sent: SellAtCounter; answer: CounterSale };
   send_again: { sent: SendAgain; answer: SignalNow };
+  send_tickets: { sent: SendTickets; answer: Order };
+  set_artist: { sent: SetArtist; answer: Artist };
   set_desk: { sent: SetDesk; answer: DeskSettings };
   set_limit: { sent: SetLimit; answer: Paddle };
   set_lots: { sent: SetLots; answer: LotsSet };
@@ -3508,12 +4651,15 @@ export interface Calls {
   set_status: { sent: SetStatus; answer: DeskRequest };
   set_time_zone: { sent: SetTimeZone; answer: SaleRules };
   settle_refund: { sent: SettleRefund; answer: Order };
+  show: { sent: AskShow; answer: Show };
+  shows: { sent: AskShows; answer: ShowList };
   signals: { sent: AskSignals; answer: DeskSignals };
   staff: { sent: undefined; answer: Staff2 };
   start_auction: { sent: {
   auction_id: string;
 }; answer: AuctionChanged };
   take_gift: { sent: TakeGift; answer: Gift };
+  ticket_invoice: { sent: AskTicketInvoice; answer: TicketInvoice };
   tickets: { sent: {
   /** `next` of the page before. */
   after?: string | null;

@@ -4,6 +4,7 @@
 use processing_unit::auction::ItemChoice;
 use processing_unit::person::ShowAccessCode;
 use processing_unit::saleroom::{SaleTerms, SetLots, SetSale};
+use processing_unit::show::EditEvent;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
@@ -12,6 +13,7 @@ use crate::admin::ended::Archive;
 use crate::admin::members::MemberBody;
 use crate::admin::operate::Target;
 use crate::auctions;
+use crate::calls::{ChangeHall, SetArtist};
 use crate::connection::http::extract::harmless;
 use crate::failure::Failure;
 use crate::people::Grant;
@@ -36,7 +38,7 @@ fn act<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<T, Failure> {
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// By a name that is fit for a folder.
-pub(crate) const BODIES: [(&str, Decoder); 20] = [
+pub(crate) const BODIES: [(&str, Decoder); 24] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Purpose::Create)?;
         drop(auctions::new_item(Uuid::nil(), body));
@@ -63,6 +65,9 @@ pub(crate) const BODIES: [(&str, Decoder); 20] = [
     ("hold", |bytes| {
         seats::seat_choice(act::<HoldBody>(bytes)?).map(drop)
     }),
+    ("plan", |bytes| {
+        act::<seats::plans::ReadPlan>(bytes).map(drop)
+    }),
     ("confirm", |bytes| act::<ConfirmBody>(bytes).map(drop)),
     ("waiting_room", |bytes| {
         read::<RoomBody>(bytes, Purpose::Create).map(drop)
@@ -72,6 +77,9 @@ pub(crate) const BODIES: [(&str, Decoder); 20] = [
     ("sale_terms", |bytes| act::<SaleTerms>(bytes).map(drop)),
     ("set_sale", |bytes| act::<SetSale>(bytes).map(drop)),
     ("set_lots", |bytes| act::<SetLots>(bytes).map(drop)),
+    ("edit_event", |bytes| act::<EditEvent>(bytes).map(drop)),
+    ("edit_hall", |bytes| act::<ChangeHall>(bytes).map(drop)),
+    ("set_artist", |bytes| act::<SetArtist>(bytes).map(drop)),
     ("grant", |bytes| act::<Grant>(bytes).map(drop)),
     ("returning", |bytes| act::<Returning>(bytes).map(drop)),
     ("access_code", |bytes| {

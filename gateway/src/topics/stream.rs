@@ -238,7 +238,7 @@ mod tests {
 
     #[test]
     fn staff_hear_of_a_request_but_whoever_asked_it() {
-        let mut registry = Registry::new(PartitionId(0));
+        let mut registry = Registry::new(PartitionId(0), "epoch");
         let (anna, ben) = (
             watcher(&mut registry, ANNA, false),
             watcher(&mut registry, BEN, false),
@@ -262,7 +262,7 @@ mod tests {
 
     #[test]
     fn who_leaves_the_staff_hears_nothing_more() {
-        let mut registry = Registry::new(PartitionId(0));
+        let mut registry = Registry::new(PartitionId(0), "epoch");
         let anna = watcher(&mut registry, ANNA, false);
         let ben = watcher(&mut registry, BEN, false);
         let eve = watcher(&mut registry, EVE, true);

@@ -26,7 +26,7 @@ const COLUMNS: [(&str, &[&str]); 9] = [
 
 /// A row of both tables.
 struct Row {
-    /// By column: nothing, `yes`, `own`, `any` or `code`.
+    /// By column: nothing, `yes`, `own`, `staff`, `any` or `code`.
     cells: Vec<&'static str>,
     /// Names of calls, and methods with the beginnings of addresses.
     calls: Vec<&'static str>,
@@ -46,7 +46,7 @@ fn table() -> Vec<Row> {
     assert_eq!(people.len(), calls.len());
     let both = people.iter().zip(calls).skip(2);
     both.map(|(people, calls)| {
-        assert_eq!(people[0].trim_end_matches([' ', '¹', '²']), calls[0]);
+        assert_eq!(people[0].trim_end_matches([' ', '¹', '²', '³']), calls[0]);
         Row {
             cells: people[1..].to_vec(),
             calls: calls[1].split('`').skip(1).step_by(2).collect(),
@@ -242,6 +242,7 @@ impl About<'_> {
         let path = path.replace("{section}", "A");
         let path = path
             .replace("{hold_id}", self.order)
+            .replace("{order_id}", self.order)
             .replace("{ticket_id}", self.ticket);
         path.replace("{provider}", "none")
     }
@@ -255,7 +256,14 @@ impl About<'_> {
             "set_returns" => json!({"steps": []}),
             "set_payments" => json!({"bank_days": 0}),
             "move_event" => json!({"starts_at": "2099-06-02T19:00:00Z"}),
-            "retry_refunds" => json!({"order_id": self.order}),
+            "add_date" => json!({"starts_at": "2099-06-02T19:00:00Z"}),
+            "edit_event" => json!({"name": "Another"}),
+            "edit_hall" => json!({"changes": [{"section": "B", "seat_use": "held_back"}]}),
+            "find_event_staff" => json!({ "who": NOTHING }),
+            "sell_at_counter" => json!({"wish": {"quantity": 1}, "way": "terminal"}),
+            "move_ticket" => json!({"ticket_id": self.ticket, "seat": "A-1-1", "to": "A-1-2"}),
+            "event_office" | "event_figures" | "find_orders" => json!({}),
+            "retry_refunds" | "send_tickets" => json!({"order_id": self.order}),
             "settle_refund" => json!({"order_id": self.order, "refund_id": NOTHING}),
             "set_time_zone" | "cancel_event" | "event_orders" => json!({}),
             "create_waiting_room" | "rate_waiting_room" => json!({"rate_per_minute": 60}),
@@ -348,6 +356,7 @@ async fn every_role_may_do_what_the_document_says_and_nothing_else() {
 }
 
 /// An auction with a bid, and a concert with a ticket by which somebody is in.
+#[derive(Clone)]
 struct Sale {
     event: String,
     auction: String,
@@ -430,11 +439,14 @@ async fn where_the_document_says_own_another_of_the_same_role_may_not() {
         if !row.cells.contains(&"own") {
             continue;
         }
+        // What is refused changes nothing, so all strangers try the same.
+        let others = Sale::new(&grid, name).await;
         for (column, (_, roles)) in COLUMNS.iter().enumerate() {
             // The first person of each role is the one whose it is.
             let numbers: &[u128] = match row.cells[column] {
                 "own" => &[2, 1],
                 "any" => &[3],
+                "staff" => &[2],
                 _ => &[],
             };
             for (number, role) in numbers
@@ -451,7 +463,11 @@ async fn where_the_document_says_own_another_of_the_same_role_may_not() {
                         assert!(is_allowed, "{what}: {objection}");
                     }
                 };
-                let sale = Sale::new(&grid, name).await;
+                let fresh = async || match number {
+                    2 => others.clone(),
+                    _ => Sale::new(&grid, name).await,
+                };
+                let sale = fresh().await;
                 let (mut path, mut data) = (sale.about().path(path), sale.about().data(name));
                 // The address says it.
                 if path.starts_with("/v1/events/") {
@@ -462,7 +478,7 @@ async fn where_the_document_says_own_another_of_the_same_role_may_not() {
                 }
                 check(&caller.call(&grid, method, &path, &data).await);
                 if names.contains(name) {
-                    let sale = Sale::new(&grid, name).await;
+                    let sale = fresh().await;
                     let said = [sale.about().message(name)];
                     check(&caller.say(&grid, &said).await[0]);
                 }

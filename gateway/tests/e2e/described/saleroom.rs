@@ -1,12 +1,12 @@
-//! A sale with lots, from its draft to its paid invoice. Each call is made over HTTP and again, under the same key, on a
-//! WebSocket: so one story holds both descriptions against the gateway.
+//! A sale with lots, from its draft to its paid invoice, by [both ways](super::both).
 
 use gateway::TakesPayments;
-use gateway::calls::{CALLS, named};
+use gateway::calls::CALLS;
 use reqwest::Method;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::both::both_ways;
 use super::socket::Talk;
 use super::walk::{Asked, Walk, nobody};
 use crate::accounts::post::{By, Post, number, once};
@@ -58,38 +58,9 @@ struct Story<'a> {
 impl Story<'_> {
     /// A call by both ways, which must be done.
     async fn call(&mut self, user: Uuid, name: &str, data: Value) -> Value {
-        let is_command = named(name).expect("in the table").is_command();
-        let key = if is_command {
-            Uuid::new_v4().to_string()
-        } else {
-            String::new()
-        };
         let roles = if user == MANAGER { "manager" } else { "bidder" };
-        let asked = Asked {
-            user: Some(user),
-            roles,
-            key: &key,
-            ..nobody()
-        };
-        let answer = self.walk.call(asked, name, data.clone()).await;
-        let mut message = json!({ "type": name });
-        if !data.is_null() {
-            message["data"] = data;
-        }
-        if is_command {
-            message["key"] = key.into();
-        }
-        let (query, roles) = (format!("user_id={user}"), [("x-roles", roles)]);
-        let connected = self.post.grid.try_connect(&query, &roles).await;
-        let reply = self
-            .talk
-            .say(&mut connected.expect("a connection"), message)
-            .await;
-        assert_eq!(reply["type"], "reply", "{name}: {reply}");
-        assert!(
-            !is_command || reply["data"] == answer,
-            "{name} was done twice: {reply}"
-        );
+        let ways = (&mut self.walk, &mut self.talk);
+        let (answer, reply) = both_ways(ways, (user, roles), name, data).await;
         let tells_it = format!("{answer}{reply}").contains(MAXIMUM);
         assert!(
             user == self.ann || !tells_it,

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::document::Document;
-use super::{desk, saleroom};
+use super::{desk, saleroom, shows};
 use crate::accounts::post::{Post, code_in, number};
 use crate::harness::{Client, Grid, auction_body, event_body, person, text};
 use crate::orders::{hold, order_at};
@@ -556,7 +556,8 @@ async fn every_described_message_is_as_described() {
     talk.told(&mut client, "goodbye").await;
     drop(client);
     stopping.await.expect("it stops");
-    talk.seen.extend(saleroom::messages().map(str::to_owned));
+    let elsewhere = saleroom::messages().chain(shows::messages());
+    talk.seen.extend(elsewhere.map(str::to_owned));
     let described: BTreeSet<String> = talk
         .document
         .map("/components/messages")

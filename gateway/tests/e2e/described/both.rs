@@ -1,0 +1,48 @@
+//! A call over HTTP and again, under the same key, on a WebSocket: so one story holds both descriptions against the gateway.
+
+use gateway::calls::named;
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use super::socket::Talk;
+use super::walk::{Asked, Walk, nobody};
+
+/// Makes a call that must be done, and once. Returns the answer over HTTP, and the message that answers on the WebSocket.
+pub(super) async fn both_ways(
+    (walk, talk): (&mut Walk<'_>, &mut Talk),
+    (user, roles): (Uuid, &str),
+    name: &str,
+    data: Value,
+) -> (Value, Value) {
+    let is_command = named(name).expect("in the table").is_command();
+    let key = if is_command {
+        Uuid::new_v4().to_string()
+    } else {
+        String::new()
+    };
+    let asked = Asked {
+        user: Some(user),
+        roles,
+        key: &key,
+        ..nobody()
+    };
+    let answer = walk.call(asked, name, data.clone()).await;
+    let mut message = json!({ "type": name });
+    if !data.is_null() {
+        message["data"] = data;
+    }
+    if is_command {
+        message["key"] = key.into();
+    }
+    let (query, roles) = (format!("user_id={user}"), [("x-roles", roles)]);
+    let connected = walk.grid.try_connect(&query, &roles).await;
+    let reply = talk
+        .say(&mut connected.expect("a connection"), message)
+        .await;
+    assert_eq!(reply["type"], "reply", "{name}: {reply}");
+    assert!(
+        !is_command || reply["data"] == answer,
+        "{name} was done twice: {reply}"
+    );
+    (answer, reply)
+}
