@@ -136,7 +136,7 @@ mod tests {
             .filter(|call| call.class == CommandClass::Draining);
         let names: Vec<_> = draining.map(|call| call.name).collect();
         let expected = "close_auction cancel_auction confirm_hold release_hold leave_queue end_payment \
-                        check_out leave_seats look_again let_in undo_let_in pay_invoice";
+                        check_out leave_seats look_again let_in undo_let_in pay_invoice choose_prices";
         assert_eq!(names.join(" "), expected);
     }
 }
