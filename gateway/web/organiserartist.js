@@ -81,7 +81,7 @@ export class ArtistChoice {
     this.artists = [];
     this.isCutShort = false;
     this.called = textField("artist", t("Who performs"), called, { hint: t("As tickets say it.") });
-    this.page = choiceField("artist-page", t("Artist's page"), "", {}, { none: t("Not set") });
+    this.page = choiceField("artist-page", t("Artist's page"), null, {}, { none: t("Not set") });
     const [adding, editing] = [() => void this.ask(undefined), () => void this.ask(this.chosen())];
     this.add = make("button", { id: "artist-new", type: "button", "aria-haspopup": "dialog", hidden: true, click: adding }, t("New artist"));
     this.edit = make("button", { id: "artist-edit", type: "button", "aria-haspopup": "dialog", hidden: true, click: editing }, t("Edit the artist"));

@@ -1,8 +1,9 @@
 /** The event that is being edited, as it was last read. */
 /**
- * @import { EventOffice, Right } from "./calls.js"
+ * @import { Calls, Right } from "./calls.js"
  * @import { Values } from "./organisersaving.js"
  * @import { EventDescription } from "./spacegrid.js"
+ * @typedef {Calls["event_office"]["answer"]} EventOffice
  */
 import { digitsOf, usualDigits } from "./money.js";
 import { stageOf } from "./organiserstage.js";

@@ -42,7 +42,7 @@ class EarlierHall {
   constructor(unit, onCurrency) {
     this.unit = unit;
     this.isFixed = onCurrency === null;
-    this.field = choiceField("earlier", t("Event"), "", {}, { none: t("Please choose"), hint: t("With its prices, and the seats that it holds back.") });
+    this.field = choiceField("earlier", t("Event"), null, {}, { none: t("Please choose"), hint: t("With its prices, and the seats that it holds back.") });
     this.element = this.field.element;
     /** @type {ShowLine[] | null} */
     this.lines = null;

@@ -32,7 +32,7 @@ function detailsPart() {
 
 function hallPart() {
   const codes = Object.fromEntries(Intl.supportedValuesOf("currency").map((code) => [code, code]));
-  const currency = choiceField("currency", t("Currency"), "EUR", codes);
+  const currency = choiceField("currency", t("Currency"), /** @type {string} */ ("EUR"), codes);
   const unit = () => ({ currency: currency.needed(), digits: usualDigits(currency.needed()) });
   const source = new HallSource(unit, (code) => (currency.input.value = code));
   currency.input.addEventListener("change", () => source.redraw());

@@ -8,7 +8,7 @@ import { make } from "./page.js";
 
 /** @param {HallPicker} picker @param {() => void} onSelected */
 export function selectingForm(picker, onSelected) {
-  const section = choiceField("select-section", t("Section"), "", {});
+  const section = choiceField("select-section", t("Section"), null, {});
   const rows = textField("select-rows", t("Rows or tables"), "", { hint: t("Such as A, C-E. Empty for all.") });
   const seats = textField("select-seats", t("Their seats"), "", { hint: t("Such as 1-4, 9. Empty for all.") });
   const message = make("p", { class: "message", role: "alert", hidden: true });
