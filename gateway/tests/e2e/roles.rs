@@ -472,8 +472,7 @@ async fn where_the_document_says_own_another_of_the_same_role_may_not() {
                 // The address says it.
                 if path.starts_with("/v1/events/") {
                     data.as_object_mut().expect("fields").remove("event_id");
-                }
-                if method == Method::GET {
+                } else if method == Method::GET {
                     path = format!("{path}?event_id={}", sale.event);
                 }
                 check(&caller.call(&grid, method, &path, &data).await);
