@@ -290,6 +290,7 @@ pub(super) fn edited_event() -> Vec<Entry> {
     };
     let terms = serde_json::json!({"Show": {"Edited": {"by": id(1), "terms": {
         "event_id": EVENT, "version": 1, "off_sale_at": "2026-01-31T19:00:00Z",
+        "about": {}, "phases": [], "groups": [], "share": {}, "staff": [],
         "billing": {"issuer": {"name": "The House", "address": "1 Harbour Lane"}}}}}});
     let fact = serde_json::from_value(terms).expect("a fact of shows");
     let moved = C::TicketsEnded {
