@@ -1,5 +1,5 @@
 /** The event's hall for its staff: what its seats are called, and drawings to choose them on, kept as hall and seats stand. */
-/** @import { Subscription } from "./spacegrid.js" */
+/** @import { EventEvents, Subscription } from "./spacegrid.js" */
 /** @import { Hall, Seat } from "./venue.js" */
 import { eventId, stand } from "./boxstand.js";
 import { HallPicker } from "./hallpicker.js";
@@ -37,7 +37,7 @@ async function load() {
     onSnapshot: (data) => pickers.forEach((picker) => picker.setStates(data.sections)),
     onEvent: (type, data) => {
       if (type === "seats_changed") {
-        const { seats } = data;
+        const { seats } = /** @type {EventEvents["seats_changed"]} */ (data);
         pickers.forEach((picker) => picker.changeSeats(seats));
       }
     },
