@@ -382,7 +382,7 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
     }
     let mut home = browser.page(grid.gateway(0), PHONE).await;
     home.until(&says("events", "Cancelled")).await;
-    click(&mut home, "#events a.card").await;
+    click(&mut home, &format!("#events a[href='/event/{event}']")).await;
     home.until(&says("missing", "The singer has a <b>cold</b>."))
         .await;
     grid.stop().await;
