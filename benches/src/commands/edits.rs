@@ -3,13 +3,14 @@
 use clap::Args;
 use jiff::SignedDuration;
 
-use super::positive;
 use crate::context::Context;
 use crate::edits::{self, EditsPlan};
 use crate::failure::Failure;
 
 /// One address has some 28,000 ports for a gateway, and looking for a free one takes ever longer when half are gone.
 const BUYERS_PER_GATEWAY_MAX: usize = 14_000;
+/// So that all edits are made while the first holds last.
+const PAUSE_MAX: SignedDuration = SignedDuration::from_secs(30);
 
 /// `grid load edits`
 #[derive(Debug, Args)]
@@ -49,9 +50,8 @@ pub(super) async fn run(context: &Context, args: &EditsArgs) -> anyhow::Result<(
             "--buyers: at most {BUYERS_PER_GATEWAY_MAX} a gateway; start more with `grid up --gateways N`"
         ));
     }
-    // All edits are made while the first holds last.
-    if args.pause > SignedDuration::from_secs(30) {
-        return usage("--pause is at most 30s".to_owned());
+    if !args.pause.is_positive() || args.pause > PAUSE_MAX {
+        return usage("--pause is above 0s and at most 30s".to_owned());
     }
     if (args.updates_per_s).is_some_and(|pace| !(0.2..=5.0).contains(&pace)) {
         return usage("--updates-per-s is between 0.2 and 5".to_owned());
@@ -62,7 +62,7 @@ pub(super) async fn run(context: &Context, args: &EditsArgs) -> anyhow::Result<(
         shoppers: args.shoppers.min(args.buyers),
         paying_percent: args.paying,
         edits: args.edits,
-        pause: positive(args.pause, "--pause")?,
+        pause: args.pause.unsigned_abs(),
         updates_per_s: args.updates_per_s,
     };
     let edited = edits::run(context.output, &api, &plan).await?;
