@@ -304,8 +304,8 @@ fn a_browser_is_told_early_of_the_sentences_that_it_will_want() {
     }
 }
 
-/// With gzip, in kB, in English and at most in any language. The front page and an event's had more before they had pictures.
-const FIRST_LOADS_MAX: [(&str, usize, usize); 2] = [("index", 55, 70), ("event", 80, 95)];
+/// With gzip, in kB, in English and at most in any language. On slow 3G 5 kB are a tenth of a second.
+const FIRST_LOADS_MAX: [(&str, usize, usize); 2] = [("index", 45, 56), ("event", 65, 82)];
 
 #[test]
 fn the_pages_that_everybody_opens_stay_light() {

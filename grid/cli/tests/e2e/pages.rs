@@ -8,12 +8,14 @@ mod guest;
 mod languages;
 mod login;
 mod office;
+mod organiser;
 mod people;
 mod provider;
 mod saleroom;
 mod tickets;
 mod waiting_room;
 mod wallets;
+mod window;
 
 use std::path::Path;
 use std::time::Instant;

@@ -8,6 +8,7 @@ use uuid::Uuid;
 use super::people::phone::House;
 use super::saleroom::Sale;
 use super::tickets::click;
+use super::window::{Evening, a_show_is_found_passed_on_and_bought};
 use super::{Browser, Grid, PHONE, Page, arena, auction, says, stage};
 use crate::support::{person, text};
 
@@ -74,7 +75,8 @@ impl Visitor {
         grid.post(&bids, bidder, json!({"amount": amount})).await;
     }
 
-    /// Those of all pages, and one that there is not. For those of sales they have won in one, lead in another and run a third.
+    /// Those of all pages, and one that there is not. For those of sales they have won in one, lead in another and run a third;
+    /// and they have an event of their own.
     async fn addresses(&self, grid: &Grid) -> Vec<String> {
         let sale = async |host| Sale::open(grid, host, json!({}), json!({})).await;
         let (won, led) = (sale(person(99)).await, sale(person(99)).await);
@@ -83,6 +85,7 @@ impl Visitor {
         led.lead(self.user).await;
         let run = sale(self.user).await;
         run.lead(person(1)).await;
+        let own = Evening::announce(grid, self.user).await;
         won.wait_for_invoice(self.user).await;
         let pages: Vec<Value> =
             serde_json::from_str(&read("gateway/web/pages.json")).expect("JSON");
@@ -93,12 +96,15 @@ impl Visitor {
                 Some("catalogue") => &led.id,
                 Some("invoice") => &won.id,
                 Some("selling") => &run.id,
+                Some("artist") => &own.artist,
+                Some("organiser" | "sale") => &own.event,
                 _ => &self.event,
             };
             address.replace("{id}", id)
         });
         let lot = format!("/catalogue/{}?lot=1", led.id);
-        addresses.chain([lot]).collect()
+        let told = format!("/event/{}", own.event);
+        addresses.chain([lot, told]).collect()
     }
 }
 
@@ -187,6 +193,7 @@ async fn pages_speak_the_visitors_language_and_stay_true() {
     refusals_are_said_in_words_for_people(&mut visitor.page).await;
     who_is_outbid_does_not_lead(&grid, &mut visitor).await;
     a_cancelled_event_says_so(&grid, &mut visitor).await;
+    a_show_is_found_passed_on_and_bought(&grid, &browser).await;
     grid.stop().await;
 }
 
