@@ -86,7 +86,7 @@ fn ranked<T>(
     things.sort_by(|(a, _), (b, _)| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));
     let (mut rank, mut best) = (0, None);
     let ranked = (1..).zip(things).map(|(place, ((floor, far), mut thing))| {
-        if !best.is_some_and(|(same, near)| same == floor && far - near < slack) {
+        if best.is_none_or(|(same, near)| same != floor || far - near >= slack) {
             (rank, best) = (rank + 1, Some((floor, far)));
         }
         *rank_of(&mut thing) = (rank != place).then_some(rank);

@@ -28,7 +28,7 @@ fn stalls_row((place, name): (i32, &str)) -> Value {
     let points = (1..=STALLS_SEATS).map(|seat| {
         let aisle = i32::from(seat > *middle.end()) - i32::from(seat < *middle.start());
         let from_middle = (2 * seat - STALLS_SEATS - 1) * SEAT / 2 + aisle * SEAT;
-        point(from_middle, 190 + place * ROW)
+        point(from_middle, 220 + place * ROW)
     });
     let mut row = json!({
         "name": name,
@@ -55,7 +55,7 @@ fn stalls_row((place, name): (i32, &str)) -> Value {
 /// `side` is -1 or 1. Seats count from the gangway in the middle.
 fn circle(name: &str, side: i32) -> Value {
     let rows = (0..).zip(CIRCLE_ROWS).map(|(place, name)| {
-        let points = (1..=CIRCLE_SEATS).map(|seat| point(side * seat * SEAT, 660 + place * ROW));
+        let points = (1..=CIRCLE_SEATS).map(|seat| point(side * seat * SEAT, 720 + place * ROW));
         json!({
             "name": name,
             "seats": CIRCLE_SEATS,

@@ -22,6 +22,13 @@ async fn the_demo_has_its_sales(grid: &Grid, browser: &Client) {
         (sale["sale"]["promotion"]["is_funded"] == true).then_some(())
     })
     .await;
+    let shows = wait_for("the concert has its poster", async || {
+        let shows = grid.get("/v1/shows", person(1)).await["shows"].take();
+        shows[0]["card"]["picture"].is_string().then_some(shows)
+    })
+    .await;
+    assert_eq!(shows[0]["event_id"], demo["event_id"]);
+    assert_eq!(shows.as_array().map(Vec::len), Some(6), "{shows}");
     let id = wait_for("the first lot has a picture", async || {
         let sale = catalogue(grid, &demo["sale_id"]).await;
         Some(sale["lots"][0]["picture"].as_str()?.to_owned())

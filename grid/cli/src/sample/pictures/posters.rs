@@ -142,7 +142,7 @@ fn trumpet(pen: &mut Pen) {
 fn candle(pen: &mut Pen) {
     let top = -pen.between(8., 44.);
     pen.fill(disc(0., top - 8., 26.), Glow(0xffb347, 0.5));
-    pen.fill([-5., top, 10., 90.], Round(0xe9c48a));
+    pen.fill([-5., top, 10., 150.], Round(0xe9c48a));
     pen.at(0., top - 1., 1., |pen| {
         pen.fill("M0 0C-6 -4 -2 -10 0 -16C2 -10 6 -4 0 0Z", Flat(0xfff2c2));
     });
