@@ -5,6 +5,7 @@
 mod archived;
 mod command_key;
 mod halls;
+mod known_halls;
 pub(crate) mod scatter;
 
 use std::time::{Duration, Instant};
@@ -21,7 +22,7 @@ use crate::cache::Cache;
 use crate::failure::Failure;
 
 pub(crate) use command_key::{CommandKey, CommandKeys};
-pub(crate) use halls::Document;
+pub(crate) use known_halls::Document;
 
 /// Auctions whose currency is remembered.
 const AUCTIONS_CACHED_MAX: usize = 65_536;
@@ -46,7 +47,7 @@ pub(crate) struct Grid {
     request_timeout: Duration,
     currencies: Cache<AuctionId, Currency>,
     event_currencies: Cache<EventId, Currency>,
-    halls: halls::Halls,
+    halls: known_halls::Halls,
 }
 
 impl Grid {
@@ -63,7 +64,7 @@ impl Grid {
             request_timeout: Duration::from_millis(request_timeout_ms),
             currencies: Cache::new(AUCTIONS_CACHED_MAX),
             event_currencies: Cache::new(EVENTS_CACHED_MAX),
-            halls: halls::Halls::new(),
+            halls: known_halls::Halls::new(),
         }
     }
 

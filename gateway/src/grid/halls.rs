@@ -5,56 +5,19 @@
 
 use std::time::{Duration, Instant};
 
-use bytes::Bytes;
 use grid::{GridError, Read};
 use processing_unit::box_office::{Answer, NewEvent, Query};
 use processing_unit::{EventId, RULES_HALLS};
-use tokio::sync::Mutex as Turn;
 
+use super::known_halls::{Document, Hall};
 use super::{Grid, no_event};
-use crate::cache::Cache;
 use crate::failure::Failure;
 
-/// Events whose hall is remembered; one of 20,000 seats that are each drawn takes about 300 kB.
-const HALLS_CACHED_MAX: usize = 128;
-/// Events share so many turns, by their ids: nothing is kept for an id that somebody has made up.
-const TURNS: usize = 256;
 /// A replica may tell a watcher of an edit before the leader has applied it. That is waited for so long.
 const LEADER_BEHIND: Duration = Duration::from_millis(250);
 
-/// What clients are told of a hall, as it is sent.
-#[derive(Clone, Debug)]
-pub(crate) struct Document {
-    pub(crate) json: Bytes,
-    /// The same as gzip, where that is shorter.
-    pub(crate) packed: Option<Bytes>,
-}
-
 /// Makes the document of a hall of a version.
 type Write = fn(&NewEvent, u32) -> Option<Document>;
-
-#[derive(Clone, Debug)]
-struct Hall {
-    version: u32,
-    document: Document,
-    /// It lacks no edit that was acknowledged before this.
-    newest_at: Instant,
-}
-
-#[derive(Debug)]
-pub(super) struct Halls {
-    known: Cache<EventId, Hall>,
-    turns: Vec<Turn<()>>,
-}
-
-impl Halls {
-    pub(super) fn new() -> Self {
-        Self {
-            known: Cache::new(HALLS_CACHED_MAX),
-            turns: (0..TURNS).map(|_| Turn::new(())).collect(),
-        }
-    }
-}
 
 impl Grid {
     /// An event's hall of a version or a later one; without one, the newest.
@@ -93,7 +56,7 @@ impl Grid {
         if let Some(hall) = self.halls.known.get(event_id).filter(will_do) {
             return Ok(hall);
         }
-        let turn = &self.halls.turns[(event_id.0.as_u128() % TURNS as u128) as usize];
+        let turn = self.halls.turn(event_id);
         let waiting = tokio::time::timeout_at(self.deadline().into(), turn.lock());
         let _turn = waiting.await.map_err(|_| GridError::Unavailable)?;
         let hall = match self.halls.known.get(event_id) {
