@@ -2795,7 +2795,7 @@ export type PersonSaved = {
 export type PhasePrices = {
   /** What the time is called. */
   name: string;
-  /** One for each of the list's, in their order. */
+  /** One for each of the list's that are told beside it, in their order. */
   prices: Array<Money>;
   /** When it ends. */
   until: string;
@@ -3844,6 +3844,8 @@ export type ShowCard = {
   not_for_sale: number;
   /** When its sale ends, if ever. */
   off_sale_at?: string;
+  /** What those two are for a time. */
+  phases?: Array<PhasePrices>;
   /** Its best. */
   picture?: string;
   /** The lowest of the list ... */

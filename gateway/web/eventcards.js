@@ -57,7 +57,8 @@ function standOf(line) {
 
 /** @param {Line} line */
 function priceText(line) {
-  const lowest = standOf(line).isToHave && line.card.price_from;
+  const phase = line.card.phases?.find(({ until }) => Date.now() < Date.parse(until));
+  const lowest = standOf(line).isToHave && (phase?.prices[0] ?? line.card.price_from);
   return lowest ? t("from {money}", { money: money(lowest) }) : "";
 }
 

@@ -9,7 +9,7 @@ use processing_unit::box_office::{self, SEATS_PER_REQUEST_MAX, Wish};
 use processing_unit::order::SetTimeZone;
 use processing_unit::show::EditEvent;
 use processing_unit::{
-    Command, Currency, EventId, HoldId, Money, Named, RULES_2026, RULES_HALLS, RULES_TICKETS, Reply,
+    Command, Currency, EventId, HoldId, Money, RULES_2026, RULES_HALLS, RULES_TICKETS, Reply,
 };
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -288,7 +288,7 @@ fn holding<'a>(
                 wish => box_office::Command::Hold {
                     event_id: id,
                     buyer,
-                    wish: Box::new(Named(wish)),
+                    wish: Box::new(wish),
                 },
             }
         }

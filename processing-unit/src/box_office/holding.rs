@@ -43,7 +43,9 @@ impl BoxOfficeSpace {
             Asker::Buyer(buyer),
             wish,
         )?;
-        if wish.code.is_none() && wish.total.is_none() {
+        if wish.code.is_none() {
+            let full = |seat: &SeatIndex| event.full_price(&index.layout, *seat, context.now());
+            event.check_shown(wish, || seats.iter().map(full).sum())?;
             return self.hold(context, event_id, buyer, seats, Pricing::Usual);
         }
         let agreed = event.offer(index, context.now(), &seats, (wish, &[]))?;
@@ -234,10 +236,14 @@ impl Event {
             .map(|seat| (*seat, self.full_price(&index.layout, *seat, now)));
         let code = self.code(wish.code.as_deref(), now)?;
         let agreed = self.reduced(index, &full.collect::<Vec<_>>(), groups, code)?;
-        let total = self.money(agreed.iter().map(|agreed| agreed.price).sum());
-        match wish.total.is_some_and(|shown| shown != total) {
-            true => Err(Refusal::PriceChanged { total }),
-            false => Ok(agreed),
+        self.check_shown(wish, || agreed.iter().map(|agreed| agreed.price).sum())?;
+        Ok(agreed)
+    }
+
+    fn check_shown(&self, wish: &Wish, total: impl FnOnce() -> i64) -> Result<(), Refusal> {
+        match wish.total.map(|shown| (shown, self.money(total()))) {
+            Some((shown, total)) if shown != total => Err(Refusal::PriceChanged { total }),
+            _ => Ok(()),
         }
     }
 

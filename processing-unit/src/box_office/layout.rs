@@ -231,7 +231,8 @@ impl Layout {
 
     /// What the list says that a seat costs.
     pub(super) fn price(&self, seat: SeatIndex) -> i64 {
-        self.price_in(self.row_of(seat), seat)
+        let own = self.prices.get(seat as usize).copied();
+        own.unwrap_or_else(|| self.price_in(self.row_of(seat), seat))
     }
 
     /// The same of a seat whose row is known.

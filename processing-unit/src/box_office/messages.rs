@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 pub use super::plan::*;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::money::{Currency, Money};
-use crate::named::{Named, is_default};
+use crate::named::Named;
 
 /// How long a hold lasts unless the event says otherwise: 300 s.
 pub const HOLD_MS_DEFAULT: u64 = 300_000;
@@ -127,37 +127,30 @@ pub enum Command {
     Hold {
         event_id: EventId,
         buyer: UserId,
-        wish: Box<Named<Wish>>,
+        wish: Box<Wish>,
     },
 }
 
 /// Which seats somebody wants: some by their labels, or a `quantity` of the best available.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+// The log has its fields by their order: by their names a hold costs a quarter more.
+#[serde(default, deny_unknown_fields)]
 pub struct Wish {
     /// By their labels.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub seats: Vec<String>,
     /// So many of the best available ...
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quantity: Option<u32>,
     /// ... in this section ...
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub section: Option<String>,
     /// ... that have this price in the hall's list ...
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub price: Option<Money>,
     /// ... so many of them places for wheelchairs ...
-    #[serde(default, skip_serializing_if = "is_default")]
     pub wheelchairs: u32,
     /// ... and not side by side, if it cannot be otherwise.
-    #[serde(default, skip_serializing_if = "is_default")]
     pub apart: bool,
     /// One of the event's codes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
     /// What they were shown: at another sum nothing is held.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub total: Option<Money>,
 }
 

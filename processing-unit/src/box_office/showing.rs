@@ -10,6 +10,7 @@ use super::seat::Occupancy;
 use super::space::BoxOfficeSpace;
 use super::state::Event;
 use crate::ids::{Actor, EventId};
+use crate::money::Money;
 use crate::show::file::ShowFile;
 use crate::show::model::{Right, Rights};
 use crate::show::views::{
@@ -37,11 +38,6 @@ impl BoxOfficeSpace {
             .iter()
             .map(|price| event.money(*price))
             .collect();
-        let phases = file.phases.iter().map(|phase| PhasePrices {
-            name: phase.name.clone(),
-            until: phase.until,
-            prices: prices.iter().map(|price| phase.off.from(*price)).collect(),
-        });
         Some(Show {
             event_id,
             version: file.version,
@@ -55,7 +51,7 @@ impl BoxOfficeSpace {
             max_seats_per_buyer: terms.max_seats_per_buyer,
             hold_seconds: terms.hold_ms / 1_000,
             about: file.about.clone(),
-            phases: phases.collect(),
+            phases: event.phase_prices(&prices),
             prices,
             groups: file.groups.clone(),
             takes_codes: !file.codes.is_empty(),
@@ -196,6 +192,17 @@ impl Event {
         member.map(|member| member.may.clone()).unwrap_or_default()
     }
 
+    fn phase_prices(&self, listed: &[Money]) -> Vec<PhasePrices> {
+        let phases = self.file().phases.iter();
+        phases
+            .map(|phase| PhasePrices {
+                name: phase.name.clone(),
+                until: phase.until,
+                prices: listed.iter().map(|price| phase.off.from(*price)).collect(),
+            })
+            .collect()
+    }
+
     fn card(&self, index: &EventIndex) -> ShowCard {
         let (file, prices) = (self.file(), &index.layout.price_list);
         ShowCard {
@@ -209,6 +216,13 @@ impl Event {
             off_sale_at: self.off_sale_at().map(Into::into),
             price_from: prices.first().map(|price| self.money(*price)),
             price_to: prices.last().map(|price| self.money(*price)),
+            phases: self.phase_prices(
+                &[prices.first(), prices.last()]
+                    .into_iter()
+                    .flatten()
+                    .map(|price| self.money(*price))
+                    .collect::<Vec<_>>(),
+            ),
             not_for_sale: Counters::sum(&index.parts).kept,
         }
     }

@@ -88,7 +88,7 @@ impl BoxOfficeSpace {
                 buyer,
                 wish,
             } => self
-                .hold_wished(context, event_id, buyer, &wish.0)
+                .hold_wished(context, event_id, buyer, &wish)
                 .map(Reply::from),
             Command::Confirm {
                 event_id,

@@ -66,7 +66,7 @@ pub struct PhasePrices {
     pub name: String,
     /// When it ends.
     pub until: Moment,
-    /// One for each of the list's, in their order.
+    /// One for each of the list's that are told beside it, in their order.
     pub prices: Vec<Money>,
 }
 
@@ -101,6 +101,9 @@ pub struct ShowCard {
     /// ... and the highest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub price_to: Option<Money>,
+    /// What those two are for a time.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub phases: Vec<PhasePrices>,
     /// So many seats are held back or taken out; sections count them as `held`.
     pub not_for_sale: u32,
 }

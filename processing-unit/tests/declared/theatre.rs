@@ -6,7 +6,7 @@ use processing_unit::domains::{Command, Question};
 use processing_unit::order::{self, Order};
 use processing_unit::payment::TaskResult;
 use processing_unit::person::MailKind;
-use processing_unit::{Answer, HoldId, Named, Query, Reply, UserId, show};
+use processing_unit::{Answer, HoldId, Query, Reply, UserId, show};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -134,7 +134,7 @@ impl Theatre {
         buyer: UserId,
         wish: Value,
     ) -> Result<(HoldId, String, i64), box_office::Refusal> {
-        let wish = Box::new(Named(serde_json::from_value(wish).expect("a wish")));
+        let wish = serde_json::from_value(wish).expect("a wish");
         match self.sell(box_office::Command::Hold {
             event_id: EVENT,
             buyer,
@@ -213,15 +213,15 @@ impl Theatre {
     }
 
     pub(crate) fn change(&mut self, change: Value) -> Value {
-        self.edit_hall(json!({"edit": {"changes": [change]}}))
-            .expect("changed")
+        let mut sent = json!({"edit": {"changes": [null]}});
+        sent["edit"]["changes"][0] = change;
+        self.edit_hall(sent).expect("changed")
     }
 
     pub(crate) fn counter(&mut self, wish: Value) -> Result<Value, String> {
-        self.order::<order::CounterOrder>(
-            host(),
-            json!({"wish": wish, "buyer": user(99), "way": "cash"}),
-        )
+        let mut sent = json!({"buyer": user(99), "way": "cash"});
+        sent["wish"] = wish;
+        self.order::<order::CounterOrder>(host(), sent)
     }
 
     /// Lets time pass in the event's partition, and letters arrive.

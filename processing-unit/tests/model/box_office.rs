@@ -3,7 +3,7 @@
 use grid_core::Timestamp;
 use processing_unit::box_office::{
     Change, Command, NewEvent, PAYMENT_REFERENCE_BYTES_MAX, Refusal, ReleaseReason, Reply,
-    RowSeats, SEATS_PER_REQUEST_MAX, SaleView, SoldSeat, TicketView,
+    SEATS_PER_REQUEST_MAX, SaleView, SoldSeat, TicketView,
 };
 use processing_unit::{EventId, HoldId, TicketId, UserId};
 
@@ -57,10 +57,7 @@ fn lay_out(terms: &NewEvent) -> Vec<Seat> {
     let mut row_number = 0;
     for section in &terms.sections {
         for row in &section.rows {
-            let names = match &row.seats {
-                RowSeats::Count(count) => (1..=*count).map(|n| n.to_string()).collect(),
-                RowSeats::Labels(labels) => labels.clone(),
-            };
+            let names = (0..row.seats.count() as u32).map(|place| row.seats.name(place));
             for name in names {
                 seats.push(Seat {
                     label: format!("{}-{}-{name}", section.name, row.name),
@@ -98,6 +95,10 @@ impl Event {
         if quantity == 0 || quantity > SEATS_PER_REQUEST_MAX {
             return Err(invalid());
         }
+        let off_sale_at = self.terms.starts_at + processing_unit::box_office::LATECOMERS_MS;
+        if off_sale_at <= now {
+            return Err(Refusal::OffSale { off_sale_at });
+        }
         if now < self.terms.on_sale_at {
             return Err(Refusal::OnSaleClosed {
                 on_sale_at: self.terms.on_sale_at,
@@ -133,7 +134,7 @@ impl Event {
         Ok(seats)
     }
 
-    /// Every placement is judged; the best has no orphan, then the first row, then the least distance
+    /// Every placement is judged; the best has the first row, then the fewest lone seats, then the least distance
     /// from its middle, then the first seat.
     fn best_seats(&self, section: Option<&str>, quantity: usize) -> Option<Vec<usize>> {
         let mut best = None;
@@ -154,13 +155,13 @@ impl Event {
             };
             let before = first.checked_sub(1);
             let two_before = first.checked_sub(2);
-            let orphan = (free_in_row(before) && !free_in_row(two_before))
-                || (free_in_row(Some(end)) && !free_in_row(Some(end + 1)));
+            let lone = u8::from(free_in_row(before) && !free_in_row(two_before))
+                + u8::from(free_in_row(Some(end)) && !free_in_row(Some(end + 1)));
             let in_row = |seat: &usize| self.seats[*seat].row == row;
             let row_seats: Vec<_> = (0..self.seats.len()).filter(in_row).collect();
             let middle = row_seats[0] + row_seats[row_seats.len() - 1] + 1;
             let distance = middle.abs_diff(first + end);
-            let rank = (orphan, row, distance, first);
+            let rank = (row, lone, distance, first);
             if best.is_none_or(|known| rank < known) {
                 best = Some(rank);
             }
@@ -389,6 +390,7 @@ impl BoxOffice {
                 };
                 Ok(event.hold(context, buyer, &places))
             }
+            Command::Hold { .. } => unreachable!("wishes have their model in Python"),
             Command::Confirm {
                 event_id,
                 hold_id,
