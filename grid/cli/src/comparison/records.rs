@@ -45,9 +45,11 @@ pub(crate) async fn compare_records(
 
 fn differences(grid: &Records, sql: &Records) -> Vec<String> {
     let keys: std::collections::BTreeSet<_> = grid.keys().chain(sql.keys()).collect();
-    let different = keys
-        .into_iter()
-        .filter(|key| grid.get(*key) != sql.get(*key));
+    // Rules that were set to nothing have a row, and are as none to the grid.
+    let says_something = |value: &&Value| value.as_object().is_none_or(|fields| !fields.is_empty());
+    let different = keys.into_iter().filter(|key| {
+        grid.get(*key).filter(says_something) != sql.get(*key).filter(says_something)
+    });
     let different: Vec<_> = different.collect();
     let say = |value: Option<&Value>| value.map_or("missing".to_owned(), ToString::to_string);
     let told = different.iter().take(EXAMPLES_MAX).map(|key| {
@@ -83,5 +85,7 @@ mod tests {
             "{told:?}"
         );
         assert_eq!(differences(&grid, &grid), [] as [String; 0]);
+        let unset = Records::from([(key("rules"), json!({}))]);
+        assert_eq!(differences(&Records::new(), &unset), [] as [String; 0]);
     }
 }
