@@ -90,5 +90,7 @@ pub(super) async fn set_roles(
     if !has_roles {
         store::act(grid, STAFF_ID, Act::Unlist(user)).await?;
     }
-    member(grid, user).await?.ok_or_else(|| store::refused(Refusal::NoAccount {}))
+    member(grid, user)
+        .await?
+        .ok_or_else(|| store::refused(Refusal::NoAccount {}))
 }

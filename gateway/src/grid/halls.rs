@@ -12,6 +12,7 @@ use processing_unit::{EventId, RULES_HALLS};
 use super::known_halls::{Document, Hall};
 use super::{Grid, no_event};
 use crate::failure::Failure;
+use crate::protocol::code::ErrorCode;
 
 /// A replica may tell a watcher of an edit before the leader has applied it. That is waited for so long.
 const LEADER_BEHIND: Duration = Duration::from_millis(250);
@@ -28,7 +29,13 @@ impl Grid {
         write: Write,
     ) -> Result<Document, Failure> {
         let is_there = |hall: &Hall| version.is_none_or(|version| hall.version >= version);
-        let mut hall = self.hall_or_newest(event_id, version, write).await?;
+        let mut hall = match self.hall_or_newest(event_id, version, write).await {
+            // Who names no version is better served by the last one than by none.
+            Err(failure) if version.is_none() && failure.code != ErrorCode::NotFound => {
+                self.halls.known.get(event_id).ok_or(failure)?
+            }
+            hall => hall?,
+        };
         if !is_there(&hall) {
             tokio::time::sleep(LEADER_BEHIND).await;
             hall = self.hall_or_newest(event_id, version, write).await?;

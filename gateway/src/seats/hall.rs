@@ -1,11 +1,12 @@
 //! A hall as clients spell it, and back.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
 use processing_unit::Currency;
 use processing_unit::box_office::{
-    HYPHEN, NewEvent, Point, Row, RowKind, RowPlan, RowSeats, SEATS_MAX, SeatUse, Section,
+    HYPHEN, NewEvent, Point, Row, RowKind, RowPlan, RowSeats, SEATS_MAX, SECTIONS_MAX, SeatUse,
+    Section,
 };
 use serde::Serialize;
 
@@ -21,6 +22,10 @@ pub(crate) fn sections(
     bodies: Vec<SectionBody>,
     currency: Currency,
 ) -> Result<Vec<Section>, Failure> {
+    if bodies.len() > SECTIONS_MAX {
+        let rule = format!("sections: between 1 and {SECTIONS_MAX}");
+        return Err(Failure::bad_request(rule));
+    }
     // Before a mark for all of a row is spelt out: one number can claim four billion seats.
     let count = |row: &RowBody| match &row.seats {
         RowSeatsBody::Count(count) => u64::from(*count),
@@ -100,7 +105,7 @@ fn plan(
             labels.iter().map(|label| stored(label)).collect(),
         ),
     };
-    let mut by_name = HashMap::new();
+    let mut by_name = BTreeMap::new();
     for (place, label) in (0..).zip(&labels) {
         if by_name.insert(label.as_str(), place).is_some() {
             return Err(Failure::bad_request(format!(
@@ -228,7 +233,7 @@ struct RowView<'a> {
 /// An event's sections as they are spelt when one is made: one a name, with the rows of what was added to it last.
 pub(crate) fn describe(event: &NewEvent) -> impl Serialize {
     let mut sections: Vec<SectionView<'_>> = Vec::new();
-    let mut known = HashMap::new();
+    let mut known = BTreeMap::new();
     for part in &event.sections {
         let (number, usual) = *known
             .entry(&part.name)
