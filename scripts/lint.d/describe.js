@@ -8,7 +8,11 @@ import openapiTS, { astToString } from "openapi-typescript";
 const FOLDER = "gateway/web/";
 const read = (name) => readFileSync(FOLDER + name, "utf8");
 
-const http = JSON.parse(read("openapi.json"));
+// The generator makes a tuple only of what names each item.
+const withPoints = (_, schema) =>
+  schema?.items?.type === "integer" && schema.minItems === 2 && schema.maxItems === 2 ? { type: "array", prefixItems: [schema.items, schema.items] } : schema;
+
+const http = JSON.parse(read("openapi.json"), withPoints);
 const socket = JSON.parse(read("asyncapi.json"));
 http.components.schemas = { ...socket.components.schemas, ...http.components.schemas };
 for (const [name, { payload }] of Object.entries(socket.components.messages)) {

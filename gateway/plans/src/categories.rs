@@ -1,6 +1,6 @@
 //! What seats are sold as: categories with their prices, and what their names say of them.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use processing_unit::Currency;
 use processing_unit::box_office::SECTIONS_MAX;
@@ -121,7 +121,7 @@ pub(crate) struct Category {
 #[derive(Debug, Default)]
 pub(crate) struct Categories {
     pub(crate) all: Vec<Category>,
-    numbers: HashMap<String, usize>,
+    numbers: BTreeMap<String, usize>,
 }
 
 impl Categories {
@@ -208,7 +208,7 @@ impl Categories {
             return Err(vec![Mistake::of_file(reason)]);
         }
         let mut wrong = Vec::new();
-        let mut prices = HashMap::new();
+        let mut prices = BTreeMap::new();
         for (name, text) in &wishes.prices {
             // One list of prices may serve several halls.
             let Ok(number) = self.meant_by(name) else {
@@ -225,7 +225,7 @@ impl Categories {
                 None => {}
             }
         }
-        let mut held = HashMap::new();
+        let mut held = BTreeMap::new();
         for (names, is_held) in [(&wishes.sell, false), (&wishes.hold_back, true)] {
             for name in names {
                 match self.meant_by(name) {

@@ -1,6 +1,6 @@
 //! A hall while its plan is read: rows come in any order and in pieces, and no seat comes twice.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use processing_unit::Currency;
 use processing_unit::box_office::{HYPHEN, LABEL_BYTES_MAX, SEATS_MAX, SECTIONS_MAX};
@@ -91,9 +91,9 @@ pub(crate) struct Draft {
     pub(crate) notes: Vec<String>,
     seats: usize,
     /// By their whole names.
-    section_numbers: HashMap<String, usize>,
+    section_numbers: BTreeMap<String, usize>,
     /// By section and name: a row's number there, and the names of its seats.
-    rows: HashMap<(usize, String), (usize, HashSet<String>)>,
+    rows: BTreeMap<(usize, String), (usize, BTreeSet<String>)>,
 }
 
 /// A name as the box office keeps it, where a hyphen takes three bytes.
@@ -211,7 +211,7 @@ impl Draft {
         let (number, names) = self
             .rows
             .entry((section, kept(&row.name)))
-            .or_insert_with(|| (rows.len(), HashSet::with_capacity(row.seats.len())));
+            .or_insert_with(|| (rows.len(), BTreeSet::new()));
         let mut checked = Ok(());
         for seat in &row.seats {
             checked = check_name(&seat.name).map_err(|why| format!("a seat of {label}: {why}"));

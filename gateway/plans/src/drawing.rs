@@ -1,6 +1,6 @@
 //! What a drawing says of its hall: in which order seats stand, where the aisles are, and how large it is.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use processing_unit::box_office::NAME_BYTES_MAX;
 
@@ -150,7 +150,7 @@ fn scale(draft: &mut Draft, factor: f64) -> Result<(), String> {
 
 /// Gives a section that lies over better ones, as a balcony does, a drawing of its own: nobody could pick its seats.
 pub(crate) fn unstack(draft: &mut Draft) {
-    let mut taken: HashMap<Option<String>, HashSet<[i32; 2]>> = HashMap::new();
+    let mut taken: BTreeMap<Option<String>, BTreeSet<[i32; 2]>> = BTreeMap::new();
     let mut lifted = Vec::new();
     for section in &mut draft.sections {
         let floor = section.rows.first().and_then(|row| row.floor.clone());

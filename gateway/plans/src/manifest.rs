@@ -8,7 +8,7 @@
 //! Seats stand in a row in the order of the file, sections from the best to the worst. A status that is not known refuses
 //! the file, unless its seats are to be left out: nobody gets one by mistake.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
 use processing_unit::box_office::SEATS_MAX;
 use sheets::amount::{self, Habit, Reading};
@@ -217,7 +217,7 @@ struct Hall<'a> {
     /// What the prices show together.
     habit: Habit,
     /// The categories that the lines of a section name.
-    categories: HashMap<usize, BTreeSet<usize>>,
+    categories: BTreeMap<usize, BTreeSet<usize>>,
     /// The rows that there are so far, where there are no sections.
     rows: BTreeSet<String>,
     last_row: String,
@@ -266,7 +266,7 @@ impl<'a> Hall<'a> {
                 Some(sign) => Habit::Known(sign),
                 None => amount::habit(&prices, table.usual_decimal),
             },
-            categories: HashMap::new(),
+            categories: BTreeMap::new(),
             rows: BTreeSet::new(),
             last_row: String::new(),
         };

@@ -2,7 +2,7 @@
 //!
 //! Each section is a category, and so is each other price in it.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use processing_unit::Currency;
 use processing_unit::box_office::{CORNERS_MAX, LABEL_BYTES_MAX, Point};
@@ -47,7 +47,7 @@ const MARKS: [(&str, Mark); 6] = [
 struct Reader<'a> {
     document: Document<'a>,
     draft: Draft,
-    section_names: HashSet<String>,
+    section_names: BTreeSet<String>,
 }
 
 pub(crate) fn read(json: &str, currency: Option<Currency>) -> Result<Draft, Vec<Mistake>> {
@@ -55,7 +55,7 @@ pub(crate) fn read(json: &str, currency: Option<Currency>) -> Result<Draft, Vec<
     let mut reader = Reader {
         document,
         draft: Draft::default(),
-        section_names: HashSet::new(),
+        section_names: BTreeSet::new(),
     };
     let read = reader.venue(&root, currency);
     reader.document.finish(read.map(|()| reader.draft))
@@ -215,7 +215,7 @@ impl<'a> Reader<'a> {
         let labels = self.some(value, "seat");
         let room = |draft: &mut Draft| draft.count(labels.len() as u64).map(|()| Row::default());
         let mut row = self.count(value, room)?;
-        let mut known = HashSet::new();
+        let mut known = BTreeSet::new();
         for label in &labels {
             let Some(name) = self.document.string(label) else {
                 continue;
@@ -261,7 +261,7 @@ impl<'a> Reader<'a> {
     }
 
     /// The places of the seats that a list names; `true` names all.
-    fn places(&mut self, value: &Located<'a>, places: &HashMap<String, usize>) -> Vec<usize> {
+    fn places(&mut self, value: &Located<'a>, places: &BTreeMap<String, usize>) -> Vec<usize> {
         match value.json() {
             "true" => return (0..places.len()).collect(),
             "false" => return Vec::new(),

@@ -1,6 +1,6 @@
 //! Which sections and rows are the better ones: those nearer to where people look, or else those that come first.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use crate::draft::{Draft, Landmark, Row, Section};
 use crate::geometry::{Spot, distance_to, middle};
@@ -51,9 +51,9 @@ pub(crate) fn by_drawing(draft: &mut Draft) {
         draft.sections.iter_mut().for_each(order_by_names);
         return by_sides(draft);
     };
-    let focuses: HashMap<_, _> = focuses.into_iter().rev().collect();
+    let focuses: BTreeMap<_, _> = focuses.into_iter().rev().collect();
     let far = |row: &Row| distance(row, focuses.get(&row.floor).copied().unwrap_or(first));
-    let mut floors = HashMap::new();
+    let mut floors = BTreeMap::new();
     let mut sections = Vec::new();
     for mut section in draft.sections.drain(..) {
         let rows = section.rows.drain(..).map(|row| ((0, far(&row)), row));
@@ -131,7 +131,7 @@ fn mirrored(name: &str) -> Vec<String> {
 
 /// Gives sections that are called as each other's mirror images the rank of the first.
 pub(crate) fn by_sides(draft: &mut Draft) {
-    let mut ranks: HashMap<String, u32> = HashMap::new();
+    let mut ranks: BTreeMap<String, u32> = BTreeMap::new();
     for (place, section) in (1..).zip(&mut draft.sections) {
         let twins = mirrored(&section.name);
         section.rank = twins.iter().find_map(|twin| ranks.get(twin)).copied();

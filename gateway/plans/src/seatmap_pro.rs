@@ -2,7 +2,7 @@
 //!
 //! They have no categories, so each section is one.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use sheets::Mistake;
@@ -100,7 +100,7 @@ struct Chosen {
 }
 
 /// What is said of seats, by row and seat; of whole rows without a seat.
-type Said<'a> = HashMap<(&'a str, Option<&'a str>), bool>;
+type Said<'a> = BTreeMap<(&'a str, Option<&'a str>), bool>;
 
 fn said<'a>(chosen: &'a [Chosen], flag: impl Fn(&Chosen) -> Option<bool>) -> Said<'a> {
     let mut said = Said::new();

@@ -1,6 +1,6 @@
 //! Charts of seats.io: a drawing, or one a floor, whose sections each have a drawing of their own.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use sheets::Mistake;
@@ -110,7 +110,7 @@ struct Seat {
 #[derive(Clone, Copy)]
 struct Within<'a> {
     /// The names of categories by their keys; what objects have beside a key is not kept up to date.
-    categories: &'a HashMap<&'a str, &'a str>,
+    categories: &'a BTreeMap<&'a str, &'a str>,
     /// Whether the labels that buyers are shown count, where they differ.
     as_displayed: bool,
     section_scale: f64,
@@ -135,7 +135,7 @@ impl Chart {
     fn draft(&self, as_displayed: bool) -> Result<Draft, Vec<Mistake>> {
         let mut reading = Reading::default();
         reading.draft.title = self.name.said().map(str::to_owned);
-        let mut categories = HashMap::new();
+        let mut categories = BTreeMap::new();
         for category in &self.categories.list {
             let name = category.label.said().unwrap_or(NO_CATEGORY);
             categories.extend(category.key.said().map(|key| (key, name)));

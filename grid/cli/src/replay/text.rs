@@ -33,9 +33,9 @@ pub(crate) struct Text<W> {
 }
 
 enum Of {
-    Auction(AuctionText),
-    Event(EventText),
-    Sale(SaleText),
+    Auction(Box<AuctionText>),
+    Event(Box<EventText>),
+    Sale(Box<SaleText>),
 }
 
 impl<W: Write> Text<W> {
@@ -62,7 +62,7 @@ impl<W: Write> Text<W> {
             (Fact::Set(sale), None) if sale.stage == SaleStage::Draft => {
                 let text = SaleText::new(self.is_private, self.is_of_one_lot);
                 self.heading = text.heading(sale);
-                self.of = Some(Of::Sale(text));
+                self.of = Some(Of::Sale(Box::new(text)));
                 Ok(None)
             }
             (_, None) => Err(gateway::NoBeginning.into()),
@@ -84,13 +84,13 @@ impl<W: Write> Text<W> {
             (Change::Auction(A::AuctionCreated { host, auction, .. }), of) => {
                 let text = AuctionText::new(auction, self.is_private);
                 self.heading = text.heading(*host);
-                *of = Some(Of::Auction(text));
+                *of = Some(Of::Auction(Box::new(text)));
                 Ok(None)
             }
             (Change::BoxOffice(B::EventCreated { host, event }), of) => {
                 let text = EventText::new(event, self.is_private);
                 self.heading = text.heading(*host);
-                *of = Some(Of::Event(text));
+                *of = Some(Of::Event(Box::new(text)));
                 Ok(None)
             }
             (Change::Auction(change), Some(Of::Auction(text))) => Ok(text.line(entry.at, change)),

@@ -1,6 +1,6 @@
 //! Sales: the event, its seats, who holds them, its tickets.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use data_pump::verify::{DatabaseError, Verifier, WrittenEvent, WrittenSeat, as_written};
 use serde::Deserialize;
@@ -129,7 +129,7 @@ pub(super) async fn in_grid(api: &Api, event_id: Uuid) -> anyhow::Result<Facts> 
     let event: Event = api.get(&format!("/v1/events/{event_id}")).await?;
     let own = match event.show {
         Some(show) => own_prices(api, (event_id, show.hall_version), &event.currency).await?,
-        None => HashMap::new(),
+        None => BTreeMap::new(),
     };
     let not_for_sale = event.show.unwrap_or_default().not_for_sale;
     let mut facts = event.into_facts(not_for_sale);
@@ -171,7 +171,7 @@ pub(super) async fn in_grid(api: &Api, event_id: Uuid) -> anyhow::Result<Facts> 
 }
 
 fn by_section(seats: &[WrittenSeat]) -> Vec<&WrittenSeat> {
-    let mut firsts = HashMap::new();
+    let mut firsts = BTreeMap::new();
     for (index, row) in seats.iter().enumerate() {
         firsts.entry(&row.section).or_insert(index);
     }

@@ -1,6 +1,6 @@
 //! What the grid's layout says that each seat costs, where that need not be what its section says.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use uuid::Uuid;
@@ -36,10 +36,10 @@ pub(super) async fn own_prices(
     api: &Api,
     (event_id, version): (Uuid, u32),
     currency: &str,
-) -> anyhow::Result<HashMap<String, i64>> {
+) -> anyhow::Result<BTreeMap<String, i64>> {
     let path = format!("/v1/events/{event_id}/layout?version={version}");
     let layout: Layout = api.get(&path).await?;
-    let mut prices = HashMap::new();
+    let mut prices = BTreeMap::new();
     for section in &layout.sections {
         for row in &section.rows {
             for own in &row.prices {
