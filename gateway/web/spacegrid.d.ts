@@ -15,7 +15,7 @@ export type Code =
   | "item_already_on_auction" | "seat_taken" | "hold_expired" | "hold_not_found" | "too_many_seats" | "not_enough_seats"
   | "on_sale_closed" | "waiting_room_required" | "waiting_room_full" | "waiting_room_state" | "sold_out"
   | "idempotency_conflict" | "membership_refused" | "wrong_gateway" | "rate_limited" | "overloaded" | "unavailable"
-  | "message_too_large" | "internal" | "refused" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up"
+  | "message_too_large" | "internal" | "refused"
   /** Made by the client: no answer in time, too many requests waiting, given up. */
   | "deadline_exceeded" | "too_many_requests" | "aborted";
 
