@@ -76,6 +76,7 @@ async fn what_an_older_build_wrote_becomes_a_partition_and_nothing_is_lost() {
     execute(
         &mut connection,
         "ALTER TABLE pump_checkpoint ADD refill_asked_at timestamptz, ADD audit_grid uuid;
+         ALTER TABLE seats ADD kept text;
          ALTER TABLE auctions ADD estimate_low bigint, ADD estimate_high bigint, ADD details jsonb",
     )
     .await;
@@ -89,6 +90,7 @@ async fn what_an_older_build_wrote_becomes_a_partition_and_nothing_is_lost() {
     execute(
         &mut connection,
         "ALTER TABLE pump_checkpoint DROP refill_asked_at, DROP audit_grid;
+         ALTER TABLE seats DROP kept;
          ALTER TABLE auctions DROP estimate_low, DROP estimate_high, DROP details",
     )
     .await;
