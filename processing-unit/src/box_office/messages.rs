@@ -133,7 +133,7 @@ pub enum Command {
 
 /// Which seats somebody wants: some by their labels, or a `quantity` of the best available.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-// The log has its fields by their order: by their names a hold costs a quarter more.
+// The log has its fields by their order, which is cheaper to read: every hold of a page is one.
 #[serde(default, deny_unknown_fields)]
 pub struct Wish {
     /// By their labels.
