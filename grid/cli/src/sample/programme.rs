@@ -168,11 +168,11 @@ fn dance(now: &Zoned) -> anyhow::Result<Bill> {
 fn strings(now: &Zoned) -> anyhow::Result<Bill> {
     let event = json!({
         "name": "Seasons by Candlelight", "artist": "Camerata Aurelia", "venue": THEATRE,
-        "starts_at": evening(now, 75, (20, 0))?, "on_sale_at": evening(now, 10, (10, 0))?,
+        "starts_at": evening(now, 37, (20, 0))?, "on_sale_at": evening(now, 10, (10, 0))?,
         "about": {
             "description": "Vivaldi's Four Seasons, played standing and by heart, among a thousand candles.\n\nFriends of \
                 the house book before the sale opens, with the code CANDLE.",
-            "doors_at": evening(now, 75, (19, 15))?,
+            "doors_at": evening(now, 37, (19, 15))?,
             "address": THEATRE_ADDRESS,
         },
         "codes": [{"code": "CANDLE", "early": true}],
