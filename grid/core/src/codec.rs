@@ -1,23 +1,29 @@
-//! The one place that knows how values become bytes in the log, in snapshots and between nodes.
+//! The encoding of values in the log, in snapshots and between nodes.
 //!
-//! bincode 2 with its standard configuration (little endian, variable-length integers). Every
-//! container that is stored carries its own format version beside these bytes; the codec has none.
-//! Byte strings must be marked `serde_bytes`, else they are encoded one element at a time.
+//! The format is that of bincode 2 in its standard configuration: little endian, variable-length integers. Every stored
+//! container carries its own format version; the codec has none. Mark byte strings with `serde_bytes`, or they are encoded
+//! one element at a time.
+//!
+//! Invariant: every value that was encoded can be decoded. The decoder has no size limit of its own. It checks each length
+//! against the remaining input, so a damaged length is an error and never a request for memory.
+
+mod decoder;
 
 use serde::Serialize;
 use serde::de::{Deserialize, DeserializeOwned};
 
-/// The longest value that is decoded, in bytes: a length prefix beyond it is treated as corruption
-/// rather than as a request for memory.
+use decoder::Decoder;
+
+/// The size, in bytes, up to which builds before feature level 16 decode a value.
 pub const VALUE_BYTES_MAX: usize = 64 << 20;
-/// The same for what a snapshot or an archive has of one slot: a large sale has all of its orders in one.
+/// The size, in bytes, up to which builds before feature level 16 decode one slot of a snapshot.
 pub const SLOT_BYTES_MAX: usize = 256 << 20;
 
-/// Room for a usual command or reply, in bytes, so that its buffer need not grow.
+/// Initial buffer size in bytes: enough for a typical command or reply.
 const USUAL_BYTES: usize = 128;
 
-/// Bytes that are not the value they should be. The caller must not go on with this input: from a
-/// peer it ends the connection, from a disk it is corruption, from a log it stops the replica.
+/// Invalid input. The caller must not go on with it: from a peer it ends the connection, from a disk it is corruption,
+/// and from a log it stops the replica.
 #[derive(Debug, thiserror::Error)]
 pub enum CodecError {
     /// The bytes do not decode.
@@ -39,11 +45,7 @@ pub enum CodecError {
     },
 }
 
-fn configuration<const BYTES_MAX: usize>() -> impl bincode::config::Config {
-    bincode::config::standard().with_limit::<BYTES_MAX>()
-}
-
-/// What an encoder writes to. Most of that is a byte or two, for which a call of `memcpy` costs several times the copy.
+/// An encoder's output buffer. Most writes are one byte, for which a call of `memcpy` costs several times the copy.
 #[derive(Debug)]
 pub struct Appending<'a>(pub &'a mut Vec<u8>);
 
@@ -96,7 +98,7 @@ pub fn encode<T: Serialize>(value: &T) -> Result<Vec<u8>, CodecError> {
 /// # Errors
 /// [`CodecError::Encode`] when serde cannot describe the value; `out` may then hold a partial value.
 pub fn encode_into<T: Serialize>(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
-    bincode::serde::encode_into_writer(value, Appending(out), configuration::<VALUE_BYTES_MAX>())
+    bincode::serde::encode_into_writer(value, Appending(out), bincode::config::standard())
         .map_err(|error| CodecError::Encode(error.to_string()))
 }
 
@@ -136,10 +138,9 @@ pub fn decode_borrowed<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, Cod
 pub fn decode_borrowed_prefix<'a, T: Deserialize<'a>>(
     bytes: &'a [u8],
 ) -> Result<(T, &'a [u8]), CodecError> {
-    let configuration = configuration::<VALUE_BYTES_MAX>();
-    let (value, used) = bincode::serde::borrow_decode_from_slice(bytes, configuration)
-        .map_err(|error| CodecError::Decode(error.to_string()))?;
-    Ok((value, &bytes[used..]))
+    let mut decoder = Decoder::new(bytes);
+    let value = T::deserialize(&mut decoder).map_err(|error| CodecError::Decode(error.0.into()))?;
+    Ok((value, decoder.rest()))
 }
 
 /// Decodes one value at the start of `bytes` and returns it with what follows.
@@ -147,19 +148,18 @@ pub fn decode_borrowed_prefix<'a, T: Deserialize<'a>>(
 /// # Errors
 /// [`CodecError::Decode`].
 pub fn decode_prefix<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, &[u8]), CodecError> {
-    decode_prefix_within::<VALUE_BYTES_MAX, T>(bytes)
+    decode_borrowed_prefix(bytes)
 }
 
-/// The same for a value of at most `BYTES_MAX`, such as [`SLOT_BYTES_MAX`] where the bytes have passed a checksum.
+/// The same as [`decode_prefix`].
 ///
 /// # Errors
 /// [`CodecError::Decode`].
+#[deprecated = "the decoder has no size limit: use `decode_prefix`"]
 pub fn decode_prefix_within<const BYTES_MAX: usize, T: DeserializeOwned>(
     bytes: &[u8],
 ) -> Result<(T, &[u8]), CodecError> {
-    let (value, used) = bincode::serde::decode_from_slice(bytes, configuration::<BYTES_MAX>())
-        .map_err(|error| CodecError::Decode(error.to_string()))?;
-    Ok((value, &bytes[used..]))
+    decode_prefix(bytes)
 }
 
 #[cfg(test)]
@@ -171,6 +171,8 @@ mod tests {
         let mut bytes = vec![0xfd];
         bytes.extend_from_slice(&u64::MAX.to_le_bytes());
         assert!(decode::<Vec<u8>>(&bytes).is_err());
+        assert!(decode::<String>(&bytes).is_err());
+        assert!(decode::<serde_bytes::ByteBuf>(&bytes).is_err());
     }
 
     #[test]

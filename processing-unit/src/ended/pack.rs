@@ -2,7 +2,7 @@
 //!
 //! Its parts are encoded as snapshots have them, so every build that reads old snapshots reads old packs.
 
-use grid_core::codec::{self, SLOT_BYTES_MAX};
+use grid_core::codec;
 use grid_core::{CodecError, Slot, Timestamp};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -101,7 +101,7 @@ impl Pack {
             let supported = PACK_FORMAT;
             return Err(CodecError::Version { found, supported });
         }
-        let (pack, rest) = codec::decode_prefix_within::<SLOT_BYTES_MAX, _>(rest)?;
+        let (pack, rest) = codec::decode_prefix(rest)?;
         codec::check_end(rest).map(|()| pack)
     }
 
