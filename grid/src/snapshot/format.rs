@@ -4,8 +4,8 @@
 //!   magic │ frame(header) │ frame(section) … │ frame(end)      frame = length u32 │ crc32c u32 │ bytes
 //! ```
 //!
-//! Every frame has a checksum of its own, so a file can be checked, and read, a piece at a time. What the
-//! sections say is the state's business (see `grid_core::snapshot`).
+//! Every frame has a checksum of its own, so a file can be checked and read a piece at a time. A section of any size can
+//! be written: one that exceeds a frame continues in the next. `grid_core::snapshot` defines the sections.
 
 use std::io::{self, BufReader, Read, Write};
 use std::ops::ControlFlow;
@@ -21,8 +21,10 @@ use crate::raft::SnapshotPosition;
 const MAGIC: &[u8; 8] = b"SGSNAP\r\n";
 /// The newest format that this build reads.
 pub(crate) const FORMAT: u16 = 1;
-/// The longest section; a longer one is damage.
-const SECTION_BYTES_MAX: u32 = 256 << 20;
+/// The longest frame; a greater length is damage.
+const FRAME_BYTES_MAX: usize = 256 << 20;
+/// In place of a length: the frame has [`FRAME_BYTES_MAX`], and its section continues in the next frame.
+const CONTINUED: u32 = u32::MAX;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Header {
@@ -40,35 +42,71 @@ pub(crate) fn damaged(path: &Path, what: impl std::fmt::Display) -> io::Error {
     )
 }
 
-/// Writes a length, a checksum and the bytes.
-pub(crate) fn write_frame(out: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
-    let length = u32::try_from(bytes.len())
-        .ok()
-        .filter(|length| *length <= SECTION_BYTES_MAX);
-    let length = length.ok_or_else(|| io::Error::other("a section is too long for a snapshot"))?;
-    out.write_all(&length.to_le_bytes())?;
-    out.write_all(&crc32c::crc32c(bytes).to_le_bytes())?;
-    out.write_all(bytes)
+/// Writes one section as one or more frames.
+pub(crate) fn write_frame(out: &mut impl Write, section: &[u8]) -> io::Result<()> {
+    write_frames(out, section, FRAME_BYTES_MAX)
 }
 
-/// Reads what [`write_frame`] wrote; `None` at the file's end.
+fn write_frames(out: &mut dyn Write, mut rest: &[u8], frame_bytes_max: usize) -> io::Result<()> {
+    loop {
+        let bytes;
+        (bytes, rest) = rest.split_at(rest.len().min(frame_bytes_max));
+        let length = if rest.is_empty() {
+            bytes.len() as u32
+        } else {
+            CONTINUED
+        };
+        out.write_all(&length.to_le_bytes())?;
+        out.write_all(&crc32c::crc32c(bytes).to_le_bytes())?;
+        out.write_all(bytes)?;
+        if rest.is_empty() {
+            return Ok(());
+        }
+    }
+}
+
+/// Reads one section that [`write_frame`] wrote; `None` at the file's end.
 pub(crate) fn read_frame(input: &mut impl Read, path: &Path) -> io::Result<Option<Vec<u8>>> {
-    let mut prefix = [0; 8];
-    match input.read_exact(&mut prefix) {
-        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
-        result => result?,
+    read_frames(input, path, FRAME_BYTES_MAX)
+}
+
+fn read_frames(
+    input: &mut dyn Read,
+    path: &Path,
+    frame_bytes_max: usize,
+) -> io::Result<Option<Vec<u8>>> {
+    let mut section = Vec::new();
+    loop {
+        let mut prefix = [0; 8];
+        match input.read_exact(&mut prefix) {
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof && section.is_empty() => {
+                return Ok(None);
+            }
+            result => result?,
+        }
+        let [a, b, c, d, e, f, g, h] = prefix;
+        let said = u32::from_le_bytes([a, b, c, d]);
+        let length = if said == CONTINUED {
+            frame_bytes_max
+        } else {
+            said as usize
+        };
+        if length > frame_bytes_max {
+            return Err(damaged(path, "a section's length is impossible"));
+        }
+        let mut bytes = vec![0; length];
+        input.read_exact(&mut bytes)?;
+        if crc32c::crc32c(&bytes) != u32::from_le_bytes([e, f, g, h]) {
+            return Err(damaged(path, "a section's checksum is wrong"));
+        }
+        match section.is_empty() {
+            true => section = bytes,
+            false => section.append(&mut bytes),
+        }
+        if said != CONTINUED {
+            return Ok(Some(section));
+        }
     }
-    let [a, b, c, d, e, f, g, h] = prefix;
-    let length = u32::from_le_bytes([a, b, c, d]);
-    if length > SECTION_BYTES_MAX {
-        return Err(damaged(path, "a section's length is impossible"));
-    }
-    let mut bytes = vec![0; length as usize];
-    input.read_exact(&mut bytes)?;
-    if crc32c::crc32c(&bytes) != u32::from_le_bytes([e, f, g, h]) {
-        return Err(damaged(path, "a section's checksum is wrong"));
-    }
-    Ok(Some(bytes))
 }
 
 /// Writes what a file begins with.
@@ -166,4 +204,26 @@ pub(crate) fn restore_from(
     }
     let state = restore.finish().map_err(|error| damaged(path, error))?;
     Ok((state, header.position))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_section_longer_than_a_frame_is_read_whole_and_never_in_part() {
+        const FRAME_BYTES: usize = 10;
+        let read = |mut bytes: &[u8]| read_frames(&mut bytes, Path::new("test"), FRAME_BYTES);
+        for length in [0, 9, 10, 11, 20, 35] {
+            let (section, mut file): (Vec<u8>, _) = ((0..length).collect(), Vec::new());
+            write_frames(&mut file, &section, FRAME_BYTES).unwrap();
+            assert_eq!(read(&file).unwrap(), Some(section));
+            for cut in 0..file.len() {
+                assert!(
+                    !matches!(read(&file[..cut]), Ok(Some(_))),
+                    "{cut} of {length}"
+                );
+            }
+        }
+    }
 }

@@ -22,6 +22,11 @@ const PAUSE_FACTOR: u32 = 2;
 /// The longest pause.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
 
+/// Pauses after a piece of work that began at that moment.
+pub(super) fn rest_after(began: Instant) {
+    platform::rest((platform::since(began) * PAUSE_FACTOR).min(PAUSE_MAX));
+}
+
 /// A file that is written slowly.
 #[derive(Debug)]
 pub(super) struct Paced {
@@ -86,8 +91,7 @@ impl Write for Pieces {
             self.unsynced = 0;
         }
         if self.piece >= PIECE_BYTES {
-            let took = platform::since(self.began);
-            platform::rest((took * PAUSE_FACTOR).min(PAUSE_MAX));
+            rest_after(self.began);
             self.piece = 0;
             self.began = monotonic_now();
         }
