@@ -5,27 +5,42 @@ use std::hash::Hash;
 use grid_core::FixedHashMap;
 use parking_lot::Mutex;
 
-/// Remembers at most `capacity` values in two generations: what was used since the last turn is
-/// young, and when the young fill half of the capacity the old are dropped. Used values survive, unused
-/// ones leave, and nothing is ordered or timed.
+/// Keeps at most `capacity` values in two generations. Values that were used since the last turn are young, and when the
+/// young fill half of the capacity, the old are dropped. Nothing is ordered or timed.
 #[derive(Debug)]
 pub(crate) struct Cache<K, V> {
     half: usize,
+    half_bytes: usize,
+    bytes_of: fn(&V) -> usize,
     generations: Mutex<Generations<K, V>>,
 }
 
 #[derive(Debug)]
 struct Generations<K, V> {
     young: FixedHashMap<K, V>,
+    young_bytes: usize,
     old: FixedHashMap<K, V>,
 }
 
 impl<K: Eq + Hash + Copy, V: Clone> Cache<K, V> {
+    /// For values of a small, bounded size.
     pub(crate) fn new(capacity: usize) -> Self {
+        Self::within_bytes(capacity, usize::MAX, |_| 0)
+    }
+
+    /// For values whose size users choose. A value of more than half of `bytes_max` is a generation by itself.
+    pub(crate) fn within_bytes(
+        capacity: usize,
+        bytes_max: usize,
+        bytes_of: fn(&V) -> usize,
+    ) -> Self {
         Self {
+            half_bytes: bytes_max / 2,
+            bytes_of,
             half: capacity.div_ceil(2).max(1),
             generations: Mutex::new(Generations {
                 young: FixedHashMap::default(),
+                young_bytes: 0,
                 old: FixedHashMap::default(),
             }),
         }
@@ -37,27 +52,44 @@ impl<K: Eq + Hash + Copy, V: Clone> Cache<K, V> {
             return Some(value.clone());
         }
         let value = generations.old.remove(&key)?;
-        generations.insert(self.half, key, value.clone());
+        self.make_young(&mut generations, key, value.clone());
         Some(value)
     }
 
     pub(crate) fn insert(&self, key: K, value: V) {
-        self.generations.lock().insert(self.half, key, value);
+        self.make_young(&mut self.generations.lock(), key, value);
     }
-}
 
-impl<K: Eq + Hash, V> Generations<K, V> {
-    fn insert(&mut self, half: usize, key: K, value: V) {
-        if self.young.len() >= half {
-            self.old = std::mem::take(&mut self.young);
+    fn make_young(&self, generations: &mut Generations<K, V>, key: K, value: V) {
+        if let Some(replaced) = generations.young.remove(&key) {
+            generations.young_bytes -= (self.bytes_of)(&replaced);
         }
-        self.young.insert(key, value);
+        let bytes = (self.bytes_of)(&value);
+        if generations.young.len() >= self.half || generations.young_bytes + bytes > self.half_bytes
+        {
+            generations.old = std::mem::take(&mut generations.young);
+            generations.young_bytes = 0;
+        }
+        generations.young_bytes += bytes;
+        generations.young.insert(key, value);
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn large_values_leave_by_their_bytes_long_before_the_count_is_reached() {
+        let cache = Cache::within_bytes(1_000, 100, |bytes: &usize| *bytes);
+        for key in 0..50 {
+            cache.insert(key, 20);
+            cache.insert(key, 20);
+        }
+        let generations = cache.generations.lock();
+        let kept = generations.young.values().chain(generations.old.values());
+        assert_eq!(kept.sum::<usize>(), 80);
+    }
 
     #[test]
     fn memory_is_bounded_and_what_is_used_stays() {

@@ -154,6 +154,16 @@ impl From<GridError> for Failure {
             }
             GridError::IdempotencyConflict => (ErrorCode::IdempotencyConflict, None),
             GridError::Malformed => (ErrorCode::Internal, None),
+            GridError::CommandTooLarge | GridError::AnswerTooLarge => {
+                (ErrorCode::MessageTooLarge, None)
+            }
+            GridError::ReplyDropped => {
+                let outcome = "done";
+                (
+                    ErrorCode::IdempotencyConflict,
+                    Some(Detail::Outcome { outcome }),
+                )
+            }
             GridError::UnknownPartition => (ErrorCode::NotFound, None),
         };
         Self {

@@ -108,9 +108,9 @@ impl Grid {
             let executing = self.client.execute_encoded(&command, self.deadline());
             let pack = match executing.await?.reply {
                 Reply::Away(pack) => pack,
-                reply => return Ok(reply),
+                reply => return unless_full(reply),
             };
-            Box::pin(self.execute_archived(pack, &command)).await
+            unless_full(Box::pin(self.execute_archived(pack, &command)).await?)
         }
     }
 
@@ -239,6 +239,18 @@ impl Grid {
             (box_office::Answer::Event(None), _) => Err(no_event()),
             _ => Err(Failure::unexpected("an event was asked for")),
         }
+    }
+}
+
+/// A full entity rejects the commands of all domains with the same reply.
+fn unless_full(reply: Reply) -> Result<Reply, Failure> {
+    use processing_unit::{Named, budget, domains};
+
+    match &reply {
+        Reply::Domain(Named(Err(
+            refusal @ domains::Refusal::Budget(budget::Refusal::EntityFull {}),
+        ))) => Err(Failure::refused(refusal.code(), refusal.to_string())),
+        _ => Ok(reply),
     }
 }
 

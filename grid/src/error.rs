@@ -5,6 +5,9 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
+/// The longest encoded command, in bytes. With the entries that travel beside it, it fits a frame.
+pub(crate) const COMMAND_BYTES_MAX: usize = 48 << 20;
+
 /// Why a command or a query has no answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum GridError {
@@ -31,6 +34,19 @@ pub enum GridError {
     /// No such partition or replica. Do not retry.
     #[error("no such partition")]
     UnknownPartition,
+    /// The command would not fit into the log entries that replicas send each other; nothing was done.
+    #[error(
+        "the command has more than {COMMAND_BYTES_MAX} bytes when it is encoded: send it in parts"
+    )]
+    CommandTooLarge,
+    /// The answer does not fit a frame between nodes.
+    #[error("the answer has more than 64 MiB: ask for less, such as a smaller page")]
+    AnswerTooLarge,
+    /// The command was carried out under this key before, and was not carried out again.
+    #[error(
+        "the request was carried out before, and its large reply is no longer kept: read the current state instead"
+    )]
+    ReplyDropped,
 }
 
 impl GridError {

@@ -10,6 +10,7 @@
 //! one partition's state in memory.
 
 mod past;
+pub(crate) mod pieces;
 
 use std::any::Any;
 use std::marker::PhantomData;
@@ -115,6 +116,7 @@ enum Origin {
         receiver: StreamReceiver,
         /// The last slice has not been acknowledged yet.
         owes: bool,
+        pieces: pieces::Pieces,
     },
     Nowhere,
 }
@@ -243,6 +245,7 @@ impl Reader {
                 sender,
                 receiver,
                 owes: false,
+                pieces: pieces::Pieces::default(),
             },
             cursor: from.unwrap_or(Cursor::after_entry(partition, 0)),
             unplaced: from.is_none(),
@@ -283,7 +286,12 @@ impl Reader {
                     sender,
                     receiver,
                     owes,
-                } => next_remote(sender, receiver, owes).await,
+                    pieces,
+                } => loop {
+                    if let Some(message) = pieces.join(next_frame(sender, receiver, owes).await?) {
+                        return Ok(Slice::There(message));
+                    }
+                },
                 Origin::Nowhere => Err(FeedError::Stopped),
             }
         })
@@ -348,11 +356,11 @@ async fn next_of_past(
     Ok(slice)
 }
 
-async fn next_remote(
+async fn next_frame(
     sender: &StreamSender,
     receiver: &mut StreamReceiver,
     owes: &mut bool,
-) -> Result<Slice, FeedError> {
+) -> Result<Bytes, FeedError> {
     // The acknowledgement opens the sender's window for one more slice. It comes before the next slice
     // and not after the last, so that nothing is waited for once a slice has been taken.
     if *owes {
@@ -363,5 +371,5 @@ async fn next_remote(
     let message = receiver.recv().await.ok_or(FeedError::Stopped)?;
     let message = message.map_err(|_| FeedError::Stopped)?;
     *owes = true;
-    Ok(Slice::There(message))
+    Ok(message)
 }

@@ -6,6 +6,10 @@ use crate::status::{Divergence, FollowerStatus, WalStatus};
 fn replica(role: ReplicaRole) -> ReplicaStatus {
     let is_leader = role == ReplicaRole::Leader;
     ReplicaStatus {
+        snapshot_failure: None,
+        largest_entities: Vec::new(),
+        remembered_bytes: 0,
+        feed_bytes: 0,
         partition: PartitionId(0),
         role,
         term: 3,

@@ -93,7 +93,7 @@ pub use rebuild::Rebuilt;
 pub use status::{
     BacklogState, BacklogStatus, ClockJump, DamagedFile, DiskTrouble, Divergence, FollowerStatus,
     GatewayEntry, NodeReport, NodeStatus, PostStatus, ReplicaDigest, ReplicaRole, ReplicaStatus,
-    ScrubStatus, SnapshotStatus, StartStatus, WalStatus,
+    ScrubStatus, SnapshotFailure, SnapshotStatus, StartStatus, WalStatus,
 };
 pub use transport::{certificate_names, gateway_certificate_name};
 

@@ -19,7 +19,7 @@ use crate::raft::Group;
 use crate::recency::Recency;
 use crate::replica::ReplicaState;
 use crate::snapshot::SnapshotStore;
-use crate::status::{PostStatus, ReplicaStatus};
+use crate::status::{PostStatus, ReplicaRole, ReplicaStatus};
 use crate::wal::Wal;
 
 pub(crate) use answering::Fresh;
@@ -100,6 +100,13 @@ impl Member {
             compared_index: self.replica.compared_index(),
             divergence: self.replica.divergence(),
             snapshots: self.snapshots.list(),
+            snapshot_failure: self.snapshots.failure(),
+            largest_entities: match group.role {
+                ReplicaRole::Leader => self.replica.read(|state| state.largest_entities()),
+                _ => Vec::new(),
+            },
+            remembered_bytes: self.replica.read(|state| state.remembered_bytes()) as u64,
+            feed_bytes: self.replica.feed_bytes() as u64,
         }
     }
 }

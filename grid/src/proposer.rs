@@ -33,7 +33,7 @@ use crate::raft::{Group, ProposalError};
 use crate::replica::ReplicaState;
 
 /// The most bytes of commands in one entry; a single larger command still gets its own.
-const ENTRY_BYTES_MAX: usize = 4 << 20;
+const ENTRY_BYTES_MAX: usize = 1 << 20;
 /// A tick that did not take effect is proposed again after this.
 const TICK_RETRY: Duration = Duration::from_millis(200);
 /// What a client is told to wait while nobody knows whether the clock is right.
@@ -397,6 +397,12 @@ fn answer(
             );
             if let Some(outcomes) = outcomes.as_deref_mut() {
                 for (place, decided) in waiting.into_iter().enumerate() {
+                    if outcomes.is_deferred(place) {
+                        // Nothing was done, so its sender pauses and sends it again, as after a change of leader.
+                        metrics::counter!("grid_deferred_commands_total").increment(1);
+                        decided(Err(ProposalError::NotLeader(None)));
+                        continue;
+                    }
                     decided(Ok(Placed {
                         outcomes,
                         place,

@@ -211,7 +211,8 @@ pub(crate) async fn take_snapshot(member: &Member) -> Result<u64, OperationError
         .map_err(failed)?;
     let newest = member.snapshots.newest_index().unwrap_or(0);
     if newest < applied && !retention::take(member, newest).await {
-        return Err(OperationError::TimedOut);
+        let failure = member.snapshots.failure();
+        return Err(failure.map_or(OperationError::TimedOut, |failure| failed(failure.reason)));
     }
     member
         .snapshots

@@ -50,12 +50,21 @@ pub(crate) fn step(
     if entries.is_empty() {
         return Err(ReplayError::TooOld(first));
     }
+    let mut kept_bytes = 0;
     for (index, payload) in entries {
+        // A short command may have large changes. Entry 0 alone would leave the state where it was.
+        if kept_bytes >= STEP_BYTES && index > 1 {
+            break;
+        }
         if index == 0 && applied != 0 {
             continue;
         }
         match payload {
-            Some(bytes) => sink(state.apply(index, &bytes)?.batch),
+            Some(bytes) => {
+                let applied = state.apply(index, &bytes)?;
+                kept_bytes += applied.batch_bytes;
+                sink(applied.batch);
+            }
             None => state.apply_blank(index)?,
         }
     }

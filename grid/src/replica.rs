@@ -10,7 +10,7 @@ use grid_core::{
     ApplyError, Cursor, Partition, PartitionId, PartitionState, Space, StateHash, Timestamp,
 };
 use parking_lot::{Mutex, RwLock};
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 
 use crate::REQUEST_LOG;
 use crate::moment::AwaitedMoment;
@@ -22,10 +22,15 @@ use crate::trail::HashTrail;
 
 /// One read of the feed returns no more batches than this, ...
 const FEED_BATCHES_MAX: usize = 4_096;
-/// ... and none after one with which there are so many changes: an entry may have hundreds.
+/// ... and none after the one that brings it to so many changes, since an entry may have hundreds, ...
 const FEED_CHANGES_MAX: usize = 20_000;
+/// ... or to so many bytes.
+const FEED_READ_BYTES_MAX: usize = 8 << 20;
 
-/// What the bookkeeping of a batch costs beside its entry's bytes.
+/// How many slow queries a replica computes at a time; the others wait until their deadlines.
+const SLOW_QUERIES_MAX: usize = 1;
+
+/// The memory that a batch takes beside its changes.
 const BATCH_OVERHEAD_BYTES: usize = 128;
 
 /// Changes that are older than this, in ms, are kept only within ...
@@ -104,6 +109,7 @@ pub(crate) struct ReplicaState {
     apply_seconds: metrics::Histogram,
     commit_delay: SmoothedDelay,
     replay_cost: ReplayCost,
+    slow_queries: Arc<Semaphore>,
 }
 
 impl ReplicaState {
@@ -130,6 +136,7 @@ impl ReplicaState {
             awaited_moment: AwaitedMoment::default(),
             commit_delay: SmoothedDelay::of_entries(),
             replay_cost: ReplayCost::default(),
+            slow_queries: Arc::new(Semaphore::new(SLOW_QUERIES_MAX)),
         }
     }
 
@@ -158,7 +165,7 @@ impl ReplicaState {
         }
         {
             let mut ring = self.ring.lock();
-            ring.push(applied.batch, bytes.len() + BATCH_OVERHEAD_BYTES);
+            ring.push(applied.batch, applied.batch_bytes + BATCH_OVERHEAD_BYTES);
         }
         #[cfg(feature = "sim")]
         self.observe(Some(Some(bytes)));
@@ -335,6 +342,16 @@ impl ReplicaState {
         self.read(|state| (state as &dyn Any).downcast_ref().map(read))
     }
 
+    /// The turns for computing slow queries.
+    pub(crate) fn slow_queries(&self) -> Arc<Semaphore> {
+        Arc::clone(&self.slow_queries)
+    }
+
+    /// The memory of the recent changes, in bytes.
+    pub(crate) fn feed_bytes(&self) -> usize {
+        self.ring.lock().bytes
+    }
+
     /// What a restart would apply again, in bytes; see [`ReplayCost`].
     pub(crate) fn replay_cost(&self) -> &ReplayCost {
         &self.replay_cost
@@ -439,13 +456,14 @@ impl Ring {
             .batches
             .partition_point(|(batch, _)| batch.index() <= index);
         let all = self.batches.len() - start;
-        let mut changes = 0;
+        let (mut changes, mut bytes) = (0, 0);
         let batches: Vec<_> = self
             .batches
             .range(start..)
             .take(FEED_BATCHES_MAX)
-            .take_while(|(batch, _)| {
-                let has_room = changes < FEED_CHANGES_MAX;
+            .take_while(|(batch, batch_bytes)| {
+                let has_room = changes < FEED_CHANGES_MAX && bytes < FEED_READ_BYTES_MAX;
+                bytes += batch_bytes;
                 changes += batch.count();
                 has_room
             })
@@ -544,5 +562,8 @@ mod tests {
         assert_eq!(read(0), (vec![1, 2], 2));
         assert_eq!(read(2), (vec![3, 4], 4));
         assert_eq!(read(4), (vec![5], 9), "what follows has no changes");
+
+        ring.batches[2].1 = FEED_READ_BYTES_MAX;
+        assert_eq!(ring.after(2).1, 3, "one large batch fills a read");
     }
 }

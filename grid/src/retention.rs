@@ -144,7 +144,7 @@ async fn bound_replay(members: &Members, bytes_max: u64, stop: &CancellationToke
             let bytes = member.replica.replay_cost().bytes();
             all_bytes += bytes;
             let is_larger = largest.as_ref().is_none_or(|(most, _)| bytes > *most);
-            if is_larger && !member.replica.has_diverged() {
+            if is_larger && !member.replica.has_diverged() && !member.snapshots.is_backing_off() {
                 largest = Some((bytes, member));
             }
         }
@@ -188,8 +188,23 @@ async fn reconcile(
     // To let go of an old segment the pump must have passed the new snapshot too. What was let go of
     // already may be all that it takes.
     let unpin = unpin && !member.group.is_freeing();
-    if due || (unpin && applied > newest && pumped > newest) {
+    let due = due || (unpin && applied > newest && pumped > newest);
+    if due && !member.snapshots.is_backing_off() {
         take(member, newest).await;
+    }
+    // No log is dropped behind a snapshot that has not been decoded. Those of this process were when they were written.
+    for (index, file) in member
+        .snapshots
+        .undecoded_after(member.group.state().purged_index)
+    {
+        let snapshots = member.snapshots.clone();
+        let decoding = platform::in_background(move || snapshots.decode_found(index, &file));
+        if !matches!(
+            member.stop.run_until_cancelled(decoding).await,
+            Some(Ok(()))
+        ) {
+            return;
+        }
     }
     let reach = Reach {
         bytes: match policy.keep_for_pump && !is_pinning {

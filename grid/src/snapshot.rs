@@ -1,11 +1,11 @@
-//! A replica's snapshot files: written whole or not at all, checked when read.
+//! A replica's snapshot files: written whole or not at all, and decoded once before they count.
 //!
-//! A file (see `format`) is written under a temporary name, synced, renamed, and its directory synced. Two are kept:
-//! the newest, from which a restart is quick, and the *replay base*, the newest that the pump has
-//! passed, from which any change that the pump may still need can be produced again. A newest file
-//! that turns out damaged is set aside, and the base serves instead, since the log reaches back to it.
+//! A file (see `format`) is written under a temporary name, synced, decoded (see `decoding`), renamed, and its directory
+//! synced. Two are kept: the newest, from which a restart is quick, and the *replay base*, the newest that the pump has
+//! passed, from which any change that the pump may still need can be produced again. If the newest file turns out
+//! damaged, it is set aside and the base serves instead, since the log reaches back to it.
 //!
-//! What it deliberately does not do: decide when to take one (see `retention`).
+//! `retention` decides when a snapshot is taken.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -18,14 +18,18 @@ use grid_core::{Partition, PartitionId, SpaceKind};
 use parking_lot::Mutex;
 
 use crate::files;
+use crate::platform;
 use crate::platform::fs::{self, File};
 use crate::raft::SnapshotPosition;
-use crate::status::{Divergence, SnapshotStatus};
+use crate::status::{Divergence, SnapshotFailure, SnapshotStatus};
 
 mod check;
+mod decoding;
 mod format;
 mod kinds;
 mod paced;
+#[cfg(all(test, not(feature = "sim")))]
+mod tests;
 
 pub(crate) use check::SnapshotCheck;
 pub(crate) use format::{
@@ -40,6 +44,8 @@ use paced::Paced;
 
 /// Says that the replica differs from the others.
 const DIVERGED_FILE: &str = "diverged.json";
+/// After a snapshot has failed, none is due for so long, in ms. A lack of room is cheap to find, and is no reason to wait.
+const RETRY_AFTER_MS: u64 = 10_000;
 
 /// A complete snapshot on disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,16 +59,19 @@ struct Kept {
     file: SnapshotFile,
     bytes: u64,
     written_at_ms: u64,
+    /// Whether this process has decoded it.
+    is_decoded: bool,
 }
 
 impl Kept {
-    fn new(position: SnapshotPosition, file: SnapshotFile) -> Self {
+    fn new(position: SnapshotPosition, file: SnapshotFile, is_decoded: bool) -> Self {
         let found = File::open(&file.path).and_then(|found| found.metadata());
         Self {
             position,
             bytes: found.map_or(0, |found| found.len()),
             written_at_ms: fs::modified_ms(&file.path).unwrap_or(0),
             file,
+            is_decoded,
         }
     }
 }
@@ -79,6 +88,8 @@ struct Inner {
     missed: Mutex<Option<PathBuf>>,
     /// How often one could not be written.
     failures: AtomicU64,
+    /// Why the latest attempt failed, and from when another is due, in ms since the Unix epoch.
+    failure: Mutex<Option<(SnapshotFailure, u64)>>,
 }
 
 /// One replica's snapshots; clones share them.
@@ -99,6 +110,7 @@ impl SnapshotStore {
         kind: &'static dyn SpaceKind,
     ) -> io::Result<Self> {
         fs::create_dir_all(&directory)?;
+        take_back_sound_files(&directory, grid_id, partition)?;
         let mut kept = BTreeMap::new();
         for entry in fs::read_dir(&directory)? {
             let path = entry?.path();
@@ -107,7 +119,7 @@ impl SnapshotStore {
                     Ok((header, _)) => {
                         let position = header.position;
                         let file = SnapshotFile { path };
-                        kept.insert(position.index(), Kept::new(position, file));
+                        kept.insert(position.index(), Kept::new(position, file, false));
                     }
                     Err(error) => set_aside(&path, &error),
                 },
@@ -123,6 +135,7 @@ impl SnapshotStore {
             kept: Mutex::new(kept),
             missed: Mutex::default(),
             failures: AtomicU64::new(0),
+            failure: Mutex::default(),
         };
         Ok(Self {
             inner: Arc::new(inner),
@@ -140,7 +153,10 @@ impl SnapshotStore {
         loop {
             let file = self.inner.kept.lock().values().next_back()?.file.clone();
             match self.read(&file) {
-                Ok(restored) => return Some(restored),
+                Ok(restored) => {
+                    self.note_decoded(restored.1.index());
+                    return Some(restored);
+                }
                 Err(error) => {
                     set_aside(&file.path, &error);
                     self.inner.kept.lock().pop_last();
@@ -176,10 +192,10 @@ impl SnapshotStore {
         restore(self.inner.kind, &file.path, grid_id, partition)
     }
 
-    /// Writes a view, synced and under its final name when this returns.
+    /// Writes a view. When this returns, the file is synced, has been decoded, and has its final name.
     ///
     /// # Errors
-    /// The file system's.
+    /// The file system's or the codec's. The earlier snapshots stay in use.
     pub(crate) fn write(
         &self,
         view: &dyn View,
@@ -188,8 +204,18 @@ impl SnapshotStore {
         let temporary = self.incoming(position).path;
         let written = self
             .write_file(&temporary, view, position)
+            .and_then(|()| self.decode(&temporary))
             .and_then(|()| self.publish(&temporary, position));
-        if written.is_err() {
+        if let Err(error) = &written {
+            let at_ms = platform::wall_now().as_millis();
+            let pause_ms = if error.kind() == io::ErrorKind::StorageFull {
+                0
+            } else {
+                RETRY_AFTER_MS
+            };
+            let reason = error.to_string();
+            *self.inner.failure.lock() =
+                Some((SnapshotFailure { reason, at_ms }, at_ms + pause_ms));
             self.inner.failures.fetch_add(1, Ordering::Relaxed);
             discard(&temporary);
         }
@@ -238,6 +264,58 @@ impl SnapshotStore {
         self.inner.failures.load(Ordering::Relaxed)
     }
 
+    /// Why the latest snapshot failed; `None` once one has succeeded.
+    pub(crate) fn failure(&self) -> Option<SnapshotFailure> {
+        self.inner
+            .failure
+            .lock()
+            .clone()
+            .map(|(failure, _)| failure)
+    }
+
+    /// Whether a snapshot has failed so recently that no other should be tried yet.
+    pub(crate) fn is_backing_off(&self) -> bool {
+        let failure = self.inner.failure.lock();
+        let is_within = |(failure, until_ms): &(SnapshotFailure, u64)| {
+            (failure.at_ms..*until_ms).contains(&platform::wall_now().as_millis())
+        };
+        failure.as_ref().is_some_and(is_within)
+    }
+
+    fn decode(&self, path: &Path) -> io::Result<()> {
+        decoding::decode(
+            self.inner.kind,
+            path,
+            self.inner.grid_id,
+            self.inner.partition,
+        )
+    }
+
+    fn note_decoded(&self, index: u64) {
+        if let Some(kept) = self.inner.kept.lock().get_mut(&index) {
+            kept.is_decoded = true;
+        }
+    }
+
+    /// The snapshots after `purged_index` that were found at the start and have not been decoded yet.
+    pub(crate) fn undecoded_after(&self, purged_index: u64) -> Vec<(u64, SnapshotFile)> {
+        let kept = self.inner.kept.lock();
+        let undecoded = kept
+            .range(purged_index + 1..)
+            .filter(|(_, kept)| !kept.is_decoded);
+        undecoded
+            .map(|(index, kept)| (*index, kept.file.clone()))
+            .collect()
+    }
+
+    /// Decodes one of [`Self::undecoded_after`], and sets it aside if it is damaged. Blocks.
+    pub(crate) fn decode_found(&self, index: u64, file: &SnapshotFile) {
+        match self.decode(&file.path) {
+            Ok(()) => self.note_decoded(index),
+            Err(error) => drop(self.set_aside(index, &error)),
+        }
+    }
+
     /// The indexes of the snapshots, oldest first.
     pub(crate) fn indexes(&self) -> Vec<u64> {
         self.inner.kept.lock().keys().copied().collect()
@@ -260,9 +338,7 @@ impl SnapshotStore {
     /// When it is damaged, incomplete, of another grid, or of a newer format.
     pub(crate) fn check(&self, file: &SnapshotFile) -> io::Result<()> {
         let (grid_id, partition) = (self.inner.grid_id, self.inner.partition);
-        let mut check = SnapshotCheck::new(file.clone(), grid_id, partition);
-        while check.step()?.is_some() {}
-        Ok(())
+        SnapshotCheck::new(file.clone(), grid_id, partition).finish()
     }
 
     /// Takes a damaged snapshot out of use; `false` when it was no longer in use.
@@ -430,9 +506,10 @@ impl SnapshotStore {
         fs::rename(temporary, &path)?;
         File::open(&self.inner.directory)?.sync_all()?;
         let file = SnapshotFile { path };
-        let kept = Kept::new(position.clone(), file.clone());
+        let kept = Kept::new(position.clone(), file.clone(), true);
         self.inner.kept.lock().insert(position.index(), kept);
         *self.inner.missed.lock() = None;
+        *self.inner.failure.lock() = None;
         Ok(file)
     }
 }
@@ -445,6 +522,35 @@ pub(crate) fn discard(path: &Path) {
         }
         _ => {}
     }
+}
+
+/// Takes files back into use that were set aside although all their checksums are right. Builds before feature level 16 set
+/// a snapshot aside when a section was too large for their decoder, and it may be the only copy of its partition.
+fn take_back_sound_files(
+    directory: &Path,
+    grid_id: u128,
+    partition: PartitionId,
+) -> io::Result<()> {
+    let paths = fs::read_dir(directory)?.map(|entry| Ok(entry?.path()));
+    for path in paths.collect::<io::Result<Vec<PathBuf>>>()? {
+        let restored = path.with_extension("snap");
+        if path
+            .extension()
+            .is_none_or(|extension| extension != "damaged")
+            || File::open(&restored).is_ok()
+        {
+            continue;
+        }
+        let file = SnapshotFile { path: path.clone() };
+        if SnapshotCheck::new(file, grid_id, partition)
+            .finish()
+            .is_ok()
+        {
+            tracing::warn!(file = %path.display(), "a snapshot that was set aside is sound, and is used again");
+            fs::rename(&path, &restored)?;
+        }
+    }
+    Ok(())
 }
 
 fn set_aside(path: &Path, error: &io::Error) {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use grid_core::{PartitionId, Post, StateHash, Timestamp};
+use grid_core::{EntitySize, PartitionId, Post, StateHash, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::node_id::NodeId;
@@ -59,6 +59,15 @@ pub struct SnapshotStatus {
     pub bytes: u64,
     /// When it was written, in milliseconds since the Unix epoch.
     pub written_at_ms: u64,
+}
+
+/// A replica's latest attempt to write a snapshot has failed. Its log grows until one succeeds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SnapshotFailure {
+    /// The error.
+    pub reason: String,
+    /// The time of the attempt, in milliseconds since the Unix epoch.
+    pub at_ms: u64,
 }
 
 /// One replica.
@@ -116,6 +125,18 @@ pub struct ReplicaStatus {
     /// The snapshots on this node's disk, oldest first.
     #[serde(default)]
     pub snapshots: Vec<SnapshotStatus>,
+    /// Why the latest snapshot failed, until one succeeds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshot_failure: Option<SnapshotFailure>,
+    /// On a leader: the entities that have used the largest share of their byte budgets, fullest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub largest_entities: Vec<EntitySize>,
+    /// The memory of the idempotency records, in bytes.
+    #[serde(default)]
+    pub remembered_bytes: u64,
+    /// The memory of the change feed, in bytes.
+    #[serde(default)]
+    pub feed_bytes: u64,
 }
 
 /// What a partition sends to others and has done outside.

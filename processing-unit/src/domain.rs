@@ -2,12 +2,14 @@
 //! add one.
 
 pub(crate) mod message;
+pub(crate) mod records;
 pub(crate) mod table;
 
 use grid_core::{CodecError, Slot};
+use uuid::Uuid;
 
-use crate::messages::Record;
 use crate::slots::SlotsView;
+use records::RecordPage;
 
 /// What every domain can do, whatever it is about.
 pub(crate) trait Domain {
@@ -20,10 +22,19 @@ pub(crate) trait Domain {
     /// When the bytes are not such a part; the domain must then be dropped.
     fn restore_slot<'a>(&mut self, slot: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError>;
 
-    /// How everything in a slot stands, for SQL.
-    fn records(&self, _: Slot) -> Vec<Record> {
+    /// The logical size of this domain's part of an entity, which lies in `slot`; 0 if it has none. See [`crate::budget`].
+    ///
+    /// Every command that adds calls it, so a part without a small fixed bound keeps a running total. The result must be
+    /// the same after a restore.
+    fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64;
+
+    /// The entities of a slot that may be large, to be watched after a restore. Others are watched from their next command.
+    fn large_entities(&self, _: Slot) -> Vec<Uuid> {
         Vec::new()
     }
+
+    /// Adds the current state of everything in a slot to the page, as SQL has it, always in the same order.
+    fn records(&self, _: Slot, _: &mut RecordPage) {}
 
     /// Checks what holds whatever other domains do.
     ///

@@ -2,6 +2,7 @@
 //!
 //! What there are is the [table](crate::domain::table). What clients can do with them, and who may, is one table in the gateway.
 
+mod budgeting;
 mod unread;
 
 use grid_core::courier::errands::Errand;
@@ -12,8 +13,10 @@ use serde_bytes::ByteBuf;
 
 use crate::auction::AuctionSpace;
 use crate::box_office;
+use crate::budget::BudgetSpace;
 use crate::desk::DeskSpace;
 use crate::domain::Domain;
+use crate::domain::records::RecordPage;
 use crate::domain::table::domains;
 use crate::ended::{EndedSpace, Waiting};
 use crate::follow::FollowSpace;
@@ -33,6 +36,7 @@ use crate::sales::Sales;
 use crate::show::ShowSpace;
 use crate::wallet::{self, WalletSpace};
 use unread::Unread;
+use uuid::Uuid;
 
 pub use crate::domain::message::{Audience, ErrandKind, FactKind, RecordKey};
 pub use crate::messages::{
@@ -42,6 +46,8 @@ pub use crate::messages::{
 
 /// An answer to [`Question::Records`] ends with the slot that brings it to so many.
 const RECORDS_TOLD_MIN: usize = 1_000;
+/// An answer to [`Question::RecordPage`] also ends within a slot, at this logical size in bytes.
+const RECORD_PAGE_BYTES_MAX: u64 = 1 << 20;
 
 macro_rules! states {
     ($($field:ident: $Space:ty = $Name:ident {
@@ -78,6 +84,14 @@ macro_rules! states {
                     $((stringify!($field), &mut self.$field as &mut dyn Domain),)*
                     ("unread", &mut self.unread),
                 ]
+            }
+
+            /// The logical size of an entity over all domains. Each hold and each bid asks, so there is no dynamic call.
+            fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
+                self.auctions.bytes_of(slot, entity)
+                    + self.sales.box_office.bytes_of(slot, entity)
+                    + self.sales.waiting_rooms.bytes_of(slot, entity)
+                    $(+ self.$field.bytes_of(slot, entity))*
             }
 
             /// When something is due first. Each hold and each bid asks, so there is no dynamic call.
@@ -130,6 +144,7 @@ macro_rules! states {
                     return self.ended.keep(letter.to, Waiting::Letter(letter.clone()));
                 }
                 match unread::read(context.rules(), letter) {
+                    Ok(notice) if self.reject_if_full(context, letter, &notice) => {}
                     $($(Ok(Notice::$Letter(notice)) => {
                         self.$field.$hear(context, letter, notice $(, &mut self.$hear_with)*);
                     })*)*
@@ -167,7 +182,15 @@ macro_rules! states {
                     Question::Rates => Answer::Rates(self.rates.rates().cloned()),
                     Question::Own { user } => Answer::Own(self.own(*user)),
                     Question::Unread => Answer::Unread(self.unread.told()),
-                    Question::Records { first } => self.records_from(*first),
+                    Question::Records { first } => {
+                        let (records, next) = self.record_page(*first, RecordPage::new(0, u64::MAX));
+                        Answer::Records { records, next: next.map(|(slot, _)| slot) }
+                    }
+                    Question::RecordPage { first, skip } => {
+                        let page = RecordPage::new(*skip, RECORD_PAGE_BYTES_MAX);
+                        let (records, next) = self.record_page(*first, page);
+                        Answer::RecordPage { records, next }
+                    }
                 }
             }
         }
@@ -260,23 +283,33 @@ impl Domains {
     /// How everything in a slot stands.
     #[must_use]
     pub fn records(&self, slot: Slot) -> Vec<Record> {
-        let named = self.named().into_iter();
-        let shows = self.sales.box_office.terms_in(slot).map(Record::Show);
-        named
-            .flat_map(|(_, domain)| domain.records(slot))
-            .chain(shows)
-            .collect()
+        let mut page = RecordPage::new(0, u64::MAX);
+        self.add_records(slot, &mut page);
+        page.records
     }
 
-    fn records_from(&self, first: u16) -> Answer {
-        let mut records = Vec::new();
-        let mut slots = (first..SLOT_COUNT).filter_map(Slot::new);
-        let enough = slots.find(|slot| {
-            records.extend(self.records(*slot));
-            records.len() >= RECORDS_TOLD_MIN
-        });
-        let next = enough.map(|slot| slot.number() + 1);
-        Answer::Records { records, next }
+    fn add_records(&self, slot: Slot, page: &mut RecordPage) {
+        for (_, domain) in self.named() {
+            domain.records(slot, page);
+        }
+        for terms in self.sales.box_office.terms_in(slot) {
+            page.add(|| Record::Show(terms));
+        }
+    }
+
+    /// Fills a page from a slot on. Returns its records, and the slot and the skip of the next page.
+    fn record_page(&self, first: u16, mut page: RecordPage) -> (Vec<Record>, Option<(u16, u64)>) {
+        for slot in (first..SLOT_COUNT).filter_map(Slot::new) {
+            self.add_records(slot, &mut page);
+            if page.is_cut {
+                return (page.records, Some((slot.number(), page.passed)));
+            }
+            if page.records.len() >= RECORDS_TOLD_MIN {
+                return (page.records, Some((slot.number() + 1, 0)));
+            }
+            page.begin_next_slot();
+        }
+        (page.records, None)
     }
 
     /// # Errors

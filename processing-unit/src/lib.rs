@@ -3,7 +3,7 @@
 //! One folder a domain: [`auction`] (timed English auctions), [`box_office`] (reserved seats) and
 //! [`waiting_room`] (who may hold seats, and when), then those of the table in `domain/table.rs`: [`wallet`], [`rates`],
 //! [`order`], [`person`], [`mailbox`], [`passes`], [`desk`], [`ended`], [`handle`], [`gift`], [`follow`],
-//! [`saleroom`], [`reputation`] and [`show`]. The [`Unit`] composes them into the one [`grid_core::Space`] that a partition holds.
+//! [`saleroom`], [`reputation`], [`show`] and [`budget`]. The [`Unit`] composes them into the one [`grid_core::Space`] that a partition holds.
 //!
 //! ```text
 //!   rules, ids, money ◄── a domain's messages ◄── messages (of all) ◄── a domain's space ◄── domains ◄── unit
@@ -31,6 +31,7 @@ mod part;
 mod signatures;
 mod slots;
 mod timed;
+mod weight;
 
 mod domain;
 mod messages;
@@ -39,6 +40,7 @@ pub mod signal;
 
 pub mod auction;
 pub mod box_office;
+pub mod budget;
 pub mod desk;
 pub mod ended;
 pub mod follow;

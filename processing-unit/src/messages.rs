@@ -4,6 +4,7 @@
 //! Those of the domains in the [table](crate::domain::table) are stored by the names of variants and fields (see
 //! [`Named`](crate::Named)), so both may be added to.
 
+use std::fmt::Debug;
 use std::ops::Deref;
 
 use grid_core::{ApplyContext, Letter};
@@ -13,6 +14,7 @@ use uuid::Uuid;
 
 use crate::auction::messages as auction;
 use crate::box_office::messages as box_office;
+use crate::budget::messages as budget;
 use crate::desk::messages as desk;
 use crate::domain::message::{self, ErrandKind};
 use crate::domain::table::domains;
@@ -120,6 +122,12 @@ macro_rules! messages {
             Records {
                 first: u16,
             },
+            /// The same, in pages that are also bounded in bytes. Since feature level 16.
+            RecordPage {
+                first: u16,
+                /// How many records of the first slot to leave out.
+                skip: u64,
+            },
             /// Which letters cannot be read yet.
             Unread,
         }
@@ -135,6 +143,11 @@ macro_rules! messages {
                 records: Vec<Record>,
                 /// The slot to go on with, if that is not all.
                 next: Option<u16>,
+            },
+            RecordPage {
+                records: Vec<Record>,
+                /// The `first` and `skip` of the next page, if there is one.
+                next: Option<(u16, u64)>,
             },
             Unread(Vec<UnreadLetters>),
         }
@@ -177,7 +190,7 @@ macro_rules! messages {
                     $($(Self::$Name(asked) => <$Question as message::Question>::entity(asked, by),)?)*
                     Self::Rates => rates::RATES_ID,
                     Self::Own { user } => user.0,
-                    Self::Records { .. } | Self::Unread => by.0,
+                    Self::Records { .. } | Self::RecordPage { .. } | Self::Unread => by.0,
                 }
             }
 
@@ -186,7 +199,7 @@ macro_rules! messages {
             pub fn asked_by(mut self, by: Actor) -> Self {
                 match &mut self {
                     $($(Self::$Name(asked) => <$Question as message::Question>::ask_as(asked, by),)?)*
-                    Self::Rates | Self::Own { .. } | Self::Records { .. } | Self::Unread => {}
+                    Self::Rates | Self::Own { .. } | Self::Records { .. } | Self::RecordPage { .. } | Self::Unread => {}
                 }
                 self
             }
@@ -353,23 +366,49 @@ pub fn write_result(result: &impl Serialize) -> Vec<u8> {
     to_bytes(result).unwrap_or_default()
 }
 
-/// Has something done outside, on behalf of an entity.
+/// The body of an outbox job or a cross-partition message.
+///
+/// A value that cannot be encoded is a bug of its type. It is sent all the same, as text that no reader accepts: the job
+/// then fails and the message stays unread, and `grid doctor` reports both.
+fn body_of(value: &(impl Serialize + Debug)) -> Vec<u8> {
+    to_bytes(value).unwrap_or_else(|error| format!("{error}: {value:?}").into_bytes())
+}
+
+/// Opens an outbox job on behalf of an entity.
 pub(crate) fn entrust(context: Context, entity: Uuid, task: &Task) {
-    if let Ok(body) = to_bytes(task) {
-        context.open_errand(entity, body);
-    }
+    context.open_errand(entity, body_of(task));
 }
 
-/// Writes from one entity to another.
+/// Sends a message from one entity to another.
 pub(crate) fn write(context: Context, (from, to): (Uuid, Uuid), notice: impl Into<Notice>) {
-    if let Ok(body) = to_bytes(&notice.into()) {
-        context.request(from, to, body);
-    }
+    context.request(from, to, body_of(&notice.into()));
 }
 
-/// Answers a letter, at most once.
+/// Answers a message, at most once.
 pub(crate) fn answer(context: Context, letter: &Letter, notice: impl Into<Notice>) {
-    if let Ok(body) = to_bytes(&notice.into()) {
-        context.answer(letter, body);
+    context.answer(letter, body_of(&notice.into()));
+}
+
+#[cfg(test)]
+mod tests {
+    use serde::ser::Error as _;
+
+    use super::*;
+
+    #[derive(Debug)]
+    struct Unencodable;
+
+    impl Serialize for Unencodable {
+        fn serialize<S: Serializer>(&self, _: S) -> Result<S::Ok, S::Error> {
+            Err(S::Error::custom("a planted bug"))
+        }
+    }
+
+    #[test]
+    fn a_job_or_message_that_cannot_be_encoded_is_sent_as_an_unreadable_one() {
+        let body = body_of(&Unencodable);
+        assert_eq!(body, b"cannot encode: a planted bug: Unencodable");
+        assert_eq!(ErrandKind::of(&body), ErrandKind::Unknown);
+        assert!(from_bytes::<Notice>(&body).is_err());
     }
 }

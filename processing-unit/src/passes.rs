@@ -15,7 +15,7 @@ use crate::domain::Domain;
 use crate::ids::Actor;
 use crate::messages::{Context, Refusal};
 use crate::named::Named;
-use crate::slots::{Entities, SlotsView, restore_slot};
+use crate::slots::{Entities, SlotsView, bytes_in, restore_slot};
 
 pub use messages::*;
 
@@ -112,5 +112,9 @@ impl Domain for PassSpace {
 
     fn restore_slot<'a>(&mut self, slot: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
         restore_slot(&mut self.slots, slot, bytes)
+    }
+
+    fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
+        bytes_in(self.slots.get(slot), &entity)
     }
 }

@@ -5,8 +5,10 @@
 pub(crate) mod messages;
 
 use grid_core::{CodecError, Slot, SlotMap, Timestamp};
+use uuid::Uuid;
 
 use crate::domain::Domain;
+use crate::domain::records::RecordPage;
 use crate::ids::Actor;
 use crate::messages::{Context, Record};
 use crate::moment::Moment;
@@ -14,6 +16,7 @@ use crate::money::Currency;
 use crate::named::Named;
 use crate::rules::RULES_MONEY;
 use crate::slots::{SlotsView, restore_slot};
+use crate::weight::weigh;
 
 pub use messages::*;
 
@@ -124,8 +127,16 @@ impl Domain for RatesSpace {
         restore_slot(&mut self.slots, slot, bytes)
     }
 
-    fn records(&self, slot: Slot) -> Vec<Record> {
-        let rates = self.rates().filter(|_| Slot::of(RATES_ID) == slot);
-        rates.cloned().map(Record::Rates).into_iter().collect()
+    fn bytes_of(&self, _: Slot, entity: Uuid) -> u64 {
+        match entity {
+            RATES_ID => self.rates().map_or(0, weigh),
+            _ => 0,
+        }
+    }
+
+    fn records(&self, slot: Slot, page: &mut RecordPage) {
+        if let Some(rates) = self.rates().filter(|_| Slot::of(RATES_ID) == slot) {
+            page.add(|| Record::Rates(rates.clone()));
+        }
     }
 }

@@ -7,12 +7,13 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use grid_core::codec::SLOT_BYTES_MAX;
 use grid_core::{CodecError, Slot, SlotMap, codec};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use uuid::Uuid;
 
 use crate::named::Named;
+use crate::weight::weigh;
 
 /// What a domain keeps in one slot. Its entities are shared with views until they are written.
 pub(crate) trait SlotState: Clone + Default + Debug + Send + Sync + 'static {
@@ -113,6 +114,23 @@ pub(crate) fn restore_slot<'a, T: SlotState>(
     Ok(rest)
 }
 
+/// The logical size of an entity that is small enough to be weighed whole; 0 if there is none.
+pub(crate) fn bytes_in<K: Ord, V: Serialize>(
+    entities: Option<&Entities<K, Named<V>>>,
+    id: &K,
+) -> u64 {
+    let entity = entities.and_then(|entities| entities.get(id));
+    entity.map_or(0, |entity| weigh(&entity.0))
+}
+
+pub(crate) fn ids_in<K, V>(entities: Option<&Entities<K, V>>, id_of: fn(&K) -> Uuid) -> Vec<Uuid> {
+    entities
+        .into_iter()
+        .flat_map(BTreeMap::keys)
+        .map(id_of)
+        .collect()
+}
+
 /// Forgets an entity. A slot that is left empty is as one that never had any, also in a snapshot.
 pub(crate) fn take_entity<K: Clone + Ord, V>(
     slots: &mut SlotMap<Entities<K, V>>,
@@ -155,7 +173,7 @@ where
     let mut entities = Entities::new();
     let mut rest = bytes;
     for _ in 0..count {
-        let ((id, entity), after) = codec::decode_prefix_within::<SLOT_BYTES_MAX, _>(rest)?;
+        let ((id, entity), after) = codec::decode_prefix(rest)?;
         entities.insert(id, Arc::new(entity));
         rest = after;
     }

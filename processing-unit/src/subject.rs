@@ -1,12 +1,41 @@
-//! Which archived event or auction a command or a question is about, if any.
+//! The entity that a command or a query is about, and whether that is archived.
 
 use uuid::Uuid;
 
 use crate::domain::message::Command as _;
 use crate::ended::{Away, EndedSpace};
-use crate::ids::{ItemId, UserId};
+use crate::ids::{EventId, ItemId, UserId};
 use crate::messages::{self, Question};
 use crate::{auction, box_office, order, saleroom, waiting_room};
+
+impl auction::Command {
+    /// The auction, or the item that is created by itself.
+    pub(crate) fn entity(&self) -> Uuid {
+        match self {
+            Self::CreateItem { item, .. } => item.item_id.0,
+            Self::CreateAuction { auction, .. } => auction.auction_id.0,
+            Self::Start { auction_id, .. }
+            | Self::Close { auction_id, .. }
+            | Self::Cancel { auction_id, .. }
+            | Self::PlaceBid { auction_id, .. }
+            | Self::WithdrawBid { auction_id, .. } => auction_id.0,
+        }
+    }
+}
+
+impl box_office::Command {
+    pub(crate) fn event_id(&self) -> EventId {
+        match self {
+            Self::CreateEvent { event, .. } => event.event_id,
+            Self::HoldSeats { event_id, .. }
+            | Self::HoldBestAvailable { event_id, .. }
+            | Self::Hold { event_id, .. }
+            | Self::Confirm { event_id, .. }
+            | Self::Release { event_id, .. }
+            | Self::ConfirmPaid { event_id, .. } => *event_id,
+        }
+    }
+}
 
 impl EndedSpace {
     fn away_either(&self, auction_id: Uuid, item_id: ItemId) -> Option<Away> {
@@ -14,35 +43,18 @@ impl EndedSpace {
     }
 
     pub(crate) fn away_of_auction(&self, command: &auction::Command) -> Option<Away> {
-        use auction::Command::{
-            Cancel, Close, CreateAuction, CreateItem, PlaceBid, Start, WithdrawBid,
-        };
+        use auction::Command::{CreateAuction, CreateItem};
         match command {
             CreateItem { item, .. } => self.away_item(item.item_id),
             CreateAuction { auction, .. } => {
                 self.away_either(auction.auction_id.0, auction.item.item_id())
             }
-            Start { auction_id, .. }
-            | Close { auction_id, .. }
-            | Cancel { auction_id, .. }
-            | PlaceBid { auction_id, .. }
-            | WithdrawBid { auction_id, .. } => self.away(auction_id.0),
+            _ => self.away(command.entity()),
         }
     }
 
     pub(crate) fn away_of_sale(&self, command: &box_office::Command) -> Option<Away> {
-        use box_office::Command::{
-            Confirm, ConfirmPaid, CreateEvent, Hold, HoldBestAvailable, HoldSeats, Release,
-        };
-        match command {
-            CreateEvent { event, .. } => self.away(event.event_id.0),
-            HoldSeats { event_id, .. }
-            | HoldBestAvailable { event_id, .. }
-            | Hold { event_id, .. }
-            | Confirm { event_id, .. }
-            | Release { event_id, .. }
-            | ConfirmPaid { event_id, .. } => self.away(event_id.0),
-        }
+        self.away(command.event_id().0)
     }
 
     pub(crate) fn away_of_domain(&self, command: &messages::Command) -> Option<Away> {

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use grid_core::{CodecError, Slot, SlotMap, Timestamp};
+use grid_core::{CodecError, ShardedMap, Slot, SlotMap, Timestamp};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
@@ -13,6 +13,7 @@ use uuid::Uuid;
 use crate::domain::Domain;
 use crate::named::Named;
 use crate::slots::{Entities, SlotsView, restore_slot};
+use crate::weight::weigh;
 
 /// The entity in whose slot something lies, and which one of its own it is.
 pub(crate) type Key = (Uuid, Uuid);
@@ -25,11 +26,12 @@ pub(crate) trait Due:
     fn due(&self) -> Option<Timestamp>;
 }
 
-/// Invariant: `due` has the deadline of everything in `slots`, and nothing else.
+/// Invariant: `due` has the deadline of everything in `slots`, and `bytes` the logical size of each entity in them.
 #[derive(Debug)]
 pub(crate) struct Timed<T> {
     slots: SlotMap<Entities<Key, Named<T>>>,
     due: BTreeSet<(Timestamp, Key)>,
+    bytes: ShardedMap<Uuid, u64>,
 }
 
 impl<T: Due> Default for Timed<T> {
@@ -37,6 +39,7 @@ impl<T: Due> Default for Timed<T> {
         Self {
             slots: SlotMap::default(),
             due: BTreeSet::new(),
+            bytes: ShardedMap::default(),
         }
     }
 }
@@ -58,6 +61,13 @@ impl<T: Due> Timed<T> {
         all.map(|(key, kept)| (*key, &kept.0))
     }
 
+    /// At most `limit` keys of an entity, from `first` on.
+    pub(crate) fn keys_from(&self, first: Key, limit: usize) -> Vec<Key> {
+        let slot = self.slots.get(Slot::of(first.0)).into_iter();
+        let all = slot.flat_map(|slot| slot.range(first..=(first.0, Uuid::max())));
+        all.map(|(key, _)| *key).take(limit).collect()
+    }
+
     /// All of a slot.
     pub(crate) fn in_slot(&self, slot: Slot) -> impl Iterator<Item = &T> {
         let all = self.slots.get(slot).into_iter().flatten();
@@ -76,14 +86,22 @@ impl<T: Due> Timed<T> {
     pub(crate) fn put(&mut self, key: Key, value: T) {
         self.remove(key);
         self.due.extend(value.due().map(|at| (at, key)));
+        *self.bytes.get_or_insert_with(key.0, || 0) += weigh(&(key, &value));
         let slot = self.slots.get_mut(Slot::of(key.0));
         slot.insert(key, Arc::new(Named(value)));
     }
 
     pub(crate) fn remove(&mut self, key: Key) {
-        let Some(due) = self.get(key).map(T::due) else {
+        let Some((due, bytes)) = self
+            .get(key)
+            .map(|value| (value.due(), weigh(&(key, value))))
+        else {
             return;
         };
+        match self.bytes.get_mut(&key.0) {
+            Some(total) if *total > bytes => *total -= bytes,
+            _ => drop(self.bytes.remove(&key.0)),
+        }
         if let Some(at) = due {
             self.due.remove(&(at, key));
         }
@@ -111,7 +129,14 @@ impl<T: Due> Domain for Timed<T> {
         let all = self.slots.get(slot).into_iter().flatten();
         let due = all.filter_map(|(key, kept)| Some((kept.0.due()?, *key)));
         self.due.extend(due);
+        for (key, kept) in self.slots.get(slot).into_iter().flatten() {
+            *self.bytes.get_or_insert_with(key.0, || 0) += weigh(&(key, &kept.0));
+        }
         Ok(rest)
+    }
+
+    fn bytes_of(&self, _: Slot, entity: Uuid) -> u64 {
+        self.bytes.get(&entity).copied().unwrap_or(0)
     }
 }
 
@@ -136,6 +161,10 @@ macro_rules! timed_domain {
                 bytes: &'a [u8],
             ) -> Result<&'a [u8], grid_core::CodecError> {
                 self.$field.restore_slot(slot, bytes)
+            }
+
+            fn bytes_of(&self, slot: grid_core::Slot, entity: uuid::Uuid) -> u64 {
+                self.$field.bytes_of(slot, entity)
             }
         }
     };

@@ -4,19 +4,23 @@
 //! where there are any, and then those of the others, each by its name. What is due at the same time has its turn in the order
 //! of [`Domains`].
 
-use grid_core::codec::SLOT_BYTES_MAX;
 use grid_core::courier::errands::Errand;
+use grid_core::entry::TICK_DEADLINES_MAX;
 use grid_core::{
-    CodecError, Letter, Part, Slot, Space, SpaceKind, SpaceView, Timestamp, codec, erased,
+    CodecError, EntitySize, Letter, Part, Slot, SlowAnswer, Space, SpaceKind, SpaceView, Timestamp,
+    codec, erased,
 };
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
+use uuid::Uuid;
 
+use crate::budget::{self, WatchList};
 use crate::domains::{self, Domains};
 use crate::ended::{Away, Spaces};
 use crate::messages::{Change, Context};
 use crate::named::Named;
-use crate::rules::{RULES_MONEY, RULES_NEWEST, RULES_WAITING_ROOM};
+use crate::rules::{RULES_BUDGETS, RULES_MONEY, RULES_NEWEST, RULES_WAITING_ROOM};
+use crate::show::ShowSpace;
 use crate::slots::SlotsView;
 use crate::{auction, box_office, waiting_room};
 
@@ -35,6 +39,41 @@ pub enum Command {
     BoxOffice(box_office::Command),
     WaitingRoom(waiting_room::Command),
     Domain(Named<domains::Issued>),
+}
+
+impl Command {
+    /// See [`crate::domain::message::Command::adds`].
+    fn adds(&self) -> bool {
+        use auction::Command as A;
+        use box_office::Command as B;
+        use waiting_room::Command as W;
+
+        match self {
+            Self::Auction(command) => match command {
+                A::CreateItem { .. } | A::CreateAuction { .. } | A::PlaceBid { .. } => true,
+                A::Start { .. } | A::Close { .. } | A::Cancel { .. } | A::WithdrawBid { .. } => {
+                    false
+                }
+            },
+            // A hold is where a purchase is let in or not: the seats that are held can still be paid for.
+            Self::BoxOffice(command) => match command {
+                B::CreateEvent { .. }
+                | B::HoldSeats { .. }
+                | B::HoldBestAvailable { .. }
+                | B::Hold { .. } => true,
+                B::Confirm { .. } | B::Release { .. } | B::ConfirmPaid { .. } => false,
+            },
+            Self::WaitingRoom(command) => match command {
+                W::Create { .. } | W::Join { .. } => true,
+                W::Leave { .. }
+                | W::Open { .. }
+                | W::Pause { .. }
+                | W::Resume { .. }
+                | W::SetRate { .. } => false,
+            },
+            Self::Domain(Named(issued)) => issued.command.adds(),
+        }
+    }
 }
 
 /// A domain's reply; a refusal is one too.
@@ -75,6 +114,7 @@ pub enum Answer {
 #[derive(Debug, Default)]
 pub struct Unit {
     domains: Domains,
+    large: WatchList,
 }
 
 impl Unit {
@@ -92,6 +132,27 @@ impl Unit {
             &mut domains.sales,
             &mut domains.orders,
         )
+    }
+
+    fn dispatch(&mut self, context: Context, command: Command) -> Reply {
+        let domains = &mut self.domains;
+        match command {
+            Command::Auction(command) => {
+                let auctions = &mut domains.auctions;
+                Reply::Auction(domains.follows.watch(context, auctions, command))
+            }
+            Command::BoxOffice(command) => Reply::BoxOffice(domains.sell(context, command)),
+            Command::WaitingRoom(command) => {
+                let sales = &mut domains.sales;
+                let rooms = &mut sales.waiting_rooms;
+                Reply::WaitingRoom(rooms.apply(context, &sales.box_office, command))
+            }
+            Command::Domain(Named(command)) => {
+                let done = domains.apply(context, command);
+                domains.deliver_released(context);
+                Reply::Domain(Named(done))
+            }
+        }
     }
 
     fn away_of(&self, command: &Command) -> Option<Away> {
@@ -188,6 +249,7 @@ impl SpaceView for UnitView {
 
 impl Space for Unit {
     const RULES: u16 = RULES_NEWEST;
+    const BUDGETS_SINCE: u16 = RULES_BUDGETS;
     type Command = Command;
     type Reply = Reply;
     type Change = Change;
@@ -209,28 +271,51 @@ impl Space for Unit {
         }
     }
 
+    fn entity_of(command: &Command) -> Uuid {
+        match command {
+            Command::Auction(command) => command.entity(),
+            Command::BoxOffice(command) => command.event_id().0,
+            Command::WaitingRoom(command) => command.event_id().0,
+            Command::Domain(Named(issued)) => issued.command.entity(issued.by.user),
+        }
+    }
+
+    fn heap_bytes_of(change: &Change, encoded_bytes: usize) -> usize {
+        use box_office::Change::{EventCreated, EventEdited};
+
+        match change {
+            Change::BoxOffice(EventCreated { event, .. }) => event.heap_bytes(),
+            Change::BoxOffice(EventEdited { event, seats, .. }) => {
+                event.heap_bytes() + size_of_val(&**seats)
+            }
+            // The field names in its encoding take about as much as the pointers and padding in memory.
+            Change::Domain(_) => size_of::<domains::Fact>() + encoded_bytes,
+            // Holds and bids keep nothing on the heap.
+            _ if encoded_bytes <= size_of::<Change>() => 0,
+            _ => encoded_bytes,
+        }
+    }
+
     fn apply(&mut self, context: Context, command: Command) -> Reply {
         if let Some(away) = self.away_of(&command) {
             return reply_while_away(&command, away);
         }
-        let domains = &mut self.domains;
-        match command {
-            Command::Auction(command) => {
-                let auctions = &mut domains.auctions;
-                Reply::Auction(domains.follows.watch(context, auctions, command))
-            }
-            Command::BoxOffice(command) => Reply::BoxOffice(domains.sell(context, command)),
-            Command::WaitingRoom(command) => {
-                let sales = &mut domains.sales;
-                let rooms = &mut sales.waiting_rooms;
-                Reply::WaitingRoom(rooms.apply(context, &sales.box_office, command))
-            }
-            Command::Domain(Named(command)) => {
-                let done = domains.apply(context, command);
-                domains.deliver_released(context);
-                Reply::Domain(Named(done))
+        let (entity, adds) = (Self::entity_of(&command), command.adds());
+        let mut bytes_before = 0;
+        if adds {
+            let budget_bytes;
+            (bytes_before, budget_bytes) = self.domains.watch(&mut self.large, entity);
+            if bytes_before >= budget_bytes && context.rules() >= RULES_BUDGETS {
+                return Reply::Domain(Named(Err(budget::Refusal::EntityFull {}.into())));
             }
         }
+        // Holds and bids add little, and the next one notes it.
+        let may_jump = matches!(command, Command::Domain(_)) || adds && bytes_before == 0;
+        let reply = self.dispatch(context, command);
+        if may_jump {
+            self.domains.watch(&mut self.large, entity);
+        }
+        reply
     }
 
     fn deliver(&mut self, context: Context, letter: &Letter) {
@@ -253,7 +338,8 @@ impl Space for Unit {
     }
 
     fn fire_due(&mut self, context: Context, limit: usize) {
-        self.domains.deliver_kept(context, limit);
+        // Each call looks at all unread messages, so it takes many whatever the limit.
+        self.domains.deliver_kept(context, TICK_DEADLINES_MAX);
         for _ in 0..limit {
             if !self.domains.fire_next(context) {
                 return;
@@ -304,6 +390,20 @@ impl Space for Unit {
         }
     }
 
+    fn slow_answer(&self, query: &Query) -> Option<SlowAnswer<Answer>> {
+        let Query::Domain(Named(domains::Question::Show(question))) = query else {
+            return None;
+        };
+        let answer = ShowSpace::slow_answer(question, &self.domains.sales, &self.domains.orders)?;
+        Some(Box::new(|| {
+            Answer::Domain(Named(domains::Answer::Show(answer())))
+        }))
+    }
+
+    fn largest_entities(&self) -> Vec<EntitySize> {
+        self.domains.largest(&self.large)
+    }
+
     fn view(&self) -> UnitView {
         let named = self.domains.named().into_iter();
         UnitView {
@@ -328,10 +428,10 @@ impl Space for Unit {
         let sales = &mut self.domains.sales;
         sales.waiting_rooms.arm_slot(&sales.box_office, slot)?;
         if format < SLOT_FORMAT_DOMAINS {
+            self.domains.watch_slot(&mut self.large, slot);
             return codec::check_end(rest);
         }
-        let (parts, rest): (Vec<(String, ByteBuf)>, _) =
-            codec::decode_prefix_within::<SLOT_BYTES_MAX, _>(rest)?;
+        let (parts, rest): (Vec<(String, ByteBuf)>, _) = codec::decode_prefix(rest)?;
         codec::check_end(rest)?;
         for (name, part) in parts {
             let mut named = self.domains.named_mut().into_iter();
@@ -345,6 +445,7 @@ impl Space for Unit {
         for event_id in ended.returned_in(slot) {
             orders.note_returned(event_id);
         }
+        self.domains.watch_slot(&mut self.large, slot);
         Ok(())
     }
 
@@ -356,7 +457,6 @@ impl Space for Unit {
 #[cfg(test)]
 mod tests {
     use grid_core::{ApplyContext, PartitionId};
-    use uuid::Uuid;
 
     use super::*;
 

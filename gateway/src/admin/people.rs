@@ -138,22 +138,43 @@ struct Recorded {
     data: serde_json::Value,
 }
 
+/// The start of a page of records: a slot, and after a dot how many of its records were on earlier pages.
+struct RecordCursor(u16, u64);
+
+impl std::str::FromStr for RecordCursor {
+    type Err = std::num::ParseIntError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let (slot, skip) = text.split_once('.').unwrap_or((text, "0"));
+        Ok(Self(slot.parse()?, skip.parse()?))
+    }
+}
+
 /// A partition's records, by slots.
 pub(super) async fn records(
     State(shared): State<Arc<Shared>>,
     Path(partition): Path<String>,
     Listing(list): Listing,
 ) -> Result<Response, Problem> {
-    let first = list.after.get::<u16>()?.unwrap_or(0);
-    let query = Query::Domain(Named(Question::Records { first }));
+    let RecordCursor(first, skip) = list.after.get()?.unwrap_or(RecordCursor(0, 0));
+    let query = Query::Domain(Named(
+        match shared.grid.client.rules() >= processing_unit::RULES_BUDGETS {
+            true => Question::RecordPage { first, skip },
+            false => Question::Records { first },
+        },
+    ));
     let partition = http::partition(&partition)?;
     let asked = shared
         .grid
         .ask(partition, query, Read::Linearizable)
         .await?;
-    let (Answer::Domain(Named(domains::Answer::Records { records, next })), reflected) = asked
-    else {
-        return Err(Failure::unexpected("records were asked for").into());
+    let (answer, reflected) = asked;
+    let (records, next) = match answer {
+        Answer::Domain(Named(domains::Answer::RecordPage { records, next })) => (records, next),
+        Answer::Domain(Named(domains::Answer::Records { records, next })) => {
+            (records, next.map(|slot| (slot, 0)))
+        }
+        _ => return Err(Failure::unexpected("records were asked for").into()),
     };
     let records = records.into_iter().map(|record| {
         let key = record.key();
@@ -166,7 +187,10 @@ pub(super) async fn records(
     });
     let page = Page {
         items: records.collect(),
-        next: next.map(|slot| slot.to_string()),
+        next: next.map(|(slot, skip)| match skip {
+            0 => slot.to_string(),
+            _ => format!("{slot}.{skip}"),
+        }),
     };
     ok_at(&page, reflected)
 }

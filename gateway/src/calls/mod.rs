@@ -15,6 +15,7 @@ mod declared;
 #[cfg(test)]
 mod documents;
 mod domains;
+mod dry_runs;
 mod offered;
 mod operation;
 mod prepared;

@@ -27,6 +27,7 @@ use super::asked::Asked;
 use super::call::{Call, Price};
 use super::declared::{Done, as_caller, ask, ask_all, ask_one, command, inquiry, order, said};
 use super::domains::{execute, refused};
+use super::dry_runs;
 use super::operation::minted_id;
 use crate::accounts::store;
 use crate::failure::Failure;
@@ -321,6 +322,9 @@ async fn edit_hall(asked: Asked<'_>, (): (), sent: ChangeHall) -> Done<HallEffec
         tickets_max,
         note,
     };
+    if dry_run && dry_runs::are_queries(asked) {
+        return dry_runs::edit_hall(asked, command).await;
+    }
     as_caller(asked, &asked.canonical()?, command.into()).await
 }
 
@@ -482,14 +486,18 @@ async fn sell_at_counter(asked: Asked<'_>, (): (), sent: SellAtCounter) -> Done<
         return Err(refused(order::Refusal::NoCash {}.into()));
     }
     let unknown = UserId(minted_id(asked.by.key(asked.grid())?, b"buyer"));
-    let command = Command::from(CounterOrder {
+    let order = CounterOrder {
         event_id,
         wish,
         groups,
         buyer: buyer.unwrap_or(unknown),
         way,
         dry_run,
-    });
+    };
+    if dry_run && dry_runs::are_queries(asked) {
+        return dry_runs::sell_at_counter(asked, order).await;
+    }
+    let command = Command::from(order);
     as_caller(asked, &said(&command), command).await
 }
 

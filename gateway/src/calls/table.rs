@@ -31,6 +31,7 @@ pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
         saleroom::calls(),
         shows::calls(),
         seats::plans::calls(),
+        budgets(),
     ];
     let mut calls: Vec<Call> = tables.into_iter().flatten().collect();
     for (number, call) in calls.iter_mut().enumerate() {
@@ -43,6 +44,16 @@ pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
 #[must_use]
 pub fn named(name: &str) -> Option<&'static Call> {
     CALLS.iter().find(|call| call.name == name)
+}
+
+fn budgets() -> Vec<Call> {
+    use processing_unit::budget::{EntityBudget, SetBudget};
+
+    vec![command::<SetBudget, EntityBudget>(
+        "set_budget",
+        "/v1/budgets",
+        Who::Staff,
+    )]
 }
 
 fn wallets() -> Vec<Call> {

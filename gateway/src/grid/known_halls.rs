@@ -10,6 +10,8 @@ use crate::cache::Cache;
 
 /// Events whose hall is remembered; one of 20,000 seats that are each drawn takes about 300 kB.
 const HALLS_CACHED_MAX: usize = 128;
+/// Their total size, in bytes.
+const HALLS_CACHED_BYTES_MAX: usize = 128 << 20;
 /// Events share so many turns, by their ids: nothing is kept for an id that somebody has made up.
 const TURNS: usize = 256;
 
@@ -38,7 +40,10 @@ pub(super) struct Halls {
 impl Halls {
     pub(super) fn new() -> Self {
         Self {
-            known: Cache::new(HALLS_CACHED_MAX),
+            known: Cache::within_bytes(HALLS_CACHED_MAX, HALLS_CACHED_BYTES_MAX, |hall| {
+                let Document { json, packed } = &hall.document;
+                json.len() + packed.as_ref().map_or(0, Bytes::len)
+            }),
             turns: (0..TURNS).map(|_| Turn::new(())).collect(),
         }
     }

@@ -12,8 +12,10 @@ use super::price::Price;
 use super::subscription::Delivery;
 use crate::protocol::pace::Pace;
 
-/// The last events of an auction that are kept for clients that come back.
+/// How many events of a topic are kept for clients that reconnect, ...
 const RING_EVENTS_MAX: usize = 256;
+/// ... and their total size in bytes. The newest one is kept at any size.
+const RING_BYTES_MAX: usize = 1 << 20;
 
 /// One event, as everybody gets it, and as the person whom it concerns does, if they do.
 #[derive(Clone, Debug)]
@@ -27,6 +29,13 @@ pub(super) struct Told {
 impl Told {
     pub(super) fn cursor(&self) -> Cursor {
         self.shared.cursor
+    }
+
+    fn bytes(&self) -> usize {
+        let own = self.own.iter().filter_map(|(_, own)| own.as_ref());
+        own.chain([&self.shared])
+            .map(|delivery| delivery.frame.payload().len())
+            .sum()
     }
 
     /// Whether it is about that person.
@@ -48,6 +57,7 @@ impl Told {
 #[derive(Debug)]
 pub(super) struct Ring {
     events: VecDeque<Told>,
+    bytes: usize,
     /// Nothing after this cursor is missing.
     from: Cursor,
 }
@@ -56,15 +66,18 @@ impl Ring {
     pub(super) fn new(from: Cursor) -> Self {
         Self {
             events: VecDeque::new(),
+            bytes: 0,
             from,
         }
     }
 
     /// Adds the latest event; the oldest goes when there is no room.
     pub(super) fn push(&mut self, told: Told) {
-        if self.events.len() >= RING_EVENTS_MAX
+        self.bytes += told.bytes();
+        while (self.events.len() >= RING_EVENTS_MAX || self.bytes > RING_BYTES_MAX)
             && let Some(oldest) = self.events.pop_front()
         {
+            self.bytes -= oldest.bytes();
             self.from = oldest.cursor();
         }
         self.events.push_back(told);
@@ -91,10 +104,11 @@ impl Ring {
             if told.cursor() > self.from {
                 continue;
             }
-            if self.events.len() >= RING_EVENTS_MAX {
+            if self.events.len() >= RING_EVENTS_MAX || self.bytes + told.bytes() > RING_BYTES_MAX {
                 self.from = told.cursor();
                 return;
             }
+            self.bytes += told.bytes();
             self.events.push_front(told.clone());
         }
         self.from = from;

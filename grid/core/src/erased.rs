@@ -25,7 +25,7 @@ use crate::courier::Post;
 use crate::key::PartitionId;
 use crate::partition::{ApplyError, ChangeBatch, Outcome, PartitionState};
 use crate::snapshot::{PartitionView, Restore, RestoreError};
-use crate::space::{Part, Space, SpaceView};
+use crate::space::{EntitySize, Part, SlowAnswer, Space, SpaceView};
 use crate::state_hash::StateHash;
 use crate::time::Timestamp;
 
@@ -100,6 +100,8 @@ pub struct Done {
     pub outcomes: Box<dyn Outcomes>,
     /// The changes for the feed.
     pub batch: Arc<dyn Batch>,
+    /// The memory that `batch` keeps, in bytes.
+    pub batch_bytes: usize,
 }
 
 impl fmt::Debug for Done {
@@ -144,6 +146,15 @@ pub trait Partition: Any + Send + Sync {
     /// How many commands are remembered for retries.
     fn remembered_commands(&self) -> usize;
 
+    /// The memory of the idempotency records, in bytes.
+    fn remembered_bytes(&self) -> usize;
+
+    /// See [`Space::largest_entities`].
+    fn largest_entities(&self) -> Vec<EntitySize>;
+
+    /// See [`Space::slow_answer`].
+    fn slow_answer(&self, query: &dyn Any) -> Option<SlowAnswer<AnyValue>>;
+
     /// The earliest time at which a tick would do something.
     fn next_deadline(&self) -> Option<Timestamp>;
 
@@ -167,6 +178,7 @@ impl<S: Space> Partition for PartitionState<S> {
         Ok(Done {
             outcomes: Box::new(applied.outcomes),
             batch: applied.batch,
+            batch_bytes: applied.batch_bytes,
         })
     }
 
@@ -202,6 +214,19 @@ impl<S: Space> Partition for PartitionState<S> {
         self.idempotency.len()
     }
 
+    fn remembered_bytes(&self) -> usize {
+        self.idempotency.bytes()
+    }
+
+    fn largest_entities(&self) -> Vec<EntitySize> {
+        self.space.largest_entities()
+    }
+
+    fn slow_answer(&self, query: &dyn Any) -> Option<SlowAnswer<AnyValue>> {
+        let answer = self.space.slow_answer(query.downcast_ref()?)?;
+        Some(Box::new(|| Box::new(answer())))
+    }
+
     fn next_deadline(&self) -> Option<Timestamp> {
         self.space.next_deadline()
     }
@@ -232,6 +257,9 @@ pub trait Outcomes: Any + Send + Sync {
     /// How many there are.
     fn count(&self) -> usize;
 
+    /// Whether one is [`Outcome::Deferred`].
+    fn is_deferred(&self, place: usize) -> bool;
+
     /// Takes one out, as an `Outcome<S::Reply>`. To be called once a place.
     fn take(&mut self, place: usize) -> AnyValue;
 
@@ -245,6 +273,10 @@ pub trait Outcomes: Any + Send + Sync {
 impl<R: Serialize + Send + Sync + 'static> Outcomes for Vec<Outcome<R>> {
     fn count(&self) -> usize {
         self.len()
+    }
+
+    fn is_deferred(&self, place: usize) -> bool {
+        matches!(self[place], Outcome::Deferred)
     }
 
     fn take(&mut self, place: usize) -> AnyValue {

@@ -1,16 +1,16 @@
 //! Idempotency records: the first reply to each command key, kept for a stated time in bounded memory.
 //!
-//! Records live in chunks of 1,024 in the order of arrival. A chunk leaves as a whole, when its newest
-//! record is older than [`LIFETIME_MS`] or when more than [`RECORDS_MAX`] are kept; both are decided
-//! by the entry's time and by counts, so every replica forgets the same record at the same entry.
-//! After that, a retry under the same key is a new command.
+//! Records live in chunks of 1,024 in the order of arrival. A chunk leaves as a whole: when its newest record is older
+//! than [`LIFETIME_MS`], or when the records exceed [`RECORDS_MAX`] or [`REPLIES_BYTES_MAX`]. The entry's time and the
+//! counts decide, so every replica forgets the same record at the same entry. After that, a retry under the same key is a
+//! new command.
 //!
-//! Every command leaves a record, so its size is most of what a busy partition grows by: a chunk holds
-//! the replies' bytes in one run, and the look-up keeps a record's number and half of its key's hash, for
-//! about a hundred bytes a command with a reply of forty.
+//! Every command leaves a record, so records are most of a busy partition's growth. A chunk holds the replies' bytes in
+//! one run, and the look-up keeps a record's number and half of its key's hash: about a hundred bytes for a command with
+//! a reply of forty. Large replies are kept apart, in `large_replies`.
 //!
-//! Invariant: all chunks but the newest are full; a record's number, counted from the first ever, says
-//! its chunk and place.
+//! Invariant: all chunks but the newest are full; a record's number, counted from the first ever, gives its chunk and
+//! place.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -22,6 +22,8 @@ use serde::ser::SerializeSeq;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_bytes::{ByteBuf, Bytes};
 
+pub use crate::large_replies::LARGE_REPLIES_BYTES_MAX;
+use crate::large_replies::{LargeReplies, LargeReply};
 use crate::time::Timestamp;
 
 /// A record is kept for ten minutes, unless [`RECORDS_MAX`] pushes it out earlier.
@@ -30,6 +32,12 @@ pub const LIFETIME_MS: u64 = 600_000;
 /// The most records of a partition, about 55 MB; at 10,000 commands a second into one partition the
 /// oldest is 52 s old.
 pub const RECORDS_MAX: usize = 1 << 19;
+
+/// The total size of the replies in a partition's records, in bytes, where budgets apply.
+pub const REPLIES_BYTES_MAX: usize = 128 << 20;
+
+/// Where budgets apply, a longer reply is kept apart from its record.
+pub const SMALL_REPLY_BYTES_MAX: usize = 1 << 10;
 
 const CHUNK_RECORDS: usize = 1024;
 
@@ -227,7 +235,7 @@ fn spread(hash: u32) -> u64 {
 pub enum Seen<'a> {
     /// Nothing: carry the command out.
     Never,
-    /// It was carried out; these are the encoded first reply's bytes.
+    /// It was carried out, with this encoded reply. The bytes are empty if the reply was large and has been dropped.
     Before(&'a [u8]),
     /// The key was used for another request.
     Conflict,
@@ -241,6 +249,9 @@ pub struct IdempotencyRecords {
     /// The number of the oldest record kept.
     first_number: u64,
     len: usize,
+    /// The total size of the replies in `chunks`.
+    reply_bytes: usize,
+    large: LargeReplies,
 }
 
 impl Default for IdempotencyRecords {
@@ -250,6 +261,8 @@ impl Default for IdempotencyRecords {
             tables: (0..1 << TABLE_BITS).map(|_| HashTable::new()).collect(),
             first_number: 0,
             len: 0,
+            reply_bytes: 0,
+            large: LargeReplies::default(),
         }
     }
 }
@@ -277,10 +290,12 @@ impl IdempotencyRecords {
         };
         let (chunk, place) = resolve(self.first_number, found.number);
         let chunk = &self.chunks[chunk];
-        if chunk.records[place].fingerprint == fingerprint {
-            Seen::Before(chunk.reply(place))
-        } else {
-            Seen::Conflict
+        if chunk.records[place].fingerprint != fingerprint {
+            return Seen::Conflict;
+        }
+        match chunk.reply(place) {
+            [] => Seen::Before(self.large.get(whole(key)).unwrap_or_default()),
+            reply => Seen::Before(reply),
         }
     }
 
@@ -293,16 +308,33 @@ impl IdempotencyRecords {
         self.append(key, fingerprint, at, reply);
     }
 
+    /// The same as [`Self::remember`], but a large reply is kept apart from its record.
+    pub(crate) fn remember_within_budget(
+        &mut self,
+        key: IdempotencyKey,
+        fingerprint: u64,
+        at: Timestamp,
+        reply: &[u8],
+    ) {
+        if reply.len() <= SMALL_REPLY_BYTES_MAX {
+            return self.remember(key, fingerprint, at, reply);
+        }
+        self.append(key, fingerprint, at, &[]);
+        let bytes = reply.to_vec();
+        self.large.push(LargeReply { key, bytes });
+    }
+
     fn append(&mut self, key: IdempotencyKey, fingerprint: u64, at: Timestamp, reply: &[u8]) {
         if self.chunks.back().is_none_or(|chunk| chunk.is_full()) {
             // Replies of one time are alike.
             let reply_bytes = self.chunks.back().map_or(0, |chunk| chunk.replies.len());
             self.chunks.push_back(Arc::new(Chunk {
                 records: Vec::with_capacity(CHUNK_RECORDS),
-                replies: Vec::with_capacity(reply_bytes),
+                replies: Vec::with_capacity(reply_bytes.min(CHUNK_RECORDS * SMALL_REPLY_BYTES_MAX)),
             }));
         }
         self.enter(halves(key));
+        self.reply_bytes += reply.len();
         if let Some(chunk) = self.chunks.back_mut() {
             Arc::make_mut(chunk).push(key, fingerprint, at, reply);
         }
@@ -317,14 +349,20 @@ impl IdempotencyRecords {
         self.len += 1;
     }
 
-    /// Forgets what is too old or too much at `now`.
+    /// Drops the records that are too old at `now`, or too many.
     pub fn expire(&mut self, now: Timestamp) {
+        self.expire_within(now, usize::MAX);
+    }
+
+    /// The same, and drops the oldest records while their replies take more than `reply_bytes_max`.
+    pub(crate) fn expire_within(&mut self, now: Timestamp, reply_bytes_max: usize) {
         while let Some(chunk) = self.chunks.front() {
             let old = chunk
                 .records
                 .last()
                 .is_some_and(|last| now.millis_since(last.at) > LIFETIME_MS);
-            if !(chunk.is_full() && (old || self.len > RECORDS_MAX)) {
+            let is_too_much = self.len > RECORDS_MAX || self.reply_bytes > reply_bytes_max;
+            if !(chunk.is_full() && (old || is_too_much)) {
                 return;
             }
             for (place, record) in chunk.records.iter().enumerate() {
@@ -334,12 +372,14 @@ impl IdempotencyRecords {
                 if let Ok(found) = table.find_entry(spread(hash), |place| place.number == number) {
                     found.remove();
                 }
+                self.large.expire(whole(record.key));
                 // The room of a rush goes with its records.
                 if table.len() < table.capacity() / 4 {
                     table.shrink_to_fit(|place| spread(place.hash));
                 }
             }
             self.len -= chunk.records.len();
+            self.reply_bytes -= chunk.replies.len();
             self.first_number += chunk.records.len() as u64;
             self.chunks.pop_front();
         }
@@ -357,6 +397,23 @@ impl IdempotencyRecords {
         self.len == 0
     }
 
+    /// The memory that the records and their replies take, in bytes.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        let record_bytes = size_of::<Record>() + size_of::<RecordRef>();
+        self.len * record_bytes + self.reply_bytes + self.large.bytes()
+    }
+
+    /// The large replies, shared, oldest first: the view for a snapshot.
+    pub(crate) fn large_view(&self) -> Vec<Arc<LargeReply>> {
+        self.large.view()
+    }
+
+    /// Adds a large reply of a snapshot; call in the snapshot's order.
+    pub(crate) fn restore_large(&mut self, reply: LargeReply) {
+        self.large.push(reply);
+    }
+
     /// The chunks, shared, oldest first: the view for a snapshot.
     #[must_use]
     pub fn view(&self) -> Vec<Arc<Chunk>> {
@@ -369,6 +426,7 @@ impl IdempotencyRecords {
             for record in &chunk.records {
                 self.enter(record.key);
             }
+            self.reply_bytes += chunk.replies.len();
             if !chunk.records.is_empty() {
                 self.chunks.push_back(Arc::new(chunk));
             }

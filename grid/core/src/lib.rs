@@ -27,6 +27,7 @@ pub mod entry;
 pub mod erased;
 pub mod idempotency;
 pub mod key;
+mod large_replies;
 pub mod partition;
 #[cfg(feature = "planted-bugs")]
 pub mod planted;
@@ -36,6 +37,7 @@ pub mod snapshot;
 pub mod space;
 pub mod state_hash;
 pub mod time;
+pub mod work;
 
 pub use codec::CodecError;
 pub use courier::letters::Letter;
@@ -48,7 +50,7 @@ pub use key::{PartitionId, SLOT_COUNT, Slot, SlotLayout};
 pub use partition::{Applied, ApplyError, ChangeBatch, Outcome, PartitionState};
 pub use position::{Cursor, CursorParseError};
 pub use sharded_map::ShardedMap;
-pub use space::{ApplyContext, Part, Space, SpaceView};
+pub use space::{ApplyContext, EntitySize, Part, SlowAnswer, Space, SpaceView};
 pub use state_hash::StateHash;
 pub use time::Timestamp;
 

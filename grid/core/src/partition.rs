@@ -1,34 +1,22 @@
 //! A partition's replicated state: a space and what every partition keeps beside it.
 
+mod applying;
+
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::codec::{self, CodecError};
-use crate::courier::{Delivery, Post};
-use crate::entry::{CommandRecord, Entry, RULES_FIRST, TICK_DEADLINES_MAX};
-use crate::idempotency::{IdempotencyRecords, Seen};
+use crate::codec::CodecError;
+use crate::courier::Post;
+use crate::entry::{Entry, RULES_FIRST};
+use crate::idempotency::{IdempotencyRecords, REPLIES_BYTES_MAX};
 use crate::key::PartitionId;
 use crate::snapshot::PartitionView;
 use crate::space::{ApplyContext, Space};
 use crate::state_hash::StateHash;
 use crate::time::Timestamp;
-
-/// What became of one command.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Outcome<R> {
-    /// The space's reply. `replayed` when it is the remembered reply of an earlier command.
-    Reply {
-        /// What the space said.
-        reply: R,
-        /// Whether it was said before.
-        replayed: bool,
-    },
-    /// The key was used before for another request; nothing was done.
-    IdempotencyConflict,
-    /// The command's bytes are not one of the commands that the space has under these rules; nothing was done.
-    Malformed,
-}
+pub use applying::Outcome;
+use applying::{Applying, Outputs};
 
 /// The changes of one entry, in order; the unit of the change feed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,6 +38,8 @@ pub struct Applied<S: Space> {
     pub outcomes: Vec<Outcome<S::Reply>>,
     /// The changes for the feed.
     pub batch: Arc<ChangeBatch<S::Change>>,
+    /// The memory that `batch` keeps, in bytes.
+    pub batch_bytes: usize,
 }
 
 /// The entry cannot be applied. The replica must stop: going on could make it differ from others.
@@ -108,7 +98,7 @@ pub struct PartitionState<S: Space> {
     /// follows newer ones does not lead its partition back.
     pub(crate) rules: u16,
     pub(crate) post: Post,
-    outputs: Vec<u8>,
+    outputs: Outputs,
 }
 
 impl<S: Space> PartitionState<S> {
@@ -125,7 +115,7 @@ impl<S: Space> PartitionState<S> {
             pumped_index: 0,
             rules: RULES_FIRST,
             post: Post::default(),
-            outputs: Vec::new(),
+            outputs: Outputs::default(),
         }
     }
 
@@ -152,59 +142,32 @@ impl<S: Space> PartitionState<S> {
         if let Some(pumped) = entry.pumped_index {
             self.pumped_index = self.pumped_index.max(pumped.min(index));
         }
-        self.idempotency.expire(self.clock);
+        let has_budgets = rules >= S::BUDGETS_SINCE;
+        let reply_bytes_max = match has_budgets {
+            true => REPLIES_BYTES_MAX,
+            false => usize::MAX,
+        };
+        self.idempotency.expire_within(self.clock, reply_bytes_max);
 
         // Most commands make one change.
         let mut changes = Vec::with_capacity(entry.commands.len());
-        let mut outcomes = Vec::with_capacity(entry.commands.len());
-        self.outputs.clear();
-        let mut context = ApplyContext::new(
-            self.rules,
-            self.clock,
-            self.partition,
-            index,
-            entry.entropy,
-            &mut changes,
-        );
-        self.post.make_room(&mut context.sending);
-        if before < rules {
-            self.space.follow_newer(&mut context, before);
-        }
-        self.space.fire_due(&mut context, TICK_DEADLINES_MAX);
-        keep_post(&mut self.post, &mut context, &mut self.outputs).map_err(unencodable)?;
-        for delivery in entry.deliveries {
-            let post = &mut self.post;
-            deliver(
-                &mut self.space,
-                post,
-                &mut context,
-                &mut self.outputs,
-                delivery,
-            )
-            .map_err(unencodable)?;
-        }
-        for record in &entry.commands {
-            let outcome = apply_command(
-                &mut self.space,
-                &mut self.idempotency,
-                &mut context,
-                &mut self.outputs,
-                record,
-            )
-            .map_err(unencodable)?;
-            outcomes.push(outcome);
-            keep_post(&mut self.post, &mut context, &mut self.outputs).map_err(unencodable)?;
-        }
-        for change in &changes {
-            codec::encode_into(change, &mut self.outputs).map_err(unencodable)?;
-        }
-        self.hash = self
-            .hash
-            .chain(index, self.clock.as_millis(), &self.outputs);
+        let (now, partition) = (self.clock, self.partition);
+        let applying = Applying {
+            space: &mut self.space,
+            idempotency: &mut self.idempotency,
+            post: &mut self.post,
+            outputs: &mut self.outputs,
+            context: ApplyContext::new(rules, now, partition, index, entry.entropy, &mut changes),
+            has_budgets,
+        };
+        let outcomes = applying.run(entry, before).map_err(unencodable)?;
+        let heap_bytes = self.outputs.heap_bytes();
+        self.hash = self.outputs.finish(self.hash, index, now);
         // The feed keeps it for a while.
         if changes.len() < changes.capacity() / 2 {
             changes.shrink_to_fit();
         }
+        let batch_bytes = heap_bytes + changes.capacity() * size_of::<S::Change>();
         let batch = ChangeBatch {
             index,
             at: self.clock,
@@ -214,6 +177,7 @@ impl<S: Space> PartitionState<S> {
         Ok(Applied {
             outcomes,
             batch: Arc::new(batch),
+            batch_bytes,
         })
     }
 
@@ -294,6 +258,12 @@ impl<S: Space> PartitionState<S> {
         self.idempotency.len()
     }
 
+    /// The memory of the idempotency records, in bytes.
+    #[must_use]
+    pub fn remembered_bytes(&self) -> usize {
+        self.idempotency.bytes()
+    }
+
     /// The earliest time at which a tick would do something.
     #[must_use]
     pub fn next_deadline(&self) -> Option<Timestamp> {
@@ -311,6 +281,7 @@ impl<S: Space> PartitionState<S> {
             pumped_index: self.pumped_index,
             rules: self.rules,
             idempotency: self.idempotency.view(),
+            large_replies: self.idempotency.large_view(),
             post: self.post.clone(),
             space: self.space.view(),
         }
@@ -330,93 +301,4 @@ impl<S: Space> PartitionState<S> {
         self.post.letters.check_invariants()?;
         self.space.check_invariants()
     }
-}
-
-/// Keeps what the space has just sent. It is an output as replies and changes are.
-fn keep_post<C>(
-    post: &mut Post,
-    context: &mut ApplyContext<'_, C>,
-    outputs: &mut Vec<u8>,
-) -> Result<(), CodecError> {
-    let sending = &mut context.sending;
-    if sending.letters.is_empty() && sending.errands.is_empty() {
-        return Ok(());
-    }
-    codec::encode_into(&sending.letters, outputs)?;
-    codec::encode_into(&sending.errands, outputs)?;
-    let at = context.now();
-    post.keep(at, &mut context.sending);
-    Ok(())
-}
-
-fn deliver<S: Space>(
-    space: &mut S,
-    post: &mut Post,
-    context: &mut ApplyContext<'_, S::Change>,
-    outputs: &mut Vec<u8>,
-    delivery: Delivery,
-) -> Result<(), CodecError> {
-    match delivery {
-        Delivery::Parcel(parcel) => {
-            let from = parcel.from;
-            for sent in post.letters.take(parcel) {
-                space.deliver(context, &sent.letter);
-                let letters = context.sending.letters.iter();
-                let answers = letters.filter(|letter| letter.is_answer).count();
-                post.letters.answered(from, answers as u64);
-                keep_post(post, context, outputs)?;
-            }
-        }
-        Delivery::Receipt(receipt) => post.letters.receive(&receipt),
-        Delivery::Settle { with, layout } => post.letters.settle(with, layout),
-        Delivery::Errand(news) => {
-            if let Some((errand, result)) = post.errands.hear(news) {
-                space.finish_errand(context, &errand, result.as_deref());
-                keep_post(post, context, outputs)?;
-            }
-        }
-    }
-    post.make_room(&mut context.sending);
-    Ok(())
-}
-
-fn apply_command<S: Space>(
-    space: &mut S,
-    idempotency: &mut IdempotencyRecords,
-    context: &mut ApplyContext<'_, S::Change>,
-    outputs: &mut Vec<u8>,
-    record: &CommandRecord<'_>,
-) -> Result<Outcome<S::Reply>, CodecError> {
-    match idempotency.look_up(record.key, record.fingerprint) {
-        Seen::Before(reply) => {
-            outputs.push(b'=');
-            return Ok(Outcome::Reply {
-                reply: codec::decode(reply)?,
-                replayed: true,
-            });
-        }
-        Seen::Conflict => {
-            outputs.push(b'!');
-            return Ok(Outcome::IdempotencyConflict);
-        }
-        Seen::Never => {}
-    }
-    let command = codec::decode::<S::Command>(record.body).ok();
-    let Some(command) = command.filter(|command| S::is_known(context.rules(), command)) else {
-        outputs.push(b'?');
-        return Ok(Outcome::Malformed);
-    };
-    let reply = space.apply(context, command);
-    let start = outputs.len();
-    codec::encode_into(&reply, outputs)?;
-    idempotency.remember(
-        record.key,
-        record.fingerprint,
-        context.now(),
-        &outputs[start..],
-    );
-    Ok(Outcome::Reply {
-        reply,
-        replayed: false,
-    })
 }

@@ -1,7 +1,7 @@
 //! A partition's state as a sequence of self-contained sections.
 //!
 //! ```text
-//!   Head │ Idempotency chunk … │ Slot … (ascending) │ Post … (if there ever was any) │ End
+//!   Head │ Idempotency chunk … │ Large reply … │ Slot … (ascending) │ Post … (if there ever was any) │ End
 //! ```
 //!
 //! The sections are what a snapshot file frames with checksums and what a state digest hashes. Equal
@@ -15,6 +15,7 @@ use crate::codec::{self, CodecError};
 use crate::courier::{Post, PostSection};
 use crate::idempotency::Chunk;
 use crate::key::{PartitionId, Slot};
+use crate::large_replies::LargeReply;
 use crate::partition::PartitionState;
 use crate::space::{Space, SpaceView};
 use crate::state_hash::StateHash;
@@ -33,6 +34,7 @@ pub struct PartitionView<V> {
     pub(crate) pumped_index: u64,
     pub(crate) rules: u16,
     pub(crate) idempotency: Vec<Arc<Chunk>>,
+    pub(crate) large_replies: Vec<Arc<LargeReply>>,
     pub(crate) post: Post,
     pub(crate) space: V,
 }
@@ -55,6 +57,7 @@ enum SectionKind {
     Slot(Slot),
     End,
     Post,
+    LargeReply,
 }
 
 /// Sections that do not make a partition's state. The snapshot is unusable; the replica needs
@@ -177,6 +180,12 @@ impl<V: SpaceView> PartitionView<V> {
             codec::encode_into(&**chunk, &mut section)?;
             sink(&section)?;
         }
+        for reply in &self.large_replies {
+            section.clear();
+            codec::encode_into(&SectionKind::LargeReply, &mut section)?;
+            codec::encode_into(&**reply, &mut section)?;
+            sink(&section)?;
+        }
         for slot in self.space.slots() {
             section.clear();
             codec::encode_into(&SectionKind::Slot(slot), &mut section)?;
@@ -267,6 +276,11 @@ impl<S: Space> Restore<S> {
                 state
                     .idempotency
                     .restore_chunk(codec::decode(body).map_err(in_section)?);
+                Ok(())
+            }
+            (Some(state), SectionKind::LargeReply) => {
+                let reply = codec::decode(body).map_err(in_section)?;
+                state.idempotency.restore_large(reply);
                 Ok(())
             }
             (Some(state), SectionKind::Slot(slot)) => {

@@ -2,8 +2,8 @@
 
 use std::fmt::Debug;
 
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::codec::CodecError;
@@ -27,6 +27,10 @@ pub trait Space: Default + Send + Sync + 'static {
     /// on deciding as before where [`ApplyContext::rules`] says so: builds are mixed while a grid is
     /// upgraded, and old logs are applied again. Builds know all rules up to their own.
     const RULES: u16;
+
+    /// The feature level from which the grid applies the [work budget](crate::work) and the byte limits of
+    /// [idempotency records](crate::idempotency) to this space. No reply of such a space may encode to zero bytes.
+    const BUDGETS_SINCE: u16 = u16::MAX;
 
     /// What clients ask to be done. Stored in the log.
     type Command: Serialize + DeserializeOwned + Debug + Send + Sync + 'static;
@@ -55,6 +59,18 @@ pub trait Space: Default + Send + Sync + 'static {
     fn is_known(rules: u16, command: &Self::Command) -> bool {
         let _ = (rules, command);
         true
+    }
+
+    /// The entity that a command is about. An entity with expensive commands yields to the others in its partition.
+    fn entity_of(command: &Self::Command) -> Uuid {
+        let _ = command;
+        Uuid::nil()
+    }
+
+    /// The heap memory that a change keeps, in bytes, given the length of its encoding. The change feed counts it.
+    fn heap_bytes_of(change: &Self::Change, encoded_bytes: usize) -> usize {
+        let _ = change;
+        encoded_bytes
     }
 
     /// Carries out one command.
@@ -108,6 +124,18 @@ pub trait Space: Default + Send + Sync + 'static {
         Part::whole(self.query(query))
     }
 
+    /// For a query that takes long: captures the state that it needs, so that the answer is computed while the partition
+    /// applies further entries. `None` for the queries that [`Self::query_part`] should answer.
+    fn slow_answer(&self, query: &Self::Query) -> Option<SlowAnswer<Self::Answer>> {
+        let _ = query;
+        None
+    }
+
+    /// The entities that have used the largest share of their byte budgets, fullest first.
+    fn largest_entities(&self) -> Vec<EntitySize> {
+        Vec::new()
+    }
+
     /// Takes a view for a snapshot: some microseconds, whatever the size of the state.
     fn view(&self) -> Self::View;
 
@@ -123,6 +151,30 @@ pub trait Space: Default + Send + Sync + 'static {
     /// # Errors
     /// The first broken invariant, in words. Whoever calls it must stop serving.
     fn check_invariants(&self) -> Result<(), String>;
+}
+
+/// Computes an answer from captured state; see [`Space::slow_answer`].
+pub type SlowAnswer<A> = Box<dyn FnOnce() -> A + Send + Sync>;
+
+/// An entity's logical size and its budget.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EntitySize {
+    /// The entity's ID.
+    pub entity: Uuid,
+    /// Its kind, in the space's own words.
+    pub kind: String,
+    /// Its logical size.
+    pub bytes: u64,
+    /// The size from which commands that add to it are rejected.
+    pub budget_bytes: u64,
+}
+
+impl EntitySize {
+    /// The used share of the budget, rounded down. Work that finishes an entity may take it above 100.
+    #[must_use]
+    pub fn percent(&self) -> u64 {
+        self.bytes.saturating_mul(100) / self.budget_bytes.max(1)
+    }
 }
 
 /// An answer, or its beginning.
@@ -186,7 +238,9 @@ pub struct ApplyContext<'a, C> {
     index: u64,
     entropy: u128,
     drawn: u64,
-    changes: &'a mut Vec<C>,
+    /// The work that was reported with [`Self::spend`].
+    pub(crate) steps: u64,
+    pub(crate) changes: &'a mut Vec<C>,
     pub(crate) sending: Sending,
 }
 
@@ -207,6 +261,7 @@ impl<'a, C> ApplyContext<'a, C> {
             index,
             entropy,
             drawn: 0,
+            steps: 0,
             changes,
             sending: Sending::default(),
         }
@@ -239,6 +294,11 @@ impl<'a, C> ApplyContext<'a, C> {
     /// Records a change. Its sequence number within the entry is the order of these calls.
     pub fn emit(&mut self, change: impl Into<C>) {
         self.changes.push(change.into());
+    }
+
+    /// Reports work that shows in no command, reply or change, such as a search. See [`crate::work`].
+    pub fn spend(&mut self, steps: u64) {
+        self.steps += steps;
     }
 
     /// Whether a request may be sent just now. To be asked before anything is changed: where it may not, the client

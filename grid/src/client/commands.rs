@@ -14,7 +14,7 @@ use grid_core::{Cursor, IdempotencyKey, Outcome, PartitionId, Space, codec};
 use super::logged;
 use super::{ATTEMPT_TIMEOUT, NodeClient, Router, SpaceClient};
 use crate::admission::CommandClass;
-use crate::error::GridError;
+use crate::error::{COMMAND_BYTES_MAX, GridError};
 use crate::member::Deciding;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, remaining, whole_ms};
@@ -167,6 +167,9 @@ impl Router {
         command: &EncodedCommand,
         deadline: Instant,
     ) -> Result<Settled, GridError> {
+        if command.body.len() > COMMAND_BYTES_MAX {
+            return Err(GridError::CommandTooLarge);
+        }
         let mut unknown = false;
         let asked = monotonic_now();
         loop {
@@ -281,7 +284,7 @@ impl NodeClient {
 /// What a way that has failed makes of an attempt.
 fn attempt_after(error: &TransportError) -> Attempt {
     match error {
-        TransportError::TooLarge { .. } => Attempt::Failed(GridError::Malformed),
+        TransportError::TooLarge { .. } => Attempt::Failed(GridError::CommandTooLarge),
         // A full queue on the way is as good a reason as one at the end of it.
         TransportError::Overloaded { .. } => Attempt::Failed(GridError::Overloaded {
             retry_after_ms: FORWARDING_RETRY_AFTER_MS,
@@ -317,5 +320,8 @@ fn executed<R>(
         }),
         Outcome::IdempotencyConflict => Err(GridError::IdempotencyConflict),
         Outcome::Malformed => Err(GridError::Malformed),
+        Outcome::ReplyDropped => Err(GridError::ReplyDropped),
+        // The proposer has such a command sent again, and passes no such outcome on.
+        Outcome::Deferred => Err(GridError::Unavailable),
     }
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use grid_core::erased::AnyValue;
-use grid_core::{CodecError, Cursor, Partition, PartitionId, Space, StateHash, codec};
+use grid_core::{CodecError, Cursor, PartitionId, Space, StateHash, codec};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -207,6 +207,7 @@ impl Router {
                 // The replica has just moved away from there, or not yet arrived.
                 Err(QueryReply::UnknownPartition) => self.hint(partition, None),
                 Err(QueryReply::NotLeader(leader)) => self.hint(partition, leader),
+                Err(QueryReply::TooLarge) => return Err(GridError::AnswerTooLarge),
                 Err(_) => {}
             }
             // Where one replica is too old, or away, another may do.
@@ -233,8 +234,7 @@ impl Router {
     ) -> Result<Told, QueryReply> {
         let member = self.replica(partition);
         let member = member.ok_or(QueryReply::UnknownPartition)?;
-        let ask = |state: &dyn Partition, before| state.answer(question, before);
-        let fresh = member.answer(ask, read.into(), deadline).await?;
+        let fresh = member.answer(question, read.into(), deadline).await?;
         Ok(Told::Here(fresh))
     }
 

@@ -1,12 +1,13 @@
 //! Answers queries from a replica, once its state is as fresh as is asked for.
 
+use std::any::Any;
 use std::time::{Duration, Instant};
 
+use grid_core::SlowAnswer;
 use grid_core::erased::AnyValue;
-use grid_core::{Part, Partition};
 
 use super::Member;
-use crate::platform::{remaining, whole_ms};
+use crate::platform::{self, remaining, whole_ms};
 use crate::raft::ReadRefusal;
 use crate::service::wire::{Freshness, QueryReply};
 
@@ -20,25 +21,37 @@ pub(crate) struct Fresh<A> {
 }
 
 impl Member {
-    /// Answers a query from this replica, by `ask`, which is given what it has found before until that is all.
-    /// Whatever else the replica has to do comes in between. The answer lacks nothing up to its index; parts
-    /// that were found later may reflect more.
+    /// Answers one of the space's queries from this replica, a part at a time, so that entries are applied in between. The
+    /// answer lacks nothing up to its index; parts that were found later may reflect more.
     ///
     /// # Errors
     /// Why it cannot, in the words of a reply.
     pub(crate) async fn answer(
         &self,
-        ask: impl Fn(&dyn Partition, Option<Part<AnyValue>>) -> Option<Part<AnyValue>> + Send,
+        query: &(dyn Any + Send + Sync),
         freshness: Freshness,
         deadline: Instant,
     ) -> Result<Fresh<AnyValue>, QueryReply> {
         let age = self.await_freshness(freshness, deadline).await?;
+        // Never younger than it is.
+        let age_ms = age.map(|age| whole_ms(age + Duration::from_micros(999)));
+        let slow = self
+            .replica
+            .read(|state| Some((state.slow_answer(query)?, state.applied_index())));
+        if let Some((slow, index)) = slow {
+            let answer = Box::pin(self.compute(slow, deadline)).await?;
+            return Ok(Fresh {
+                answer,
+                index,
+                age_ms,
+            });
+        }
         let mut before = None;
         let mut first_index = None;
         loop {
             let (part, index) = self
                 .replica
-                .read(|state| (ask(state, before.take()), state.applied_index()));
+                .read(|state| (state.answer(query, before.take()), state.applied_index()));
             let index = *first_index.get_or_insert(index);
             // A client of one space asks replicas of that space.
             let part = part.ok_or(QueryReply::NotYet)?;
@@ -46,8 +59,7 @@ impl Member {
                 return Ok(Fresh {
                     answer: part.answer,
                     index,
-                    // Never younger than it is.
-                    age_ms: age.map(|age| whole_ms(age + Duration::from_micros(999))),
+                    age_ms,
                 });
             }
             if remaining(deadline).is_zero() {
@@ -56,6 +68,22 @@ impl Member {
             before = Some(part);
             tokio::task::yield_now().await;
         }
+    }
+
+    /// Computes a slow answer on a blocking thread, without the replica's lock.
+    async fn compute(
+        &self,
+        slow: SlowAnswer<AnyValue>,
+        deadline: Instant,
+    ) -> Result<AnyValue, QueryReply> {
+        let computing = async {
+            let turn = self.replica.slow_queries().acquire_owned().await.ok()?;
+            // The work keeps its turn, also when its caller has gone.
+            let (answer, _turn) = platform::blocking(move || (slow(), turn)).await.ok()?;
+            Some(answer)
+        };
+        let computed = tokio::time::timeout_at(deadline.into(), computing).await;
+        computed.ok().flatten().ok_or(QueryReply::NotYet)
     }
 
     /// Waits until this replica's state is as fresh as is asked for. Returns how old it may be, where that was

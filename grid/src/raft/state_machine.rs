@@ -269,7 +269,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
         let snapshots = self.snapshots.clone();
         let written = platform::in_background(move || snapshots.write(&*view, &position)).await;
         self.ended.send_modify(|ended| *ended += 1);
-        match written? {
+        match written.flatten() {
             Ok(snapshot) => {
                 self.replica.replay_cost().covered(mark);
                 Ok(StoredSnapshot {
@@ -277,12 +277,11 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
                     snapshot,
                 })
             }
-            // No reason to stop: what there was before is still there, and it is tried again.
-            Err(error) if error.kind() == io::ErrorKind::StorageFull => {
-                tracing::warn!(%error, "there is no room for a snapshot");
+            // The earlier snapshots and the log behind them are still there. The status reports it, and it is tried again.
+            Err(error) => {
+                tracing::error!(partition = %self.replica.partition(), %error, "a snapshot has failed");
                 Ok(self.previous())
             }
-            Err(error) => Err(error),
         }
     }
 }
@@ -370,6 +369,18 @@ mod tests {
         let installing = machine.install_snapshot(&sent.meta, sent.snapshot);
         installing.await.unwrap();
         machine.apply_entry(blank(3, 6)).unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_snapshot_that_fails_stops_nothing_and_is_reported() {
+        let (mut machine, directory) = machine_at(3);
+        let earlier = machine.builder().build_snapshot().await.unwrap();
+        machine.apply_entry(blank(2, 4)).unwrap();
+        std::fs::create_dir(directory.path().join("0000000000000004.part")).unwrap();
+        let built = machine.builder().build_snapshot().await.unwrap();
+        assert_eq!(built.meta, earlier.meta);
+        assert!(machine.snapshots.failure().is_some());
+        assert_eq!(machine.replica.fault(), None);
     }
 
     #[tokio::test]

@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use grid_core::courier::letters::Parcel;
-use grid_core::{Partition, PartitionId, codec};
+use grid_core::{PartitionId, codec};
 
 use super::wire::{
     ExecuteReply, ExecuteRequest, FeedHeader, POST_TIMEOUT, PostReply, QueryReply, QueryRequest,
     encode_answer, encode_decision, encode_slice, reply_encoded, reply_with,
 };
-use crate::feed::{ReplayPace, Slice};
+use crate::feed::{ReplayPace, Slice, pieces};
 use crate::member::Fresh;
 use crate::members::Members;
 use crate::platform;
 use crate::raft::ProposalError;
-use crate::transport::{Replier, StreamReceiver, StreamSender};
+use crate::transport::{PAYLOAD_BYTES_MAX, Replier, StreamReceiver, StreamSender};
 
 /// Slices of a remote feed sent and not yet acknowledged.
 const FEED_SLICES_IN_FLIGHT_MAX: usize = 8;
@@ -71,8 +71,7 @@ pub(super) async fn query(members: &Arc<Members>, payload: &Bytes, reply: Replie
     let Ok(query) = members.kind.decode_query(query) else {
         return;
     };
-    let ask = |state: &dyn Partition, before| state.answer(&*query, before);
-    match member.answer(ask, request.freshness, deadline).await {
+    match member.answer(&*query, request.freshness, deadline).await {
         Ok(Fresh {
             answer,
             index,
@@ -80,7 +79,12 @@ pub(super) async fn query(members: &Arc<Members>, payload: &Bytes, reply: Replie
         }) => {
             let encoded = members.kind.encode_answer(&*answer);
             let told = encoded.and_then(|answer| encode_answer(&answer, index, age_ms));
-            reply_encoded(reply, told);
+            match told {
+                Ok(told) if told.len() > PAYLOAD_BYTES_MAX => {
+                    reply_with(reply, &QueryReply::TooLarge)
+                }
+                told => reply_encoded(reply, told),
+            }
         }
         Err(refused) => reply_with(reply, &refused),
     }
@@ -108,11 +112,8 @@ pub(super) async fn feed(
         in_flight += 1;
     }
     loop {
-        while in_flight >= FEED_SLICES_IN_FLIGHT_MAX {
-            match receiver.recv().await {
-                Some(Ok(_)) => in_flight -= 1,
-                _ => return,
-            }
+        if !await_window(&mut receiver, &mut in_flight).await {
+            return;
         }
         let slice = {
             let mut next = reader.next();
@@ -141,9 +142,27 @@ pub(super) async fn feed(
             Err(error) => codec::encode(&Err::<(), _>(error)),
         };
         let Ok(message) = message else { return };
-        if sender.send(message.into()).await.is_err() || ended {
+        for frame in pieces::split(message) {
+            if !await_window(&mut receiver, &mut in_flight).await
+                || sender.send(frame).await.is_err()
+            {
+                return;
+            }
+            in_flight += 1;
+        }
+        if ended {
             return;
         }
-        in_flight += 1;
     }
+}
+
+/// Waits until the reader has acknowledged enough for another frame; `false` if it has gone.
+async fn await_window(receiver: &mut StreamReceiver, in_flight: &mut usize) -> bool {
+    while *in_flight >= FEED_SLICES_IN_FLIGHT_MAX {
+        match receiver.recv().await {
+            Some(Ok(_)) => *in_flight -= 1,
+            _ => return false,
+        }
+    }
+    true
 }

@@ -178,6 +178,8 @@ pub(crate) enum QueryReply {
     /// To [`Freshness::StaleWithin`]: an answer, its log index, and in milliseconds how old it may be. It lacks
     /// nothing acknowledged longer ago.
     Stale,
+    /// The answer does not fit a frame.
+    TooLarge,
 }
 
 /// The first words of a feed stream.

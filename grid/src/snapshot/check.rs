@@ -39,6 +39,15 @@ impl SnapshotCheck {
         &self.file.path
     }
 
+    /// Checks all the rest at once.
+    ///
+    /// # Errors
+    /// See [`Self::step`].
+    pub(super) fn finish(mut self) -> io::Result<()> {
+        while self.step()?.is_some() {}
+        Ok(())
+    }
+
     /// Checks some more and returns how many bytes were read; `None` when all is checked.
     ///
     /// # Errors

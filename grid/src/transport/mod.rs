@@ -56,6 +56,7 @@ use tokio_util::task::TaskTracker;
 
 pub(crate) use connection::{PendingReply, Replier};
 pub(crate) use error::TransportError;
+pub(crate) use frame::PAYLOAD_BYTES_MAX;
 pub(crate) use handshake::{FINGERPRINT_BYTES_MAX, Refusal, RefusalReason, Role, WHICHEVER_GRID};
 pub(crate) use peers::{PeerSpec, PeerTable};
 pub(crate) use security::{Security, SecurityError};

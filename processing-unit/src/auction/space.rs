@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use grid_core::{CodecError, Slot, SlotMap, Timestamp};
+use uuid::Uuid;
 
 use super::index::AuctionIndex;
 use super::messages::{Command, Refusal, Reply};
@@ -10,7 +11,8 @@ use super::state::{Auction, AuctionSlot, Item};
 use crate::domain::Domain;
 use crate::ids::{AuctionId, ItemId};
 use crate::messages::Context;
-use crate::slots::{SlotState, SlotsView};
+use crate::slots::{SlotState, SlotsView, ids_in};
+use crate::weight::weigh;
 
 /// All auctions and items of a partition.
 ///
@@ -104,6 +106,21 @@ impl Domain for AuctionSpace {
         }
         *self.slots.get_mut(slot) = state;
         Ok(rest)
+    }
+
+    fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
+        let Some(slot) = self.slots.get(slot) else {
+            return 0;
+        };
+        let item = slot.items.get(&ItemId(entity)).map_or(0, weigh);
+        item + slot
+            .auctions
+            .get(&AuctionId(entity))
+            .map_or(0, |auction| auction.bytes())
+    }
+
+    fn large_entities(&self, slot: Slot) -> Vec<Uuid> {
+        ids_in(self.slots.get(slot).map(|slot| &slot.auctions), |id| id.0)
     }
 
     fn check_invariants(&self) -> Result<(), String> {

@@ -9,6 +9,7 @@ use super::increment::increment_at;
 use super::messages::{NewAuction, NewItem, NotSoldReason, Outcome, Status};
 use crate::ids::{AuctionId, BidId, ItemId, UserId};
 use crate::slots::{Entities, SlotState, decode_entities, encode_entities};
+use crate::weight::times;
 
 /// What the auction space keeps in one slot. Entities are shared with views until they are written.
 #[derive(Clone, Debug, Default)]
@@ -62,6 +63,14 @@ pub(super) struct Auction {
 }
 
 impl Auction {
+    /// Its logical size. The terms have a flat weight: they are small, and every bid asks for the size.
+    pub(super) fn bytes(&self) -> u64 {
+        const TERMS_BYTES: u64 = 2_048;
+        const BID_BYTES: u64 = 40;
+        const BIDDER_BYTES: u64 = 16;
+        TERMS_BYTES + times(self.bids.len(), BID_BYTES) + times(self.bidders.len(), BIDDER_BYTES)
+    }
+
     /// The next moment at which something happens by itself.
     pub(super) fn deadline(&self) -> Option<Timestamp> {
         match self.status {

@@ -331,13 +331,21 @@ impl Draft {
             let seats: Result<BTreeSet<_>, _> = change.seats.iter().map(find).collect();
             return Ok(seats?.into_iter().collect());
         }
-        let parts = self.layout.sections[section as usize].parts.iter();
-        let rows = parts.flat_map(|part| self.layout.parts[*part as usize].rows.clone());
-        let rows = rows.filter(|number| {
-            row.as_ref()
-                .is_none_or(|row| *row == self.names(*number as usize).1.name)
-        });
+        let rows: Vec<u32> = match &row {
+            Some(name) => self
+                .layout
+                .rows_named(section, name)
+                .map(|(_, row)| row)
+                .collect(),
+            None => {
+                let parts = self.layout.sections[section as usize].parts.iter();
+                parts
+                    .flat_map(|part| self.layout.parts[*part as usize].rows.clone())
+                    .collect()
+            }
+        };
         let seats: Vec<_> = rows
+            .into_iter()
             .flat_map(|row| self.layout.rows[row as usize].seats.clone())
             .collect();
         match seats.is_empty() {

@@ -3,19 +3,32 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use grid_core::{Slot, SlowAnswer};
+
 use super::draft;
-use super::index::EventIndex;
 use super::layout::Layout;
 use super::messages::{Change, NewEvent, Refusal, SeatIndex, SeatUse};
 use super::seat::{Occupancy, Seat};
+use super::sizes::{SEAT_STEPS, file_bytes};
 use super::space::{BoxOfficeSpace, EventWriter};
 use super::state::Event;
-use super::terms::check_event;
+use super::terms::{check_hall_bytes, check_tables, check_terms};
 use crate::ids::EventId;
 use crate::messages::Context;
+use crate::rules::RULES_BUDGETS;
 use crate::show::commands::HallEdit;
 use crate::show::file::{IssuedInvoice, ShowFile};
 use crate::show::views::HallEffect;
+use crate::weight::weigh;
+
+/// An edited hall that is not in force yet.
+#[derive(Debug)]
+pub(crate) struct HallDraft {
+    terms: NewEvent,
+    layout: Layout,
+    bytes: u64,
+    pub(crate) effect: HallEffect,
+}
 
 impl BoxOfficeSpace {
     /// An event's terms and file.
@@ -24,7 +37,7 @@ impl BoxOfficeSpace {
             .map(|(event, _)| (&*event.terms, event.file()))
     }
 
-    /// Puts other terms with the same hall, and another file, in the place of an event's.
+    /// Replaces an event's terms, which come without their hall, and its file.
     ///
     /// # Errors
     /// The terms make no sense; nothing was done.
@@ -37,16 +50,20 @@ impl BoxOfficeSpace {
         let event_id = terms.event_id;
         let EventWriter { event, index, .. } =
             self.writer(event_id).ok_or(Refusal::EventNotFound)?;
-        let is_other = *event.terms != terms;
+        let is_other = event.terms.without_hall() != terms;
         if is_other {
-            check_event(&terms)?;
+            check_terms(&terms)?;
+            check_tables(&event.terms, terms.max_seats_per_buyer)?;
         }
         if file.has_reductions() {
             event.fix_prices(&index.layout);
         }
+        index.sizes.file = file_bytes(&file);
         *event.file_mut() = file;
         if is_other {
-            event.terms = Arc::new(terms);
+            let kept = Arc::make_mut(&mut event.terms);
+            let sections = std::mem::take(&mut kept.sections);
+            *kept = NewEvent { sections, ..terms };
             event.tell_terms(context, Box::default());
             let terms = Arc::clone(&event.terms);
             self.listed.change_marks(event_id, terms.marks());
@@ -60,66 +77,46 @@ impl BoxOfficeSpace {
         event.head.extras.is_some().then(|| event.file_mut())
     }
 
-    /// The event as an edit of its hall would leave it, and whom that concerns.
+    /// Works out an edit of a hall without changing the event.
     ///
     /// # Errors
-    /// The edit names what is not there, or what comes of it is no hall.
+    /// The edit is invalid.
     pub(crate) fn try_hall(
         &self,
+        context: Context,
         event_id: EventId,
         edit: &HallEdit,
-    ) -> Result<(NewEvent, HallEffect), Refusal> {
+    ) -> Result<HallDraft, Refusal> {
         let (event, index) = self.event(event_id).ok_or(Refusal::EventNotFound)?;
-        let terms = draft::edited(&event.terms, edit, |seat| event.is_occupied(seat))?;
-        let (old, new) = (&index.layout, Layout::new(&terms));
-        let mut effect = HallEffect::nothing(event.money(0), event.file().version);
-        effect.is_changed = terms != *event.terms;
-        effect.added = new.seats() - old.seats();
-        let (mut people, mut least) = (BTreeSet::new(), i64::MAX);
-        for seat in 0..old.seats() {
-            effect.repriced += u32::from(old.price(seat) != new.price(seat));
-            let seat_use = new.use_of(seat);
-            if seat_use == old.use_of(seat) {
-                continue;
-            }
-            *match seat_use {
-                SeatUse::OnSale => &mut effect.released,
-                SeatUse::HeldBack => &mut effect.held_back,
-                SeatUse::TakenOut => &mut effect.taken_out,
-            } += 1;
-            match event
-                .occupancy(seat)
-                .filter(|_| seat_use == SeatUse::TakenOut)
-            {
-                Some(Occupancy::Held(number)) => {
-                    effect.on_hold += 1;
-                    people.extend(event.holds.get(number).map(|hold| hold.buyer));
-                }
-                Some(Occupancy::Sold(number)) => {
-                    effect.tickets += 1;
-                    effect.paid.minor = effect.paid.minor.saturating_add(event.price(old, seat));
-                    least = least.min(new.price(seat));
-                    people.extend(event.sales.get(number as usize).map(|sale| sale.buyer));
-                }
-                _ => {}
-            }
-        }
-        let is_equal = |seat: &SeatIndex| {
-            new.use_of(*seat) == SeatUse::OnSale
-                && !event.is_occupied(*seat)
-                && new.price(*seat) >= least
-        };
-        effect.equal_free = (0..new.seats()).filter(is_equal).count() as u32;
-        effect.people = people.len() as u32;
-        Ok((terms, effect))
+        context.spend(u64::from(index.layout.seats()) * SEAT_STEPS);
+        event.try_hall((&index.layout, index.sizes.hall), edit, context.rules())
+    }
+
+    /// The same for a dry run, which is computed later from the event as it is now.
+    pub(crate) fn preview_hall(
+        &self,
+        event_id: EventId,
+        edit: HallEdit,
+    ) -> Option<SlowAnswer<Result<HallEffect, Refusal>>> {
+        let event = Arc::clone(self.slots.get(Slot::of(event_id.0))?.get(&event_id)?);
+        Some(Box::new(move || {
+            let before = (&Layout::new(&event.terms), event.terms.hall_bytes());
+            Ok(event.try_hall(before, &edit, RULES_BUDGETS)?.effect)
+        }))
     }
 
     /// Gives an event the hall that [`Self::try_hall`] has made. Whoever has a seat keeps it, and its price.
-    pub(crate) fn set_hall(&mut self, context: Context, terms: NewEvent) {
+    pub(crate) fn set_hall(&mut self, context: Context, draft: HallDraft) {
+        let HallDraft {
+            terms,
+            layout: new,
+            bytes,
+            ..
+        } = draft;
         let Some(EventWriter { event, index, .. }) = self.writer(terms.event_id) else {
             return;
         };
-        let (old, new) = (&index.layout, Layout::new(&terms));
+        let old = &index.layout;
         let (mut priced, mut kept) = (Vec::new(), Vec::new());
         for seat in 0..new.seats() {
             let is_new = seat >= old.seats();
@@ -145,7 +142,8 @@ impl BoxOfficeSpace {
         event.fix_prices(&new);
         event.terms = Arc::new(terms);
         event.file_mut().hall_version += 1;
-        *index = EventIndex::new(event);
+        index.set_layout(event, new);
+        index.sizes.hall = bytes;
         event.tell_terms(context, priced.into());
         event.tell_kept(context, &kept);
     }
@@ -158,13 +156,75 @@ impl BoxOfficeSpace {
 
     /// Keeps an invoice, and returns its number.
     pub(crate) fn add_invoice(&mut self, event_id: EventId, invoice: IssuedInvoice) -> Option<u32> {
-        let invoices = &mut self.writer(event_id)?.event.extras_mut().invoices;
+        let EventWriter { event, index, .. } = self.writer(event_id)?;
+        index.sizes.history += weigh(&invoice);
+        let invoices = &mut event.extras_mut().invoices;
         invoices.push(invoice);
         Some(invoices.len() as u32)
     }
 }
 
 impl Event {
+    fn try_hall(
+        &self,
+        (old, old_bytes): (&Layout, u64),
+        edit: &HallEdit,
+        rules: u16,
+    ) -> Result<HallDraft, Refusal> {
+        let terms = draft::edited(&self.terms, edit, |seat| self.is_occupied(seat))?;
+        // Taking seats out or repricing them must work in a hall at its limit, and adds a bounded amount.
+        let bytes = match edit.replace.is_some() || !edit.add.is_empty() {
+            true => check_hall_bytes(&terms, old_bytes, rules)?,
+            false => terms.hall_bytes(),
+        };
+        let new = Layout::new(&terms);
+        let mut effect = HallEffect::nothing(self.money(0), self.file().version);
+        effect.is_changed = terms != *self.terms;
+        effect.added = new.seats() - old.seats();
+        let (mut people, mut least) = (BTreeSet::new(), i64::MAX);
+        for seat in 0..old.seats() {
+            effect.repriced += u32::from(old.price(seat) != new.price(seat));
+            let seat_use = new.use_of(seat);
+            if seat_use == old.use_of(seat) {
+                continue;
+            }
+            *match seat_use {
+                SeatUse::OnSale => &mut effect.released,
+                SeatUse::HeldBack => &mut effect.held_back,
+                SeatUse::TakenOut => &mut effect.taken_out,
+            } += 1;
+            match self
+                .occupancy(seat)
+                .filter(|_| seat_use == SeatUse::TakenOut)
+            {
+                Some(Occupancy::Held(number)) => {
+                    effect.on_hold += 1;
+                    people.extend(self.holds.get(number).map(|hold| hold.buyer));
+                }
+                Some(Occupancy::Sold(number)) => {
+                    effect.tickets += 1;
+                    effect.paid.minor = effect.paid.minor.saturating_add(self.price(old, seat));
+                    least = least.min(new.price(seat));
+                    people.extend(self.sales.get(number as usize).map(|sale| sale.buyer));
+                }
+                _ => {}
+            }
+        }
+        let is_equal = |seat: &SeatIndex| {
+            new.use_of(*seat) == SeatUse::OnSale
+                && !self.is_occupied(*seat)
+                && new.price(*seat) >= least
+        };
+        effect.equal_free = (0..new.seats()).filter(is_equal).count() as u32;
+        effect.people = people.len() as u32;
+        Ok(HallDraft {
+            terms,
+            layout: new,
+            bytes,
+            effect,
+        })
+    }
+
     fn tell_terms(&self, context: Context, seats: Box<[SeatIndex]>) {
         context.emit(Change::EventEdited {
             event: Box::new((*self.terms).clone()),

@@ -43,6 +43,14 @@ impl FreeRuns {
         }
     }
 
+    /// An upper bound of the longest run: exact below [`LENGTHS`].
+    pub(super) const fn longest(&self) -> u32 {
+        match LENGTHS - self.present.leading_zeros() {
+            LENGTHS => u32::MAX,
+            length => length,
+        }
+    }
+
     /// Whether a run is long enough for a party, as far as the counters tell.
     pub(super) fn may_seat(&self, quantity: u32) -> bool {
         self.present >> (quantity.clamp(1, LENGTHS) - 1) != 0

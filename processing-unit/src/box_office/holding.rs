@@ -3,7 +3,7 @@
 use grid_core::Timestamp;
 use smallvec::SmallVec;
 
-use super::best_available::{self, Party, Seats};
+use super::best_available::{self, Effort, Party, Seats};
 use super::extras::Agreed;
 use super::first_ladder;
 use super::index::{Counters, EventIndex, SeatMove};
@@ -37,12 +37,15 @@ impl BoxOfficeSpace {
         wish: &Wish,
     ) -> Result<HoldView, Refusal> {
         let (event, index) = self.event(event_id).ok_or(Refusal::EventNotFound)?;
+        let mut effort = Effort::at_level(context.rules());
         let seats = event.find(
             index,
-            (context.now(), context.rules()),
+            (context.now(), &mut effort),
             Asker::Buyer(buyer),
             wish,
-        )?;
+        );
+        context.spend(effort.steps);
+        let seats = seats?;
         if wish.code.is_none() {
             let full = |seat: &SeatIndex| event.full_price(&index.layout, *seat, context.now());
             event.check_shown(wish, || seats.iter().map(full).sum())?;
@@ -151,7 +154,7 @@ impl Event {
     pub(super) fn find(
         &self,
         index: &EventIndex,
-        (now, rules): (Timestamp, u16),
+        (now, effort): (Timestamp, &mut Effort),
         asker: Asker,
         wish: &Wish,
     ) -> Result<Seats, Refusal> {
@@ -198,7 +201,7 @@ impl Event {
             ));
         }
         check_limit(size)?;
-        let chosen = if rules < RULES_HALLS {
+        let chosen = if effort.rules < RULES_HALLS {
             let parts = section.map_or(0..index.parts.len() as u32, |part| part..part + 1);
             first_ladder::choose(index, &self.seats, parts, size).map(Iterator::collect)
         } else {
@@ -210,9 +213,13 @@ impl Event {
                 may_stand: true,
                 may_part: wish.apart,
             };
-            best_available::choose(index, &self.seats, &party)
+            best_available::choose(index, &self.seats, &party, effort)
         };
         chosen.ok_or_else(|| {
+            if effort.is_exhausted() {
+                let advice = "quantity: the search for the best seats is too long in this hall; name a section, or choose seats";
+                return Refusal::Invalid(advice.to_owned());
+            }
             let counters = section.map_or_else(
                 || Counters::sum(&index.parts),
                 |section| index.section(section),

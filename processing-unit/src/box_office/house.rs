@@ -2,7 +2,7 @@
 
 use grid_core::Timestamp;
 
-use super::best_available::{self, Party, Seats};
+use super::best_available::{self, Effort, Party, Seats};
 use super::extras::Agreed;
 use super::holding::{Asker, find_seats};
 use super::layout::{ACCESSIBLE, POOR_VIEW};
@@ -18,6 +18,7 @@ use super::seat::Occupancy;
 use super::space::{BoxOfficeSpace, EventWriter};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
+use crate::rules::RULES_HALLS;
 use crate::show::model::{SeatGroup, SeatPrice};
 
 /// Seats that nobody has, and what they would cost.
@@ -45,14 +46,14 @@ impl BoxOfficeSpace {
     /// What the counter would sell.
     pub(crate) fn offer(
         &self,
-        context: Context,
+        (now, effort): (Timestamp, &mut Effort),
         event_id: EventId,
         wish: &Wish,
         groups: &[SeatGroup],
     ) -> Result<Offer, Refusal> {
         let (event, index) = self.event(event_id).ok_or(Refusal::EventNotFound)?;
-        let seats = event.find(index, (context.now(), context.rules()), Asker::House, wish)?;
-        let agreed = event.offer(index, context.now(), &seats, (wish, groups))?;
+        let seats = event.find(index, (now, effort), Asker::House, wish)?;
+        let agreed = event.offer(index, now, &seats, (wish, groups))?;
         let prices = seats
             .iter()
             .zip(&agreed)
@@ -252,7 +253,9 @@ impl BoxOfficeSpace {
                     .all(|seat| layout.rows[layout.row_of(*seat)].kind == RowKind::Standing),
                 may_part: false,
             };
-            best_available::choose(index, &event.seats, &party)
+            // Without a budget, since giving up would end tickets that could be moved.
+            let mut effort = Effort::at_level(RULES_HALLS);
+            best_available::choose(index, &event.seats, &party, &mut effort)
         })?;
         let is_worse = |marks: u8| marks & POOR_VIEW != 0;
         let had_it = seats.iter().all(|seat| is_worse(layout.marks(*seat)));

@@ -10,6 +10,7 @@ use super::free_runs::{FreeRuns, beside};
 use super::layout::Layout;
 use super::messages::{RowKind, SeatIndex, SeatUse};
 use super::seat::Occupancy;
+use super::sizes::EventSizes;
 use super::state::{Event, Hold};
 use crate::ids::{HoldId, UserId};
 
@@ -33,6 +34,7 @@ pub(super) struct EventIndex {
     /// Remembered expired holds with their buyers.
     pub(super) expired: ShardedMap<HoldId, UserId>,
     pub(super) buyers: Buyers,
+    pub(super) sizes: EventSizes,
 }
 
 /// How the seats of a part stand.
@@ -63,22 +65,20 @@ impl EventIndex {
     /// The index of an event in any state. References that lead nowhere are left out, for the
     /// invariants' check to find.
     pub(super) fn new(event: &Event) -> Self {
-        let layout = Layout::new(&event.terms);
         let mut index = Self {
-            row_runs: vec![FreeRuns::default(); layout.rows.len()],
-            part_runs: vec![FreeRuns::default(); layout.parts.len()],
-            parts: vec![Counters::default(); layout.parts.len()],
+            layout: Layout::default(),
+            row_runs: Vec::new(),
+            part_runs: Vec::new(),
+            parts: Vec::new(),
             standing: BTreeMap::new(),
             code_uses: BTreeMap::new(),
             holds: ShardedMap::default(),
             sales: ShardedMap::default(),
             expired: event.expired.iter().copied().collect(),
             buyers: Buyers::default(),
-            layout,
+            sizes: EventSizes::of(event),
         };
-        for row_number in 0..index.layout.rows.len() {
-            index.count_row(event, row_number);
-        }
+        index.set_layout(event, Layout::new(&event.terms));
         for (number, hold) in event.holds.iter() {
             index.add_hold(number, hold);
         }
@@ -88,6 +88,17 @@ impl EventIndex {
             index.sales.insert(sale.hold_id, number);
         }
         index
+    }
+
+    /// Takes the layout of the event's current hall, and counts the seats anew. Holds and sales keep their look-ups.
+    pub(super) fn set_layout(&mut self, event: &Event, layout: Layout) {
+        self.row_runs = vec![FreeRuns::default(); layout.rows.len()];
+        self.part_runs = vec![FreeRuns::default(); layout.parts.len()];
+        self.parts = vec![Counters::default(); layout.parts.len()];
+        (self.standing, self.code_uses, self.layout) = (BTreeMap::new(), BTreeMap::new(), layout);
+        for row_number in 0..self.layout.rows.len() {
+            self.count_row(event, row_number);
+        }
     }
 
     fn count_row(&mut self, event: &Event, row_number: usize) {

@@ -110,6 +110,7 @@ impl EventIndex {
             ("holds", self.holds == recounted.holds),
             ("sales", self.sales == recounted.sales),
             ("expired", self.expired == recounted.expired),
+            ("sizes", self.sizes == recounted.sizes),
             ("buyers", self.buyers.agrees_with(&recounted.buyers)),
         ];
         match parts.iter().find(|(_, equal)| !equal) {

@@ -50,6 +50,7 @@ pub(super) struct PartPlace {
     pub(super) seats: Range<SeatIndex>,
     /// Whether it has places that need not be side by side.
     pub(super) is_irregular: bool,
+    pub(super) summary: SeatSummary,
 }
 
 #[derive(Debug)]
@@ -76,8 +77,50 @@ pub(super) struct RowPlace {
     pub(super) rank: u32,
     /// The seats that follow an aisle, ascending.
     pub(super) cuts: Vec<SeatIndex>,
+    pub(super) summary: SeatSummary,
     /// For named seats: their places in the row in the order of their names.
     by_name: Vec<u32>,
+}
+
+/// Bounds for the seats of a row or section, by which a search skips it without looking at them.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct SeatSummary {
+    /// The most seats that one party can get together.
+    pub(super) longest: u32,
+    pub(super) has_accessible: bool,
+    pub(super) has_good_view: bool,
+    pub(super) price_min: i64,
+    pub(super) price_max: i64,
+}
+
+impl SeatSummary {
+    fn of(row: &RowPlace, plan: Option<&RowPlan>, section_price: i64) -> Self {
+        let stretches = row.stretches().map(|stretch| stretch.len());
+        let longest = match row.kind {
+            RowKind::Seats => stretches.max().unwrap_or(0),
+            RowKind::Standing | RowKind::Table => row.seats.len(),
+        };
+        let prices = plan
+            .into_iter()
+            .flat_map(|plan| plan.prices.values().copied());
+        Self {
+            longest: longest as u32,
+            has_accessible: plan.is_some_and(|plan| !plan.accessible.is_empty()),
+            has_good_view: plan.is_none_or(|plan| plan.poor_view.len() < row.seats.len()),
+            price_min: prices.clone().fold(section_price, i64::min),
+            price_max: prices.fold(section_price, i64::max),
+        }
+    }
+
+    fn with(self, other: Self) -> Self {
+        Self {
+            longest: self.longest.max(other.longest),
+            has_accessible: self.has_accessible || other.has_accessible,
+            has_good_view: self.has_good_view || other.has_good_view,
+            price_min: self.price_min.min(other.price_min),
+            price_max: self.price_max.max(other.price_max),
+        }
+    }
 }
 
 impl RowPlace {
@@ -131,13 +174,18 @@ impl Layout {
                     ranks.len() as u32 + 1,
                 );
                 let usual = *ranks.entry(&row.name).or_insert(said.unwrap_or(next));
-                layout.add_row(part, row, said.unwrap_or(usual));
+                layout.add_row((part, terms.price), row, said.unwrap_or(usual));
             }
             layout.parts.push(PartPlace {
                 section,
                 price: terms.price,
                 rows: first_row as u32..layout.rows.len() as u32,
                 seats: first_seat..layout.seats,
+                summary: layout.rows[first_row..]
+                    .iter()
+                    .map(|row| row.summary)
+                    .reduce(SeatSummary::with)
+                    .unwrap_or_default(),
                 is_irregular: layout.rows[first_row..]
                     .iter()
                     .any(|row| row.kind != RowKind::Seats),
@@ -148,7 +196,7 @@ impl Layout {
         layout
     }
 
-    fn add_row(&mut self, part: u32, row: &Row, rank: u32) {
+    fn add_row(&mut self, (part, price): (u32, i64), row: &Row, rank: u32) {
         let rows = self.row_by_name.entry(row.name.clone()).or_default();
         rows.push(self.rows.len() as u32);
         let first = self.seats;
@@ -156,14 +204,17 @@ impl Layout {
         let plan = row.seats.plan();
         let cuts = plan.into_iter().flat_map(|plan| &plan.aisles_after);
         let cuts = cuts.map(|place| first + place + 1);
-        self.rows.push(RowPlace {
+        let mut place = RowPlace {
             part,
             seats: first..self.seats,
             kind: plan.map(|plan| plan.kind).unwrap_or_default(),
             rank,
             cuts: cuts.filter(|cut| *cut < self.seats).collect(),
             by_name: order_by_name(row.seats.labels()),
-        });
+            summary: SeatSummary::default(),
+        };
+        place.summary = SeatSummary::of(&place, plan, price);
+        self.rows.push(place);
     }
 
     fn rank_sections(&mut self) {
@@ -284,6 +335,25 @@ impl Layout {
         })
     }
 
+    /// The rows of a section with this name, ascending, each with its part: seats that were added later are a row of their own.
+    pub(super) fn rows_named(&self, section: u32, name: &str) -> impl Iterator<Item = (&u32, u32)> {
+        // Row names repeat between sections; their numbers ascend.
+        let candidates = self.row_by_name.get(name).map_or(&[][..], |rows| rows);
+        let parts = self
+            .sections
+            .get(section as usize)
+            .into_iter()
+            .flat_map(|section| &section.parts);
+        parts.filter_map(move |part| {
+            let rows = &self.parts.get(*part as usize)?.rows;
+            let first = candidates.partition_point(|row| *row < rows.start);
+            Some((
+                part,
+                *candidates.get(first).filter(|row| rows.contains(row))?,
+            ))
+        })
+    }
+
     /// The seat of these names in a section.
     pub(super) fn seat_in(
         &self,
@@ -291,16 +361,9 @@ impl Layout {
         section: Option<u32>,
         (row, seat): (&str, &str),
     ) -> Option<SeatIndex> {
-        // Row names repeat between sections; their numbers ascend.
-        let candidates = self.row_by_name.get(row)?;
-        self.sections
-            .get(section? as usize)?
-            .parts
-            .iter()
-            .find_map(|part| {
+        self.rows_named(section?, row)
+            .find_map(|(part, row_number)| {
                 let rows = &self.parts.get(*part as usize)?.rows;
-                let first = candidates.partition_point(|row| *row < rows.start);
-                let row_number = *candidates.get(first).filter(|row| rows.contains(row))?;
                 let row = self.rows.get(row_number as usize)?;
                 let terms = event.sections.get(*part as usize)?;
                 let labels = terms

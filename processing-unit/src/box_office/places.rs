@@ -112,6 +112,18 @@ impl HallSeat<'_> {
 }
 
 impl NewEvent {
+    /// A copy without the hall.
+    #[must_use]
+    pub fn without_hall(&self) -> Self {
+        Self {
+            name: self.name.clone(),
+            artist: self.artist.clone(),
+            venue: self.venue.clone(),
+            sections: Vec::new(),
+            ..*self
+        }
+    }
+
     /// Its seats, in the order of their indexes.
     pub fn hall(&self) -> impl Iterator<Item = HallSeat<'_>> {
         self.sections.iter().flat_map(|section| {

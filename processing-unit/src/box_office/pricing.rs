@@ -1,5 +1,6 @@
 //! What seats cost: the list's price, less what the date, a group and a code take off. A hold fixes it.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
 use grid_core::Timestamp;
@@ -148,6 +149,8 @@ impl Event {
         if groups.len() > seats.len() {
             return Err(Refusal::Invalid("groups: at most one a seat".to_owned()));
         }
+        // An event may have 10,000 names, so each group's is looked up once.
+        let mut numbers = BTreeMap::new();
         for wanted in groups {
             let group = file.groups.iter().find(|group| group.name == wanted.group);
             let group = group
@@ -165,7 +168,9 @@ impl Event {
                     Refusal::Invalid("groups.seat: one of these seats, once".to_owned())
                 })?;
             agreed.price = group.off.from(self.money(agreed.full)).minor;
-            agreed.group = file.number_of(&group.name);
+            agreed.group = *numbers
+                .entry(&group.name)
+                .or_insert_with(|| file.number_of(&group.name));
         }
         let Some(code) = code else {
             return Ok(all);

@@ -6,6 +6,7 @@
 
 use grid_core::Timestamp;
 
+use super::best_available::Effort;
 use super::holding::{Asker, check_quantity, find_seats};
 use super::index::{EventIndex, SeatMove};
 use super::messages::{
@@ -83,7 +84,7 @@ impl BoxOfficeSpace {
         };
         let seats = event.find(
             index,
-            (context.now(), context.rules()),
+            (context.now(), &mut Effort::at_level(context.rules())),
             Asker::Buyer(buyer),
             &wish,
         )?;
@@ -154,6 +155,7 @@ impl BoxOfficeSpace {
         let seats = sale.tickets.len() as u32;
         index.buyers.add_sale(buyer, sale_number, seats);
         index.sales.insert(hold_id, sale_number);
+        index.sizes.history += sale.bytes();
         event.sales.push(sale);
         context.emit(Change::SeatsSold {
             event_id,

@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use grid_core::{CodecError, FixedHashMap, Slot, SlotMap, Timestamp};
+use uuid::Uuid;
 
 use super::extras::Head;
 use super::index::{Counters, EventIndex};
 use super::messages::{Change, Command, NewEvent, Refusal, Reply, Wish};
 use super::seat::{Occupancy, Seat};
+use super::sizes::SEAT_STEPS;
 use super::state::{BoxOfficeSlot, Event, ExpiredHolds, HoldSlab, event_mut};
 use super::terms;
 use crate::domain::Domain;
@@ -16,7 +18,7 @@ use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
 use crate::rules::RULES_HALLS;
 use crate::signatures::{Mark, SignatureFile};
-use crate::slots::{SlotState, SlotsView};
+use crate::slots::{SlotState, SlotsView, ids_in};
 
 /// All events of a partition with their seats.
 ///
@@ -122,6 +124,7 @@ impl BoxOfficeSpace {
         terms: NewEvent,
     ) -> Result<Reply, Refusal> {
         terms::check_event(&terms)?;
+        terms::check_hall_bytes(&terms, 0, context.rules())?;
         let event_id = terms.event_id;
         if self.indexes.contains_key(&event_id) {
             return Err(Refusal::IdInUse);
@@ -132,6 +135,7 @@ impl BoxOfficeSpace {
         });
         let seats = terms.seat_count();
         let extras = (context.rules() >= RULES_HALLS).then(Box::default);
+        context.spend(seats as u64 * SEAT_STEPS);
         let event = Event {
             head: Head { host, extras },
             terms: Arc::new(terms),
@@ -222,6 +226,19 @@ impl Domain for BoxOfficeSpace {
         }
         *self.slots.get_mut(slot) = events;
         Ok(rest)
+    }
+
+    fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
+        let event = self
+            .slots
+            .get(slot)
+            .and_then(|events| events.get(&EventId(entity)));
+        let bytes = event.and_then(|event| Some(event.bytes(self.indexes.get(&EventId(entity))?)));
+        bytes.unwrap_or(0)
+    }
+
+    fn large_entities(&self, slot: Slot) -> Vec<Uuid> {
+        ids_in(self.slots.get(slot), |id| id.0)
     }
 
     fn check_invariants(&self) -> Result<(), String> {

@@ -6,14 +6,48 @@ use super::messages::{
     CORNERS_MAX, HOLD_MS_MAX, LABEL_BYTES_MAX, NAME_BYTES_MAX, NewEvent, Refusal, Row, RowKind,
     RowPlan, SEATS_MAX, SEATS_PER_REQUEST_MAX, SECTIONS_MAX, Section,
 };
+use super::sizes::HALL_BYTES_MAX;
 use crate::money::AMOUNT_MINOR_MAX;
+use crate::rules::RULES_BUDGETS;
 
 fn invalid(field: &str, rule: impl std::fmt::Display) -> Refusal {
     Refusal::Invalid(format!("{field}: {rule}"))
 }
 
-/// Checks a new event.
+/// Checks an event with its hall.
+///
+/// # Errors
+/// [`Refusal::Invalid`].
 pub(super) fn check_event(event: &NewEvent) -> Result<(), Refusal> {
+    check_terms(event)?;
+    check_hall(event)?;
+    check_tables(event, event.max_seats_per_buyer)
+}
+
+/// Checks that a hall which grows stays within [`HALL_BYTES_MAX`], and returns its logical size.
+///
+/// # Errors
+/// [`Refusal::Invalid`].
+pub(super) fn check_hall_bytes(
+    event: &NewEvent,
+    bytes_before: u64,
+    rules: u16,
+) -> Result<u64, Refusal> {
+    let bytes = event.hall_bytes();
+    if rules >= RULES_BUDGETS && bytes > HALL_BYTES_MAX.max(bytes_before) {
+        let rule = format!(
+            "the hall would have {bytes} bytes, and may have {HALL_BYTES_MAX}; simplify outlines and labels"
+        );
+        return Err(invalid("sections", rule));
+    }
+    Ok(bytes)
+}
+
+/// Checks everything but the hall.
+///
+/// # Errors
+/// [`Refusal::Invalid`].
+pub(super) fn check_terms(event: &NewEvent) -> Result<(), Refusal> {
     if event.name.trim().is_empty() {
         return Err(invalid("name", "must not be empty"));
     }
@@ -32,6 +66,10 @@ pub(super) fn check_event(event: &NewEvent) -> Result<(), Refusal> {
     if !(1..=HOLD_MS_MAX).contains(&event.hold_ms) {
         return Err(invalid("hold_ms", format!("between 1 and {HOLD_MS_MAX}")));
     }
+    Ok(())
+}
+
+fn check_hall(event: &NewEvent) -> Result<(), Refusal> {
     if event.sections.is_empty() || event.sections.len() > SECTIONS_MAX {
         return Err(invalid("sections", format!("between 1 and {SECTIONS_MAX}")));
     }
@@ -61,18 +99,25 @@ pub(super) fn check_event(event: &NewEvent) -> Result<(), Refusal> {
     }
     let rows = event.sections.iter().flat_map(|section| &section.rows);
     let plans = rows.filter_map(|row| row.seats.plan());
-    let prices: BTreeSet<_> = plans
-        .clone()
-        .flat_map(|plan| plan.prices.values())
-        .collect();
+    let prices: BTreeSet<_> = plans.flat_map(|plan| plan.prices.values()).collect();
     if prices.len() > SECTIONS_MAX {
         return Err(invalid(
             "rows.prices",
             format!("at most {SECTIONS_MAX} different ones"),
         ));
     }
+    Ok(())
+}
+
+/// Checks that a buyer with this limit can have each of the hall's tables.
+///
+/// # Errors
+/// [`Refusal::Invalid`].
+pub(super) fn check_tables(event: &NewEvent, max_seats_per_buyer: u32) -> Result<(), Refusal> {
+    let rows = event.sections.iter().flat_map(|section| &section.rows);
+    let plans = rows.filter_map(|row| row.seats.plan());
     let tables = plans.filter(|plan| plan.kind == RowKind::Table);
-    let most = event.max_seats_per_buyer.min(SEATS_PER_REQUEST_MAX as u32);
+    let most = max_seats_per_buyer.min(SEATS_PER_REQUEST_MAX as u32);
     match tables
         .map(|plan| plan.count)
         .max()

@@ -282,6 +282,21 @@ impl message::Command for DeskCommand {
     fn since(&self) -> u16 {
         RULES_DESK
     }
+
+    fn adds(&self) -> bool {
+        match self {
+            Self::File(_) | Self::Write(_) | Self::Note(_) => true,
+            Self::Cancel(_)
+            | Self::MarkRead(_)
+            | Self::BePresent(_)
+            | Self::SetStatus(_)
+            | Self::Assign(_)
+            | Self::Refund(_)
+            | Self::SetDesk(_)
+            | Self::SetReceivers(_)
+            | Self::SendAgain(_) => false,
+        }
+    }
 }
 
 /// What was done. No text of anybody is in it: replies are remembered.

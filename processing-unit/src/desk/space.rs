@@ -14,11 +14,13 @@ use super::state::{Desk, DeskSlot};
 use super::work::Work;
 use crate::domain::Domain;
 use crate::domain::message::Command as _;
+use crate::domain::records::RecordPage;
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, Record};
 use crate::order::asked::RefundNews;
 use crate::signal::{Signal, SignalOutcome};
-use crate::slots::{SlotState as _, SlotsView};
+use crate::slots::{SlotState as _, SlotsView, bytes_in, ids_in};
+use crate::weight::{times, weigh};
 
 /// All desks of a partition, and the requests of the people in its slots.
 ///
@@ -32,6 +34,22 @@ pub struct DeskSpace {
 }
 
 impl DeskSpace {
+    /// The logical size of a desk; 0 if there is none with this ID.
+    pub(crate) fn desk_bytes(&self, desk_id: Uuid) -> u64 {
+        /// A request without its texts.
+        const REQUEST_BYTES: u64 = 160;
+        /// A webhook call that is kept to be sent again.
+        const WEBHOOK_BYTES: u64 = 384;
+        let Some((desk, index)) = self.desk(desk_id).zip(self.index(desk_id)) else {
+            return 0;
+        };
+        let webhooks = desk.receivers.iter().map(|receiver| receiver.signals.len());
+        weigh(&desk.rules)
+            + index.text_bytes
+            + times(desk.requests.len(), REQUEST_BYTES)
+            + times(webhooks.sum(), WEBHOOK_BYTES)
+    }
+
     /// Carries out a command.
     ///
     /// # Errors
@@ -157,13 +175,28 @@ impl Domain for DeskSpace {
         Ok(rest)
     }
 
-    fn records(&self, slot: Slot) -> Vec<Record> {
-        let desks = self.slots.get(slot).into_iter();
-        let desks = desks.flat_map(|slot| slot.desks.values());
-        let requests = desks.flat_map(|desk| desk.requests.iter());
-        requests
-            .map(|kept| Record::Request(kept.request.clone()))
-            .collect()
+    fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
+        let Some(slot) = self.slots.get(slot) else {
+            return 0;
+        };
+        self.desk_bytes(entity) + bytes_in(Some(&slot.people), &UserId(entity))
+    }
+
+    fn large_entities(&self, slot: Slot) -> Vec<Uuid> {
+        ids_in(self.slots.get(slot).map(|slot| &slot.desks), |id| *id)
+    }
+
+    fn records(&self, slot: Slot, page: &mut RecordPage) {
+        for desk in self
+            .slots
+            .get(slot)
+            .into_iter()
+            .flat_map(|slot| slot.desks.values())
+        {
+            for kept in desk.requests.iter() {
+                page.add(|| Record::Request(kept.request.clone()));
+            }
+        }
     }
 
     fn check_invariants(&self) -> Result<(), String> {

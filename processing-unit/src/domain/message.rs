@@ -12,6 +12,10 @@ pub trait Command {
 
     /// The rules since which there is such a command, with these fields.
     fn since(&self) -> u16;
+
+    /// Whether it makes its entity grow, so that an entity at its [byte budget](crate::budget) rejects it. A command that
+    /// pays, refunds, checks in, cancels or archives does not count as adding, and so must not grow the entity without bound.
+    fn adds(&self) -> bool;
 }
 
 /// What clients send, where that is one variant of a larger message.

@@ -119,6 +119,9 @@ macro_rules! domains {
                 record Artist(show::Artist),
                 due next_deadline => fire_next(sales, orders),
             }
+            budgets: BudgetSpace = Budget {
+                command budget::SetBudget => set() -> budget::EntityBudget | budget::Refusal,
+            }
         }
     };
 }

@@ -136,6 +136,11 @@ impl Domain for Unread {
         self.count += self.slots.get(slot).map_or(0, |kept| kept.0.len());
         Ok(rest)
     }
+
+    /// Messages that wait to be read are no part of their entity yet.
+    fn bytes_of(&self, _: Slot, _: Uuid) -> u64 {
+        0
+    }
 }
 
 impl SlotState for UnreadSlot {

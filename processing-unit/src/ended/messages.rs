@@ -95,6 +95,10 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         RULES_ENDED
     }
+
+    fn adds(&self) -> bool {
+        false
+    }
 }
 
 /// Where something is now.

@@ -14,12 +14,14 @@ use super::pack::{self, Pack, Seen, Spaces};
 use super::state::{EndedSlot, Remains, Round, Unfinished, Waiting};
 use crate::auction::AuctionSpace;
 use crate::domain::Domain;
+use crate::domain::records::RecordPage;
 use crate::ids::{Actor, EventId, ItemId};
 use crate::messages::{Context, Record};
 use crate::named::Named;
 use crate::order::OrderSpace;
 use crate::sales::Sales;
 use crate::slots::{SlotsView, restore_slot};
+use crate::weight::weigh;
 
 /// An answer of what has ended ends with the slot that brings it to so many.
 const ENDED_TOLD_MIN: usize = 256;
@@ -309,11 +311,23 @@ impl Domain for EndedSpace {
         Ok(rest)
     }
 
-    fn records(&self, slot: Slot) -> Vec<Record> {
-        let all = self.slots.get(slot).into_iter();
-        all.flat_map(|Named(slot)| &slot.remains)
-            .map(|remains| Record::Archived(remains.record()))
-            .collect()
+    fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
+        let unfinished = self
+            .slots
+            .get(slot)
+            .and_then(|slot| slot.0.unfinished.get(&entity));
+        unfinished.map_or(0, |unfinished| weigh(&unfinished.waiting))
+    }
+
+    fn records(&self, slot: Slot, page: &mut RecordPage) {
+        for remains in self
+            .slots
+            .get(slot)
+            .into_iter()
+            .flat_map(|Named(slot)| &slot.remains)
+        {
+            page.add(|| Record::Archived(remains.record()));
+        }
     }
 
     fn check_invariants(&self) -> Result<(), String> {

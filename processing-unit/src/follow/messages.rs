@@ -43,6 +43,10 @@ impl message::Command for Follow {
     fn since(&self) -> u16 {
         RULES_PEOPLE
     }
+
+    fn adds(&self) -> bool {
+        !self.stop
+    }
 }
 
 /// It is noted.

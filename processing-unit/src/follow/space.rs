@@ -2,6 +2,7 @@
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use super::messages::{Follow, Followed, HOLD_ENDING_MS, LOT_SOON_MS, OUTBID_PAUSE_MS, Refusal};
 use crate::auction::{self, AuctionSpace, Standing, Status};
@@ -10,6 +11,7 @@ use crate::messages::{Context, write};
 use crate::named::is_default;
 use crate::order::OrderSpace;
 use crate::person::messages::{Mail, MailKind, Notice};
+use crate::rules::RULES_BUDGETS;
 use crate::sales::Sales;
 use crate::timed::{Due, Key, Timed, timed_domain};
 
@@ -17,6 +19,10 @@ use crate::timed::{Due, Key, Timed, timed_domain};
 const SPREAD_MS: u64 = 4_000;
 /// When news is tried again for which there was no room among the letters, in ms.
 const AGAIN_MS: u64 = 1_000;
+/// When an auction is ended by hand, so many of its followers are woken in one turn.
+const WOKEN_AT_A_TIME: usize = 1_000;
+/// The work of waking one, in steps.
+const WAKING_STEPS: u64 = 200;
 
 /// Of an auction it is known by their number, of an event by the hold's.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -33,6 +39,9 @@ struct Follower {
     /// Before this they are not told so again.
     #[serde(default, skip_serializing_if = "is_default")]
     quiet_until: Timestamp,
+    /// Whether the followers from this one on are still to be woken, after the auction was ended by hand.
+    #[serde(default, skip_serializing_if = "is_default")]
+    wakes_rest: bool,
 }
 
 impl Due for Follower {
@@ -49,6 +58,7 @@ impl Follower {
             knows_end_is_near: false,
             is_outbid: false,
             quiet_until: Timestamp::ZERO,
+            wakes_rest: false,
         }
     }
 
@@ -154,14 +164,31 @@ impl FollowSpace {
             }
             Close { auction_id, .. } | Cancel { auction_id, .. } => {
                 let reply = auctions.apply(context, command)?;
-                let all: Vec<Key> = self.followers.of(auction_id.0).map(|one| one.0).collect();
-                for key in all {
-                    let due = now + spread(UserId(key.1));
-                    self.followers.put(key, Follower::at(due));
-                }
+                self.wake(context, (auction_id.0, Uuid::nil()));
                 Ok(reply)
             }
             command => auctions.apply(context, command),
+        }
+    }
+
+    /// Schedules the notifications of an auction's followers from `first` on. The first one that does not fit into this turn
+    /// continues with the rest.
+    fn wake(&mut self, context: Context, first: Key) {
+        let limit = match context.rules() >= RULES_BUDGETS {
+            true => WOKEN_AT_A_TIME,
+            false => usize::MAX,
+        };
+        let keys = self.followers.keys_from(first, limit.saturating_add(1));
+        context.spend(keys.len() as u64 * WAKING_STEPS);
+        for (place, key) in keys.into_iter().enumerate() {
+            let follower = match place < limit {
+                true => Follower::at(context.now() + spread(UserId(key.1))),
+                false => Follower {
+                    wakes_rest: true,
+                    ..Follower::at(context.now())
+                },
+            };
+            self.followers.put(key, follower);
         }
     }
 
@@ -184,6 +211,9 @@ impl FollowSpace {
         let Some((key, mut follower)) = self.followers.first_due() else {
             return;
         };
+        if follower.wakes_rest {
+            return self.wake(context, key);
+        }
         let now = context.now();
         if !context.may_request() {
             follower.due = now + AGAIN_MS;

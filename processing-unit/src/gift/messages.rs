@@ -90,6 +90,13 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         RULES_PEOPLE
     }
+
+    fn adds(&self) -> bool {
+        match self {
+            Self::Offer(_) => true,
+            Self::Withdraw(_) | Self::Take(_) => false,
+        }
+    }
 }
 
 /// How a gift stands.

@@ -92,6 +92,10 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         RULES_PEOPLE
     }
+
+    fn adds(&self) -> bool {
+        matches!(self.act, Act::SendCode(_) | Act::List(_))
+    }
 }
 
 /// Whose a handle is afterwards.

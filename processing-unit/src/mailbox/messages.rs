@@ -27,4 +27,8 @@ impl message::Command for CountCode {
     fn since(&self) -> u16 {
         RULES_TICKETS
     }
+
+    fn adds(&self) -> bool {
+        true
+    }
 }

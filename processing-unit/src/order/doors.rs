@@ -4,6 +4,7 @@ use super::messages::{
     Admission, DOOR_BYTES_MAX, Done, Fact, LetIn, Refusal, SomebodyLetIn, UndoLetIn,
 };
 use super::space::{OrderSpace, check_text, follows_money, invalid};
+use super::state::admission_bytes;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 use crate::named::Named;
@@ -68,6 +69,7 @@ impl OrderSpace {
         event.admissions.push(Named(admission.clone()));
         if let Some(index) = self.indexes.get_mut(&event_id) {
             index.admitted.insert(ticket_id, number);
+            index.bytes += admission_bytes(&admission);
         }
         let let_in = SomebodyLetIn {
             event_id,

@@ -392,6 +392,29 @@ impl message::Command for OrderCommand {
             _ => RULES_ORDERS,
         }
     }
+
+    fn adds(&self) -> bool {
+        match self {
+            // Undoing a check-in allows another, and each one is kept.
+            Self::PassOn(_) | Self::UndoLetIn(_) | Self::SellAtCounter(_) | Self::MoveTicket(_) => {
+                true
+            }
+            Self::Checkout(_)
+            | Self::GiveBack(_)
+            | Self::LetIn(_)
+            | Self::SetReturns(_)
+            | Self::Cancel(_)
+            | Self::Move(_)
+            | Self::RetryRefunds(_)
+            | Self::LookAgain(_)
+            | Self::Leave(_)
+            | Self::SettleRefund(_)
+            | Self::SetPayments(_)
+            | Self::SetTimeZone(_)
+            | Self::ChoosePrices(_)
+            | Self::SendTickets(_) => false,
+        }
+    }
 }
 
 /// What was done.

@@ -4,10 +4,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::messages::{CounterOrder, CounterSale, Refusal};
 use super::model::{Order, SaleRules};
 use crate::box_office::messages::RowKind;
 use crate::domain::message;
 use crate::ids::{Actor, EventId, TicketId, UserId};
+use crate::moment::Moment;
 use crate::named::is_default;
 use crate::show::views::ShowCard;
 
@@ -50,6 +52,15 @@ pub enum Question {
         /// The ticket.
         ticket_id: TicketId,
     },
+    /// The dry run of a counter sale. Since feature level 16.
+    CounterPreview {
+        /// The sale.
+        order: Box<CounterOrder>,
+        /// The time, which decides price phases and codes.
+        now: Moment,
+        /// The caller.
+        by: Actor,
+    },
 }
 
 /// Asks for the orders of an event, the newest first.
@@ -78,6 +89,8 @@ pub enum Answer {
     About(Vec<EventAbout>),
     /// None where it is good no more.
     Ticket(Option<TicketHolder>),
+    /// The seats and prices of a dry run, or its rejection.
+    CounterPreview(Result<CounterSale, Refusal>),
 }
 
 /// What the box office does not know of an event.
@@ -144,12 +157,13 @@ impl message::Question for Question {
             Self::Own { user } => user.0,
             Self::Rules { event_id } | Self::Ticket { event_id, .. } => event_id.0,
             Self::OfEvent { asked, .. } => asked.event_id.0,
+            Self::CounterPreview { order, .. } => order.event_id.0,
             Self::Cancelled { .. } | Self::About { .. } => by.0,
         }
     }
 
     fn ask_as(&mut self, asker: Actor) {
-        if let Self::OfEvent { by, .. } = self {
+        if let Self::OfEvent { by, .. } | Self::CounterPreview { by, .. } = self {
             *by = asker;
         }
     }

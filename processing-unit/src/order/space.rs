@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use grid_core::{ApplyContext, CodecError, FixedHashMap, Letter, Slot, SlotMap, Timestamp};
+use uuid::Uuid;
 
 use super::mails;
 use super::messages::{
@@ -17,6 +18,7 @@ use super::rights::{deed_of, right_for};
 use super::state::{EventIndex, EventState, OrderSlot, PersonState};
 use crate::box_office::BoxOfficeSpace;
 use crate::domain::Domain;
+use crate::domain::records::RecordPage;
 use crate::ids::{Actor, EventId, HoldId, TicketId, UserId};
 use crate::messages::{Change, Context, Record, write};
 use crate::named::Named;
@@ -25,6 +27,7 @@ use crate::rules::{RULES_HALLS, RULES_MONEY, RULES_TICKETS};
 use crate::sales::Sales;
 use crate::show::model::{EventDeed, Right};
 use crate::slots::{SlotState as _, SlotsView};
+use crate::weight::weigh;
 
 /// Orders that one answer tells.
 const TOLD_MAX: usize = 100;
@@ -374,8 +377,11 @@ impl OrderSpace {
     /// Answers a question at a time.
     #[must_use]
     pub(crate) fn query(&self, question: &Question, sales: &Sales) -> Answer {
-        let sales = &sales.box_office;
+        let (all_sales, sales) = (sales, &sales.box_office);
         match question {
+            Question::CounterPreview { order, now, by } => {
+                Answer::CounterPreview(self.preview_counter_sale(all_sales, (*by, now.0), order))
+            }
             Question::Own { user } => Answer::Own(self.own(*user)),
             Question::Rules { event_id } => Answer::Rules(self.rules(*event_id)),
             Question::Cancelled { among } => {
@@ -521,9 +527,36 @@ impl Domain for OrderSpace {
         Ok(rest)
     }
 
-    fn records(&self, slot: Slot) -> Vec<Record> {
-        let rules = self.rules_in_slot(slot).map(Record::SaleRules);
-        self.in_slot(slot).map(Record::Order).chain(rules).collect()
+    fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
+        let Some(slot) = self.slots.get(slot) else {
+            return 0;
+        };
+        let copies = slot
+            .people
+            .get(&UserId(entity))
+            .into_iter()
+            .flat_map(|person| &person.orders);
+        let of_event = self
+            .indexes
+            .get(&EventId(entity))
+            .map_or(0, |index| index.bytes);
+        of_event + copies.map(|Named(order)| weigh(order)).sum::<u64>()
+    }
+
+    fn records(&self, slot: Slot, page: &mut RecordPage) {
+        for event in self
+            .slots
+            .get(slot)
+            .into_iter()
+            .flat_map(|slot| slot.events.values())
+        {
+            for Named(order) in event.orders.iter() {
+                page.add(|| Record::Order(order.clone()));
+            }
+        }
+        for rules in self.rules_in_slot(slot) {
+            page.add(|| Record::SaleRules(rules));
+        }
     }
 }
 

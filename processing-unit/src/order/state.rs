@@ -10,6 +10,7 @@ use super::model::{Order, SaleRules, Stage};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::named::Named;
 use crate::slots::{Entities, SlotState, decode_entities, encode_entities};
+use crate::weight::weigh;
 
 /// What the orders keep in one slot.
 #[derive(Clone, Debug, Default)]
@@ -102,6 +103,8 @@ pub(super) struct EventIndex {
     pub(super) open: BTreeSet<u32>,
     /// How many paid orders want a second receipt when the event takes place.
     pub(super) receipts_due: u32,
+    /// The logical size of the orders and check-ins.
+    pub(super) bytes: u64,
 }
 
 impl EventIndex {
@@ -111,6 +114,7 @@ impl EventIndex {
             index.add(number, order);
         }
         for (number, Named(admission)) in (0..).zip(event.admissions.iter()) {
+            index.bytes += admission_bytes(admission);
             if !admission.undone {
                 index.admitted.insert(admission.ticket_id, number);
             }
@@ -129,6 +133,7 @@ impl EventIndex {
         if order.stage.is_open() {
             self.open.insert(number);
         }
+        self.bytes += weigh(order);
         self.receipts_due += u32::from(wants_receipt(order));
     }
 
@@ -141,8 +146,16 @@ impl EventIndex {
             }
         }
         self.open.remove(&number);
+        self.bytes -= weigh(order);
         self.receipts_due -= u32::from(wants_receipt(order));
     }
+}
+
+/// The logical size of a check-in, which undoing it does not change.
+pub(super) fn admission_bytes(admission: &Admission) -> u64 {
+    /// Its IDs and its time.
+    const FIXED_BYTES: u64 = 48;
+    FIXED_BYTES + weigh(&(&admission.seat, &admission.door, &admission.group))
 }
 
 fn wants_receipt(order: &Order) -> bool {

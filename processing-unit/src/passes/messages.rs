@@ -55,6 +55,10 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         RULES_TICKETS
     }
+
+    fn adds(&self) -> bool {
+        matches!(self, Self::Keep { .. })
+    }
 }
 
 /// What was done.

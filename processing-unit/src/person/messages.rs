@@ -186,6 +186,11 @@ impl message::Command for Command {
             _ => RULES_ORDERS,
         }
     }
+
+    fn adds(&self) -> bool {
+        // The rest is bounded by counts, and logging in or withdrawing a consent must always work.
+        matches!(self, Self::Set(_))
+    }
 }
 
 /// What came of it.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use grid_core::{ApplyContext, CodecError, Letter, Slot, SlotMap};
+use uuid::Uuid;
 
 use super::address::read_address;
 use super::messages::{
@@ -20,7 +21,7 @@ use crate::ids::{Actor, UserId};
 use crate::messages::{Change, Context, Task, entrust};
 use crate::named::Named;
 use crate::rules::RULES_TICKETS;
-use crate::slots::{Entities, SlotsView, restore_slot};
+use crate::slots::{Entities, SlotsView, bytes_in, restore_slot};
 
 /// All people of a partition.
 #[derive(Debug, Default)]
@@ -540,6 +541,10 @@ impl Domain for PersonSpace {
 
     fn restore_slot<'a>(&mut self, slot: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
         restore_slot(&mut self.slots, slot, bytes)
+    }
+
+    fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
+        bytes_in(self.slots.get(slot), &UserId(entity))
     }
 }
 

@@ -98,6 +98,10 @@ impl message::Command for SetRates {
             false => RULES_DOMAINS,
         }
     }
+
+    fn adds(&self) -> bool {
+        false
+    }
 }
 
 /// What currencies are worth.

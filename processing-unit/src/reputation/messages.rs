@@ -170,6 +170,10 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         RULES_SALEROOM
     }
+
+    fn adds(&self) -> bool {
+        false
+    }
 }
 
 refusals! {

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use grid_core::{CodecError, Letter, Slot, Timestamp};
+use uuid::Uuid;
 
 use super::messages::{
     Command, Deed, MARK_MS, MARKS_TOLD_MAX, Mark, MarkKind, OBJECTION_MS, Objection,
@@ -184,5 +185,9 @@ impl Domain for ReputationSpace {
         let marks = self.marks.in_slot(slot);
         self.waiting.extend(marks.filter_map(Mark::waiting));
         Ok(rest)
+    }
+
+    fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
+        self.marks.bytes_of(slot, entity)
     }
 }

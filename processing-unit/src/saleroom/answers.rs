@@ -14,11 +14,34 @@ use super::messages::{
 };
 use super::state::{KeptInvoice, Offer, Sale};
 use crate::ids::{Actor, UserId};
+use crate::weight::weigh;
 
 /// Bids of a silent lot that its page has.
 const SILENT_BIDS_TOLD_MAX: usize = 20;
 /// An answer ends with the draw that brings it to so many bids that were chosen from.
 const AMONG_TOLD_MIN: usize = 10_000;
+
+/// An answer takes no further invoice or sale once it has this logical size, in bytes.
+const PAGE_BYTES_MAX: u64 = 8 << 20;
+
+/// The logical size that an answer has taken so far.
+#[derive(Debug, Default)]
+pub(super) struct PageRoom(u64);
+
+impl PageRoom {
+    pub(super) const fn has_some(&self) -> bool {
+        self.0 < PAGE_BYTES_MAX
+    }
+
+    /// Takes room for a row if there is any left, so the first row always fits.
+    fn take(&mut self, row: &impl serde::Serialize) -> bool {
+        let has_room = self.has_some();
+        if has_room {
+            self.0 += weigh(row);
+        }
+        has_room
+    }
+}
 
 impl Sale {
     pub(super) fn answer(&self, by: Actor, wanted: &Wanted) -> Result<Answer, Refusal> {
@@ -26,7 +49,7 @@ impl Sale {
             Wanted::Catalogue(asked) => Answer::Catalogue(Box::new(self.catalogue(by, asked))),
             Wanted::Lot(asked) => Answer::Lot(Box::new(self.lot_page(by, asked.lot)?)),
             Wanted::Cost(asked) => Answer::Cost(self.cost(by.user, asked)?),
-            Wanted::Own(_) => Answer::Own(Box::new(self.own(by.user))),
+            Wanted::Own(_) => Answer::Own(Box::new(self.own(by.user, &mut PageRoom::default()))),
             Wanted::Invoice(asked) => {
                 let kept = self.invoice_for(by, asked.number)?;
                 Answer::Invoice(Box::new(self.invoice_page(by.user, kept)))
@@ -38,11 +61,13 @@ impl Sale {
             }
             Wanted::Invoices(asked) => {
                 self.check_staff(by)?;
+                let mut room = PageRoom::default();
                 let page = self
                     .invoices
                     .iter()
                     .skip(asked.after as usize)
-                    .take(ROWS_MAX as usize);
+                    .take(ROWS_MAX as usize)
+                    .take_while(|kept| room.take(&kept.invoice));
                 let invoices = page.map(|kept| self.invoice_page(by.user, kept)).collect();
                 Answer::Invoices(SaleInvoices {
                     total: self.invoices.len() as u32,
@@ -186,7 +211,7 @@ impl Sale {
         self.charges.get(&payment_id?)?.url.clone()
     }
 
-    pub(super) fn own(&self, user: UserId) -> OwnSale {
+    pub(super) fn own(&self, user: UserId, room: &mut PageRoom) -> OwnSale {
         let paddle = self.paddles.get(&user).copied();
         let bidder = paddle.map(|paddle| self.bidder(paddle));
         let bid_on = bidder
@@ -213,19 +238,28 @@ impl Sale {
                 offered_until: offered.map(|(_, until)| until.into()),
             }
         };
-        let invoices = bidder.into_iter().flat_map(|bidder| &bidder.invoices);
+        let lots: Vec<_> = numbers
+            .into_iter()
+            .take(ROWS_MAX as usize)
+            .map(own_lot)
+            .collect();
+        let invoices = bidder.map_or(&[][..], |bidder| &bidder.invoices);
+        let newest = invoices
+            .iter()
+            .rev()
+            .take_while(|number| room.take(&self.kept(**number).invoice));
+        let (earlier, invoices) = invoices.split_at(invoices.len() - newest.count());
+        room.take(&lots);
         OwnSale {
             sale: self.head(self.is_run_by(user)),
             paddle: paddle.map(|paddle| self.paddle(paddle)),
             billing: bidder.and_then(|bidder| bidder.billing.clone()),
             used: bidder.map(|bidder| self.money(bidder.used)),
             deposit_url: self.url_of(bidder.and_then(|bidder| bidder.charge)),
-            lots: numbers
-                .into_iter()
-                .take(ROWS_MAX as usize)
-                .map(own_lot)
-                .collect(),
+            lots,
+            earlier_invoices: earlier.to_vec(),
             invoices: invoices
+                .iter()
                 .map(|number| self.kept(*number).invoice.clone())
                 .collect(),
             selling: self.sellers.get(&user).copied().unwrap_or(0),

@@ -12,6 +12,7 @@ use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 use crate::person::messages::MailKind;
 use crate::reputation::messages::MarkKind;
+use crate::rules::RULES_BUDGETS;
 
 /// Pairs of a lot and a paddle that has bid for it, in one sale ...
 const OFFERS_MAX: u32 = 500_000;
@@ -19,6 +20,10 @@ const OFFERS_MAX: u32 = 500_000;
 const PROMOTED_OFFERS_MAX: u32 = 20_000;
 /// Pairs of a lot and somebody who watches it, in one sale.
 const WATCHES_MAX: usize = 500_000;
+/// Withdrawing a bid for a timed lot goes through all its bidders, so beyond this many only the staff does it.
+const OWN_WITHDRAWAL_BIDDERS_MAX: usize = 10_000;
+/// The work of looking at one paddle's bid, in steps.
+const OFFER_STEPS: u64 = 8;
 /// So long before a timed lot's end bidders can take nothing back, in ms: a high bid would else keep others away until it is too late.
 const BINDS_MS: u64 = 3_600_000;
 
@@ -131,7 +136,7 @@ impl Sale {
             .or(own)
             .filter(|paddle| lot.offers.contains_key(paddle));
         let paddle = paddle.ok_or_else(|| Refusal::NotFound("bid".to_owned()))?;
-        let before = lot.leader();
+        let (before, bidders) = (lot.leader(), lot.offers.len());
         if lot.is_silent() {
             self.delete_silent(number, paddle);
         } else {
@@ -139,12 +144,19 @@ impl Sale {
                 if lot.ends_at < context.now() + BINDS_MS {
                     return Err(Refusal::BidBinds {});
                 }
+                if context.rules() >= RULES_BUDGETS && bidders > OWN_WITHDRAWAL_BIDDERS_MAX {
+                    return invalid(
+                        "lot",
+                        "it has too many bidders: ask the auction house to withdraw the bid",
+                    );
+                }
                 check_room(context)?;
                 self.mark(context, paddle, MarkKind::Withdrawn, number);
             }
             self.withdraw_timed(number, paddle);
             self.extend(context, number);
         }
+        context.spend(bidders as u64 * OFFER_STEPS);
         self.step(context, number, LotEvent::BidWithdrawn, Some(paddle));
         // They were told to be outbid, and are bound again.
         if let Some(leader) = self.lot(number).leader().filter(|it| Some(*it) != before) {

@@ -10,6 +10,7 @@ use super::messages::{
     DepositState, Fact, LOTS_AT_A_TIME_MAX, LOTS_MAX, LotAct, LotEvent, LotStands, LotState,
     LotsSet, NewLot, Refusal, RunLot, SaleStage, SaleTerms,
 };
+use super::sizes::lot_bytes;
 use super::state::{Lot, PROMOTER, Sale, Turn};
 use super::telling::check_room;
 use super::words::of_lot;
@@ -176,7 +177,8 @@ impl Sale {
         if about == *known.about {
             return false;
         }
-        let seller = self.seller(known);
+        let (seller, bytes_before) = (self.seller(known), lot_bytes(&known.about));
+        self.content_bytes = self.content_bytes - bytes_before + lot_bytes(&about);
         match self.sellers.get_mut(&seller) {
             Some(lots) if *lots > 1 => *lots -= 1,
             _ => drop(self.sellers.remove(&seller)),
@@ -211,6 +213,7 @@ impl Sale {
             .entry(about.seller.unwrap_or(self.host))
             .or_default() += 1;
         self.unfinished += 1;
+        self.content_bytes += lot_bytes(&about);
         self.lots.push(Arc::new(Lot {
             words: of_lot(&about).into(),
             about: Arc::new(about),

@@ -4,6 +4,7 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use super::messages::{LotEvent, LotState, SaleStage};
+use super::sizes::billing_bytes;
 use super::state::{Lot, PROMOTER, Sale, Turn};
 use super::telling::check_room;
 use crate::follow::messages::LOT_SOON_MS;
@@ -77,7 +78,9 @@ impl Sale {
             Turn::Draw => self.draw(context, at),
             Turn::Forget(number) => {
                 let kept = self.kept_mut(number);
-                (kept.billing, kept.tracking) = (None, None);
+                kept.tracking = None;
+                let billing = kept.billing.take();
+                self.content_bytes -= billing_bytes(billing.as_ref());
             }
             _ if check_room(context).is_err() => {
                 self.turns.insert((context.now() + AGAIN_MS, turn));

@@ -12,6 +12,9 @@ impl Sale {
     /// # Errors
     /// The first rule that does not hold.
     pub(super) fn check_invariants(&self) -> Result<(), String> {
+        holds(self.content_bytes == self.count_content_bytes(), || {
+            "its size is miscounted".to_owned()
+        })?;
         let unfinished = self.lots.iter().filter(|lot| lot.is_unfinished()).count();
         holds(unfinished == self.unfinished as usize, || {
             "lots are miscounted".to_owned()

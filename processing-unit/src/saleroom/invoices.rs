@@ -1,5 +1,6 @@
 //! Invoices: written after the end, reminded of, and corrected by credit notes alone.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use grid_core::Timestamp;
@@ -18,6 +19,7 @@ use crate::messages::Context;
 use crate::moment::Moment;
 use crate::person::messages::{Mail, MailKind};
 use crate::reputation::messages::MarkKind;
+use crate::rules::RULES_BUDGETS;
 use crate::wallet::messages::Movement;
 
 /// Before an invoice lapses: when half its time is over, and when it is due.
@@ -26,6 +28,8 @@ const REMINDERS: u32 = 2;
 const PROMISED_MS: u64 = 86_400_000;
 /// Invoices and credit notes of a paddle, beyond which it corrects none by itself.
 const OWN_DOCUMENTS_MAX: usize = 20;
+/// A correction copies every line three times, so only the staff corrects an invoice with more lines.
+const OWN_CORRECTION_LINES_MAX: usize = 200;
 
 /// Who gets an invoice, and how.
 pub(super) struct Addressed {
@@ -40,11 +44,12 @@ impl Sale {
         if (paddle as usize) + 1 < self.bidders.len() {
             self.turns.insert((context.now(), Turn::Reckon(paddle + 1)));
         }
+        let billing = self.replace_billing(paddle, None);
         let bidder = self.bidder_mut(paddle);
         bidder.is_reckoned = true;
         let to = Addressed {
             paddle,
-            billing: bidder.billing.take(),
+            billing,
             handover: bidder.handover,
         };
         let bidder = self.bidder(paddle);
@@ -131,6 +136,7 @@ impl Sale {
             is_collecting: false,
             charge: None,
         }));
+        self.content_bytes += self.kept(number).bytes();
         self.bidder_mut(to.paddle).invoices.push(number);
         self.turns.insert((kept_until.0, Turn::Forget(number)));
         number
@@ -292,6 +298,12 @@ impl Sale {
         let has_few = self.bidder(to.paddle).invoices.len() < OWN_DOCUMENTS_MAX;
         let rule = "it is overdue or was corrected often: ask the house";
         require(self.is_staff(by) || (is_in_time && has_few), "number", rule)?;
+        let is_short =
+            context.rules() < RULES_BUDGETS || kept.invoice.lines.len() <= OWN_CORRECTION_LINES_MAX;
+        let rule = format!(
+            "it has more than {OWN_CORRECTION_LINES_MAX} lots: ask the auction house to correct it"
+        );
+        require(self.is_staff(by) || is_short, "number", &rule)?;
         let lines = self.standing_lines(asked.number);
         self.write_credit_note(context, asked.number, &lines, CreditReason::Corrected);
         let lots: Vec<u32> = lines.iter().map(|line| line.lot).collect();
@@ -319,7 +331,8 @@ impl Sale {
         check_room(context)?;
         let mut lines = self.standing_lines(asked.number);
         if !asked.lots.is_empty() {
-            lines.retain(|line| asked.lots.contains(&line.lot));
+            let lots: BTreeSet<&u32> = asked.lots.iter().collect();
+            lines.retain(|line| lots.contains(&line.lot));
             require(
                 lines.len() == asked.lots.len(),
                 "lots",

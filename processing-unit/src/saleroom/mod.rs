@@ -35,6 +35,7 @@ mod refunds;
 mod second_offers;
 mod silent;
 mod singles;
+mod sizes;
 mod space;
 mod state;
 mod telling;

@@ -58,8 +58,9 @@ impl Sale {
             self.check_charges(paddle)?;
         }
         let paddle = known.unwrap_or_else(|| self.add_bidder(user));
+        self.replace_billing(paddle, Some(sent.billing));
         let bidder = self.bidder_mut(paddle);
-        (bidder.billing, bidder.handover) = (Some(sent.billing), sent.handover);
+        bidder.handover = sent.handover;
         bidder.agrees_to_promoter = sent.agrees_to_promoter;
         if needs_deposit {
             bidder.deposit = NotNeeded;

@@ -14,6 +14,7 @@ use grid_core::Timestamp;
 use sha2::{Digest as _, Sha256};
 
 use super::messages::{DepositState, DrawnAmong, Fact, LotEvent, LotState, Promoter, PromoterDraw};
+use super::sizes::draw_bytes;
 use super::state::{PROMOTER, Sale, Turn};
 use crate::messages::Context;
 use crate::person::messages::{Mail, MailKind};
@@ -81,6 +82,7 @@ impl Sale {
             Some([lot, paddle]) => self.double(context, lot, paddle),
             None => among = Vec::new(),
         }
+        self.content_bytes += draw_bytes(among.len());
         self.draws.push(Arc::new(DrawnAmong { draw, among }));
         self.plan_draw(at);
     }

@@ -3,7 +3,7 @@
 use super::checks;
 use super::invoices::Addressed;
 use super::messages::{AnswerSecondOffer, LotEvent, LotState, PriceReason, Refusal};
-use super::state::{Lead, Sale, Turn};
+use super::state::{Lead, Offer, Sale, Turn};
 use super::telling::check_room;
 use crate::ids::UserId;
 use crate::messages::Context;
@@ -25,11 +25,14 @@ impl Sale {
         let lot = self.lot(number);
         let reserve = lot.about.reserve.map_or(0, |reserve| reserve.minor);
         let fits = |paddle, most| most >= reserve && self.bidder(paddle).defaulted == 0;
-        let offers = lot
-            .offers
-            .iter()
-            .filter(|(paddle, offer)| fits(**paddle, offer.most));
-        let next = offers.min_by_key(|(_, offer)| (-offer.most, offer.step));
+        let rank = |offer: &Offer| (-offer.most, offer.step);
+        let mut next: Option<(&u32, &Offer)> = None;
+        // Later paddles tend to have bid more, and a paddle is looked up only if it beats the best so far.
+        for (paddle, offer) in lot.offers.iter().rev() {
+            if next.is_none_or(|(_, best)| rank(offer) <= rank(best)) && fits(*paddle, offer.most) {
+                next = Some((paddle, offer));
+            }
+        }
         let Some((&paddle, &offer)) = next.filter(|_| lot.second_offers < SECOND_OFFERS_MAX) else {
             return;
         };

@@ -8,6 +8,7 @@ use grid_core::courier::errands::Errand;
 use grid_core::{CodecError, Letter, Slot, SlotMap, Timestamp};
 use uuid::Uuid;
 
+use super::answers::PageRoom;
 use super::checks::{self, invalid};
 use super::finding::Search;
 use super::messages::{
@@ -20,11 +21,12 @@ use super::telling::check_room;
 use crate::auction::AuctionSpace;
 use crate::domain::Domain;
 use crate::domain::message::Command as _;
+use crate::domain::records::RecordPage;
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, Record};
 use crate::named::Named;
 use crate::payment::{Task, TaskResult};
-use crate::slots::{Entities, SlotsView, restore_slot};
+use crate::slots::{Entities, SlotsView, ids_in, restore_slot};
 
 /// All sales of a partition.
 #[derive(Debug, Default)]
@@ -186,10 +188,10 @@ impl SaleroomSpace {
                     |sale: &&Sale| sale.stage != SaleStage::Draft && sale.concerns(by.user);
                 let mut sales: Vec<_> = self.sales_from(Uuid::nil()).filter(is_theirs).collect();
                 sales.sort_by_key(|sale| Reverse(sale.last_end));
-                let sales = sales
-                    .into_iter()
-                    .take(SALES_TOLD_MAX)
-                    .map(|sale| sale.own(by.user));
+                let mut room = PageRoom::default();
+                let sales = sales.into_iter().take(SALES_TOLD_MAX);
+                let sales =
+                    sales.map_while(|sale| room.has_some().then(|| sale.own(by.user, &mut room)));
                 Ok(Answer::OwnSales(OwnSales {
                     sales: sales.collect(),
                 }))
@@ -283,27 +285,29 @@ impl Sale {
         }
     }
 
-    fn records(&self) -> Vec<Record> {
-        let mut records = vec![Record::SaleSet(self.as_set())];
+    fn records(&self, page: &mut RecordPage) {
+        page.add(|| Record::SaleSet(self.as_set()));
         for (number, lot) in (1..).zip(&self.lots) {
-            records.push(Record::LotListed(self.as_listed(number)));
+            page.add(|| Record::LotListed(self.as_listed(number)));
             if self.stage != SaleStage::Draft {
-                let (sale_id, now) = (self.sale_id, self.lot_now(number));
-                records.push(Record::LotStands(LotStands { sale_id, now }));
+                let sale_id = self.sale_id;
+                page.add(|| {
+                    Record::LotStands(LotStands {
+                        sale_id,
+                        now: self.lot_now(number),
+                    })
+                });
             }
-            records.extend(lot.settlement.map(Record::Settlement));
+            if let Some(settlement) = lot.settlement {
+                page.add(|| Record::Settlement(settlement));
+            }
         }
-        records.extend(
-            self.paddles
-                .values()
-                .map(|paddle| Record::Paddle(self.paddle(*paddle))),
-        );
-        records.extend(
-            self.invoices
-                .iter()
-                .map(|kept| Record::Invoice(kept.invoice.clone())),
-        );
-        records
+        for paddle in self.paddles.values() {
+            page.add(|| Record::Paddle(self.paddle(*paddle)));
+        }
+        for kept in &self.invoices {
+            page.add(|| Record::Invoice(kept.invoice.clone()));
+        }
     }
 }
 
@@ -314,16 +318,28 @@ impl Domain for SaleroomSpace {
 
     fn restore_slot<'a>(&mut self, slot: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
         let rest = restore_slot(&mut self.slots, slot, bytes)?;
-        for (sale_id, sale) in self.slots.get(slot).into_iter().flatten() {
+        for (sale_id, sale) in self.slots.get_mut(slot) {
+            let Named(sale) = Arc::make_mut(sale);
+            sale.content_bytes = sale.count_content_bytes();
             self.ids.insert(*sale_id);
-            self.due.extend(sale.0.next_turn().map(|at| (at, *sale_id)));
+            self.due.extend(sale.next_turn().map(|at| (at, *sale_id)));
         }
         Ok(rest)
     }
 
-    fn records(&self, slot: Slot) -> Vec<Record> {
-        let sales = self.slots.get(slot).into_iter().flatten();
-        sales.flat_map(|(_, sale)| sale.0.records()).collect()
+    fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
+        let sale = self.slots.get(slot).and_then(|sales| sales.get(&entity));
+        sale.map_or(0, |sale| sale.0.bytes())
+    }
+
+    fn large_entities(&self, slot: Slot) -> Vec<Uuid> {
+        ids_in(self.slots.get(slot), |id| *id)
+    }
+
+    fn records(&self, slot: Slot, page: &mut RecordPage) {
+        for (_, sale) in self.slots.get(slot).into_iter().flatten() {
+            sale.0.records(page);
+        }
     }
 
     fn check_invariants(&self) -> Result<(), String> {

@@ -55,6 +55,9 @@ pub(super) struct Sale {
     pub(super) forfeited: i64,
     /// What is to be looked at, and when. But for a lot's end, a turn may find nothing to do.
     pub(super) turns: BTreeSet<(Timestamp, Turn)>,
+    /// The running logical size of lots, billing addresses, invoices and draws. A restore recounts it.
+    #[serde(skip)]
+    pub(super) content_bytes: u64,
 }
 
 /// Those of one moment come in this order.
@@ -329,6 +332,7 @@ impl Sale {
             escrow: 0,
             forfeited: 0,
             turns: BTreeSet::new(),
+            content_bytes: 0,
         }
     }
 

@@ -133,6 +133,8 @@ impl Sale {
 
     /// Takes a paddle's bids off. The price is what the others would have made it, and never rises.
     pub(super) fn withdraw_timed(&mut self, number: u32, paddle: u32) {
+        // The copy below must not copy the watchers, of which there may be half a million.
+        let watchers = std::mem::take(&mut self.lot_mut(number).watchers);
         let lot = self.lot(number);
         let holder = self.holder(lot).filter(|holder| holder.paddle != paddle);
         let mut left = lot.clone();
@@ -160,6 +162,6 @@ impl Sale {
         if holder.is_none() || is_cheaper {
             left.lead = lead;
         }
-        self.change_lot(number, |lot| *lot = left);
+        self.change_lot(number, |lot| *lot = Lot { watchers, ..left });
     }
 }

@@ -241,4 +241,13 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         RULES_HALLS
     }
+
+    fn adds(&self) -> bool {
+        match self {
+            Self::EditHall(EditHall { edit, .. }) => edit.replace.is_some() || !edit.add.is_empty(),
+            Self::KeepArtist(_) | Self::Invoice(_) => true,
+            // It replaces bounded fields, and it is how a sale is closed.
+            Self::Edit(_) => false,
+        }
+    }
 }

@@ -1,6 +1,8 @@
 //! Edits of an event and of its hall: who may, what they come to, and who hears of it.
 
-use grid_core::Timestamp;
+use std::collections::BTreeSet;
+
+use grid_core::{SlowAnswer, Timestamp};
 
 use super::checks;
 use super::file::ShowFile;
@@ -50,10 +52,11 @@ pub(super) fn edit_event(
     let (events, event_id, now) = (&mut sales.box_office, edit.event_id, context.now());
     check_right(events, event_id, by, Right::Edit)?;
     let (old_terms, old) = events.file(event_id).ok_or_else(no_event)?;
+    let old_terms = old_terms.without_hall();
     let (seen, step) = (edit.version, edit.sale);
     let (terms, mut file) = edited((old_terms.clone(), old.clone()), edit, now)?;
     // Whoever sends what holds already has overwritten nobody.
-    if terms == *old_terms && file == *old {
+    if terms == old_terms && file == *old {
         return events.show(event_id).ok_or_else(no_event);
     }
     check_version(seen, old.version)?;
@@ -109,10 +112,7 @@ impl EditEvent {
     /// # Errors
     /// What the grid would say against its fields.
     pub fn check_first(&self, terms: &NewEvent) -> Result<(), Refusal> {
-        let bare = NewEvent {
-            sections: Vec::new(),
-            ..terms.clone()
-        };
+        let bare = terms.without_hall();
         let (terms, file) = edited((bare, ShowFile::default()), self.clone(), Timestamp::ZERO)?;
         checks::about(&file.about, &terms)?;
         Ok(checks::file(&file, terms.currency)?)
@@ -180,12 +180,62 @@ fn edited(
         code.code = PriceCode::spelt(&code.code);
     }
     let groups = file.groups.iter().map(|group| &group.name);
-    for name in groups.chain(file.codes.iter().map(|code| &code.code)) {
-        if !file.names.contains(name) {
-            file.names.push(name.clone());
-        }
-    }
+    let mut known: BTreeSet<&String> = file.names.iter().collect();
+    let names = groups.chain(file.codes.iter().map(|code| &code.code));
+    let new: Vec<String> = names.filter(|name| known.insert(name)).cloned().collect();
+    file.names.extend(new);
     Ok((terms, file))
+}
+
+/// The checks of a hall's edit that need no work on the hall.
+fn check_hall_edit(
+    (events, orders): (&BoxOfficeSpace, &OrderSpace),
+    by: Actor,
+    wanted: &EditHall,
+) -> Result<(), Refusal> {
+    let event_id = wanted.event_id;
+    check_right(events, event_id, by, Right::Edit)?;
+    if orders.is_cancelled(event_id) {
+        return Err(box_office::Refusal::EventCancelled.into());
+    }
+    let (terms, _) = events.file(event_id).ok_or_else(no_event)?;
+    at_most("changes", wanted.edit.changes.len(), CHANGES_MAX)?;
+    checks::prices(
+        wanted.edit.changes.iter().map(|change| change.price),
+        terms.currency,
+    )?;
+    Ok(text("note", wanted.note.as_ref(), LINE_BYTES_MAX)?)
+}
+
+/// The checks of a hall's edit that depend on its effect, which has the event's current version.
+fn check_effect(effect: &HallEffect, seen: Option<u32>, may_refund: bool) -> Result<(), Refusal> {
+    if effect.is_changed {
+        check_version(seen, effect.version)?;
+    }
+    match effect.tickets == 0 || may_refund {
+        true => Ok(()),
+        false => Err(Refusal::Forbidden {}),
+    }
+}
+
+/// The dry run of a hall's edit as a query, to be computed while the partition goes on.
+pub(super) fn preview_hall(
+    (events, orders): (&BoxOfficeSpace, &OrderSpace),
+    by: Actor,
+    wanted: &EditHall,
+) -> Result<SlowAnswer<Result<HallEffect, Refusal>>, Refusal> {
+    check_hall_edit((events, orders), by, wanted)?;
+    let (seen, may_refund) = (
+        wanted.version,
+        events.may(wanted.event_id, by, Right::Refunds),
+    );
+    let preview = events
+        .preview_hall(wanted.event_id, wanted.edit.clone())
+        .ok_or_else(no_event)?;
+    Ok(Box::new(move || {
+        let effect = preview()?;
+        check_effect(&effect, seen, may_refund).map(|()| effect)
+    }))
 }
 
 /// `is_blocked`: whether seats that somebody has cannot be taken out just now.
@@ -196,24 +246,14 @@ pub(super) fn edit_hall(
     wanted: &EditHall,
 ) -> Result<HallEffect, Refusal> {
     let (events, event_id) = (&mut sales.box_office, wanted.event_id);
-    check_right(events, event_id, by, Right::Edit)?;
-    if orders.is_cancelled(event_id) {
-        return Err(box_office::Refusal::EventCancelled.into());
-    }
-    let (terms, file) = events.file(event_id).ok_or_else(no_event)?;
-    at_most("changes", wanted.edit.changes.len(), CHANGES_MAX)?;
-    checks::prices(
-        wanted.edit.changes.iter().map(|change| change.price),
-        terms.currency,
+    check_hall_edit((events, orders), by, wanted)?;
+    let draft = events.try_hall(context, event_id, &wanted.edit)?;
+    let mut effect = draft.effect.clone();
+    check_effect(
+        &effect,
+        wanted.version,
+        events.may(event_id, by, Right::Refunds),
     )?;
-    text("note", wanted.note.as_ref(), LINE_BYTES_MAX)?;
-    let (terms, mut effect) = events.try_hall(event_id, &wanted.edit)?;
-    if effect.is_changed {
-        check_version(wanted.version, file.version)?;
-    }
-    if effect.tickets > 0 {
-        check_right(events, event_id, by, Right::Refunds)?;
-    }
     if wanted.dry_run || !effect.is_changed {
         return Ok(effect);
     }
@@ -225,7 +265,7 @@ pub(super) fn edit_hall(
     if is_blocked && effect.people > 0 {
         return Err(Refusal::Clearing {});
     }
-    events.set_hall(context, terms);
+    events.set_hall(context, draft);
     let counted = [
         (DeedKind::SeatsAdded, effect.added),
         (DeedKind::SeatsRepriced, effect.repriced),

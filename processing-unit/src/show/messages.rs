@@ -93,6 +93,7 @@ pub enum Answer {
     /// With whether the asker may know who their buyers are.
     Orders(Vec<Order>, bool),
     Refused(Refusal),
+    HallPreview(HallEffect),
 }
 
 /// A fact.

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::commands::EditHall;
 use crate::domain::message::{self, wanted};
 use crate::ids::{Actor, EventId, HoldId, UserId};
 use crate::moment::Moment;
@@ -132,6 +133,8 @@ wanted! {
     /// The newest orders that these people have, or whose number begins with a text, or that have a seat with it in its label.
     /// With `before`, those older than that one. Whoever may only sell at the counter finds the counter's.
     Orders { event_id: EventId, text: String, people: BTreeSet<UserId>, before: Option<HoldId> },
+    /// The dry run of an edit of a hall. Since feature level 16.
+    HallPreview { edit: Box<EditHall> },
 }
 
 /// A question, and who asks it.
@@ -165,6 +168,7 @@ impl Question {
             | Wanted::HoldPrices(AskHoldPrices { event_id, .. })
             | Wanted::Buyers { event_id }
             | Wanted::Orders { event_id, .. } => Some(event_id),
+            Wanted::HallPreview { ref edit } => Some(edit.event_id),
             Wanted::Shows(_) | Wanted::Artist(_) | Wanted::Artists(_) => None,
         }
     }

@@ -1,10 +1,10 @@
 //! The space of artists, and of halls that are being cleared.
 
-use grid_core::{CodecError, Slot, Timestamp};
+use grid_core::{CodecError, Slot, SlowAnswer, Timestamp};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::editing::{check_right, check_version, edit_event, edit_hall, no_event};
+use super::editing::{check_right, check_version, edit_event, edit_hall, no_event, preview_hall};
 use super::messages::{
     Answer, Artist, AskArtists, Command, Displaced, Done, EditHall, Fact, KeepArtist, LINES_MAX,
     Question, Refusal, Right, Wanted,
@@ -12,6 +12,7 @@ use super::messages::{
 use super::{answers, checks, invoices};
 use crate::box_office::SeatIndex;
 use crate::domain::Domain;
+use crate::domain::records::RecordPage;
 use crate::ids::{Actor, EventId};
 use crate::messages::{Context, Record};
 use crate::order::{OrderSpace, PAUSE_MS};
@@ -198,6 +199,22 @@ impl ShowSpace {
             .unwrap_or_else(Answer::Refused)
     }
 
+    /// See [`grid_core::Space::slow_answer`].
+    pub(crate) fn slow_answer(
+        question: &Question,
+        sales: &Sales,
+        orders: &OrderSpace,
+    ) -> Option<SlowAnswer<Answer>> {
+        let (Wanted::HallPreview { edit }, by) = question.parts() else {
+            return None;
+        };
+        // A rejection is quick, and `query` gives it.
+        let preview = preview_hall((&sales.box_office, orders), by, edit).ok()?;
+        Some(Box::new(|| {
+            preview().map_or_else(Answer::Refused, Answer::HallPreview)
+        }))
+    }
+
     fn answer(
         &self,
         question: &Question,
@@ -227,6 +244,9 @@ impl ShowSpace {
                 Answer::Artist(Box::new(
                     self.artist(asked.artist_id).ok_or_else(missing)?.clone(),
                 ))
+            }
+            Wanted::HallPreview { edit } => {
+                Answer::HallPreview(preview_hall((events, orders), by, edit)?()?)
             }
             Wanted::Artists(asked) => Answer::Artists(self.artists(asked)),
             Wanted::Invoice(asked) => Answer::Invoice(Box::new(invoices::sheet(
@@ -291,8 +311,13 @@ impl Domain for ShowSpace {
         self.kept.restore_slot(slot, bytes)
     }
 
-    fn records(&self, slot: Slot) -> Vec<Record> {
-        let artists = self.kept.in_slot(slot).filter_map(Kept::artist);
-        artists.cloned().map(Record::Artist).collect()
+    fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
+        self.kept.bytes_of(slot, entity)
+    }
+
+    fn records(&self, slot: Slot, page: &mut RecordPage) {
+        for artist in self.kept.in_slot(slot).filter_map(Kept::artist) {
+            page.add(|| Record::Artist(artist.clone()));
+        }
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use grid_core::{CodecError, CowVec, FixedHashMap, Slot, SlotMap, Timestamp};
+use uuid::Uuid;
 
 use super::index::RoomIndex;
 use super::lottery::{self, LIST_DIGEST_START};
@@ -17,6 +18,11 @@ use crate::domain::Domain;
 use crate::ids::{Actor, EventId, UserId};
 use crate::messages::Context;
 use crate::slots::{SlotState, SlotsView};
+use crate::weight::times;
+
+/// The logical size of an empty room, and of each user and each batch in it.
+const ROOM_BYTES: u64 = 256;
+const ENTRY_BYTES: u64 = 24;
 
 /// All waiting rooms of a partition; each lives in the slot of its event.
 ///
@@ -272,6 +278,16 @@ impl Domain for WaitingRoomSpace {
         }
         *self.slots.get_mut(slot) = rooms;
         Ok(rest)
+    }
+
+    fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
+        let room = self
+            .slots
+            .get(slot)
+            .and_then(|rooms| rooms.get(&EventId(entity)));
+        room.map_or(0, |room| {
+            ROOM_BYTES + times(room.entries.len() + room.batches.len(), ENTRY_BYTES)
+        })
     }
 }
 

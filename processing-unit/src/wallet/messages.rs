@@ -122,6 +122,13 @@ impl message::Command for Command {
             _ => RULES_DOMAINS,
         }
     }
+
+    fn adds(&self) -> bool {
+        match self {
+            Self::TopUp(_) | Self::Quote(_) | Self::Exchange(_) => true,
+            Self::Transfer(_) | Self::Withdraw(_) | Self::EndPayment(_) => false,
+        }
+    }
 }
 
 /// What was done.

@@ -13,11 +13,12 @@ use super::messages::{
 };
 use super::state::{KeptEntry, Person, Wallet, WalletSlot};
 use crate::domain::Domain;
+use crate::domain::records::RecordPage;
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, Record, answer, write};
 use crate::money::{AMOUNT_MINOR_MAX, Currency, Money};
 use crate::named::Named;
-use crate::slots::{SlotsView, restore_slot};
+use crate::slots::{SlotsView, bytes_in, restore_slot};
 
 /// All wallets of a partition; a person's are in that person's slot.
 #[derive(Debug, Default)]
@@ -316,17 +317,24 @@ impl Domain for WalletSpace {
         restore_slot(&mut self.slots, slot, bytes)
     }
 
-    fn records(&self, slot: Slot) -> Vec<Record> {
-        let people = self
+    fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
+        bytes_in(
+            self.slots.get(slot).map(|slot| &slot.people),
+            &UserId(entity),
+        )
+    }
+
+    fn records(&self, slot: Slot, page: &mut RecordPage) {
+        for (user, person) in self
             .slots
             .get(slot)
             .into_iter()
-            .flat_map(|slot| &slot.people);
-        let holdings = people.flat_map(|(user, person)| {
-            let wallets = person.0.wallets.iter();
-            wallets.map(|(currency, wallet)| Holding(*user, wallet.balance(*currency)))
-        });
-        holdings.map(Record::Wallet).collect()
+            .flat_map(|slot| &slot.people)
+        {
+            for (currency, wallet) in &person.0.wallets {
+                page.add(|| Record::Wallet(Holding(*user, wallet.balance(*currency))));
+            }
+        }
     }
 
     fn check_invariants(&self) -> Result<(), String> {

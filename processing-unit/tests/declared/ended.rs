@@ -19,7 +19,7 @@ use crate::house::{House, euro, restored, user};
 use crate::orders::{EVENT, STARTS_MS, buy, give_back, hold, host, selling, selling_under, stands};
 use crate::people::{MAIL, addressee, confirm, kinds, set};
 
-const ITEM: ItemId = ItemId(Uuid::from_u128(0x17e));
+pub(crate) const ITEM: ItemId = ItemId(Uuid::from_u128(0x17e));
 
 fn now(house: &House) -> Timestamp {
     Timestamp::from_millis(house.now)
@@ -30,7 +30,7 @@ fn ask(house: &mut House, entity: Uuid, query: &Query) -> Answer {
     house.state(partition).space().query(query)
 }
 
-fn run(house: &mut House, entity: Uuid, command: Command) -> Reply {
+pub(crate) fn run(house: &mut House, entity: Uuid, command: Command) -> Reply {
     let partition = house.layout.partition_of(entity);
     let (reply, _) = house.apply(partition, Some(command), vec![]);
     reply.expect("of a command")
@@ -66,7 +66,7 @@ fn pass_time(house: &mut House) {
     house.settle();
 }
 
-fn archive(house: &mut House, entity: Uuid) -> (Away, Vec<u8>) {
+pub(crate) fn archive(house: &mut House, entity: Uuid) -> (Away, Vec<u8>) {
     let (away, bytes) = pack(house, entity).expect("it has ended");
     let left = order(house, ended::Command::Leave(away));
     assert_eq!(left, Ok(ended::Done::Left));
@@ -275,7 +275,7 @@ fn what_a_desk_asks_of_an_archived_event_waits_for_it() {
     assert_eq!(stands(&mut house, bought.order_id).gone_back(), 10_000);
 }
 
-fn offer(house: &mut House, number: u128, item: ItemChoice) -> (AuctionId, Reply) {
+pub(crate) fn offer(house: &mut House, number: u128, item: ItemChoice) -> (AuctionId, Reply) {
     let auction_id = AuctionId(Slot::of(ITEM.0).mint(number));
     let auction = NewAuction {
         auction_id,

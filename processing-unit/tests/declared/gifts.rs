@@ -14,7 +14,7 @@ use crate::house::{House, money, user};
 use crate::orders::{EVENT, buy, selling};
 use crate::people::kinds;
 
-fn offer(house: &mut House, from: UserId, given: Given) -> Result<Gift, Refusal> {
+pub(crate) fn offer(house: &mut House, from: UserId, given: Given) -> Result<Gift, Refusal> {
     let mail = Some("friend@example.com".to_owned());
     let language = None;
     match house.order(

@@ -3,6 +3,7 @@
 mod accounts;
 mod addresses;
 mod any_order;
+mod budgets;
 mod desk;
 mod desk_balance;
 mod desk_outside;

@@ -14,8 +14,8 @@ use crate::accounts::{SESSION, enter, wait};
 use crate::house::{House, euro, money, user};
 use crate::stored::Dice;
 
-const SALE: Uuid = Uuid::from_u128(0x5a1e << 112);
-const HOST: u128 = 50;
+pub(crate) const SALE: Uuid = Uuid::from_u128(0x5a1e << 112);
+pub(crate) const HOST: u128 = 50;
 const SELLER: u128 = 51;
 const MANAGER: u128 = 52;
 const HOUR_MS: u64 = 3_600_000;
@@ -40,12 +40,12 @@ fn inner(value: &impl serde::Serialize) -> Value {
     value
 }
 
-fn billing(name: &str) -> Value {
+pub(crate) fn billing(name: &str) -> Value {
     json!({"name": name, "address": "1 High Street\nYork"})
 }
 
-struct Room {
-    house: House,
+pub(crate) struct Room {
+    pub(crate) house: House,
     /// What the provider has of the house's, by its own count.
     cash: i64,
     /// The sums of the payments that it has opened, and whether they are paid.
@@ -54,7 +54,7 @@ struct Room {
 
 impl Room {
     /// A published sale whose lots start at 100.00, with these changes to its terms and to each lot.
-    fn new(changes: &Value, lots: &[Value]) -> Self {
+    pub(crate) fn new(changes: &Value, lots: &[Value]) -> Self {
         let mut terms = json!({
             "title": "Winter sale", "currency": "EUR", "first_end": Moment(grid_core::Timestamp::from_millis(2 * HOUR_MS)),
             "pace_s": 0, "extension_s": 0, "issuer": billing("Hall & Sons"), "deposit": money(5_000),
@@ -85,7 +85,12 @@ impl Room {
     }
 
     /// The reply, or the code of the refusal. No letter is brought.
-    fn tries(&mut self, who: u128, what: &str, mut fields: Value) -> Result<Value, &'static str> {
+    pub(crate) fn tries(
+        &mut self,
+        who: u128,
+        what: &str,
+        mut fields: Value,
+    ) -> Result<Value, &'static str> {
         fields["sale_id"] = json!(SALE);
         if what == "Enrol" {
             let reputation = self.reputation(who)["counts"].clone();
@@ -99,13 +104,13 @@ impl Room {
     }
 
     #[track_caller]
-    fn does(&mut self, who: u128, what: &str, fields: Value) -> Value {
+    pub(crate) fn does(&mut self, who: u128, what: &str, fields: Value) -> Value {
         let done = self.tries(who, what, fields).expect(what);
         self.post();
         done
     }
 
-    fn asks(&mut self, who: u128, what: &str, mut fields: Value) -> Value {
+    pub(crate) fn asks(&mut self, who: u128, what: &str, mut fields: Value) -> Value {
         fields["sale_id"] = json!(SALE);
         let asked = json!({"Saleroom": {"by": actor(who), "wanted": {what: fields}}});
         let asked = serde_json::from_value(asked).expect("a question");
@@ -122,12 +127,12 @@ impl Room {
         self.does(who, "Enrol", sent);
     }
 
-    fn with_wallet(&mut self, who: u128, minor: i64) {
+    pub(crate) fn with_wallet(&mut self, who: u128, minor: i64) {
         self.house.pay_in(user(who), minor);
         self.register(who, "wallet");
     }
 
-    fn bid(&mut self, who: u128, lot: u32, minor: i64) {
+    pub(crate) fn bid(&mut self, who: u128, lot: u32, minor: i64) {
         self.does(who, "Bid", json!({"lot": lot, "amount": money(minor)}));
     }
 
@@ -139,7 +144,7 @@ impl Room {
         self.asks(HOST, "Invoice", json!({"number": number}))
     }
 
-    fn end(&mut self) {
+    pub(crate) fn end(&mut self) {
         for before in [1_000, 500, 0] {
             let ms = 2 * HOUR_MS - before - self.house.now;
             wait(&mut self.house, ms);
@@ -147,7 +152,7 @@ impl Room {
         assert_eq!(self.asks(1, "Head", json!({}))["stage"], "ended");
     }
 
-    fn partition(&self) -> PartitionId {
+    pub(crate) fn partition(&self) -> PartitionId {
         self.house.layout.partition_of(SALE)
     }
 

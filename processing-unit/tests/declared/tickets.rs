@@ -27,7 +27,11 @@ fn pass_on(house: &mut House, from: UserId, ticket_id: TicketId, to: UserId) -> 
     }
 }
 
-fn let_in(house: &mut House, by: UserId, ticket_id: TicketId) -> Result<Admission, order::Refusal> {
+pub(crate) fn let_in(
+    house: &mut House,
+    by: UserId,
+    ticket_id: TicketId,
+) -> Result<Admission, order::Refusal> {
     let scanned = LetIn {
         event_id: EVENT,
         code: None,

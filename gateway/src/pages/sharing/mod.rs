@@ -26,6 +26,8 @@ pub(super) use subject::Subject;
 
 /// Pages that are remembered, of some 20 kB each.
 const REMEMBERED_MAX: usize = 512;
+/// Their total size before compression, in bytes.
+const REMEMBERED_BYTES_MAX: usize = 32 << 20;
 /// What the grid said holds for so long, ...
 const FRESH_FOR: Duration = Duration::from_secs(10);
 /// ... and that it said nothing for so long.
@@ -50,7 +52,9 @@ pub(super) struct Sharing {
 impl Default for Sharing {
     fn default() -> Self {
         Self {
-            remembered: Cache::new(REMEMBERED_MAX),
+            remembered: Cache::within_bytes(REMEMBERED_MAX, REMEMBERED_BYTES_MAX, |(_, page)| {
+                page.as_ref().map_or(0, |page| page.bytes.len())
+            }),
             turns: Semaphore::new(TURNS),
         }
     }

@@ -21,6 +21,10 @@ fn replica(partition: u32, node: u64) -> ReplicaStatus {
     let leads = node == leader;
     let followers = NODES.into_iter().filter(|id| leads && *id != node);
     ReplicaStatus {
+        snapshot_failure: None,
+        largest_entities: Vec::new(),
+        remembered_bytes: 0,
+        feed_bytes: 0,
         partition: PartitionId(partition),
         role: if leads {
             ReplicaRole::Leader

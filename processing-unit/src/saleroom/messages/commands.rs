@@ -324,6 +324,29 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         RULES_SALEROOM
     }
+
+    fn adds(&self) -> bool {
+        match self {
+            Self::Watch(watch) => !watch.stop,
+            Self::Create(_)
+            | Self::SetLots(_)
+            | Self::Enrol(_)
+            | Self::Bid(_)
+            | Self::Correct(_)
+            | Self::InvoiceAuction(_) => true,
+            Self::SetSale(_)
+            | Self::Publish(_)
+            | Self::Cancel(_)
+            | Self::RunLot(_)
+            | Self::SetLimit(_)
+            | Self::WithdrawBid(_)
+            | Self::Pay(_)
+            | Self::Credit(_)
+            | Self::Note(_)
+            | Self::Review(_)
+            | Self::AnswerOffer(_) => false,
+        }
+    }
 }
 
 /// What was done.

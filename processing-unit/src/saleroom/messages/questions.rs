@@ -280,8 +280,11 @@ pub struct OwnSale {
     pub deposit_url: Option<String>,
     /// Those that they watch or have bid for, at most 500.
     pub lots: Vec<OwnLot>,
-    /// Their invoices and credit notes.
+    /// Their invoices and credit notes: the newest ones, up to about 8 MiB.
     pub invoices: Vec<Invoice>,
+    /// The numbers of older ones that did not fit. Get each with `invoice`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier_invoices: Vec<u32>,
     /// How many of its lots are theirs to sell: `sale_account` has them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub selling: u32,
@@ -444,7 +447,7 @@ pub struct AskInvoices {
 pub struct SaleInvoices {
     /// How many there are.
     pub total: u32,
-    /// Ascending.
+    /// Ascending: at most 500, and at most about 8 MiB. Continue `after` the last one's number.
     pub invoices: Vec<InvoicePage>,
 }
 

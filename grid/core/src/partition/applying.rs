@@ -1,0 +1,228 @@
+//! Applies the parts of one log entry in order (deadlines, deliveries, commands) and counts their work.
+
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::codec::{self, CodecError};
+use crate::courier::{Delivery, Post};
+use crate::entry::{CommandRecord, Entry, TICK_DEADLINES_MAX};
+use crate::idempotency::{IdempotencyRecords, Seen};
+use crate::space::{ApplyContext, Space};
+use crate::state_hash::StateHash;
+use crate::time::Timestamp;
+use crate::work::{ENTRY_STEPS_MAX, EntryWork};
+
+/// The capacity that each output buffer keeps between entries, in bytes.
+const BUFFER_BYTES_KEPT: usize = 1 << 20;
+
+/// The result of one command.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Outcome<R> {
+    /// The space's reply. `replayed` when it is the remembered reply of an earlier command.
+    Reply {
+        /// The space's reply.
+        reply: R,
+        /// Whether it is the stored reply of an earlier command.
+        replayed: bool,
+    },
+    /// The key was used before for another request; nothing was done.
+    IdempotencyConflict,
+    /// The command's bytes are not one of the commands that the space has under these rules; nothing was done.
+    Malformed,
+    /// Earlier commands have used the entry's [work budget](crate::work); nothing was done. Propose the command again.
+    Deferred,
+    /// The command was carried out before, and its large reply is no longer kept; nothing was done.
+    ReplyDropped,
+}
+
+/// The encoded outputs of one entry, for the state hash. The hash has all changes after everything else.
+#[derive(Debug, Default)]
+pub(super) struct Outputs {
+    /// Replies, cross-partition messages and outbox jobs.
+    replies: Vec<u8>,
+    changes: Vec<u8>,
+    /// How many of the entry's changes are in `changes`.
+    changes_encoded: usize,
+    heap_bytes: usize,
+}
+
+impl Outputs {
+    /// The heap memory that the entry's changes keep.
+    pub(super) const fn heap_bytes(&self) -> usize {
+        self.heap_bytes
+    }
+
+    /// Chains the entry's outputs to the hash, and empties the buffers for the next entry.
+    pub(super) fn finish(&mut self, hash: StateHash, index: u64, now: Timestamp) -> StateHash {
+        self.replies.extend_from_slice(&self.changes);
+        let hash = hash.chain(index, now.as_millis(), &self.replies);
+        for buffer in [&mut self.replies, &mut self.changes] {
+            buffer.clear();
+            buffer.shrink_to(BUFFER_BYTES_KEPT);
+        }
+        (self.changes_encoded, self.heap_bytes) = (0, 0);
+        hash
+    }
+}
+
+/// A partition's state while one entry is applied to it.
+pub(super) struct Applying<'a, S: Space> {
+    pub(super) space: &'a mut S,
+    pub(super) idempotency: &'a mut IdempotencyRecords,
+    pub(super) post: &'a mut Post,
+    pub(super) outputs: &'a mut Outputs,
+    pub(super) context: ApplyContext<'a, S::Change>,
+    /// See [`Space::BUDGETS_SINCE`].
+    pub(super) has_budgets: bool,
+}
+
+impl<S: Space> Applying<'_, S> {
+    /// Returns one outcome for each command. `rules_before` is the feature level of the previous entry.
+    pub(super) fn run(
+        mut self,
+        entry: Entry<'_>,
+        rules_before: u16,
+    ) -> Result<Vec<Outcome<S::Reply>>, CodecError> {
+        self.post.make_room(&mut self.context.sending);
+        if rules_before < self.context.rules() {
+            self.space.follow_newer(&mut self.context, rules_before);
+        }
+        self.fire_due()?;
+        for delivery in entry.deliveries {
+            self.deliver(delivery)?;
+        }
+        let mut work = EntryWork::new(self.has_budgets);
+        let mut outcomes = Vec::with_capacity(entry.commands.len());
+        for record in &entry.commands {
+            outcomes.push(self.command(record, &mut work)?);
+        }
+        Ok(outcomes)
+    }
+
+    /// The work of the entry so far, in steps, without the bytes that it has decoded.
+    fn steps(&self) -> u64 {
+        self.context.steps + (self.outputs.replies.len() + self.outputs.changes.len()) as u64
+    }
+
+    /// Encodes the changes, messages and jobs that the space has produced since the last call.
+    fn collect(&mut self) -> Result<(), CodecError> {
+        let outputs = &mut *self.outputs;
+        for change in &self.context.changes[outputs.changes_encoded..] {
+            let start = outputs.changes.len();
+            codec::encode_into(change, &mut outputs.changes)?;
+            outputs.heap_bytes += S::heap_bytes_of(change, outputs.changes.len() - start);
+        }
+        outputs.changes_encoded = self.context.changes.len();
+        let (now, sending) = (self.context.now(), &mut self.context.sending);
+        if !sending.letters.is_empty() || !sending.errands.is_empty() {
+            codec::encode_into(&sending.letters, &mut outputs.replies)?;
+            codec::encode_into(&sending.errands, &mut outputs.replies)?;
+            self.post.keep(now, sending);
+        }
+        Ok(())
+    }
+
+    /// Deadlines that do not fit into the budget stay due, and fire in the next entry.
+    fn fire_due(&mut self) -> Result<(), CodecError> {
+        if !self.has_budgets {
+            self.space.fire_due(&mut self.context, TICK_DEADLINES_MAX);
+            return self.collect();
+        }
+        for _ in 0..TICK_DEADLINES_MAX {
+            self.space.fire_due(&mut self.context, 1);
+            self.collect()?;
+            let next = self.space.next_deadline();
+            if next.is_none_or(|at| at > self.context.now()) || self.steps() >= ENTRY_STEPS_MAX {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn deliver(&mut self, delivery: Delivery) -> Result<(), CodecError> {
+        match delivery {
+            Delivery::Parcel(parcel) => {
+                let from = parcel.from;
+                for sent in self.post.letters.take(parcel) {
+                    self.space.deliver(&mut self.context, &sent.letter);
+                    let letters = self.context.sending.letters.iter();
+                    let answers = letters.filter(|letter| letter.is_answer).count();
+                    self.post.letters.answered(from, answers as u64);
+                    self.collect()?;
+                }
+            }
+            Delivery::Receipt(receipt) => self.post.letters.receive(&receipt),
+            Delivery::Settle { with, layout } => self.post.letters.settle(with, layout),
+            Delivery::Errand(news) => {
+                if let Some((errand, result)) = self.post.errands.hear(news) {
+                    let context = &mut self.context;
+                    self.space
+                        .finish_errand(context, &errand, result.as_deref());
+                    self.collect()?;
+                }
+            }
+        }
+        self.post.make_room(&mut self.context.sending);
+        Ok(())
+    }
+
+    fn command(
+        &mut self,
+        record: &CommandRecord<'_>,
+        work: &mut EntryWork,
+    ) -> Result<Outcome<S::Reply>, CodecError> {
+        // A command that is not carried out has one byte in the hash.
+        let (mark, outcome) = match self.idempotency.look_up(record.key, record.fingerprint) {
+            Seen::Before([]) if self.has_budgets => (b'-', Outcome::ReplyDropped),
+            Seen::Before(reply) if work.admits_bytes(reply.len()) => {
+                work.charge(Uuid::nil(), reply.len() as u64);
+                let (reply, replayed) = (codec::decode(reply)?, true);
+                (b'=', Outcome::Reply { reply, replayed })
+            }
+            Seen::Conflict => (b'!', Outcome::IdempotencyConflict),
+            Seen::Never if work.admits_bytes(record.body.len()) => {
+                let command = codec::decode::<S::Command>(record.body).ok();
+                match command.filter(|command| S::is_known(self.context.rules(), command)) {
+                    None => (b'?', Outcome::Malformed),
+                    Some(command) => match S::entity_of(&command) {
+                        entity if work.admits_entity(entity) => {
+                            let before = self.steps();
+                            let reply = self.carry_out(record, command)?;
+                            work.charge(entity, self.steps() - before + record.body.len() as u64);
+                            let replayed = false;
+                            return Ok(Outcome::Reply { reply, replayed });
+                        }
+                        _ => (b'>', Outcome::Deferred),
+                    },
+                }
+            }
+            Seen::Before(_) | Seen::Never => (b'>', Outcome::Deferred),
+        };
+        self.outputs.replies.push(mark);
+        Ok(outcome)
+    }
+
+    fn carry_out(
+        &mut self,
+        record: &CommandRecord<'_>,
+        command: S::Command,
+    ) -> Result<S::Reply, CodecError> {
+        let reply = self.space.apply(&mut self.context, command);
+        let start = self.outputs.replies.len();
+        codec::encode_into(&reply, &mut self.outputs.replies)?;
+        let remember = match self.has_budgets {
+            true => IdempotencyRecords::remember_within_budget,
+            false => IdempotencyRecords::remember,
+        };
+        let (now, encoded) = (self.context.now(), &self.outputs.replies[start..]);
+        remember(
+            self.idempotency,
+            record.key,
+            record.fingerprint,
+            now,
+            encoded,
+        );
+        self.collect()?;
+        Ok(reply)
+    }
+}

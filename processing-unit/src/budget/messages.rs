@@ -1,0 +1,63 @@
+//! The command and the rejections of byte budgets.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::domain::message::{self, refusals};
+use crate::ids::UserId;
+use crate::rules::RULES_BUDGETS;
+
+/// The budget of every entity for which no manager has set another, in logical bytes.
+pub const BUDGET_BYTES_DEFAULT: u64 = 128 << 20;
+/// The largest budget that a manager can set.
+pub const BUDGET_BYTES_MAX: u64 = 256 << 20;
+
+/// Set the byte budget of one event, auction, sale, desk or user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetBudget {
+    /// The entity's ID.
+    pub entity: Uuid,
+    /// From 1 to 268,435,456. Leave it out to return to the default, 134,217,728.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bytes: Option<u64>,
+}
+
+impl message::Command for SetBudget {
+    fn entity(&self, _: UserId) -> Uuid {
+        self.entity
+    }
+
+    fn since(&self) -> u16 {
+        RULES_BUDGETS
+    }
+
+    fn adds(&self) -> bool {
+        false
+    }
+}
+
+/// The byte budget of an entity.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct EntityBudget {
+    /// The entity's ID.
+    pub entity: Uuid,
+    /// The logical size from which additions are rejected.
+    pub budget_bytes: u64,
+}
+
+refusals! {
+    /// The entity has reached its byte budget, and the command would add to it.
+    #[error(
+        "this event, auction, sale, desk or account has reached its size limit and accepts no additions; payments, refunds, \
+         check-ins and cancellations still work. Ask the operator to raise its budget"
+    )]
+    EntityFull {} => "entity_full",
+    /// The budget is out of range.
+    #[error("bytes: from 1 to {BUDGET_BYTES_MAX}")]
+    OutOfRange {} => shared "bad_request",
+    /// The caller is not a manager.
+    #[error("only managers may set budgets")]
+    Forbidden {} => shared "forbidden",
+}

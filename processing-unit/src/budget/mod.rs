@@ -1,0 +1,18 @@
+//! Byte budgets of entities.
+//!
+//! An entity is everything that the domains keep under one ID: an event with its hall, tickets, orders and waiting room;
+//! an auction; a sale with lots; a desk; a user. Each domain reports its part (`Domain::bytes_of`), and each command says
+//! whether it adds (`Command::adds`). The unit compares the sum with the budget in one place, before any domain sees the
+//! command.
+//!
+//! Commands that finish an entity, deadlines and cross-partition messages are not checked. Their growth is bounded by the
+//! entity's content: one refund and one check-in for a ticket, one invoice line for a lot.
+
+pub(crate) mod messages;
+
+mod space;
+mod watch_list;
+
+pub use messages::*;
+pub use space::BudgetSpace;
+pub(crate) use watch_list::WatchList;

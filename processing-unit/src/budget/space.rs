@@ -1,0 +1,67 @@
+//! The budgets that managers have set for single entities.
+
+use std::sync::Arc;
+
+use grid_core::{CodecError, Slot, SlotMap};
+use uuid::Uuid;
+
+use super::messages::{BUDGET_BYTES_DEFAULT, BUDGET_BYTES_MAX, EntityBudget, Refusal, SetBudget};
+use crate::domain::Domain;
+use crate::ids::Actor;
+use crate::messages::Context;
+use crate::slots::{Entities, SlotsView, ids_in, restore_slot, take_entity};
+
+/// The budgets that differ from the default, each in its entity's slot.
+#[derive(Debug, Default)]
+pub struct BudgetSpace {
+    slots: SlotMap<Entities<Uuid, u64>>,
+}
+
+impl BudgetSpace {
+    pub(crate) fn set(
+        &mut self,
+        _: Context,
+        by: Actor,
+        SetBudget { entity, bytes }: SetBudget,
+    ) -> Result<EntityBudget, Refusal> {
+        if !by.is_manager {
+            return Err(Refusal::Forbidden {});
+        }
+        let slot = Slot::of(entity);
+        match bytes {
+            None => take_entity(&mut self.slots, slot, &entity),
+            Some(bytes @ 1..=BUDGET_BYTES_MAX) => {
+                self.slots.get_mut(slot).insert(entity, Arc::new(bytes));
+            }
+            Some(_) => return Err(Refusal::OutOfRange {}),
+        }
+        Ok(EntityBudget {
+            entity,
+            budget_bytes: self.of(slot, entity),
+        })
+    }
+
+    pub(crate) fn of(&self, slot: Slot, entity: Uuid) -> u64 {
+        let own = self.slots.get(slot).and_then(|slot| slot.get(&entity));
+        own.map_or(BUDGET_BYTES_DEFAULT, |bytes| **bytes)
+    }
+}
+
+impl Domain for BudgetSpace {
+    fn view(&self) -> Box<dyn SlotsView> {
+        Box::new(self.slots.clone())
+    }
+
+    fn restore_slot<'a>(&mut self, slot: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
+        restore_slot(&mut self.slots, slot, bytes)
+    }
+
+    /// A budget does not count against itself.
+    fn bytes_of(&self, _: Slot, _: Uuid) -> u64 {
+        0
+    }
+
+    fn large_entities(&self, slot: Slot) -> Vec<Uuid> {
+        ids_in(self.slots.get(slot), |entity| *entity)
+    }
+}
