@@ -170,6 +170,10 @@ impl ReplicaState {
         #[cfg(feature = "sim")]
         self.observe(Some(Some(bytes)));
         self.publish(index, due);
+        for preparation in applied.preparations {
+            // If no thread can be had, the command that needs the result computes it.
+            tokio::spawn(platform::in_background(|| preparation.run()));
+        }
         Ok(applied.outcomes)
     }
 

@@ -391,13 +391,28 @@ impl Space for Unit {
     }
 
     fn slow_answer(&self, query: &Query) -> Option<SlowAnswer<Answer>> {
-        let Query::Domain(Named(domains::Question::Show(question))) = query else {
+        let Query::Domain(Named(question)) = query else {
             return None;
         };
-        let answer = ShowSpace::slow_answer(question, &self.domains.sales, &self.domains.orders)?;
-        Some(Box::new(|| {
-            Answer::Domain(Named(domains::Answer::Show(answer())))
-        }))
+        let Domains {
+            auctions,
+            sales,
+            orders,
+            ended,
+            ..
+        } = &self.domains;
+        let wrapped = |answer| Answer::Domain(Named(answer));
+        match question {
+            domains::Question::Show(question) => {
+                let answer = ShowSpace::slow_answer(question, sales, orders)?;
+                Some(Box::new(move || wrapped(domains::Answer::Show(answer()))))
+            }
+            domains::Question::Ended(question) => {
+                let answer = ended.slow_answer(question, (auctions, sales, orders))?;
+                Some(Box::new(move || wrapped(domains::Answer::Ended(answer()))))
+            }
+            _ => None,
+        }
     }
 
     fn largest_entities(&self) -> Vec<EntitySize> {

@@ -31,7 +31,7 @@ impl Unpacked {
 
     fn of(entity: Uuid, pack: Pack) -> Self {
         let (kind, mut unit) = (pack.kind(), Unit::default());
-        pack.put_back(unit.spaces(), entity);
+        pack.indexed().put_back(unit.spaces(), entity);
         Self { entity, kind, unit }
     }
 

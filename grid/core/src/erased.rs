@@ -25,7 +25,7 @@ use crate::courier::Post;
 use crate::key::PartitionId;
 use crate::partition::{ApplyError, ChangeBatch, Outcome, PartitionState};
 use crate::snapshot::{PartitionView, Restore, RestoreError};
-use crate::space::{EntitySize, Part, SlowAnswer, Space, SpaceView};
+use crate::space::{EntitySize, Part, Preparation, SlowAnswer, Space, SpaceView};
 use crate::state_hash::StateHash;
 use crate::time::Timestamp;
 
@@ -102,6 +102,8 @@ pub struct Done {
     pub batch: Arc<dyn Batch>,
     /// The memory that `batch` keeps, in bytes.
     pub batch_bytes: usize,
+    /// Work for other threads, which may be skipped.
+    pub preparations: Vec<Preparation>,
 }
 
 impl fmt::Debug for Done {
@@ -179,6 +181,7 @@ impl<S: Space> Partition for PartitionState<S> {
             outcomes: Box::new(applied.outcomes),
             batch: applied.batch,
             batch_bytes: applied.batch_bytes,
+            preparations: applied.preparations,
         })
     }
 

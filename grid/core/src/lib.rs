@@ -50,7 +50,7 @@ pub use key::{PartitionId, SLOT_COUNT, Slot, SlotLayout};
 pub use partition::{Applied, ApplyError, ChangeBatch, Outcome, PartitionState};
 pub use position::{Cursor, CursorParseError};
 pub use sharded_map::ShardedMap;
-pub use space::{ApplyContext, EntitySize, Part, SlowAnswer, Space, SpaceView};
+pub use space::{ApplyContext, EntitySize, Part, Preparation, SlowAnswer, Space, SpaceView};
 pub use state_hash::StateHash;
 pub use time::Timestamp;
 

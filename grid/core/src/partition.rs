@@ -12,7 +12,7 @@ use crate::entry::{Entry, RULES_FIRST};
 use crate::idempotency::{IdempotencyRecords, REPLIES_BYTES_MAX};
 use crate::key::PartitionId;
 use crate::snapshot::PartitionView;
-use crate::space::{ApplyContext, Space};
+use crate::space::{ApplyContext, Preparation, Space};
 use crate::state_hash::StateHash;
 use crate::time::Timestamp;
 pub use applying::Outcome;
@@ -40,6 +40,8 @@ pub struct Applied<S: Space> {
     pub batch: Arc<ChangeBatch<S::Change>>,
     /// The memory that `batch` keeps, in bytes.
     pub batch_bytes: usize,
+    /// Work for other threads, which may be skipped.
+    pub preparations: Vec<Preparation>,
 }
 
 /// The entry cannot be applied. The replica must stop: going on could make it differ from others.
@@ -152,7 +154,7 @@ impl<S: Space> PartitionState<S> {
         // Most commands make one change.
         let mut changes = Vec::with_capacity(entry.commands.len());
         let (now, partition) = (self.clock, self.partition);
-        let applying = Applying {
+        let mut applying = Applying {
             space: &mut self.space,
             idempotency: &mut self.idempotency,
             post: &mut self.post,
@@ -161,6 +163,7 @@ impl<S: Space> PartitionState<S> {
             has_budgets,
         };
         let outcomes = applying.run(entry, before).map_err(unencodable)?;
+        let preparations = applying.context.preparations;
         let heap_bytes = self.outputs.heap_bytes();
         self.hash = self.outputs.finish(self.hash, index, now);
         // The feed keeps it for a while.
@@ -178,6 +181,7 @@ impl<S: Space> PartitionState<S> {
             outcomes,
             batch: Arc::new(batch),
             batch_bytes,
+            preparations,
         })
     }
 

@@ -156,6 +156,22 @@ pub trait Space: Default + Send + Sync + 'static {
 /// Computes an answer from captured state; see [`Space::slow_answer`].
 pub type SlowAnswer<A> = Box<dyn FnOnce() -> A + Send + Sync>;
 
+/// Work that a space wants done away from `apply`; see [`ApplyContext::prepare`].
+pub struct Preparation(Box<dyn FnOnce() + Send + Sync>);
+
+impl Preparation {
+    /// Does the work, which may take seconds.
+    pub fn run(self) {
+        self.0();
+    }
+}
+
+impl Debug for Preparation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Preparation")
+    }
+}
+
 /// An entity's logical size and its budget.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EntitySize {
@@ -242,6 +258,7 @@ pub struct ApplyContext<'a, C> {
     pub(crate) steps: u64,
     pub(crate) changes: &'a mut Vec<C>,
     pub(crate) sending: Sending,
+    pub(crate) preparations: Vec<Preparation>,
 }
 
 impl<'a, C> ApplyContext<'a, C> {
@@ -264,6 +281,7 @@ impl<'a, C> ApplyContext<'a, C> {
             steps: 0,
             changes,
             sending: Sending::default(),
+            preparations: Vec::new(),
         }
     }
 
@@ -299,6 +317,14 @@ impl<'a, C> ApplyContext<'a, C> {
     /// Reports work that shows in no command, reply or change, such as a search. See [`crate::work`].
     pub fn spend(&mut self, steps: u64) {
         self.steps += steps;
+    }
+
+    /// Has each replica run `work` on another thread, to fill a cache that a later command uses.
+    ///
+    /// No outcome may depend on it: a replay skips it, and a slow replica has not finished it. The later command then does
+    /// the same work itself.
+    pub fn prepare(&mut self, work: impl FnOnce() + Send + Sync + 'static) {
+        self.preparations.push(Preparation(Box::new(work)));
     }
 
     /// Whether a request may be sent just now. To be asked before anything is changed: where it may not, the client

@@ -10,13 +10,18 @@ use super::state::{Auction, Item};
 use crate::ids::{AuctionId, ItemId, UserId};
 
 /// An auction with its bids, and its item whether or not that leaves with it.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Packed {
     item: Arc<Item>,
     auction: Arc<Auction>,
 }
 
 impl Packed {
+    /// Whether nothing has changed between the two: a write copies a value that is shared.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.item, &other.item) && Arc::ptr_eq(&self.auction, &other.auction)
+    }
+
     pub(crate) fn has_ended(&self) -> bool {
         !self.auction.is_unfinished()
     }

@@ -53,7 +53,7 @@ mod terms;
 mod totals;
 
 pub use messages::*;
-pub(crate) use packing::Packed;
+pub(crate) use packing::{Indexed, Packed};
 pub use places::HallSeat;
 pub use sizes::HALL_BYTES_MAX;
 pub use space::{BoxOfficeSpace, SaleFacts};

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use grid_core::{Slot, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::index::EventIndex;
 use super::messages::SeatUse;
 use super::places::HallSeat;
 use super::space::BoxOfficeSpace;
@@ -13,10 +14,23 @@ use crate::ids::{EventId, UserId};
 use crate::slots::take_entity;
 
 /// An event with its seats and sales.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Packed(Arc<Event>);
 
+/// The same with its look-ups, ready to be put back.
+#[derive(Debug)]
+pub(crate) struct Indexed(EventIndex, Arc<Event>);
+
 impl Packed {
+    /// Whether nothing has changed between the two: a write copies a value that is shared.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+
+    pub(crate) fn indexed(self) -> Indexed {
+        Indexed(EventIndex::new(&self.0), self.0)
+    }
+
     pub(crate) fn starts_at(&self) -> Timestamp {
         self.0.terms.starts_at
     }
@@ -58,8 +72,8 @@ impl BoxOfficeSpace {
         self.listed.remove(event_id);
     }
 
-    pub(crate) fn put_back(&mut self, event_id: EventId, Packed(event): Packed) {
-        self.add_index(event_id, &event);
+    pub(crate) fn put_back(&mut self, event_id: EventId, Indexed(index, event): Indexed) {
+        self.add_index(event_id, &event, index);
         let slot = self.slots.get_mut(Slot::of(event_id.0));
         slot.insert(event_id, event);
     }

@@ -144,7 +144,7 @@ impl BoxOfficeSpace {
             sales: grid_core::CowVec::default(),
             expired: ExpiredHolds::default(),
         };
-        self.add_index(event_id, &event);
+        self.add_index(event_id, &event, EventIndex::new(&event));
         let slot = self.slots.get_mut(Slot::of(event_id.0));
         slot.insert(event_id, Arc::new(event));
         if let Some(EventWriter { event, index, .. }) = self.writer(event_id) {
@@ -156,8 +156,8 @@ impl BoxOfficeSpace {
         })
     }
 
-    pub(super) fn add_index(&mut self, event_id: EventId, event: &Event) {
-        self.indexes.insert(event_id, EventIndex::new(event));
+    pub(super) fn add_index(&mut self, event_id: EventId, event: &Event, index: EventIndex) {
+        self.indexes.insert(event_id, index);
         self.listed.add(event_id, event.terms.marks());
         for (_, hold) in event.holds.iter() {
             self.expiries
@@ -222,7 +222,7 @@ impl Domain for BoxOfficeSpace {
                     "event {event_id}: its seats do not agree with its layout, holds and sales"
                 )));
             }
-            self.add_index(*event_id, event);
+            self.add_index(*event_id, event, EventIndex::new(event));
         }
         *self.slots.get_mut(slot) = events;
         Ok(rest)

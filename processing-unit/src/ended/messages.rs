@@ -8,13 +8,18 @@ use serde_bytes::ByteBuf;
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
+use crate::budget::messages::BUDGET_BYTES_MAX;
 use crate::domain::message::{self, FactKind, RecordKey};
 use crate::ids::UserId;
 use crate::moment::Moment;
-use crate::rules::RULES_ENDED;
+use crate::rules::{RULES_BUDGETS, RULES_ENDED};
 
-/// The longest pack, in bytes: about 100,000 orders. What is larger stays in memory.
+/// The longest pack below feature level 16, and the longest that [`Question::Pack`] returns, in bytes.
 pub const PACK_BYTES_MAX: usize = 48 << 20;
+/// The longest pack from level 16 on: three times the largest byte budget, for field names and reserved room.
+pub const LARGE_PACK_BYTES_MAX: usize = 3 * BUDGET_BYTES_MAX as usize;
+/// The longest part of a pack in one answer, in bytes.
+pub const PART_BYTES_MAX: usize = 16 << 20;
 /// The longest piece in which one comes back, in bytes.
 pub const PIECE_BYTES_MAX: usize = 1 << 20;
 
@@ -83,17 +88,26 @@ pub enum Command {
         /// At most [`PIECE_BYTES_MAX`].
         piece: ByteBuf,
     },
+    /// Has every replica begin to encode a large entity in the background, before it leaves. Changes nothing.
+    Prepare {
+        /// The event or auction.
+        entity: Uuid,
+    },
 }
 
 impl message::Command for Command {
     fn entity(&self, _: UserId) -> Uuid {
         match self {
             Self::Leave(pack) | Self::Bring { pack, .. } => pack.entity,
+            Self::Prepare { entity } => *entity,
         }
     }
 
     fn since(&self) -> u16 {
-        RULES_ENDED
+        match self {
+            Self::Leave(_) | Self::Bring { .. } => RULES_ENDED,
+            Self::Prepare { .. } => RULES_BUDGETS,
+        }
     }
 
     fn adds(&self) -> bool {
@@ -113,6 +127,8 @@ pub enum Done {
     },
     /// In memory.
     Back,
+    /// The replicas have begun to encode it.
+    Preparing,
 }
 
 /// Why something stays where it is.
@@ -171,13 +187,29 @@ pub enum Question {
         /// The present time.
         now: Moment,
     },
+    /// Like `Pack`, for an entity of any size. Since feature level 16.
+    PackPart {
+        /// The event or auction.
+        entity: Uuid,
+        /// The current time.
+        now: Moment,
+        /// Where in the pack the part begins.
+        offset: u64,
+    },
+    /// Waits until this replica has decoded a large pack that has been brought whole. Since feature level 16.
+    Decoded {
+        /// The event or auction.
+        entity: Uuid,
+    },
 }
 
 impl message::Question for Question {
     fn entity(&self, by: UserId) -> Uuid {
         match self {
             Self::Ended { .. } => by.0,
-            Self::Pack { entity, .. } => *entity,
+            Self::Pack { entity, .. }
+            | Self::PackPart { entity, .. }
+            | Self::Decoded { entity } => *entity,
         }
     }
 }
@@ -198,6 +230,19 @@ pub enum Answer {
     Left,
     /// It may not leave.
     Stays(Refusal),
+    /// The entity is large: send [`Command::Prepare`], and ask again.
+    NotPrepared,
+    /// A part of a large pack.
+    PackPart {
+        /// Of the whole pack.
+        digest: Digest,
+        /// Of the whole pack, in bytes.
+        length: u64,
+        /// At most [`PART_BYTES_MAX`].
+        bytes: ByteBuf,
+    },
+    /// An empty piece now brings the entity back without delay.
+    Decoded,
 }
 
 /// An event or an auction has left memory, or is there again.

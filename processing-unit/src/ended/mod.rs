@@ -1,18 +1,20 @@
-//! What has ended leaves memory: an auction with its item and bids, an event with its waiting room, tickets and orders.
+//! Archiving: an ended auction leaves memory with its item and bids, an ended event with its waiting room, tickets and orders.
 //!
 //! ```text
-//!   in memory ── Pack? ──► bytes, which the pump puts into SQL ── Leave(digest) ──► archived: its id and the digest
+//!   in memory ── Pack? ──► bytes, which the pump puts into SQL ── Leave(digest) ──► archived: its ID and the digest
 //!       ▲                                                                               │
 //!       └──────────────── Bring(piece) … until all of them have that digest ◄───────────┘
 //! ```
 //!
-//! Invariants: an entity leaves only as it was packed, and only the same bytes bring it back. Nothing that is meant for it is lost
-//! meanwhile: letters and what came of errands wait, and commands and questions are told that it is [`Away`].
+//! Invariants: an entity leaves only as it was packed, and only the same bytes bring it back. Meanwhile its cross-partition
+//! messages and job results wait, and its commands and queries are answered with [`Away`].
 //!
-//! What it deliberately does not do: know whether SQL has the bytes. Whoever says `Leave` has seen to that.
+//! This domain does not know whether SQL has the bytes; the sender of `Leave` has made sure of that. Large packs are
+//! encoded and decoded away from `apply`: see `prepared`.
 
 pub(crate) mod messages;
 mod pack;
+mod prepared;
 mod space;
 mod state;
 

@@ -7,7 +7,7 @@ use grid_core::{CodecError, Slot, Timestamp};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::messages::{Kind, PACK_BYTES_MAX, Refusal};
+use super::messages::{Kind, Refusal};
 use crate::auction::{self, AuctionSpace};
 use crate::ids::{AuctionId, EventId, ItemId, UserId};
 use crate::order::{self, OrderSpace};
@@ -18,7 +18,7 @@ use crate::{box_office, waiting_room};
 const PACK_FORMAT: u16 = 1;
 
 /// See the module. It shares what is in it with the state.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Pack {
     Auction(auction::Packed),
     Event {
@@ -26,6 +26,19 @@ pub(crate) enum Pack {
         room: Option<waiting_room::Packed>,
         orders: Option<order::Packed>,
     },
+}
+
+/// A pack with the look-ups that belong to it alone. Those of auctions are shared by their partition.
+#[derive(Debug)]
+pub(crate) enum IndexedPack {
+    Auction(auction::Packed),
+    Event(
+        Box<(
+            box_office::Indexed,
+            Option<waiting_room::Indexed>,
+            Option<order::Indexed>,
+        )>,
+    ),
 }
 
 /// The domains that something is packed from, and put back into.
@@ -84,10 +97,10 @@ impl Pack {
     }
 
     /// # Errors
-    /// It is longer than [`PACK_BYTES_MAX`].
-    pub(super) fn encode(&self) -> Result<Vec<u8>, Refusal> {
+    /// It is longer than `bytes_max`.
+    pub(super) fn encode(&self, bytes_max: usize) -> Result<Vec<u8>, Refusal> {
         let bytes = codec::encode(&(PACK_FORMAT, self)).ok();
-        let bytes = bytes.filter(|bytes| bytes.len() <= PACK_BYTES_MAX);
+        let bytes = bytes.filter(|bytes| bytes.len() <= bytes_max);
         bytes.ok_or(Refusal::TooLarge)
     }
 
@@ -103,6 +116,43 @@ impl Pack {
         }
         let (pack, rest) = codec::decode_prefix(rest)?;
         codec::check_end(rest).map(|()| pack)
+    }
+
+    /// Whether the entity has not changed between the two.
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        fn both<T>(one: &Option<T>, other: &Option<T>, is_same: fn(&T, &T) -> bool) -> bool {
+            match (one, other) {
+                (Some(one), Some(other)) => is_same(one, other),
+                _ => one.is_none() && other.is_none(),
+            }
+        }
+        match (self, other) {
+            (Self::Auction(one), Self::Auction(other)) => one.is_same(other),
+            (
+                Self::Event { sale, room, orders },
+                Self::Event {
+                    sale: other_sale,
+                    room: other_room,
+                    orders: other_orders,
+                },
+            ) => {
+                sale.is_same(other_sale)
+                    && both(room, other_room, waiting_room::Packed::is_same)
+                    && both(orders, other_orders, order::Packed::is_same)
+            }
+            _ => false,
+        }
+    }
+
+    pub(crate) fn indexed(self) -> IndexedPack {
+        match self {
+            Self::Auction(packed) => IndexedPack::Auction(packed),
+            Self::Event { sale, room, orders } => IndexedPack::Event(Box::new((
+                sale.indexed(),
+                room.map(waiting_room::Packed::indexed),
+                orders.map(order::Packed::indexed),
+            ))),
+        }
     }
 
     pub(crate) const fn kind(&self) -> Kind {
@@ -139,7 +189,9 @@ impl Pack {
         sales.box_office.take_out(event_id);
         None
     }
+}
 
+impl IndexedPack {
     /// Puts what is in it into the domains. Returns the item that comes with it.
     pub(crate) fn put_back(
         self,
@@ -149,7 +201,7 @@ impl Pack {
         let event_id = EventId(entity);
         let (sale, room, orders) = match self {
             Self::Auction(packed) => return Some(auctions.put_back(AuctionId(entity), packed)),
-            Self::Event { sale, room, orders } => (sale, room, orders),
+            Self::Event(parts) => *parts,
         };
         sales.box_office.put_back(event_id, sale);
         if let Some(room) = room {

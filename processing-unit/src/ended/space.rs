@@ -1,16 +1,19 @@
 //! Leaving and coming back, and what waits meanwhile.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use grid_core::key::SLOT_COUNT;
-use grid_core::{CodecError, Slot, SlotMap, Timestamp};
+use grid_core::{CodecError, Slot, SlotMap, SlowAnswer, Timestamp};
 use serde_bytes::ByteBuf;
 use uuid::Uuid;
 
 use super::messages::{
-    Answer, Away, Command, Digest, Done, Kind, PACK_BYTES_MAX, PIECE_BYTES_MAX, Question, Refusal,
+    Answer, Away, Command, Digest, Done, Kind, LARGE_PACK_BYTES_MAX, PACK_BYTES_MAX,
+    PIECE_BYTES_MAX, Question, Refusal,
 };
 use super::pack::{self, Pack, Seen, Spaces};
+use super::prepared::{Arrival, Departure};
 use super::state::{EndedSlot, Remains, Round, Unfinished, Waiting};
 use crate::auction::AuctionSpace;
 use crate::domain::Domain;
@@ -19,6 +22,7 @@ use crate::ids::{Actor, EventId, ItemId};
 use crate::messages::{Context, Record};
 use crate::named::Named;
 use crate::order::OrderSpace;
+use crate::rules::RULES_BUDGETS;
 use crate::sales::Sales;
 use crate::slots::{SlotsView, restore_slot};
 use crate::weight::weigh;
@@ -28,6 +32,17 @@ const ENDED_TOLD_MIN: usize = 256;
 /// Buyers that are written to at a time, and the pause between, in ms.
 const BUYERS_AT_A_TIME: usize = 128;
 const PAUSE_MS: u64 = 100;
+/// An entity or a pack of more bytes is encoded and decoded in the background.
+const SMALL_BYTES_MAX: u64 = 1 << 20;
+
+/// The limit that leaving and coming back share.
+const fn pack_bytes_max(rules: u16) -> usize {
+    if rules >= RULES_BUDGETS {
+        LARGE_PACK_BYTES_MAX
+    } else {
+        PACK_BYTES_MAX
+    }
+}
 
 /// What remains of a partition's archived events and auctions.
 ///
@@ -39,6 +54,9 @@ pub struct EndedSpace {
     wanted: BTreeSet<Uuid>,
     /// What waited for an entity that has just come back; empty between commands.
     released: Vec<Waiting>,
+    /// The latest large entity that is leaving, and the latest that is coming back.
+    departure: Option<Arc<Departure>>,
+    arrival: Option<Arc<Arrival>>,
 }
 
 impl EndedSpace {
@@ -131,6 +149,15 @@ impl EndedSpace {
         let spaces = (auctions, sales, orders);
         match command {
             Command::Leave(pack) => self.leave(context, spaces, pack),
+            Command::Prepare { entity } => {
+                let pack = Pack::of((spaces.0, spaces.1, spaces.2), entity, context.now())?;
+                if self.departure_of(&pack).is_none() {
+                    let departure = Arc::new(Departure::new(pack, LARGE_PACK_BYTES_MAX));
+                    self.departure = Some(Arc::clone(&departure));
+                    context.prepare(move || drop(departure.summary()));
+                }
+                Ok(Done::Preparing)
+            }
             Command::Bring {
                 pack,
                 length,
@@ -138,6 +165,12 @@ impl EndedSpace {
                 piece,
             } => self.bring(context, spaces, (pack, length), (offset, &piece)),
         }
+    }
+
+    fn departure_of(&self, pack: &Pack) -> Option<&Arc<Departure>> {
+        self.departure
+            .as_ref()
+            .filter(|departure| departure.pack.is_same(pack))
     }
 
     fn leave(
@@ -152,10 +185,22 @@ impl EndedSpace {
         }
         let now = context.now();
         let pack = Pack::of((spaces.0, spaces.1, spaces.2), entity, now)?;
-        if Digest::of(&pack.encode()?) != digest {
+        let prepared = self
+            .departure
+            .take_if(|departure| departure.pack.is_same(&pack));
+        let bytes_max = pack_bytes_max(context.rules());
+        let departure = prepared
+            .clone()
+            .unwrap_or_else(|| Arc::new(Departure::new(pack.clone(), bytes_max)));
+        let (current, buyers) = departure.summary()?.clone();
+        if current != digest {
             return Err(Refusal::Changed);
         }
-        let buyers = pack.buyers();
+        drop(departure);
+        if let Some(prepared) = prepared {
+            // It holds the last reference to everything that leaves, and freeing that takes long too.
+            context.prepare(|| drop(prepared));
+        }
         let round = (!buyers.is_empty()).then_some((now, Round::Leaving(buyers)));
         self.change(entity, |unfinished| unfinished.round = round);
         let remains = Remains {
@@ -186,25 +231,38 @@ impl EndedSpace {
         if remains.digest != pack.digest {
             return Err(Refusal::Changed);
         }
-        if length > PACK_BYTES_MAX as u64 || piece.len() > PIECE_BYTES_MAX {
+        if length > pack_bytes_max(context.rules()) as u64 || piece.len() > PIECE_BYTES_MAX {
             return Err(Refusal::TooLarge);
         }
-        let whole = self.change(entity, |Unfinished { brought, .. }| {
-            // Two may bring the same pack at a time.
-            if offset == brought.len() as u64 {
-                brought.extend_from_slice(piece);
+        // The last piece of a large pack only begins its decoding, and an empty piece after it brings the entity back.
+        let waits =
+            context.rules() >= RULES_BUDGETS && length > SMALL_BYTES_MAX && !piece.is_empty();
+        let (bytes, is_news) = self.change(entity, |Unfinished { brought, .. }| {
+            // Two pumps may bring the same pack at a time.
+            let is_news = offset == brought.len() as u64 && !piece.is_empty();
+            if is_news {
+                Arc::make_mut(brought).extend_from_slice(piece);
             }
-            match brought.len() as u64 {
-                offset if offset < length => Err(offset),
-                _ => Ok(std::mem::take(brought)),
+            match waits || (brought.len() as u64) < length {
+                true => (Arc::clone(brought), is_news),
+                false => (std::mem::take(brought), is_news),
             }
         });
-        let bytes = match whole {
-            Ok(bytes) if Digest::of(&bytes) == pack.digest => bytes,
-            Ok(_) => return Err(Refusal::OtherPack),
-            Err(offset) => return Ok(Done::Coming { offset }),
-        };
-        let unpacked = Pack::decode(&bytes).map_err(|_| Refusal::OtherPack)?;
+        let offset = bytes.len() as u64;
+        if waits && is_news && offset >= length {
+            let arrival = Arc::new(Arrival::new(bytes, pack.digest));
+            self.arrival = Some(Arc::clone(&arrival));
+            context.prepare(move || arrival.decode());
+            return Ok(Done::Coming { offset });
+        }
+        if waits || offset < length {
+            return Ok(Done::Coming { offset });
+        }
+        let prepared = self
+            .arrival
+            .take_if(|arrival| Arc::ptr_eq(&arrival.bytes, &bytes));
+        let arrival = prepared.unwrap_or_else(|| Arc::new(Arrival::new(bytes, pack.digest)));
+        let unpacked = arrival.take()?;
         let (auctions, sales, orders) = spaces;
         let item = unpacked.put_back((auctions, sales, orders), entity);
         remains.is_away = false;
@@ -273,12 +331,57 @@ impl EndedSpace {
                 let next = enough.map(|slot| slot.number() + 1);
                 Answer::Ended { entities, next }
             }
-            Question::Pack { entity, .. } if self.away(entity).is_some() => Answer::Left,
-            Question::Pack { entity, now } => {
-                let packed = Pack::of(seen, entity, now.0).and_then(|pack| pack.encode());
-                packed.map_or_else(Answer::Stays, |bytes| Answer::Pack(ByteBuf::from(bytes)))
-            }
+            Question::Pack { .. } | Question::PackPart { .. } | Question::Decoded { .. } => self
+                .slow_answer(question, seen)
+                .map_or(Answer::Decoded, |answer| answer()),
         }
+    }
+
+    /// See [`grid_core::Space::slow_answer`].
+    pub(crate) fn slow_answer(
+        &self,
+        question: &Question,
+        seen: Seen<'_>,
+    ) -> Option<SlowAnswer<Answer>> {
+        let (entity, now, offset) = match *question {
+            Question::Ended { .. } => return None,
+            Question::Pack { entity, now } => (entity, now, None),
+            Question::PackPart {
+                entity,
+                now,
+                offset,
+            } => (entity, now, Some(offset)),
+            Question::Decoded { .. } => {
+                let arrival = self.arrival.clone()?;
+                return Some(Box::new(move || {
+                    arrival.decode();
+                    Answer::Decoded
+                }));
+            }
+        };
+        let pack = match Pack::of(seen, entity, now.0) {
+            _ if self.away(entity).is_some() => return Some(Box::new(|| Answer::Left)),
+            Err(refusal) => return Some(Box::new(|| Answer::Stays(refusal))),
+            Ok(pack) => pack,
+        };
+        let (slot, (auctions, sales, orders)) = (Slot::of(entity), seen);
+        let domains: [&dyn Domain; 4] = [auctions, &sales.box_office, &sales.waiting_rooms, orders];
+        let bytes: u64 = domains
+            .iter()
+            .map(|domain| domain.bytes_of(slot, entity))
+            .sum();
+        let Some(offset) = offset.filter(|_| bytes > SMALL_BYTES_MAX) else {
+            let whole = |bytes: Vec<u8>| Answer::Pack(bytes.into());
+            return Some(Box::new(move || {
+                pack.encode(PACK_BYTES_MAX)
+                    .map_or_else(Answer::Stays, whole)
+            }));
+        };
+        let departure = self.departure_of(&pack).cloned();
+        Some(Box::new(move || match departure {
+            Some(departure) => departure.part(offset).unwrap_or_else(Answer::Stays),
+            None => Answer::NotPrepared,
+        }))
     }
 
     /// Checks that nothing is both archived and in memory, or neither.

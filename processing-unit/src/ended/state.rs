@@ -1,6 +1,7 @@
 //! What remains in one slot of those that have left it: exactly what a snapshot holds.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use grid_core::courier::errands::Errand;
 use grid_core::{Letter, Timestamp};
@@ -54,7 +55,7 @@ impl Remains {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Unfinished {
     /// The pieces of its pack so far.
-    pub(super) brought: ByteBuf,
+    pub(super) brought: Arc<ByteBuf>,
     /// In the order in which they came. Their senders have a bounded number on the way.
     pub(super) waiting: Vec<Waiting>,
     /// When the next buyers are told, and who.

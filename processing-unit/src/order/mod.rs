@@ -52,6 +52,6 @@ mod state;
 
 pub use asked::{AskedRefund, RefundNews, RefundOutcome, RequestRefund};
 pub use messages::*;
-pub(crate) use packing::Packed;
+pub(crate) use packing::{Indexed, Packed};
 pub(crate) use rounds::PAUSE_MS;
 pub use space::OrderSpace;

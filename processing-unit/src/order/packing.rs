@@ -14,10 +14,23 @@ use crate::messages::{Context, write};
 use crate::named::Named;
 
 /// An event's orders, admissions and rules.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Packed(Arc<EventState>);
 
+/// The same with its look-ups, ready to be put back.
+#[derive(Debug)]
+pub(crate) struct Indexed(EventIndex, Arc<EventState>);
+
 impl Packed {
+    /// Whether nothing has changed between the two: a write copies a value that is shared.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+
+    pub(crate) fn indexed(self) -> Indexed {
+        Indexed(EventIndex::new(&self.0), self.0)
+    }
+
     pub(crate) fn orders(&self) -> impl Iterator<Item = &Order> {
         self.0.orders.iter().map(|Named(order)| order)
     }
@@ -65,8 +78,8 @@ impl OrderSpace {
         }
     }
 
-    pub(crate) fn put_back(&mut self, event_id: EventId, Packed(event): Packed) {
-        self.indexes.insert(event_id, EventIndex::new(&event));
+    pub(crate) fn put_back(&mut self, event_id: EventId, Indexed(index, event): Indexed) {
+        self.indexes.insert(event_id, index);
         let slot = self.slots.get_mut(Slot::of(event_id.0));
         slot.events.insert(event_id, event);
     }

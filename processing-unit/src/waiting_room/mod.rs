@@ -46,5 +46,5 @@ mod space;
 mod state;
 
 pub use messages::*;
-pub(crate) use packing::Packed;
+pub(crate) use packing::{Indexed, Packed};
 pub use space::WaitingRoomSpace;

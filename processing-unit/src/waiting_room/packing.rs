@@ -13,8 +13,23 @@ use crate::ids::EventId;
 use crate::slots::take_entity;
 
 /// A room with everybody who was in it.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Packed(Arc<Room>);
+
+/// The same with its look-ups, ready to be put back.
+#[derive(Debug)]
+pub(crate) struct Indexed(RoomIndex, Arc<Room>);
+
+impl Packed {
+    /// Whether nothing has changed between the two: a write copies a value that is shared.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+
+    pub(crate) fn indexed(self) -> Indexed {
+        Indexed(RoomIndex::new(&self.0), self.0)
+    }
+}
 
 impl WaitingRoomSpace {
     pub(crate) fn pack(&self, event_id: EventId) -> Option<Packed> {
@@ -34,9 +49,13 @@ impl WaitingRoomSpace {
     }
 
     /// Its event is back already.
-    pub(crate) fn put_back(&mut self, sales: &BoxOfficeSpace, event_id: EventId, packed: Packed) {
-        let Packed(room) = packed;
-        self.indexes.insert(event_id, RoomIndex::new(&room));
+    pub(crate) fn put_back(
+        &mut self,
+        sales: &BoxOfficeSpace,
+        event_id: EventId,
+        Indexed(index, room): Indexed,
+    ) {
+        self.indexes.insert(event_id, index);
         let slot = self.slots.get_mut(Slot::of(event_id.0));
         slot.insert(event_id, room);
         if let Some(sale) = sales.sale_facts(event_id) {

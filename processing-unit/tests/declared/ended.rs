@@ -2,22 +2,26 @@
 
 use grid_core::{Slot, Space as _, Timestamp, codec};
 use processing_unit::auction::{self, ItemChoice, NewAuction, NewItem, WithdrawalPolicy};
+use processing_unit::box_office::Row;
 use processing_unit::domains::{self, Done};
 use processing_unit::ended::{self, Away, Digest, Kind, Refusal};
 use processing_unit::inquiry::Listed;
 use processing_unit::order::{self, AskOrders, GiveBack, Order, RefundStage};
 use processing_unit::payment::TaskResult;
 use processing_unit::person::MailKind;
+use processing_unit::show::EditHall;
 use processing_unit::{
     Answer, AuctionId, Command, ItemId, Moment, Named, Query, RULES_ENDED, Reply, Unit, Unpacked,
     UserId, box_office,
 };
+use serde_json::json;
 use uuid::Uuid;
 
 use crate::desk::{at_desk, come, file, manager, set_staff};
 use crate::house::{House, euro, restored, user};
 use crate::orders::{EVENT, STARTS_MS, buy, give_back, hold, host, selling, selling_under, stands};
 use crate::people::{MAIL, addressee, confirm, kinds, set};
+use crate::theatre::{row, section};
 
 pub(crate) const ITEM: ItemId = ItemId(Uuid::from_u128(0x17e));
 
@@ -366,4 +370,78 @@ fn a_pack_is_what_it_was_when_the_first_were_made() {
         away.digest.to_string(),
         "bc72a68c37b40b8db265f0d07c92137173d7358b3746c58b76f6c8253a5283b1"
     );
+}
+
+#[test]
+fn a_large_event_leaves_and_returns_alike_whether_or_not_a_replica_has_prepared_it() {
+    let mut house = selling(30_000);
+    house.is_checked = false;
+    let order_of_ann = buy(&mut house, user(1), &[1]);
+    house.now = STARTS_MS;
+    let (entity, partition) = (EVENT.0, house.layout.partition_of(EVENT.0));
+    let part = |house: &mut House| {
+        let now = Moment(now(house));
+        match house.ask(
+            host(),
+            ended::Question::PackPart {
+                entity,
+                now,
+                offset: 0,
+            }
+            .into(),
+        ) {
+            domains::Answer::Ended(answer) => answer,
+            other => panic!("{other:?}"),
+        }
+    };
+    assert_eq!(part(&mut house), ended::Answer::NotPrepared);
+    order(&mut house, ended::Command::Prepare { entity }).expect("it has ended");
+    let (stale, _) = pack(&mut house, entity).expect("it has ended");
+    assert!(
+        matches!(part(&mut house), ended::Answer::PackPart { digest, .. } if digest == stale.digest)
+    );
+
+    // A change after the preparation is noticed. The outlines make the pack long enough for several pieces.
+    let outlined = row("0", 1, json!({"outline": vec![[100_000, 100_000]; 200]}));
+    let rows = (0..600).map(|number| Row {
+        name: number.to_string(),
+        ..outlined.clone()
+    });
+    let edit = json!({"event_id": EVENT, "edit": {"add": [section("B", 10, rows.collect())]}});
+    let edit: EditHall = serde_json::from_value(edit).expect("an edit");
+    house.order(host(), edit.into()).expect("edited");
+    assert_eq!(part(&mut house), ended::Answer::NotPrepared);
+    assert_eq!(
+        order(&mut house, ended::Command::Leave(stale)),
+        Err(Refusal::Changed)
+    );
+
+    order(&mut house, ended::Command::Prepare { entity }).expect("it has ended");
+    let (away, bytes) = pack(&mut house, entity).expect("it has ended");
+    let (length, (first, last)) = (bytes.len() as u64, bytes.split_at(ended::PIECE_BYTES_MAX));
+    let piece = |offset, piece: &[u8]| ended::Command::Bring {
+        pack: away,
+        length,
+        offset,
+        piece: piece.to_vec().into(),
+    };
+    let second = first.len() as u64;
+    let steps = [
+        (ended::Command::Leave(away), ended::Done::Left),
+        (piece(0, first), ended::Done::Coming { offset: second }),
+        (piece(second, last), ended::Done::Coming { offset: length }),
+        (piece(second, last), ended::Done::Coming { offset: length }),
+        (piece(length, &[]), ended::Done::Back),
+    ];
+    for (command, done) in steps {
+        let mut unprepared = House::new();
+        *unprepared.state(partition) = restored(house.state(partition));
+        unprepared.continue_after(&house);
+        let ends = [&mut house, &mut unprepared].map(|house| {
+            assert_eq!(order(house, command.clone()), Ok(done));
+            house.state(partition).view().digest().expect("encodes")
+        });
+        assert_eq!(ends[0], ends[1]);
+    }
+    assert_eq!(stands(&mut house, order_of_ann.order_id), order_of_ann);
 }

@@ -63,6 +63,11 @@ impl House {
         }
     }
 
+    /// Has its next entry be the same as the other's.
+    pub(crate) fn continue_after(&mut self, other: &Self) {
+        (self.now, self.keys) = (other.now, other.keys);
+    }
+
     pub(crate) fn note(&mut self, bytes: &[u8]) {
         if let Some(noted) = &mut self.noted {
             noted.update(bytes);

@@ -5,16 +5,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use grid::Read;
 use grid_core::{Cursor, PartitionId, Timestamp};
 use processing_unit::ended::{self, Kind};
-use processing_unit::{Answer, Moment, Named, Query, RULES_ENDED, domains};
+use processing_unit::{Moment, RULES_ENDED};
 use uuid::Uuid;
 
 use super::super::partition_writer::wall_clock_ms;
 use super::super::shared::Shared;
+use super::packing::{ask, pack_of};
 use super::tables::{self, PackRow};
-use super::{GRID_WAIT, Trouble, order, sealing};
+use super::{Trouble, order, sealing};
 
 /// Packs are written together until they have so many bytes.
 const WRITE_BYTES: usize = 4 << 20;
@@ -32,23 +32,6 @@ const DAY_MS: u64 = 86_400_000;
 /// Those that stay in memory, each with why.
 type Staying = Vec<(Uuid, String)>;
 
-async fn ask(
-    shared: &Shared,
-    partition: PartitionId,
-    question: ended::Question,
-) -> Result<(ended::Answer, Cursor), Trouble> {
-    let query = Query::Domain(Named(question.into()));
-    let (client, deadline) = (&shared.client, Instant::now() + GRID_WAIT);
-    let told = client.query(partition, query, Read::Linearizable, deadline);
-    let told = told.await?;
-    match told.answer {
-        Answer::Domain(Named(domains::Answer::Ended(answer))) => Ok((answer, told.position)),
-        _ => Err(Trouble::Other(
-            "the grid's answer does not fit the question",
-        )),
-    }
-}
-
 /// Archives entities whose packs have been in the database for `age`, and writes the packs of the others.
 pub(super) async fn archive(
     shared: &Arc<Shared>,
@@ -59,15 +42,14 @@ pub(super) async fn archive(
     let mut packed = Packed::default();
     for entity in entities {
         let partition = shared.client.layout().partition_of(entity);
-        let now = Moment(Timestamp::from_millis(wall_clock_ms()));
-        match ask(shared, partition, ended::Question::Pack { entity, now }).await? {
+        match pack_of(shared, partition, entity).await? {
             (ended::Answer::Pack(bytes), at) => {
                 packed.bytes += bytes.len();
                 packed.packs.push((entity, bytes.into_vec()));
                 packed.positions.insert(partition, at);
             }
             (ended::Answer::Stays(why), _) => staying.push((entity, why.to_string())),
-            (ended::Answer::Left | ended::Answer::Ended { .. }, _) => {}
+            _ => {}
         }
         if packed.bytes >= WRITE_BYTES {
             staying.extend(std::mem::take(&mut packed).leave(shared, age).await?);

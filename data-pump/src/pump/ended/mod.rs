@@ -10,6 +10,7 @@
 //! that they never have all of the writers'. Pictures, which the grid's memory never had, take the same way.
 
 mod leaving;
+mod packing;
 mod pictures;
 mod reading;
 mod returning;

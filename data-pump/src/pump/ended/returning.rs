@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use processing_unit::Unit;
-use processing_unit::ended::{Away, Command, Digest, Done, PIECE_BYTES_MAX};
+use processing_unit::ended::{Away, Command, Digest, Done, PIECE_BYTES_MAX, Question};
 
 use super::super::shared::Shared;
+use super::packing::ask;
 use super::sealing::{self, Part};
 use super::{Trouble, order, tables};
 
@@ -39,9 +40,20 @@ pub(super) async fn bring_back(shared: &Arc<Shared>, pack: Away) -> Result<(), T
             piece,
         };
         match order(shared, bring).await? {
+            Done::Coming { offset: next } if next >= length => {
+                // The replicas decode a large pack in the background, and the next, empty piece must not wait for that in `apply`.
+                let (entity, layout) = (pack.entity, shared.client.layout());
+                ask(
+                    shared,
+                    layout.partition_of(entity),
+                    Question::Decoded { entity },
+                )
+                .await?;
+                offset = next;
+            }
             Done::Coming { offset: next } => offset = next,
             Done::Back => return Ok(()),
-            Done::Left => break,
+            Done::Left | Done::Preparing => break,
         }
     }
     Err(Trouble::Other("the grid does not take the pack"))

@@ -79,7 +79,7 @@ pub(super) struct Applying<'a, S: Space> {
 impl<S: Space> Applying<'_, S> {
     /// Returns one outcome for each command. `rules_before` is the feature level of the previous entry.
     pub(super) fn run(
-        mut self,
+        &mut self,
         entry: Entry<'_>,
         rules_before: u16,
     ) -> Result<Vec<Outcome<S::Reply>>, CodecError> {

@@ -1,0 +1,84 @@
+//! Gets the pack of an event or auction from the grid, in parts if it is large.
+
+use std::time::Instant;
+
+use grid::Read;
+use grid_core::{Cursor, PartitionId, Timestamp};
+use processing_unit::ended::{self, Refusal};
+use processing_unit::{Answer, Moment, Named, Query, RULES_BUDGETS, domains};
+use uuid::Uuid;
+
+use super::super::partition_writer::wall_clock_ms;
+use super::super::shared::Shared;
+use super::{GRID_WAIT, Trouble, order};
+
+/// How often the replicas are asked to prepare one pack. Its entity may change, or another may take its turn.
+const PREPARATIONS_MAX: usize = 3;
+
+pub(super) async fn ask(
+    shared: &Shared,
+    partition: PartitionId,
+    question: ended::Question,
+) -> Result<(ended::Answer, Cursor), Trouble> {
+    let query = Query::Domain(Named(question.into()));
+    let (client, deadline) = (&shared.client, Instant::now() + GRID_WAIT);
+    let told = client.query(partition, query, Read::Linearizable, deadline);
+    let told = told.await?;
+    match told.answer {
+        Answer::Domain(Named(domains::Answer::Ended(answer))) => Ok((answer, told.position)),
+        _ => Err(Trouble::Other(
+            "the grid's answer does not fit the question",
+        )),
+    }
+}
+
+/// Returns the whole pack as [`ended::Answer::Pack`], or why there is none, with the log position that it reflects.
+pub(super) async fn pack_of(
+    shared: &Shared,
+    partition: PartitionId,
+    entity: Uuid,
+) -> Result<(ended::Answer, Cursor), Trouble> {
+    let now = Moment(Timestamp::from_millis(wall_clock_ms()));
+    if shared.client.rules() < RULES_BUDGETS {
+        return ask(shared, partition, ended::Question::Pack { entity, now }).await;
+    }
+    let (mut whole, mut first_digest, mut preparations) = (Vec::new(), None, 0);
+    loop {
+        let offset = whole.len() as u64;
+        let (answer, at) = ask(
+            shared,
+            partition,
+            ended::Question::PackPart {
+                entity,
+                now,
+                offset,
+            },
+        )
+        .await?;
+        match answer {
+            ended::Answer::PackPart {
+                digest,
+                length,
+                bytes,
+            } if *first_digest.get_or_insert(digest) == digest => {
+                whole.extend_from_slice(&bytes);
+                if whole.len() as u64 >= length {
+                    return Ok((ended::Answer::Pack(whole.into()), at));
+                }
+            }
+            ended::Answer::NotPrepared if preparations < PREPARATIONS_MAX => {
+                preparations += 1;
+                match order(shared, ended::Command::Prepare { entity }).await {
+                    Err(Trouble::Refused(refusal)) => {
+                        return Ok((ended::Answer::Stays(refusal), at));
+                    }
+                    prepared => prepared?,
+                };
+            }
+            ended::Answer::PackPart { .. } | ended::Answer::NotPrepared => {
+                return Ok((ended::Answer::Stays(Refusal::Changed), at));
+            }
+            answer => return Ok((answer, at)),
+        }
+    }
+}
