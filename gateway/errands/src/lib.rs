@@ -26,6 +26,7 @@ mod daily;
 mod exchanges;
 pub mod mail;
 mod news;
+mod ownership;
 pub mod phones;
 mod plain;
 mod progress;

@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::daily;
 use crate::mail::Mailer;
+use crate::ownership::RestoreHold;
 use crate::phones::Phones;
 use crate::progress::Progress;
 use crate::providers::{Attempt, Matter, Providers, Try};
@@ -257,6 +258,7 @@ pub async fn run(
     let mut queues = Queues::new(&progress);
     // Up to which number the errands of a partition are in the queues.
     let mut seen: BTreeMap<PartitionId, u64> = BTreeMap::new();
+    let mut hold = RestoreHold::default();
     let mut look_at = Instant::now();
     loop {
         // Before looking, so that nothing escapes that is opened meanwhile.
@@ -270,7 +272,7 @@ pub async fn run(
             seen.clear();
             outside.providers.share_among(client.gateways().len());
         }
-        look(&client, &mut queues, &mut seen).await;
+        look(&client, &mut queues, &mut seen, &mut hold).await;
         for queue in queues.all() {
             queue.begin(&client, &outside);
         }
@@ -297,6 +299,7 @@ async fn look(
     client: &GridClient<Unit>,
     queues: &mut Queues,
     seen: &mut BTreeMap<PartitionId, u64>,
+    hold: &mut RestoreHold,
 ) {
     let now = Instant::now();
     let is_whole = seen.is_empty();
@@ -309,7 +312,7 @@ async fn look(
         match grid {
             Some(grid) if grid != client.grid_id() => continue,
             Some(_) => {}
-            None if errands.is_empty() => continue,
+            None if errands.is_empty() || hold.is_active(client).await => continue,
             None => {
                 let grid = client.grid_id();
                 tell(client, partition, ErrandNews::RunBy { grid }).await;

@@ -29,6 +29,7 @@ mod logging;
 mod moment;
 mod new_grid;
 mod open_files;
+mod outbox_hold;
 mod replay;
 mod restore;
 mod saleroom;

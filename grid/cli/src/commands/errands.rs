@@ -1,4 +1,4 @@
-//! `grid errands`: what the grid has to have done outside, and what keeps it.
+//! `grid errands`: lists and controls outbox jobs.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -11,33 +11,35 @@ use serde_json::json;
 use uuid::Uuid;
 
 use crate::api::{Api, AskError};
+use crate::cluster::ClusterStatus;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::keys::{Keys as _, ticket_key_of};
+use crate::outbox_hold;
 use crate::output::table;
 
 /// How long one gateway may take.
 const ASK_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long is looked again while somebody who may lead a partition does not answer, or nobody leads it.
+/// How long a command retries while a partition has no reachable leader.
 const PATIENCE: Duration = Duration::from_secs(30);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 /// `grid errands …`
 #[derive(Debug, Subcommand)]
 pub(crate) enum ErrandsCommand {
-    /// List those that are not done
+    /// List open outbox jobs
     List,
-    /// Have one tried again that was given up
+    /// Retry a failed job
     Retry {
         /// Its partition and number, such as 3:17
         errand: String,
     },
-    /// Say that one will not be done: a payment counts as declined, money to be paid out goes back
+    /// Cancel a job: a payment counts as declined, a payout returns to its wallet
     Drop {
         /// Its partition and number, such as 3:17
         errand: String,
     },
-    /// Show the secret by which a receiver of signals knows that they are the house's
+    /// Show the secret with which a receiver verifies outgoing webhooks
     Secret {
         /// The receiver, as `set_receivers` and `signals` name it
         receiver: Uuid,
@@ -45,7 +47,7 @@ pub(crate) enum ErrandsCommand {
         #[arg(long, value_name = "FILE")]
         ticket_key: Option<PathBuf>,
     },
-    /// Let go of errands that a copy of another grid holds: it then charges and pays as that one did
+    /// Let a restored grid run its outbox jobs, on all partitions. Run it once the old grid is gone for good
     Release,
 }
 
@@ -57,7 +59,7 @@ struct Errand {
     opened_at: String,
     given_up: Option<String>,
     is_held: bool,
-    /// Such as `payment`; nothing from a node of an older build, which tells none of these.
+    /// Such as `payment`. Nodes of older builds omit this field and the following ones.
     #[serde(default)]
     kind: Option<String>,
     #[serde(default)]
@@ -68,16 +70,20 @@ struct Errand {
     next_try_at: Option<String>,
 }
 
-/// Does it.
+/// Runs the subcommand.
 pub(crate) async fn run(context: &Context, command: ErrandsCommand) -> anyhow::Result<()> {
     let api = || context.api();
     match command {
         ErrandsCommand::List => {
-            let all: Vec<Errand> = everywhere(&api()?)
-                .await?
-                .into_iter()
-                .map(|(_, errand)| errand)
-                .collect();
+            let api = api()?;
+            let all = everywhere(&api).await?.into_iter();
+            let mut all: Vec<Errand> = all.map(|(_, errand)| errand).collect();
+            // A gateway knows only its own partitions, and the hold also covers those that never had a job.
+            let cluster = ClusterStatus::ask(&api).await?;
+            if !outbox_hold::held_partitions(cluster.statuses()).is_empty() {
+                let untried = all.iter_mut().filter(|job| job.tries == Some(0));
+                untried.for_each(|job| job.is_held |= job.given_up.is_none());
+            }
             context.output.result(&all, || text(&all))
         }
         ErrandsCommand::Retry { errand } => step(context, &api()?, &errand, "retry").await,
@@ -92,22 +98,17 @@ pub(crate) async fn run(context: &Context, command: ErrandsCommand) -> anyhow::R
             context.output.result(&told, || secret)
         }
         ErrandsCommand::Release => {
-            let api = api()?;
-            let mut held = everywhere(&api).await?;
-            held.retain(|(_, errand)| errand.is_held);
-            held.dedup_by_key(|(_, errand)| errand.partition);
-            for (_, errand) in &held {
-                order(&api, (errand.partition, errand.number), "release").await?;
-            }
-            let released = json!({"partitions": held.len()});
-            context.output.result(&released, || {
-                format!("released those of {} partitions", held.len())
-            })
+            let count = outbox_hold::release(&api()?).await?;
+            let text = || match count {
+                0 => "no partition was held".to_owned(),
+                _ => format!("released {count} partitions: the grid now runs its outbox jobs"),
+            };
+            context.output.result(&json!({"partitions": count}), text)
         }
     }
 }
 
-/// The errands of all partitions, each with the gateway that knows it: that of the node that leads its partition.
+/// The open jobs of all partitions, each with the gateway of its partition's leader.
 async fn everywhere(api: &Api) -> anyhow::Result<Vec<(String, Errand)>> {
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -125,7 +126,7 @@ async fn everywhere(api: &Api) -> anyhow::Result<Vec<(String, Errand)>> {
     }
 }
 
-/// What is known of them just now, and why that may not be all.
+/// One pass over the gateways: the jobs found, and the reason if some may be missing.
 async fn look(api: &Api) -> anyhow::Result<(Vec<(String, Errand)>, Option<String>)> {
     let mut all = Vec::new();
     let mut missing = None;
@@ -181,7 +182,7 @@ async fn step(context: &Context, api: &Api, errand: &str, step: &str) -> anyhow:
     context.output.result(&done, || format!("{errand}: {step}"))
 }
 
-/// Has whoever leads the partition carry an order out, which does no harm twice; `false` where there is no such errand.
+/// Sends an idempotent order to the partition's leader. Returns `false` if the job does not exist.
 async fn order(api: &Api, (partition, number): (u32, u64), step: &str) -> anyhow::Result<bool> {
     let path = format!("/admin/v1/errands/{partition}/{number}/{step}");
     let deadline = Instant::now() + PATIENCE;
@@ -238,7 +239,7 @@ fn text(all: &[Errand]) -> String {
 
 fn state(errand: &Errand) -> String {
     match (&errand.given_up, &errand.last_error) {
-        _ if errand.is_held => "held: the grid is a copy".to_owned(),
+        _ if errand.is_held => "held until `grid errands release`".to_owned(),
         (Some(reason), _) => format!("given up: {reason}"),
         (None, Some(error)) => format!("tried in vain: {error}"),
         (None, None) => "under way".to_owned(),
@@ -264,17 +265,17 @@ mod tests {
             ("GET /admin/v1/status", 200, &view),
             ("GET /admin/v1/errands", 200, &errand),
             ("GET /admin/v1/status", 200, &view),
-            ("POST /admin/v1/errands/3/17/release", 503, &busy),
+            ("POST /admin/v1/errands/3/17/retry", 503, &busy),
             ("GET /admin/v1/errands", 200, &errand),
             ("GET /admin/v1/status", 200, &view),
-            ("POST /admin/v1/errands/3/17/release", 200, &Value::Null),
+            ("POST /admin/v1/errands/3/17/retry", 200, &Value::Null),
             ("GET /admin/v1/errands", 200, &errand),
             ("GET /admin/v1/status", 200, &view),
         ];
         let api = Api::new(vec![gateway], Uuid::nil()).expect("a client");
         let asking = async {
-            let is_done = order(&api, (3, 17), "release").await.expect("carried out");
-            let is_there = order(&api, (3, 18), "release").await.expect("answered");
+            let is_done = order(&api, (3, 17), "retry").await.expect("carried out");
+            let is_there = order(&api, (3, 18), "retry").await.expect("answered");
             (is_done, is_there)
         };
         let answering = async {

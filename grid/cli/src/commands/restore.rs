@@ -7,6 +7,7 @@ use clap::Args;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::kept_keys::KeptKeys;
+use crate::outbox_hold::RESTORE_NOTICE;
 use crate::output::{grouped, table};
 use crate::restore::{RestoreOrder, Restored, restore};
 
@@ -109,7 +110,7 @@ fn text(restored: &Restored) -> String {
         _ => format!("\nIt has the old grid's {}", restored.keys.join(", ")),
     };
     format!(
-        "{rows}\n\ngrid {} with {} nodes was made from grid {} in {:.1} s{lost}\n{next}{keys}",
+        "{rows}\n\ngrid {} with {} nodes was made from grid {} in {:.1} s{lost}\n{next}{keys}\n{RESTORE_NOTICE}",
         restored.grid_id,
         restored.nodes,
         restored.from_grid,

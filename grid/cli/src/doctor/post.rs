@@ -1,13 +1,14 @@
-//! Letters between partitions, and errands outside.
+//! Findings about cross-partition messages and outbox jobs.
 
 use grid::PostStatus;
 
 use super::facts::{Facts, UnreadFacts};
 use super::{Finding, Severity};
+use crate::outbox_hold::held_partitions;
 
-/// A letter takes some milliseconds; one that waits for so long has nobody to take it.
+/// Delivery takes milliseconds, so a message this old has no reachable receiver.
 const LETTERS_WAIT_MS_MAX: u64 = 60_000;
-/// Senders of letters that are named.
+/// Senders listed as evidence.
 const SENDERS_SHOWN_MAX: usize = 8;
 
 pub(super) fn check(facts: &Facts, findings: &mut Vec<Finding>) {
@@ -23,9 +24,9 @@ pub(super) fn check(facts: &Facts, findings: &mut Vec<Finding>) {
             findings.extend(disagrees(&subject, post));
             findings.extend(waits(&subject, post, status.clock_ms));
             findings.extend(given_up(&subject, post));
-            findings.extend(held(&subject, post, &status.grid_id));
         }
     }
+    findings.extend(held(facts));
 }
 
 fn disagrees(subject: &str, post: &PostStatus) -> Option<Finding> {
@@ -104,18 +105,22 @@ fn given_up(subject: &str, post: &PostStatus) -> Option<Finding> {
     })
 }
 
-fn held(subject: &str, post: &PostStatus, grid_id: &str) -> Option<Finding> {
-    let other = post.errands_grid.as_ref().filter(|grid| *grid != grid_id)?;
-    (post.errands_open > 0).then(|| Finding {
+/// Also reported while no job is open: the next payment would be held.
+fn held(facts: &Facts) -> Option<Finding> {
+    let held = held_partitions(facts.statuses().map(|(_, status)| status));
+    let owner = held.values().next()?.owner;
+    let open_jobs: u64 = held.values().map(|partition| partition.open_jobs).sum();
+    let partitions: Vec<String> = held.keys().map(u32::to_string).collect();
+    Some(Finding {
         code: "errands_held",
-        severity: Severity::Notice,
-        subject: subject.to_owned(),
-        cause: format!(
-            "{} errands of the grid that this one is a copy of are not carried out, so that nobody is charged twice",
-            post.errands_open
-        ),
-        evidence: vec![format!("opened by grid {other}")],
-        action: "if that grid is gone for good: `grid errands release`".to_owned(),
+        severity: Severity::Warning,
+        subject: "the grid".to_owned(),
+        cause: "it was restored and holds its outbox jobs, new ones too: no payment, refund, email or webhook goes out".to_owned(),
+        evidence: vec![format!(
+            "partitions {} belong to grid {owner}, with {open_jobs} open jobs",
+            partitions.join(", ")
+        )],
+        action: "once the old grid is gone for good, run `grid errands release`".to_owned(),
     })
 }
 
@@ -145,11 +150,18 @@ mod tests {
         assert_eq!(told(waits, "letters_wait"), Severity::Warning);
         let given_up = |post: &mut PostStatus| post.errands_given_up = 2;
         assert_eq!(told(given_up, "errands_given_up"), Severity::Warning);
-        let held = |post: &mut PostStatus| {
-            post.errands_open = 1;
-            post.errands_grid = Some("another".to_owned());
-        };
-        assert_eq!(told(held, "errands_held"), Severity::Notice);
+    }
+
+    #[test]
+    fn a_restored_grid_is_a_warning_even_without_an_open_job() {
+        let mut facts = healthy();
+        let replica = &mut node(&mut facts, 1).replicas[0];
+        replica.applied_index += 1;
+        replica.post.errands_grid = Some("another".to_owned());
+        assert_eq!(by_code(&facts, "errands_held").severity, Severity::Warning);
+        // A replica that has not applied the release yet does not count.
+        node(&mut facts, 1).replicas[0].applied_index -= 2;
+        assert!(held(&facts).is_none());
     }
 
     #[test]
