@@ -1,20 +1,22 @@
-//! The way to what has left the grid's memory: a node's pump answers from SQL, and brings back what is to be changed.
+//! Access to archived events and auctions: a node's pump answers queries from SQL, and loads an entity back for a command.
 
 use std::time::Instant;
 
-use grid::EncodedCommand;
+use grid::{EncodedCommand, Read};
 use grid_core::{IdempotencyKey, codec};
 use processing_unit::ended::Away;
 use processing_unit::inquiry::{Finding, Inquiry};
-use processing_unit::{Answer, Query, Reply};
+use processing_unit::{Answer, AuctionId, Query, Reply, auction};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::Grid;
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
-/// What a client is told to wait while the database cannot be asked.
+/// The retry delay suggested to clients while the database is unreachable.
 const RETRY_AFTER_MS: u64 = 2_000;
+/// How many times one command may find its entity archived.
+const ARCHIVINGS_MAX: usize = 16;
 
 fn later() -> Failure {
     let text = "that is archived, and the database cannot be asked just now";
@@ -56,28 +58,47 @@ impl Grid {
         }
     }
 
-    /// The grid remembers under the command's key that it was away, so the second try has a key of its own, which a client's retry
-    /// comes to as well.
+    /// Runs a command whose entity was found archived in `pack`.
+    ///
+    /// The grid stores "archived" as the reply for the command's key, so the next attempt needs another key. That key derives
+    /// from the previous key and the pack. A client's retry therefore walks the same chain of keys and ends at the first real
+    /// reply, however often the entity was archived since.
     pub(super) async fn execute_archived(
         &self,
-        pack: Away,
+        mut pack: Away,
         command: &EncodedCommand,
     ) -> Result<Reply, Failure> {
         let deadline = self.deadline();
-        let inquiry = Inquiry::Try(pack, command.body.to_vec().into());
-        match self.inquire(&inquiry, deadline).await? {
-            Finding::Refusal(reply) => return Ok(*reply),
-            Finding::Back => {}
-            _ => return Err(Failure::unexpected("something was to be brought back")),
+        let mut command = command.clone();
+        for _ in 0..ARCHIVINGS_MAX {
+            // A stored reply may name an outdated pack, which can neither be loaded nor decide a rejection.
+            if self.is_current(pack, deadline).await? {
+                let inquiry = Inquiry::Try(pack, command.body.to_vec().into());
+                match self.inquire(&inquiry, deadline).await? {
+                    Finding::Refusal(reply) => return Ok(*reply),
+                    Finding::Back => {}
+                    _ => return Err(Failure::unexpected("something was to be brought back")),
+                }
+            }
+            let seed = [&command.key.0.to_le_bytes()[..], &pack.digest.0].concat();
+            command.key = IdempotencyKey(xxh3_128(&seed));
+            match self.client.execute_encoded(&command, deadline).await?.reply {
+                Reply::Away(newer) => pack = newer,
+                reply => return Ok(reply),
+            }
         }
-        let seed = [&command.key.0.to_le_bytes()[..], &pack.digest.0].concat();
-        let again = EncodedCommand {
-            key: IdempotencyKey(xxh3_128(&seed)),
-            ..command.clone()
-        };
-        match self.client.execute_encoded(&again, deadline).await?.reply {
-            Reply::Away(_) => Err(later()),
-            reply => Ok(reply),
-        }
+        Err(later())
+    }
+
+    /// Whether the entity is archived in exactly this pack now.
+    async fn is_current(&self, pack: Away, deadline: Instant) -> Result<bool, Failure> {
+        // The grid answers this query with the pack for any archived ID, an event's too.
+        let auction_id = AuctionId(pack.entity);
+        let query = Query::Auction(auction::Query::Auction { auction_id });
+        let partition = self.layout.partition_of(pack.entity);
+        let found = self
+            .client
+            .query(partition, query, Read::Linearizable, deadline);
+        Ok(matches!(found.await?.answer, Answer::Away(current) if current == pack))
     }
 }
