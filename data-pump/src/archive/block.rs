@@ -28,8 +28,10 @@ const LEVEL: i32 = 1;
 pub(crate) const BLOCK_ENTRY_BYTES: usize = 1 << 20;
 /// The most entries in a block: those that carry nothing have no bytes to count.
 pub(crate) const BLOCK_ENTRIES_MAX: u64 = 4_096;
-/// What a block may be decompressed to; more is damage.
+/// The largest block before compression, for writer and reader alike.
 const RAW_BYTES_MAX: usize = 128 << 20;
+// A block that is almost full may still get the largest entry that a replica can decode.
+const _: () = assert!(2 * BLOCK_ENTRY_BYTES + grid_core::codec::VALUE_BYTES_MAX <= RAW_BYTES_MAX);
 /// The longest varint.
 const VARINT_BYTES_MAX: u32 = 5;
 
@@ -248,6 +250,21 @@ pub(super) mod tests {
             let earlier = unsealed(range, &entries);
             assert_eq!(decode(range, &earlier, &KeyRing::default()), Ok(entries));
         }
+    }
+
+    #[test]
+    fn the_largest_block_that_is_written_is_read() {
+        let (seal, keys) = keys(7);
+        let entry = |bytes: usize| {
+            let payload = Some(Bytes::from(vec![0; bytes]));
+            [LoggedEntry { index: 1, payload }]
+        };
+        // The entry's length takes four bytes.
+        let (largest, too_large) = (entry(RAW_BYTES_MAX - 4), entry(RAW_BYTES_MAX - 3));
+        let range = range(1, &largest);
+        let block = encode(range, &largest, &seal).expect("within the limit");
+        assert!(decode(range, &block, &keys).is_ok_and(|entries| entries == largest));
+        assert_eq!(encode(range, &too_large, &seal), None);
     }
 
     #[test]

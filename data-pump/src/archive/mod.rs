@@ -20,6 +20,7 @@
 pub(crate) mod bases;
 mod block;
 mod check;
+pub(crate) mod chunks;
 mod drained;
 mod error;
 mod passage;

@@ -129,6 +129,10 @@ impl Writing<'_> {
             last_index: last.index,
         };
         let Some(block) = block::encode(range, entries, self.seal) else {
+            tracing::warn!(
+                partition = %self.partition, first = first.index, last = last.index,
+                "entries cannot be stored as a block; a state after them will be archived"
+            );
             self.skip(connection, first.index).await?;
             return Ok(0);
         };

@@ -2,7 +2,6 @@
 //!
 //! A reader needs no grid, and writes nothing. It works beside running pumps.
 
-use std::io::{self, Read};
 use std::sync::Arc;
 
 use async_recursion::async_recursion as boxed;
@@ -14,10 +13,10 @@ use serde::Serialize;
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
-use super::bases::chunk_place;
 use super::block::{self, Range};
+use super::chunks::Chunks;
 use super::error::ArchiveError;
-use super::seal::{ArchiveKey, KeyRing, SEALED};
+use super::seal::{ArchiveKey, KeyRing};
 use super::target::{Target, key_ring, keys_used};
 use crate::columns::{index_of, log_index, partition_number};
 use crate::database::Address;
@@ -26,8 +25,6 @@ use crate::database::Address;
 const PAGE_BLOCKS_MAX: i64 = 4_096;
 /// A page ends with the block that brings it to so many bytes.
 const PAGE_BYTES: i64 = 8 << 20;
-/// A chunk of a state is decompressed to at most this much; more is damage.
-const CHUNK_BYTES_MAX: usize = 4 << 20;
 
 /// A connection to a database with an archive.
 #[derive(Debug)]
@@ -365,12 +362,7 @@ impl ArchiveReader {
         let reading = tokio::task::spawn_blocking(move || {
             let grid_id = base.grid_id.as_u128();
             let name = format!("state at {}", base.index);
-            let chunks = Chunks {
-                place: (partition, base.index),
-                left: chunks.into_iter().zip(0..),
-                present: io::Cursor::default(),
-                keys,
-            };
+            let chunks = Chunks::new((partition, base.index), chunks, keys);
             read_snapshot::<Unit>(chunks, &name, grid_id, partition)
         });
         let unusable = |what: String| ArchiveError::Base {
@@ -472,33 +464,5 @@ impl ArchiveReader {
                 format!("the earliest is at entry {index}, of {at} since the epoch")
             }),
         })
-    }
-}
-
-/// A state's chunks as one stream of bytes, opened and decompressed one at a time.
-struct Chunks {
-    place: (PartitionId, u64),
-    left: std::iter::Zip<std::vec::IntoIter<Vec<u8>>, std::ops::RangeFrom<u32>>,
-    present: io::Cursor<Vec<u8>>,
-    keys: Arc<KeyRing>,
-}
-
-impl Read for Chunks {
-    fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
-        loop {
-            let read = self.present.read(out)?;
-            if read > 0 || out.is_empty() {
-                return Ok(read);
-            }
-            let Some((mut chunk, number)) = self.left.next() else {
-                return Ok(0);
-            };
-            // Those of earlier builds are compressed and no more.
-            if chunk.first() == Some(&SEALED) {
-                let place = chunk_place(self.place.0, self.place.1, number);
-                chunk = self.keys.open(&place, &chunk).map_err(io::Error::other)?;
-            }
-            self.present = io::Cursor::new(zstd::bulk::decompress(&chunk, CHUNK_BYTES_MAX)?);
-        }
     }
 }

@@ -11,7 +11,6 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::Read;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -22,7 +21,8 @@ use super::connections::WRITE_WAIT;
 use super::error::WriteError;
 use super::shared::{Shared, acquire};
 use crate::archive::bases::{self, BasePolicy, Owner, chunk_place};
-use crate::archive::{Seal, Target, keys_used};
+use crate::archive::chunks::next_chunk;
+use crate::archive::{Target, keys_used};
 use crate::database::within;
 
 /// How often it looks what is due.
@@ -33,10 +33,6 @@ const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
 const BLOCKS_MAX: u64 = 200_000;
 /// And after this part of the time that the archive is kept, however little has happened.
 const STATES_KEPT: u64 = 4;
-/// How much of a snapshot file goes into one chunk.
-const CHUNK_BYTES: usize = 1 << 20;
-/// zstd's lowest level.
-const CHUNK_LEVEL: i32 = 1;
 /// How long a snapshot may take that is asked for.
 const SNAPSHOT_WAIT: Duration = Duration::from_secs(60);
 
@@ -234,18 +230,4 @@ async fn archive_state(shared: &Shared, owner: Owner, index_min: u64) -> Result<
         tracing::info!(%partition, index, chunks, "a state is archived");
     }
     Ok(())
-}
-
-/// The next part of a file, compressed and sealed; `None` at its end.
-fn next_chunk(file: &mut File, seal: &Seal, place: &[u8]) -> std::io::Result<Option<Vec<u8>>> {
-    let mut chunk = Vec::with_capacity(CHUNK_BYTES);
-    file.take(CHUNK_BYTES as u64).read_to_end(&mut chunk)?;
-    if chunk.is_empty() {
-        return Ok(None);
-    }
-    let chunk = zstd::bulk::compress(&chunk, CHUNK_LEVEL)?;
-    let sealed = seal.seal(place, &[&chunk]);
-    sealed
-        .map(Some)
-        .ok_or_else(|| std::io::Error::other("the system has no randomness to give"))
 }

@@ -1,0 +1,99 @@
+//! The chunks of an archived state: a snapshot file of any size, cut into compressed and sealed pieces.
+//!
+//! Writer and reader are in one file because they share [`CHUNK_BYTES_MAX`].
+
+use std::io::{self, Read};
+use std::sync::Arc;
+
+use grid_core::PartitionId;
+
+use super::bases::chunk_place;
+use super::seal::{KeyRing, SEALED, Seal};
+
+/// The most bytes of a snapshot in one chunk. Stored chunks have this size, so it must never shrink.
+const CHUNK_BYTES_MAX: usize = 1 << 20;
+/// zstd's lowest level.
+const LEVEL: i32 = 1;
+
+/// The next chunk of a snapshot, or `None` at its end.
+pub(crate) fn next_chunk(
+    snapshot: &mut impl Read,
+    seal: &Seal,
+    place: &[u8],
+) -> io::Result<Option<Vec<u8>>> {
+    let mut chunk = Vec::with_capacity(CHUNK_BYTES_MAX);
+    snapshot
+        .take(CHUNK_BYTES_MAX as u64)
+        .read_to_end(&mut chunk)?;
+    if chunk.is_empty() {
+        return Ok(None);
+    }
+    let chunk = zstd::bulk::compress(&chunk, LEVEL)?;
+    let sealed = seal.seal(place, &[&chunk]);
+    sealed
+        .map(Some)
+        .ok_or_else(|| io::Error::other("the system has no randomness to give"))
+}
+
+/// A state's chunks as one stream of bytes, opened and decompressed one at a time.
+pub(super) struct Chunks {
+    place: (PartitionId, u64),
+    left: std::iter::Zip<std::vec::IntoIter<Vec<u8>>, std::ops::RangeFrom<u32>>,
+    present: io::Cursor<Vec<u8>>,
+    keys: Arc<KeyRing>,
+}
+
+impl Chunks {
+    /// `place` is the state's partition and log index.
+    pub(super) fn new(place: (PartitionId, u64), chunks: Vec<Vec<u8>>, keys: Arc<KeyRing>) -> Self {
+        Self {
+            place,
+            left: chunks.into_iter().zip(0..),
+            present: io::Cursor::default(),
+            keys,
+        }
+    }
+}
+
+impl Read for Chunks {
+    fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
+        loop {
+            let read = self.present.read(out)?;
+            if read > 0 || out.is_empty() {
+                return Ok(read);
+            }
+            let Some((mut chunk, number)) = self.left.next() else {
+                return Ok(0);
+            };
+            // Earlier builds compressed chunks without sealing them.
+            if chunk.first() == Some(&SEALED) {
+                let place = chunk_place(self.place.0, self.place.1, number);
+                chunk = self.keys.open(&place, &chunk).map_err(io::Error::other)?;
+            }
+            self.present = io::Cursor::new(zstd::bulk::decompress(&chunk, CHUNK_BYTES_MAX)?);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use uuid::Uuid;
+
+    use super::super::seal::ArchiveKey;
+    use super::*;
+
+    #[test]
+    fn a_state_of_hundreds_of_full_chunks_is_read_back() {
+        let (key, grid_id) = (ArchiveKey::of(&[7; 32]), Uuid::from_u128(77));
+        let seal = Seal::new(key.clone(), grid_id);
+        let length = (256 << 20) + 1;
+        let mut snapshot = io::repeat(9).take(length);
+        let chunks = (0..).map_while(|number| {
+            let place = chunk_place(PartitionId(3), 40, number);
+            next_chunk(&mut snapshot, &seal, &place).expect("in memory")
+        });
+        let keys = Arc::new(KeyRing::new(vec![key], vec![grid_id]));
+        let mut chunks = Chunks::new((PartitionId(3), 40), chunks.collect(), keys);
+        assert_eq!(io::copy(&mut chunks, &mut io::sink()).ok(), Some(length));
+    }
+}
