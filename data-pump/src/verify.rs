@@ -315,7 +315,8 @@ impl Verifier {
         .await
     }
 
-    /// How things stand in the domains that are declared once, by what each record is known by.
+    /// A partition's records that the grid should have in memory. An archived event takes its orders, rules and show with it.
+    /// An archived auction's invoice has the same entity ID, but stays in memory.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
@@ -323,7 +324,8 @@ impl Verifier {
     pub async fn records(&mut self, partition: u32) -> Result<Vec<WrittenRecord>, sqlx::Error> {
         sqlx::query_as(
             "SELECT kind, entity, part, data FROM records
-             WHERE partition = $1 AND (kind = 'archived' OR entity NOT IN (SELECT entity FROM archived WHERE partition = $1))",
+             WHERE partition = $1 AND (kind NOT IN ('order', 'sale_rules', 'show')
+                                       OR entity NOT IN (SELECT entity FROM archived WHERE partition = $1))",
         )
             .bind(i32::try_from(partition).unwrap_or(i32::MAX))
             .fetch_all(self.connected().await?)

@@ -1,11 +1,12 @@
-//! Answers about what is archived, one at a time. The packs that were asked for last stay unpacked.
+//! Answers queries about archived entities, one at a time, with a small LRU cache of unpacked packs.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use grid_core::{Timestamp, codec};
 use processing_unit::ended::{Away, Kind};
-use processing_unit::inquiry::{Finding, Listing};
+use processing_unit::inquiry::{Finding, Holding, Listed, Listing};
 use processing_unit::{Named, Query, Unpacked, UserId};
 use serde::de::DeserializeOwned;
 
@@ -15,10 +16,12 @@ use super::returning::{bring_back, fetch};
 use super::sealing::{self, Part};
 use super::{Trouble, tables};
 
-/// So many stay unpacked, ...
+/// The most packs in the cache.
 const UNPACKED_MAX: usize = 16;
-/// ... and of more than one no more than these bytes of packs, which take about five times the room then.
+/// The most pack bytes in the cache, except that the newest pack always stays. Unpacked, they take about five times as much.
 const UNPACKED_BYTES_MAX: usize = 8 << 20;
+/// How long one list may keep the node's only reader busy.
+const SEARCH_TIME_MAX: Duration = Duration::from_secs(5);
 
 struct Known {
     pack: Away,
@@ -29,7 +32,7 @@ struct Known {
 /// See the module.
 pub(super) struct Reader {
     shared: Arc<Shared>,
-    /// The one that was asked for last comes first.
+    /// Most recently used first.
     known: VecDeque<Known>,
 }
 
@@ -39,7 +42,7 @@ impl Reader {
         Self { shared, known }
     }
 
-    /// Gives the memory of all that are unpacked back.
+    /// Empties the cache.
     pub(super) fn forget(&mut self) {
         self.known.clear();
     }
@@ -73,7 +76,7 @@ impl Reader {
         self.known.push_front(known);
     }
 
-    /// What the grid would have answered.
+    /// Answers a query as the grid would have.
     pub(super) async fn ask(&mut self, pack: Away, query: &Query) -> Result<Finding, Trouble> {
         let known = self.take(pack).await?;
         let answer = known.unpacked.query(query);
@@ -81,7 +84,7 @@ impl Reader {
         Ok(Finding::Answer(Box::new(answer)))
     }
 
-    /// Brings a pack back for a command, unless that would only be refused.
+    /// Loads a pack back into the grid for a command, unless the command would be rejected.
     pub(super) async fn try_out(&mut self, pack: Away, command: &[u8]) -> Result<Finding, Trouble> {
         let command = codec::decode(command);
         let command = command.map_err(|_| Trouble::Other("a command is of a newer build"))?;
@@ -99,11 +102,33 @@ impl Reader {
         }
     }
 
+    /// A page of archived entities. Candidates that SQL could not filter are filtered here, so a page may take several queries.
     pub(super) async fn list(&self, listing: &Listing) -> Result<Finding, Trouble> {
-        let rows = tables::listed(&self.shared, listing).await?;
-        self.read(&rows, Part::Listed).map(Finding::Listed)
+        let limit = listing.limit.clamp(1, tables::ROWS_MAX);
+        let deadline = Instant::now() + SEARCH_TIME_MAX;
+        let (mut page, mut after, mut batch) = (Vec::new(), listing.after, limit);
+        while Instant::now() < deadline {
+            let candidates = tables::listed(&self.shared, listing, (after, batch)).await?;
+            for candidate in &candidates {
+                let listed: Named<Listed> = self.read(&candidate.listed, Part::Listed)?;
+                if candidate.is_filtered || matches_filter(listing, &listed.0) {
+                    page.push(listed);
+                }
+                if page.len() == limit as usize {
+                    return Ok(Finding::Listed(page));
+                }
+                after = Some(candidate.listed.0.entity);
+            }
+            if candidates.len() < batch as usize {
+                return Ok(Finding::Listed(page));
+            }
+            batch = tables::ROWS_MAX;
+        }
+        // A short page would pass for the end of the list.
+        Err(Trouble::Other("the search of the archive takes too long"))
     }
 
+    /// A user's first `limit` tickets, orders and bids. The rest is cut here, since one answer must fit a frame.
     pub(super) async fn holdings(
         &self,
         person: UserId,
@@ -111,18 +136,47 @@ impl Reader {
         limit: u32,
     ) -> Result<Finding, Trouble> {
         let rows = tables::holdings(&self.shared, (person, kind), limit).await?;
-        self.read(&rows, Part::Of(person)).map(Finding::Holdings)
+        let [mut tickets, mut orders, mut bids] = [limit as usize; 3];
+        let mut holdings = Vec::with_capacity(rows.len());
+        for row in &rows {
+            let Named::<Holding>(mut holding) = self.read(row, Part::Of(person))?;
+            // Gateways list an event's tickets in this order.
+            holding.tickets.sort_by_key(|own| own.ticket.ticket_id);
+            truncate(&mut holding.tickets, &mut tickets);
+            truncate(&mut holding.orders, &mut orders);
+            truncate(&mut holding.bids, &mut bids);
+            holdings.push(Named(holding));
+        }
+        Ok(Finding::Holdings(holdings))
     }
 
     fn read<T: DeserializeOwned>(
         &self,
-        rows: &[tables::Sealed],
+        (pack, sealed): &tables::Sealed,
         part: Part,
-    ) -> Result<Vec<Named<T>>, Trouble> {
-        let read = |(pack, sealed): &tables::Sealed| {
-            let value = sealing::read(&self.shared.seal, (*pack, part), sealed);
-            value.ok_or(Trouble::Lost(pack.entity))
-        };
-        rows.iter().map(read).collect()
+    ) -> Result<Named<T>, Trouble> {
+        sealing::read(&self.shared.seal, (*pack, part), sealed).ok_or(Trouble::Lost(pack.entity))
+    }
+}
+
+fn truncate<T>(items: &mut Vec<T>, room: &mut usize) {
+    items.truncate(*room);
+    *room -= items.len();
+}
+
+/// The same filter as in [`tables::listed`].
+fn matches_filter(listing: &Listing, listed: &Listed) -> bool {
+    let wanted = listing.text.as_deref().unwrap_or_default().to_lowercase();
+    let has_text = |text: &String| text.to_lowercase().contains(&wanted);
+    match listed {
+        Listed::Event(event, _) => [&event.name, &event.artist, &event.venue]
+            .into_iter()
+            .any(has_text),
+        Listed::Auction(auction) => {
+            let category = listing.category.as_ref();
+            has_text(&auction.terms.title)
+                && category.is_none_or(|category| *category == auction.terms.category)
+                && listing.status.is_none_or(|status| status == auction.status)
+        }
     }
 }

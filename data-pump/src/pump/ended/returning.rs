@@ -23,7 +23,7 @@ pub(super) async fn fetch(shared: &Arc<Shared>, pack: Away) -> Result<Vec<u8>, T
     bytes.ok_or_else(lost)
 }
 
-/// Returns when it is in memory.
+/// Returns once the entity is in memory. If the database is newer than the pack and lacks the entity's rows, they are refilled.
 pub(super) async fn bring_back(shared: &Arc<Shared>, pack: Away) -> Result<(), Trouble> {
     let bytes = fetch(shared, pack).await?;
     let mut offset = 0;
@@ -40,7 +40,13 @@ pub(super) async fn bring_back(shared: &Arc<Shared>, pack: Away) -> Result<(), T
         };
         match order(shared, bring).await? {
             Done::Coming { offset: next } => offset = next,
-            Done::Back => return Ok(()),
+            Done::Back => {
+                // The entity is back whether or not this works, and `grid pump resync --repair` does the same.
+                if let Err(error) = tables::refill_if_missing(shared, pack.entity).await {
+                    tracing::warn!(%error, entity = %pack.entity, "SQL may lack the rows of an entity that is back from the archive");
+                }
+                return Ok(());
+            }
             Done::Left => break,
         }
     }

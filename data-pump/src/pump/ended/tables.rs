@@ -1,4 +1,4 @@
-//! The statements about packs.
+//! SQL statements for archive packs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,8 +17,8 @@ use super::super::partition_writer::settle;
 use super::super::shared::{Shared, acquire};
 use crate::columns::{log_index, partition_number};
 
-/// The most rows of one answer, whatever is asked.
-const ROWS_MAX: u32 = 1_000;
+/// The most rows that one query returns.
+pub(super) const ROWS_MAX: u32 = 1_000;
 
 /// A pack, sealed.
 #[derive(Debug)]
@@ -31,17 +31,17 @@ pub(super) struct PackRow {
     pub(super) holdings: Vec<HoldingRow>,
 }
 
-/// What one person has in it, sealed.
+/// One user's tickets, orders and bids in a pack, sealed.
 #[derive(Debug)]
 pub(super) struct HoldingRow {
     pub(super) person: UserId,
     pub(super) holding: Vec<u8>,
 }
 
-/// Something sealed, with the pack that it is of.
+/// Sealed bytes, with the pack that they belong to.
 pub(super) type Sealed = (Away, Vec<u8>);
 
-/// Does something with one of the pump's connections.
+/// Runs `work` on one of the pump's connections.
 pub(super) async fn with_connection<T>(
     shared: &Arc<Shared>,
     work: impl AsyncFnOnce(&mut PgConnection) -> Result<T, sqlx::Error>,
@@ -52,7 +52,7 @@ pub(super) async fn with_connection<T>(
     settle(lease, done.map(|done| done.map_err(WriteError::of))).await
 }
 
-/// A transaction for what the database alone keeps. The log has what else it may lose with its last ones.
+/// Begins a transaction with synchronous commit, for data that the log cannot supply again.
 pub(super) async fn begin_durably(
     connection: &mut PgConnection,
 ) -> Result<PgTransaction<'_>, sqlx::Error> {
@@ -77,7 +77,7 @@ pub(super) async fn has_reached(shared: &Arc<Shared>, at: Cursor) -> Result<bool
     with_connection(shared, async |connection| query.fetch_one(connection).await).await
 }
 
-/// Those of some entities of which changes are parked, and so in no table.
+/// The given entities that have dead-lettered changes.
 pub(super) async fn parked(
     shared: &Arc<Shared>,
     entities: Vec<Uuid>,
@@ -88,7 +88,7 @@ pub(super) async fn parked(
     with_connection(shared, async |connection| query.fetch_all(connection).await).await
 }
 
-/// Writes packs for good, unless they are there. Returns the entities of those that have been for `age`.
+/// Stores packs durably, skipping existing ones. Returns the entities whose packs have been stored for at least `age`.
 pub(super) async fn write(
     shared: &Arc<Shared>,
     rows: &[PackRow],
@@ -162,7 +162,7 @@ pub(super) async fn whole(
     .await
 }
 
-/// What a person has in packs that are away, those that ended last first.
+/// A user's holdings in archived entities, the latest first.
 pub(super) async fn holdings(
     shared: &Arc<Shared>,
     (person, kind): (UserId, Kind),
@@ -179,26 +179,40 @@ pub(super) async fn holdings(
         .bind(kind.as_str())
         .bind(i64::from(limit.min(ROWS_MAX)));
     let rows = with_connection(shared, async |connection| query.fetch_all(connection).await);
-    rows.await.map(sealed)
+    Ok(rows.await?.into_iter().map(sealed).collect())
 }
 
-/// How lists show some packs that are away, by id.
+/// A pack that may belong in a list.
+pub(super) struct Candidate {
+    pub(super) listed: Sealed,
+    /// False if the entity has no row in `events` or `auctions`, so that SQL could not apply the filter. That is the case in a
+    /// new database into which only the packs were copied.
+    pub(super) is_filtered: bool,
+}
+
+/// Up to `limit` candidates for a list, by ID, starting after `after`.
 pub(super) async fn listed(
     shared: &Arc<Shared>,
     listing: &Listing,
-) -> Result<Vec<Sealed>, WriterFailure> {
+    (after, limit): (Option<Uuid>, u32),
+) -> Result<Vec<Candidate>, WriterFailure> {
     let query = sqlx::query_as(match listing.kind {
         Kind::Event => {
-            "SELECT entity, digest, listed FROM archived JOIN packs USING (entity, digest) JOIN events ON event_id = entity
-             WHERE entity > $1 AND $4::text IS NULL AND $5::text IS NULL
-                   AND greatest(strpos(lower(name), lower($3)), strpos(lower(artist), lower($3)),
-                                strpos(lower(venue), lower($3))) > 0
+            "SELECT entity, digest, listed, event_id IS NOT NULL
+             FROM archived JOIN packs USING (entity, digest) LEFT JOIN events ON event_id = entity
+             WHERE entity > $1 AND kind = 'event' AND $4::text IS NULL AND $5::text IS NULL
+                   AND (event_id IS NULL
+                        OR greatest(strpos(lower(name), lower($3)), strpos(lower(artist), lower($3)),
+                                    strpos(lower(venue), lower($3))) > 0)
              ORDER BY entity LIMIT $2"
         }
         Kind::Auction => {
-            "SELECT entity, digest, listed FROM archived JOIN packs USING (entity, digest) JOIN auctions ON auction_id = entity
-             WHERE entity > $1 AND strpos(lower(title), lower($3)) > 0
-                   AND category = coalesce($4, category) AND status = coalesce($5, status)
+            "SELECT entity, digest, listed, auction_id IS NOT NULL
+             FROM archived JOIN packs USING (entity, digest) LEFT JOIN auctions ON auction_id = entity
+             WHERE entity > $1 AND kind = 'auction'
+                   AND (auction_id IS NULL
+                        OR strpos(lower(title), lower($3)) > 0
+                           AND category = coalesce($4, category) AND status = coalesce($5, status))
              ORDER BY entity LIMIT $2"
         }
     });
@@ -211,20 +225,41 @@ pub(super) async fn listed(
     // No text in the database has a NUL, and it takes none.
     let storable = |text: &str| text.replace('\0', "\u{fffd}");
     let query = query
-        .bind(listing.after.unwrap_or_default())
-        .bind(i64::from(listing.limit.min(ROWS_MAX)))
+        .bind(after.unwrap_or_default())
+        .bind(i64::from(limit))
         .bind(storable(listing.text.as_deref().unwrap_or_default()))
         .bind(listing.category.as_deref().map(storable))
         .bind(status);
     let rows = with_connection(shared, async |connection| query.fetch_all(connection).await);
-    rows.await.map(sealed)
+    let candidate = |(entity, digest, listed, is_filtered)| Candidate {
+        listed: sealed((entity, digest, listed)),
+        is_filtered,
+    };
+    Ok(rows.await?.into_iter().map(candidate).collect())
 }
 
-fn sealed(rows: Vec<(Uuid, Vec<u8>, Vec<u8>)>) -> Vec<Sealed> {
-    let of_row = |(entity, digest, sealed): (Uuid, Vec<u8>, Vec<u8>)| {
-        // With another digest it does not open.
-        let digest = Digest(digest.try_into().unwrap_or_default());
-        (Away { entity, digest }, sealed)
-    };
-    rows.into_iter().map(of_row).collect()
+/// Orders a refill of the entity's partition if the entity has no row in `events` or `auctions`.
+pub(super) async fn refill_if_missing(
+    shared: &Arc<Shared>,
+    entity: Uuid,
+) -> Result<(), WriterFailure> {
+    let partition = shared.client.layout().partition_of(entity);
+    let query = sqlx::query(
+        "UPDATE pump_checkpoint SET refill_asked_at = now(), refill_done = 0, refill_total = 0
+         WHERE partition = $1 AND grid_id = $2 AND refill_asked_at IS NULL
+               AND NOT EXISTS (SELECT FROM events WHERE event_id = $3)
+               AND NOT EXISTS (SELECT FROM auctions WHERE auction_id = $3)",
+    );
+    let query = query
+        .bind(partition_number(partition.0))
+        .bind(shared.grid_id)
+        .bind(entity);
+    let ordered = with_connection(shared, async |connection| query.execute(connection).await);
+    ordered.await.map(drop)
+}
+
+fn sealed((entity, digest, sealed): (Uuid, Vec<u8>, Vec<u8>)) -> Sealed {
+    // A malformed digest becomes zeros, with which the row does not open.
+    let digest = Digest(digest.try_into().unwrap_or_default());
+    (Away { entity, digest }, sealed)
 }
