@@ -12,6 +12,8 @@ const STARTS: usize = 4;
 const RACES: usize = 3;
 /// The migration before the one that changes the table `auctions`.
 const BEFORE_ESTIMATES: i64 = 11;
+/// The migration before the one that widens `events.max_seats_per_buyer`.
+const BEFORE_SEAT_LIMITS: i64 = 33;
 
 /// How many migrations this build has.
 async fn known() -> i64 {
@@ -156,4 +158,24 @@ async fn a_migration_that_the_database_refuses_is_no_other_builds_schema() {
     let error = migrate(&mut connection).await.expect_err("refused");
     assert!(matches!(error, SchemaError::Unfinished(_, 12)), "{error}");
     assert!(!error.to_string().contains("this build"), "{error}");
+}
+
+#[tokio::test]
+async fn an_operators_view_of_the_seat_limit_does_not_stop_the_migration() {
+    let Some(database) = TestDatabase::start_empty().await else {
+        return;
+    };
+    let mut connection = database.connect().await;
+    migrate_to(&mut connection, BEFORE_SEAT_LIMITS)
+        .await
+        .expect("an older build's");
+    sqlx::raw_sql("CREATE VIEW my_events AS SELECT * FROM events")
+        .execute(&mut connection)
+        .await
+        .expect("created");
+    migrate(&mut connection).await.expect("migrated");
+    assert_eq!(
+        number(&mut connection, "SELECT count(*) FROM my_events").await,
+        0
+    );
 }

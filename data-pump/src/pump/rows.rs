@@ -139,7 +139,7 @@ pub(super) struct EventRow {
     pub(super) on_sale_at: Millis,
     pub(super) currency: String,
     pub(super) minor_digits: i16,
-    pub(super) max_seats_per_buyer: i32,
+    pub(super) max_seats_per_buyer: i64,
     pub(super) hold_ms: i64,
     pub(super) seats: i32,
     pub(super) created_at: Option<Millis>,
@@ -202,7 +202,7 @@ pub(super) struct EventEdit {
     pub(super) name: String,
     pub(super) artist: String,
     pub(super) on_sale_at: Millis,
-    pub(super) max_seats_per_buyer: i32,
+    pub(super) max_seats_per_buyer: i64,
     pub(super) hold_ms: i64,
     pub(super) seats: i32,
 }

@@ -40,6 +40,7 @@ const FILES: &[(&str, &str)] = files![
     "0031_pictures",
     "0032_saleroom",
     "0033_halls",
+    "0034_seat_limits",
 ];
 
 pub(super) static MIGRATOR: LazyLock<Migrator> = LazyLock::new(|| {

@@ -43,7 +43,7 @@ read_by_name! {
         /// As `starts_ms`.
         pub on_sale_ms: i64,
         pub currency: String,
-        pub max_seats_per_buyer: i32,
+        pub max_seats_per_buyer: i64,
         pub hold_ms: i64,
         pub seats: i32,
     }
@@ -130,7 +130,7 @@ impl Verifier {
         sqlx::query_as(
             "SELECT name, artist, venue, host, (extract(epoch FROM starts_at) * 1000)::bigint AS starts_ms,
                     (extract(epoch FROM on_sale_at) * 1000)::bigint AS on_sale_ms, currency,
-                    max_seats_per_buyer, hold_ms, seats
+                    max_seats_per_buyer::bigint, hold_ms, seats
              FROM events WHERE event_id = $1",
         )
         .bind(event_id)

@@ -87,7 +87,7 @@ fn editable(event: &NewEvent) -> EventEdit {
         name: text(&event.name),
         artist: text(&event.artist),
         on_sale_at: millis(event.on_sale_at),
-        max_seats_per_buyer: int(event.max_seats_per_buyer),
+        max_seats_per_buyer: event.max_seats_per_buyer.into(),
         hold_ms: i64::try_from(event.hold_ms).unwrap_or(i64::MAX),
         seats: count(event.seat_count()),
     }

@@ -145,6 +145,8 @@ fn millis(time: Timestamp) -> Millis {
     Millis::try_from(time.as_millis()).map_or(TIME_MAX, |millis| millis.min(TIME_MAX))
 }
 
+/// Only for numbers that the grid counts itself, such as seat indexes and bids, whose limits are far below 2^31. A number
+/// that a client chooses needs a column that holds its whole type, and `into()`.
 fn int(number: u32) -> i32 {
     i32::try_from(number).unwrap_or(i32::MAX)
 }

@@ -46,7 +46,7 @@ impl From<WrittenEvent> for Event {
             starts_at: time(written.starts_ms),
             on_sale_at: time(written.on_sale_ms),
             currency: written.currency,
-            max_seats_per_buyer: written.max_seats_per_buyer.into(),
+            max_seats_per_buyer: written.max_seats_per_buyer,
             hold_seconds: written.hold_ms / 1_000,
             seats: written.seats.into(),
             show: None,
