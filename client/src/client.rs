@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use serde_json::Map;
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
@@ -48,6 +49,20 @@ pub struct Client {
     next_id: u64,
     subscriptions: Vec<Subscription>,
     updates: VecDeque<Update>,
+}
+
+/// The response of [`Client::call_partial`].
+#[derive(Clone, Debug, Deserialize)]
+pub struct PartialList<T> {
+    /// The call's usual response.
+    #[serde(flatten)]
+    pub list: T,
+    /// Whether entries may be missing.
+    #[serde(default)]
+    pub is_partial: bool,
+    /// How many partitions did not answer.
+    #[serde(default)]
+    pub missing_partitions: u32,
 }
 
 #[derive(Deserialize)]
@@ -161,6 +176,20 @@ impl Client {
     ) -> Result<T, Error> {
         let data = serde_json::to_string(data).map_err(|_| Error::Nonsense)?;
         self.ask(Request::Call { name, data: &data }).await
+    }
+
+    /// Calls a list that spans all partitions, such as `events`, with `partial` set. It answers within three seconds and
+    /// leaves out partitions that are down. `data` must serialise to an object, or to null.
+    pub async fn call_partial<T: DeserializeOwned>(
+        &mut self,
+        name: &str,
+        data: &impl Serialize,
+    ) -> Result<PartialList<T>, Error> {
+        let fields =
+            serde_json::to_value(data).and_then(serde_json::from_value::<Option<Map<_, _>>>);
+        let mut fields = fields.map_err(|_| Error::Nonsense)?.unwrap_or_default();
+        fields.insert("partial".to_owned(), true.into());
+        self.call(name, &fields).await
     }
 
     /// Watches something from now on, or joins a waiting room. [`Self::next_update`] tells how it stands, then what

@@ -43,7 +43,7 @@ mod socket;
 mod subscription;
 mod update;
 
-pub use client::Client;
+pub use client::{Client, PartialList};
 pub use code::Code;
 pub use error::Error;
 pub use gateways::{BadAddress, Gateways};

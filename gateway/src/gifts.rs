@@ -14,8 +14,7 @@ use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::people::authorisation::Who;
 use crate::people::{Purpose, profile};
-use crate::protocol::page::PAGE_LIMIT_MAX;
-use crate::seats::questions::tickets_of;
+use crate::seats::questions::find_ticket;
 use crate::shared::Shared;
 
 /// The longest address of the page that a code to scan leads to, in bytes.
@@ -188,12 +187,9 @@ async fn offer(asked: Asked<'_>, (): (), sent: OfferGift) -> Result<OwnGift, Fai
             }),
             None,
         ) => {
-            let mut all = tickets_of(shared, asked.by.user(), PAGE_LIMIT_MAX)
-                .await?
-                .into_iter();
-            let own =
-                all.find(|own| own.event_id == event_id.0 && own.ticket.ticket_id == ticket_id.0);
+            let own = find_ticket(shared, asked.by.user(), Some(ticket_id.0)).await?;
             let seat = own
+                .filter(|own| own.event_id == event_id.0)
                 .ok_or_else(|| Failure::not_found("you have no such ticket"))?
                 .ticket
                 .seat;

@@ -6,6 +6,7 @@ mod archived;
 mod command_key;
 mod halls;
 mod known_halls;
+mod placement;
 pub(crate) mod scatter;
 
 use std::time::{Duration, Instant};

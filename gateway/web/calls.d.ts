@@ -119,6 +119,10 @@ export type ArtistKind = "solo" | "band" | "orchestra" | "choir" | "company" | "
 /** Artists by name. */
 export type ArtistList = {
   artists: Array<Artist>;
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
 };
 
 /** Asks for an account. */
@@ -135,6 +139,8 @@ export type AskArtist = {
 
 /** Asks for at most 200 artists, by name. */
 export type AskArtists = {
+  /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
+  partial?: boolean;
   /** Part of a name. */
   q?: string | null;
 };
@@ -146,6 +152,8 @@ export type AskAuctions = {
   category?: string | null;
   /** Entries of a page: 100 unless it says so, 1,000 at most. */
   limit?: number | null;
+  /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
+  partial?: boolean;
   /** Part of a title. */
   q?: string | null;
   status?: AuctionStatus | null;
@@ -209,6 +217,8 @@ export type AskEvents = {
   after?: string | null;
   /** Entries of a page: 100 unless it says so, 1,000 at most. */
   limit?: number | null;
+  /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
+  partial?: boolean;
   /** Part of a name. */
   q?: string | null;
 };
@@ -277,6 +287,8 @@ export type AskLotCost = {
 export type AskOffice = {
   /** Which. */
   event_id: string;
+  /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
+  partial?: boolean;
 };
 
 /** Asks for the orders of an event, the newest first. */
@@ -357,6 +369,8 @@ export type AskSales = {
   limit?: number | null;
   /** Only those that the asker runs, with drafts. */
   own?: boolean;
+  /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
+  partial?: boolean;
 };
 
 /** Asks for an event as everybody sees it. */
@@ -377,6 +391,8 @@ export type AskShows = {
   limit?: number | null;
   /** Those that the caller runs, or works for. */
   mine?: boolean;
+  /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
+  partial?: boolean;
   /** The dates of one show. */
   series_id?: string | null;
 };
@@ -1276,6 +1292,8 @@ export type FindLots = {
   ends_before?: string | null;
   /** 50 unless it says so, at most 500. */
   limit?: number | null;
+  /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
+  partial?: boolean;
   /** Words of the sale's place. */
   place?: string | null;
   /** At least so many whole units of its currency: the price, or without a bid the start. */
@@ -1298,6 +1316,8 @@ export type FindOrders = {
   before?: string | null;
   /** Which event. */
   event_id: string;
+  /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
+  partial?: boolean;
   /** Words of a name or a mail address, a seat, or the beginning of an order's number. */
   q?: string;
 };
@@ -1314,6 +1334,8 @@ export type FindStaff = {
 export type FirstOnes = {
   /** Entries of a page: 100 unless it says so, 1,000 at most. */
   limit?: number | null;
+  /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
+  partial?: boolean;
 };
 
 /** Asks for news of an auction, or of a hold of one's own. */
@@ -1378,16 +1400,22 @@ export type FoundLot = {
 export type FoundLots = {
   /** Of those that fit but for their category, the fullest 100 first. */
   categories: Array<LotGroup>;
-  /** Whether there are more than could be looked at. */
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
   is_partial?: boolean;
   /** Those of the page. */
   lots: Array<FoundLot>;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
   /** How many lots fit. */
   total: number;
 };
 
 /** Orders that were looked for. */
 export type FoundOrders = {
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
   orders: Array<Order>;
   /** Their buyers, and who has their tickets, for those who may know. */
   people: Array<BuyerName>;
@@ -2265,8 +2293,12 @@ export type ObjectionState = "open" | "struck" | "stands";
 
 /** Marks whose owners have objected. */
 export type Objections = {
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
   /** At most 200, the oldest objection first. */
   marks: Array<Mark>;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
 };
 
 /** Offers a ticket or money. It goes when somebody accepts it; after seven days it comes back. */
@@ -2321,8 +2353,12 @@ export type OfficeWithPeople = {
   deeds: Array<EventDeed>;
   /** Whether people are still being moved from seats that were taken out, or refunded. */
   is_clearing: boolean;
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
   /** What the caller may do. */
   may: Array<Right>;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
   /** Its staff, and who did its deeds, as far as they have said who they are. */
   people: Array<BuyerName>;
   /** What everybody sees. */
@@ -2594,6 +2630,10 @@ export type OwnSaleChanged = {
 
 /** The sales that somebody has a part in. */
 export type OwnSales = {
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
   /** At most 100, those that end last first. */
   sales: Array<OwnSale>;
 };
@@ -3409,6 +3449,10 @@ export type SaleInvoices = {
 
 /** Sales. */
 export type SaleList = {
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
   /** At most 100. */
   sales: Array<SaleHead>;
 };
@@ -3892,6 +3936,10 @@ export type ShowLine = {
 
 /** Events by time. */
 export type ShowList = {
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
   shows: Array<ShowLine>;
 };
 
@@ -4408,7 +4456,11 @@ export interface Calls {
   auction_id: string;
 }; answer: Auction };
   auctions: { sent: AskAuctions; answer: {
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
   items: Array<Auction>;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
   /** Give it as `after` for the next page; absent on the last. */
   next?: string;
 } };
@@ -4477,7 +4529,11 @@ export interface Calls {
   event_office: { sent: AskOffice; answer: OfficeWithPeople };
   event_orders: { sent: AskOrders; answer: EventOrders };
   events: { sent: AskEvents; answer: {
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
   items: Array<Event>;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
   /** Give it as `after` for the next page; absent on the last. */
   next?: string;
 } };
@@ -4545,11 +4601,17 @@ export interface Calls {
   move_event: { sent: MoveEvent; answer: SaleRules };
   move_ticket: { sent: MoveTicket; answer: PassedOn };
   my_sale: { sent: AskOwnSale; answer: OwnSale };
-  my_sales: { sent: undefined; answer: OwnSales };
+  my_sales: { sent: {
+  /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
+  partial?: boolean;
+} | undefined; answer: OwnSales };
   news: { sent: undefined; answer: OwnNews };
   note_invoice: { sent: NoteInvoice; answer: InvoiceStands };
   object_to_mark: { sent: ObjectToMark; answer: Mark };
-  objections: { sent: undefined; answer: Objections };
+  objections: { sent: {
+  /** Answer within 3 s, without the partitions that are down or late. See `is_partial`. */
+  partial?: boolean;
+} | undefined; answer: Objections };
   offer_gift: { sent: OfferGift; answer: OwnGift };
   open_waiting_room: { sent: {
   event_id: string;
@@ -4563,17 +4625,29 @@ export interface Calls {
   sections: Array<Section>;
 } };
   own_bids: { sent: FirstOnes; answer: {
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
   items: Array<OwnBid>;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
   /** Give it as `after` for the next page; absent on the last. */
   next?: string;
 } };
   own_holds: { sent: FirstOnes; answer: {
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
   items: Array<OwnHold>;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
   /** Give it as `after` for the next page; absent on the last. */
   next?: string;
 } };
   own_tickets: { sent: FirstOnes; answer: {
+  /** True if the list may be incomplete: partitions are missing, or a search reached its work limit. */
+  is_partial?: boolean;
   items: Array<OwnTicket>;
+  /** How many partitions did not answer. Only with `partial`. */
+  missing_partitions?: number;
   /** Give it as `after` for the next page; absent on the last. */
   next?: string;
 } };

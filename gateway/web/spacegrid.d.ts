@@ -130,6 +130,8 @@ export interface SpacegridOptions {
 export interface RequestOptions {
   deadlineMs?: number;
   signal?: AbortSignal;
+  /** For `get` and `call` of a list that spans all partitions: answer within 3 s, without the partitions that are down. */
+  partial?: boolean;
 }
 export interface CommandOptions extends RequestOptions {
   /** By default a new one; give the last one to repeat a request whose outcome is in doubt. */
@@ -292,6 +294,10 @@ export interface Ticket {
 export interface Page<Row> {
   items: Row[];
   next?: string;
+  /** With `partial`: entries may be missing. */
+  is_partial?: boolean;
+  /** With `partial`: how many partitions did not answer. */
+  missing_partitions?: number;
 }
 /** GET /v1/auctions/{id}/bids */
 export interface Bid {

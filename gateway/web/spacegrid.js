@@ -470,7 +470,7 @@ export class Spacegrid {
 
   /** Does one of the things that `calls.d.ts` lists. @type {Declared["call"]} */
   call(name, data, options) {
-    return this._command({ type: name, data }, options);
+    return this._command({ type: name, data: options?.partial ? { ...data, partial: true } : data }, options);
   }
 
   /** @type {Declared["placeBid"]} */
@@ -532,7 +532,8 @@ export class Spacegrid {
 
   /** One HTTP read, repeated while the server asks for patience and the deadline allows. @type {Declared["get"]} */
   get(path, options = {}) {
-    return this._http("GET", path, undefined, options);
+    const partial = options.partial ? `${path.includes("?") ? "&" : "?"}partial=true` : "";
+    return this._http("GET", path + partial, undefined, options);
   }
 
   /**

@@ -18,7 +18,7 @@ use crate::calls::{self, Asked};
 use crate::convert::now;
 use crate::failure::Failure;
 use crate::people::{Caller, Purpose, Role, ids, random};
-use crate::seats::questions::tickets_of;
+use crate::seats::questions::find_ticket;
 use crate::shared::Shared;
 
 /// Logs in: by `who` with `code` or `password`, by `link`, by `passkey`, or by `provider`. An address that has no account gets one by its
@@ -166,8 +166,11 @@ async fn by_code(
         Some(_) => moving_in::former(shared, caller, id).await?,
         None => None,
     };
-    let fresh = uuid::Builder::from_random_bytes(random()?.to_le_bytes()).into_uuid();
-    let newcomer = former.map_or(UserId(fresh), |former| former.number);
+    let draw = || Ok(uuid::Builder::from_random_bytes(random()?.to_le_bytes()).into_uuid());
+    let newcomer = match former {
+        Some(former) => former.number,
+        None => UserId(grid.place(draw).await?),
+    };
     let owner = store::act(grid, id, Act::ShowCode { shown, newcomer }).await?;
     let mut user = owner.ok_or_else(code_expired)?;
     if mail.is_some() && user != newcomer {
@@ -220,7 +223,7 @@ async fn enter(
     if let Some(Former { number, .. }) = former.filter(|former| former.number != user) {
         let own = moving_in::own(grid, number).await?;
         let has_some = !own.orders.is_empty() || !own.wallets.is_empty() || links.is_some();
-        had = (has_some || !tickets_of(shared, number, 1).await?.is_empty()).then_some(own);
+        had = (has_some || find_ticket(shared, number, None).await?.is_some()).then_some(own);
     }
     // Whoever shows again who they are stays in their session, under a new secret.
     let is_open = |id: &Uuid| {

@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::refusals::auction_refusal;
 use super::terms::{new_auction, new_item};
 use super::views;
-use crate::calls::{Asked, Call, Operation, Who, minted, minted_id};
+use crate::calls::{Asked, Call, Operation, Who, minted};
 use crate::convert;
 use crate::failure::Failure;
 use crate::protocol::amount::{AmountText, MoneyView};
@@ -102,7 +102,7 @@ struct ItemCreated {
 
 async fn create_item(asked: Asked<'_>, (): (), body: ItemBody) -> Result<ItemCreated, Failure> {
     let key = asked.by.key(asked.grid())?;
-    let item_id = minted_id(key, b"item");
+    let item_id = asked.new_id(b"item").await?;
     let command = auction::Command::CreateItem {
         owner: asked.by.user(),
         item: Box::new(new_item(item_id, body)),
@@ -135,7 +135,7 @@ async fn create(
     let (item_id, item) = match (body.item_id, body.item.take()) {
         (Some(item_id), None) => (item_id, ItemChoice::Existing(ItemId(item_id))),
         (None, Some(item)) => {
-            let item_id = minted_id(key, b"item");
+            let item_id = asked.new_id(b"item").await?;
             (item_id, ItemChoice::New(new_item(item_id, item)))
         }
         _ => return Err(Failure::bad_request("either `item_id` or `item` is needed")),

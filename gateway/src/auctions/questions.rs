@@ -14,6 +14,7 @@ use super::views;
 use crate::calls::{Asked, At, Call, Price, Who};
 use crate::convert;
 use crate::failure::Failure;
+use crate::grid::scatter::Partial;
 use crate::grid::{Grid, Reflected, scatter};
 use crate::protocol::page::{After, FirstOnes, Limit, Page, Paging};
 use crate::protocol::schema::AuctionStatus;
@@ -60,7 +61,11 @@ pub(crate) struct AskAuctions {
     pub(crate) q: Option<String>,
 }
 
-async fn list(asked: Asked<'_>, (): (), list: AskAuctions) -> Result<Page<AuctionView>, Failure> {
+async fn list(
+    asked: Asked<'_>,
+    (): (),
+    list: AskAuctions,
+) -> Result<Partial<Page<AuctionView>>, Failure> {
     let grid = asked.grid();
     let status = list.status.as_deref().map(convert::status_from);
     let (status, after) = (status.transpose()?, list.after.get()?.map(AuctionId));
@@ -79,11 +84,11 @@ async fn list(asked: Asked<'_>, (): (), list: AskAuctions) -> Result<Page<Auctio
     };
     let limit = list.limit.get();
     let id = |auction: &auction::AuctionView| auction.terms.auction_id;
-    let found = scatter::gather(grid.layout.iter(), limit, ask, id).await?;
-    let found = scatter::first(found, limit, id).into_iter();
-    let views = found.map(|auction| views::auction(auction, asked.by.viewer()));
-    Ok(Page::of(views.collect(), limit, |auction| {
-        auction.auction_id
+    let found = scatter::gather(asked.partitions(), limit, ask, id).await?;
+    Ok(found.map(|found| {
+        let found = scatter::first(found, limit, id).into_iter();
+        let views = found.map(|auction| views::auction(auction, asked.by.viewer()));
+        Page::of(views.collect(), limit, |auction| auction.auction_id)
     }))
 }
 
@@ -134,7 +139,11 @@ pub(crate) async fn ask_bids(
     }
 }
 
-async fn own_bids(asked: Asked<'_>, (): (), list: FirstOnes) -> Result<Page<OwnBidView>, Failure> {
+async fn own_bids(
+    asked: Asked<'_>,
+    (): (),
+    list: FirstOnes,
+) -> Result<Partial<Page<OwnBidView>>, Failure> {
     let (grid, bidder, limit) = (asked.grid(), asked.by.user(), list.limit.get());
     let ask = |partition, limit| {
         let query = Query::BidsOf { bidder, limit };
@@ -144,9 +153,11 @@ async fn own_bids(asked: Asked<'_>, (): (), list: FirstOnes) -> Result<Page<OwnB
         })
     };
     let newest = |own: &auction::OwnBidView| Reverse(own.bid.at);
-    let all = scatter::gather(grid.layout.iter(), limit, ask, newest).await?;
-    let bids = scatter::first(all, limit, |own| {
-        (newest(own), own.auction_id, Reverse(own.bid.number))
-    });
-    Ok(Page::only(bids.iter().map(views::own_bid)))
+    let all = scatter::gather(asked.partitions(), limit, ask, newest).await?;
+    Ok(all.map(|all| {
+        let bids = scatter::first(all, limit, |own| {
+            (newest(own), own.auction_id, Reverse(own.bid.number))
+        });
+        Page::only(bids.iter().map(views::own_bid))
+    }))
 }

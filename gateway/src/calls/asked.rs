@@ -1,29 +1,33 @@
-//! What the function of a call is given, and what it may give back.
+//! The request context passed to a call's function, and the types that it may return.
 
 use grid::Read;
+use grid_core::PartitionId;
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;
 
-use super::operation::{Asker, Operation};
+use super::operation::{Asker, Operation, minted_id};
 use crate::failure::Failure;
+use crate::grid::scatter::Coverage;
 use crate::grid::{Grid, Reflected};
 use crate::protocol::shape;
 use crate::shared::Shared;
 
-/// One request, of somebody who may make it.
+/// One authorised request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Asked<'a> {
     pub(crate) shared: &'a Shared,
     pub(crate) by: Asker<'a>,
-    /// The call's.
+    /// The call's name.
     pub(crate) name: &'static str,
-    /// Whether the call ends what was begun.
+    /// Whether the call finishes earlier work, and so is admitted under overload.
     pub(crate) is_draining: bool,
     /// The JSON that came with it.
     pub(crate) json: &'a str,
     /// How fresh an answer must be.
     pub(crate) fresh: Read,
+    /// Whether a list may leave out partitions that do not answer.
+    pub(crate) coverage: Coverage,
 }
 
 impl<'a> Asked<'a> {
@@ -31,7 +35,7 @@ impl<'a> Asked<'a> {
         &self.shared.grid
     }
 
-    /// Begins a command to an entity that is there. `name` is part of what tells a retry from another request, and stays as it is.
+    /// Begins a command to an existing entity. `name` is part of the request's fingerprint, so it must never change.
     pub(crate) fn on(&self, name: &str, entity: Uuid) -> Result<Operation<'a>, Failure> {
         let operation = Operation::on(self.grid(), self.by, name, entity)?;
         Ok(match self.is_draining {
@@ -40,7 +44,24 @@ impl<'a> Asked<'a> {
         })
     }
 
-    /// What was sent, with its fields in a fixed order.
+    /// The ID for an entity that this request creates. With an idempotency key it depends on the request alone, so that a retry
+    /// makes no duplicate. Without one it avoids partitions that are down.
+    pub(crate) async fn new_id(&self, purpose: &[u8]) -> Result<Uuid, Failure> {
+        // Without a client's key, each call of `key` returns a fresh one.
+        let mint = || Ok(minted_id(self.by.key(self.grid())?, purpose));
+        match self.by.key {
+            Some(_) => mint(),
+            None => Box::pin(self.grid().place(mint)).await,
+        }
+    }
+
+    /// Every partition, and whether a list needs them all.
+    pub(crate) fn partitions(&self) -> (impl Iterator<Item = PartitionId> + use<>, Coverage) {
+        let count = self.grid().layout.partitions();
+        ((0..count).map(PartitionId), self.coverage)
+    }
+
+    /// The request's JSON, with its fields in a fixed order.
     pub(crate) fn canonical(&self) -> Result<String, Failure> {
         let sent = serde_json::from_str::<serde_json::Value>(self.json);
         sent.map(|sent| sent.to_string())
@@ -59,14 +80,16 @@ impl<'a> Asked<'a> {
     }
 }
 
-/// What a call's function gives back.
+/// The return type of a call's function.
 pub(crate) trait Answer {
-    /// What describes it.
+    /// The type whose schema documents the response.
     type Described: JsonSchema;
-    /// Whether it says what it reflects, and so may be asked for as stale.
+    /// Whether the response carries its log position, and so allows stale reads.
     const IS_POSITIONED: bool = false;
+    /// Whether the call takes `partial`.
+    const MAY_BE_PARTIAL: bool = false;
 
-    /// What the client gets.
+    /// The response body.
     fn view(&self) -> &impl Serialize;
 
     /// See [`Self::IS_POSITIONED`].

@@ -13,9 +13,11 @@ use serde_json::Value;
 
 use super::asked::{Answer, Asked};
 use super::operation::Asker;
+use super::partial;
 use super::sent::{Address, Parts, Sent, fields_of};
 use crate::failure::Failure;
 use crate::grid::Reflected;
+use crate::grid::scatter::Coverage;
 use crate::people::authorisation::{Action, Who};
 use crate::protocol::code::ErrorCode;
 use crate::protocol::page::Paging;
@@ -104,6 +106,8 @@ pub struct Call {
     pub(crate) is_flat: bool,
     /// Whether its answer says what it reflects.
     pub(crate) is_positioned: bool,
+    /// Whether it is a list that takes `partial`.
+    pub(crate) takes_partial: bool,
     /// Whether slips are refused beside `type`, too.
     is_strict: bool,
     purpose: Purpose,
@@ -174,6 +178,7 @@ impl Call {
             takes_put: false,
             is_flat: false,
             is_positioned: A::IS_POSITIONED,
+            takes_partial: A::MAY_BE_PARTIAL,
             is_strict: false,
             purpose: Purpose::Act,
             summary: None,
@@ -267,7 +272,16 @@ impl Call {
     /// What a client sends, with what the address says, as JSON Schema; `None` where there is nothing to send.
     #[must_use]
     pub fn sent(&self) -> Option<Value> {
-        schema::with_address(self.sent.map(schema::whole), &self.address)
+        schema::with_address(self.fields(), &self.address)
+    }
+
+    /// The schema of the request without the parts of its path.
+    pub(super) fn fields(&self) -> Option<Value> {
+        let mut fields = self.sent.map(schema::whole);
+        if self.takes_partial {
+            partial::describe_request(fields.get_or_insert_default());
+        }
+        fields
     }
 
     /// What it does, in a sentence.
@@ -296,6 +310,14 @@ impl Call {
             let text = format!("that is too long: at most {} bytes", self.bytes_max);
             return Err(Failure::new(ErrorCode::MessageTooLarge, text));
         }
+        let split = match self.takes_partial {
+            true => partial::split(sent)?,
+            false => None,
+        };
+        let (coverage, sent) = match &split {
+            Some((coverage, rest)) => (*coverage, rest.sent()),
+            None => (Coverage::Complete, sent),
+        };
         let asked = Asked {
             shared,
             by,
@@ -303,6 +325,7 @@ impl Call {
             is_draining: self.class == CommandClass::Draining,
             json,
             fresh,
+            coverage,
         };
         (self.begin)(self, asked, address, sent)
     }

@@ -3,7 +3,6 @@
 use std::marker::PhantomData;
 
 use axum::http::Method;
-use futures_util::future::try_join_all;
 use grid::Read;
 use grid_core::PartitionId;
 use processing_unit::auction::Actor;
@@ -21,6 +20,7 @@ use super::call::{Call, Serve};
 use super::domains::{answer, answer_of, check_allowed, plain, refused};
 use super::offered;
 use crate::failure::Failure;
+use crate::grid::scatter::Partial;
 use crate::people::authorisation::Who;
 
 /// The longest command, in bytes. What is longer than anything that it can say is refused before the log has it.
@@ -205,11 +205,14 @@ pub(crate) async fn ask_all<T>(
     asked: Asked<'_>,
     question: Question,
     pick: fn(Answer) -> Option<Vec<T>>,
-) -> Result<Vec<T>, Failure> {
-    let partitions = asked.grid().layout.iter();
-    let answers =
-        try_join_all(partitions.map(|partition| ask_one(asked, partition, question.clone())));
-    let rows: Option<Vec<_>> = answers.await?.into_iter().map(pick).collect();
-    let rows = rows.ok_or_else(|| Failure::unexpected("a list was asked for"))?;
-    Ok(rows.into_iter().flatten().collect())
+) -> Result<Partial<Vec<T>>, Failure> {
+    let (partitions, coverage) = asked.partitions();
+    let queries = partitions.map(|partition| {
+        let question = question.clone();
+        async move {
+            let rows = pick(ask_one(asked, partition, question).await?);
+            rows.ok_or_else(|| Failure::unexpected("a list was asked for"))
+        }
+    });
+    coverage.concat(queries).await
 }

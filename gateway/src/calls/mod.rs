@@ -17,6 +17,7 @@ mod documents;
 mod domains;
 mod offered;
 mod operation;
+mod partial;
 mod prepared;
 mod saleroom;
 mod sent;
@@ -31,7 +32,7 @@ pub(crate) use call::{Price, Work};
 pub(crate) use declared::{ask, ask_all, order};
 pub(crate) use domains::{answer, execute, on_own_behalf, plain, refused};
 pub(crate) use offered::{check as check_offered, not_offered};
-pub(crate) use operation::{Asker, Operation, minted, minted_id};
+pub(crate) use operation::{Asker, Operation, minted};
 pub(crate) use sent::{Parts, Sent};
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use shows::{ChangeHall, SetArtist};

@@ -1,6 +1,6 @@
 //! The calls of sales with lots and of reputations: their lines, and those that take a function.
 
-use futures_util::future::try_join_all;
+use futures_util::TryFutureExt;
 use grid::Read;
 use grid_core::PartitionId;
 use processing_unit::auction::Status;
@@ -29,9 +29,8 @@ use super::declared::{
     Done, Usual, as_caller, ask, ask_all, ask_one, command, inquiry, order, question, said,
 };
 use super::domains::{answer, refused};
-use super::operation::minted_id;
 use crate::failure::Failure;
-use crate::grid::scatter::first;
+use crate::grid::scatter::{Partial, first};
 use crate::people::authorisation::Who::{Bidder, Known, Seller, Staff, Watcher};
 use crate::people::random_secret;
 
@@ -121,7 +120,7 @@ struct CreateSale {
 }
 
 async fn create(asked: Asked<'_>, (): (), CreateSale { terms }: CreateSale) -> Done<SaleHead> {
-    let sale_id = minted_id(asked.by.key(asked.grid())?, b"sale");
+    let sale_id = asked.new_id(b"sale").await?;
     let with = |seed| {
         Command::from(Create {
             sale_id,
@@ -157,7 +156,7 @@ fn wanting(wanted: Wanted) -> Question {
     saleroom::Question::from(wanted).into()
 }
 
-async fn list(asked: Asked<'_>, (): (), which: AskSales) -> Result<SaleList, Failure> {
+async fn list(asked: Asked<'_>, (): (), which: AskSales) -> Result<Partial<SaleList>, Failure> {
     let question = wanting(Wanted::Sales {
         asked: which.clone(),
     });
@@ -165,21 +164,21 @@ async fn list(asked: Asked<'_>, (): (), which: AskSales) -> Result<SaleList, Fai
         domains::Answer::Saleroom(Answer::Sales(list)) => Some(list.sales),
         _ => None,
     });
-    let sales = first(all.await?, which.most(), |sale| {
-        which.place_of(sale.last_end)
-    });
-    Ok(SaleList { sales })
+    Ok(all.await?.map(|all| SaleList {
+        sales: first(all, which.most(), |sale| which.place_of(sale.last_end)),
+    }))
 }
 
-async fn own(asked: Asked<'_>, (): (), (): ()) -> Result<OwnSales, Failure> {
+async fn own(asked: Asked<'_>, (): (), (): ()) -> Result<Partial<OwnSales>, Failure> {
     let all = ask_all(asked, wanting(Wanted::OwnSales {}), |answer| match answer {
         domains::Answer::Saleroom(Answer::OwnSales(own)) => Some(own.sales),
         _ => None,
     });
-    let sales = first(all.await?, SALES_TOLD_MAX, |own| {
-        std::cmp::Reverse(own.sale.last_end)
-    });
-    Ok(OwnSales { sales })
+    Ok(all.await?.map(|all| OwnSales {
+        sales: first(all, SALES_TOLD_MAX, |own| {
+            std::cmp::Reverse(own.sale.last_end)
+        }),
+    }))
 }
 
 /// Marks whose owners have objected.
@@ -189,7 +188,7 @@ struct Objections {
     marks: Vec<Mark>,
 }
 
-async fn objections(asked: Asked<'_>, (): (), (): ()) -> Result<Objections, Failure> {
+async fn objections(asked: Asked<'_>, (): (), (): ()) -> Result<Partial<Objections>, Failure> {
     let all = ask_all(
         asked,
         reputation::Question::Objections {}.into(),
@@ -198,13 +197,12 @@ async fn objections(asked: Asked<'_>, (): (), (): ()) -> Result<Objections, Fail
             _ => None,
         },
     );
-    let marks = first(all.await?, MARKS_TOLD_MAX, |mark| {
-        mark.objection.map(|it| it.at)
-    });
-    Ok(Objections { marks })
+    Ok(all.await?.map(|all| Objections {
+        marks: first(all, MARKS_TOLD_MAX, |mark| mark.objection.map(|it| it.at)),
+    }))
 }
 
-async fn find(asked: Asked<'_>, (): (), wanted: FindLots) -> Result<FoundLots, Failure> {
+async fn find(asked: Asked<'_>, (): (), wanted: FindLots) -> Result<Partial<FoundLots>, Failure> {
     let mut search = Search::new(&wanted).map_err(|refusal| refused(refusal.into()))?;
     let layout = asked.grid().layout;
     let may_have = |partition: &PartitionId| {
@@ -215,19 +213,20 @@ async fn find(asked: Asked<'_>, (): (), wanted: FindLots) -> Result<FoundLots, F
     let looks = layout
         .iter()
         .filter(may_have)
-        .map(|partition| look_through(asked, partition, &wanted));
-    let mut is_partial = false;
-    for part in try_join_all(looks).await? {
-        is_partial |= part.is_partial;
+        .map(|partition| look_through(asked, partition, &wanted).map_ok(|part| vec![part]));
+    let mut parts = asked.coverage.concat(looks).await?;
+    for part in std::mem::take(&mut parts.list) {
+        parts.is_partial |= part.is_partial;
         search.merge(part);
     }
     if wanted.ended && wanted.sale_id.is_none() {
-        is_partial |= !look_in_archive(asked, &mut search, &wanted).await;
+        parts.is_partial |= !look_in_archive(asked, &mut search, &wanted).await;
     }
-    Ok(FoundLots {
-        is_partial,
+    // `Partial` writes `is_partial`, which must not appear twice.
+    Ok(parts.map(|_| FoundLots {
+        is_partial: false,
         ..search.page()
-    })
+    }))
 }
 
 /// A look at a time, so that bids have their turns between them.
@@ -271,7 +270,8 @@ async fn look_in_archive(asked: Asked<'_>, search: &mut Search<'_>, wanted: &Fin
         status: Some(Status::Ended),
     });
     let grid = asked.grid();
-    let Ok(Finding::Listed(listed)) = grid.inquire(&inquiry, grid.deadline()).await else {
+    let Ok(Finding::Listed(listed)) = grid.inquire(&inquiry, asked.coverage.deadline(grid)).await
+    else {
         return false;
     };
     for Named(one) in &listed {

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures_util::future::try_join_all;
 use grid::Read;
 use grid_core::{PartitionId, Timestamp};
 use processing_unit::box_office::{self, NewEvent, Wish};
@@ -30,7 +29,7 @@ use super::domains::{execute, refused};
 use super::operation::minted_id;
 use crate::accounts::store;
 use crate::failure::Failure;
-use crate::grid::scatter::first;
+use crate::grid::scatter::{Partial, first};
 use crate::people::authorisation::Who::{Known, Owner, Seller, Watcher};
 use crate::protocol::body::SectionBody;
 use crate::seats::operations::{check_prices, create, prices_of};
@@ -99,15 +98,14 @@ struct ShowList {
     shows: Vec<ShowLine>,
 }
 
-async fn list(asked: Asked<'_>, (): (), which: AskShows) -> Result<ShowList, Failure> {
+async fn list(asked: Asked<'_>, (): (), which: AskShows) -> Result<Partial<ShowList>, Failure> {
     let all = ask_all(asked, which.into(), |answer| match answer {
         domains::Answer::Show(Answer::Shows(lines)) => Some(lines),
         _ => None,
     });
-    let mut shows = first(all.await?, which.most(), |line| {
-        (which.place_of(line.starts_at), line.event_id)
-    });
-    for line in shows.iter_mut().filter(|line| line.time_zone.is_none()) {
+    let order = |line: &ShowLine| (which.place_of(line.starts_at), line.event_id);
+    let mut all = all.await?.map(|all| first(all, which.most(), order));
+    for line in all.list.iter_mut().filter(|line| line.time_zone.is_none()) {
         line.time_zone = asked
             .shared
             .house
@@ -115,7 +113,7 @@ async fn list(asked: Asked<'_>, (): (), which: AskShows) -> Result<ShowList, Fai
             .iana_name()
             .map(str::to_owned);
     }
-    Ok(ShowList { shows })
+    Ok(all.map(|shows| ShowList { shows }))
 }
 
 /// Artists by name.
@@ -124,15 +122,20 @@ struct ArtistList {
     artists: Vec<Artist>,
 }
 
-async fn artists(asked: Asked<'_>, (): (), which: AskArtists) -> Result<ArtistList, Failure> {
+async fn artists(
+    asked: Asked<'_>,
+    (): (),
+    which: AskArtists,
+) -> Result<Partial<ArtistList>, Failure> {
     let all = ask_all(asked, which.into(), |answer| match answer {
         domains::Answer::Show(Answer::Artists(artists)) => Some(artists),
         _ => None,
     });
-    let artists = first(all.await?, LINES_MAX, |artist| {
-        (artist.about.name.to_lowercase(), artist.artist_id)
-    });
-    Ok(ArtistList { artists })
+    Ok(all.await?.map(|all| ArtistList {
+        artists: first(all, LINES_MAX, |artist| {
+            (artist.about.name.to_lowercase(), artist.artist_id)
+        }),
+    }))
 }
 
 /// Makes an artist, or edits one.
@@ -161,7 +164,7 @@ async fn set_artist(
         Some(artist_id) => ask_about(asked, artist_id, AskArtist { artist_id }.into())
             .await
             .map(|_| artist_id)?,
-        None => minted_id(asked.by.key(asked.grid())?, b"artist"),
+        None => asked.new_id(b"artist").await?,
     };
     let command = Command::from(KeepArtist {
         artist_id,
@@ -211,7 +214,7 @@ async fn with_people(
     asked: Asked<'_>,
     (): (),
     which: AskOffice,
-) -> Result<OfficeWithPeople, Failure> {
+) -> Result<Partial<OfficeWithPeople>, Failure> {
     let office = office(asked, which.event_id, None).await?;
     let staff = office
         .terms
@@ -223,8 +226,8 @@ async fn with_people(
         .collect();
     let mut people = names(asked, people, "").await?;
     // Naming somebody as staff must be no way to their address.
-    people.iter_mut().for_each(|person| person.mail = None);
-    Ok(OfficeWithPeople { office, people })
+    people.list.iter_mut().for_each(|it| it.mail = None);
+    Ok(people.map(|people| OfficeWithPeople { office, people }))
 }
 
 /// Finds an account that is to work for an event, for its host and managers.
@@ -246,6 +249,7 @@ async fn find_staff(
     let user = store::user_named(asked.shared, &who).await?;
     let name = names(asked, [user], "")
         .await?
+        .list
         .pop()
         .and_then(|person| person.name);
     Ok(BuyerName {
@@ -357,7 +361,7 @@ async fn add_date(asked: Asked<'_>, (): (), sent: AddDate) -> Result<Show, Failu
     else {
         return Err(Failure::unexpected("an event was asked for"));
     };
-    let event_id = EventId(minted_id(key, b"event"));
+    let event_id = EventId(asked.new_id(b"event").await?);
     let about = AboutEvent {
         series_id: terms.about.series_id.or(Some(old_id.0)),
         ..terms.about.clone()
@@ -522,25 +526,22 @@ async fn find_orders(
         q: text,
         before,
     }: FindOrders,
-) -> Result<FoundOrders, Failure> {
+) -> Result<Partial<FoundOrders>, Failure> {
     if text.len() > SEARCH_BYTES_MAX {
         return Err(Failure::bad_request(format!(
             "q: at most {SEARCH_BYTES_MAX} bytes"
         )));
     }
     let wanting = |wanted| ask_about(asked, event_id.0, show::Question::from(wanted).into());
-    let mut people = BTreeSet::new();
+    let mut buyers = Vec::new();
     if !text.trim().is_empty()
         && let domains::Answer::Show(Answer::Buyers(all)) =
             wanting(Wanted::Buyers { event_id }).await?
     {
-        people.extend(
-            names(asked, all, &text)
-                .await?
-                .iter()
-                .map(|named| named.user),
-        );
+        buyers.extend(all);
     }
+    let matching = names(asked, buyers, &text).await?;
+    let people = matching.list.iter().map(|named| named.user).collect();
     let domains::Answer::Show(Answer::Orders(orders, may_know)) = wanting(Wanted::Orders {
         event_id,
         text,
@@ -556,10 +557,8 @@ async fn find_orders(
         .filter(|_| may_know)
         .flat_map(Order::people)
         .collect();
-    Ok(FoundOrders {
-        people: names(asked, theirs, "").await?,
-        orders,
-    })
+    let people = names(asked, theirs, "").await?.after(&matching);
+    Ok(people.map(|people| FoundOrders { orders, people }))
 }
 
 /// Those of some people whose name or address has the words of a text.
@@ -567,7 +566,7 @@ async fn names(
     asked: Asked<'_>,
     people: impl IntoIterator<Item = UserId>,
     text: &str,
-) -> Result<Vec<BuyerName>, Failure> {
+) -> Result<Partial<Vec<BuyerName>>, Failure> {
     let mut by_partition: BTreeMap<PartitionId, Vec<UserId>> = BTreeMap::new();
     for user in people {
         by_partition
@@ -591,5 +590,5 @@ async fn names(
             }
             Ok(found)
         });
-    Ok(try_join_all(asking).await?.into_iter().flatten().collect())
+    asked.coverage.concat(asking).await
 }

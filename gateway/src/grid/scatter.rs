@@ -1,7 +1,9 @@
-//! Lists over all partitions.
+//! Scatter-gather for lists that span all partitions.
 //!
-//! What is listed falls on partitions by chance, so a partition has about its share of a page. Each is asked for a
-//! little more than that, and for more only where it may have more of the page.
+//! Entities are spread by hash, so each partition holds about its share of a page. Each is queried for a little more than
+//! that, and again only if it may hold more of the page.
+
+use std::time::{Duration, Instant};
 
 use futures_util::future::try_join_all;
 use grid::Read;
@@ -10,25 +12,127 @@ use processing_unit::{auction, box_office};
 
 use crate::failure::Failure;
 use crate::grid::Grid;
+use crate::protocol::code::ErrorCode;
 
-/// A partition that may have more is asked for so many times as much.
+/// The factor by which a partition's limit grows from one round to the next.
 const GROWTH: usize = 4;
+/// How long a partial list waits for one round of queries.
+const ROUND_WAIT: Duration = Duration::from_millis(1_500);
+/// How long it waits for all rounds. The first round may spend its whole wait on a lost partition.
+const TOTAL_WAIT: Duration = Duration::from_millis(2_500);
 
-/// What a partition has given so far.
+/// Whether a list needs every partition.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Coverage {
+    /// The list fails if any partition does.
+    Complete,
+    /// The list leaves out partitions that are unavailable or late.
+    Partial { deadline: Instant },
+}
+
+impl Coverage {
+    /// For a request that begins now.
+    pub(crate) fn partial() -> Self {
+        let deadline = Instant::now() + TOTAL_WAIT;
+        Self::Partial { deadline }
+    }
+
+    /// When a query that begins now must be answered.
+    pub(crate) fn deadline(self, grid: &Grid) -> Instant {
+        match self {
+            Self::Complete => grid.deadline(),
+            Self::Partial { deadline } => deadline,
+        }
+    }
+
+    /// Awaits one partition's result; `None` if the partition is left out. Rejections fail a partial list too.
+    pub(crate) async fn wait<T>(
+        self,
+        query: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<Option<T>, Failure> {
+        let Self::Partial { deadline } = self else {
+            return query.await.map(Some);
+        };
+        let deadline = deadline.min(Instant::now() + ROUND_WAIT);
+        let is_outage = |code| matches!(code, ErrorCode::Unavailable | ErrorCode::Overloaded);
+        match tokio::time::timeout_at(deadline.into(), query).await {
+            Ok(Err(failure)) if is_outage(failure.code) => Ok(None),
+            Ok(result) => result.map(Some),
+            Err(_) => Ok(None),
+        }
+    }
+
+    /// Runs one query per partition concurrently, and concatenates their rows.
+    pub(crate) async fn concat<T, F>(
+        self,
+        queries: impl Iterator<Item = F>,
+    ) -> Result<Partial<Vec<T>>, Failure>
+    where
+        F: Future<Output = Result<Vec<T>, Failure>>,
+    {
+        let waiting: Vec<_> = queries.map(|query| self.wait(query)).collect();
+        let results = try_join_all(waiting).await?;
+        let missing = results.iter().filter(|rows| rows.is_none()).count();
+        Ok(Partial::new(
+            results.into_iter().flatten().flatten().collect(),
+            missing,
+        ))
+    }
+}
+
+/// A list that may lack the rows of some partitions.
+#[derive(Debug, serde::Serialize)]
+pub(crate) struct Partial<T> {
+    #[serde(flatten)]
+    pub(crate) list: T,
+    /// Set whenever partitions are missing. A search also sets it when it reaches its work limit.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_partial: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    missing_partitions: Option<usize>,
+}
+
+impl<T> Partial<T> {
+    fn new(list: T, missing: usize) -> Self {
+        Self {
+            list,
+            is_partial: missing > 0,
+            missing_partitions: (missing > 0).then_some(missing),
+        }
+    }
+
+    pub(crate) fn map<U>(self, change: impl FnOnce(T) -> U) -> Partial<U> {
+        Partial {
+            list: change(self.list),
+            is_partial: self.is_partial,
+            missing_partitions: self.missing_partitions,
+        }
+    }
+
+    /// Also counts as partial if `earlier` was, on which this list is based.
+    pub(crate) fn after<U>(mut self, earlier: &Partial<U>) -> Self {
+        self.is_partial |= earlier.is_partial;
+        self.missing_partitions = self.missing_partitions.max(earlier.missing_partitions);
+        self
+    }
+}
+
+/// The rows that a partition has returned so far.
 struct Given<T> {
     partition: PartitionId,
     asked: usize,
     rows: Vec<T>,
+    is_missing: bool,
 }
 
-/// The first `limit` rows over all partitions, with a few more and in no order. `ask` brings up to so many first
-/// rows of a partition, in the order of `key`; rows without an order have the same key.
+/// The first `limit` rows over all partitions, plus a few more, unsorted. `ask` returns a partition's first rows in the order
+/// of `key`; unordered rows all have the same key. The other partitions fill the page in place of missing ones.
 pub(crate) async fn gather<T, K, F>(
-    partitions: impl Iterator<Item = PartitionId>,
+    (partitions, coverage): (impl Iterator<Item = PartitionId>, Coverage),
     limit: usize,
     ask: impl Fn(PartitionId, usize) -> F,
     key: impl Fn(&T) -> K,
-) -> Result<Vec<T>, Failure>
+) -> Result<Partial<Vec<T>>, Failure>
 where
     K: Ord,
     F: Future<Output = Result<Vec<T>, Failure>>,
@@ -37,6 +141,7 @@ where
         partition,
         asked: 0,
         rows: Vec::new(),
+        is_missing: false,
     });
     let mut all: Vec<Given<T>> = given.collect();
     let share = share_of(limit, all.len());
@@ -51,23 +156,28 @@ where
                 (Some(last), Some(row)) => key(row) <= *last,
                 _ => true,
             };
-            given.rows.len() >= given.asked && given.asked < limit && is_within
+            !given.is_missing && given.rows.len() >= given.asked && given.asked < limit && is_within
         };
         let asking = all.iter_mut().filter(may_have_more).map(|given| {
             given.asked = (given.asked * GROWTH).clamp(share, limit);
             let asked = ask(given.partition, given.asked);
             async move {
-                given.rows = asked.await?;
+                match coverage.wait(asked).await? {
+                    Some(rows) => given.rows = rows,
+                    None => given.is_missing = true,
+                }
                 Ok::<(), Failure>(())
             }
         });
         if try_join_all(asking).await?.is_empty() {
-            return Ok(all.into_iter().flat_map(|given| given.rows).collect());
+            let missing = all.iter().filter(|given| given.is_missing).count();
+            let rows = all.into_iter().flat_map(|given| given.rows);
+            return Ok(Partial::new(rows.collect(), missing));
         }
     }
 }
 
-/// A partition's share of a page, and what it may have beyond by chance: three standard deviations.
+/// A partition's mean share of a page, plus three standard deviations.
 fn share_of(limit: usize, partitions: usize) -> usize {
     let mean = limit.div_ceil(partitions.max(1));
     match partitions {
@@ -123,7 +233,10 @@ mod tests {
             async move { Ok(rows) }
         };
         let all = (0..partitions.len() as u32).map(PartitionId);
-        let rows = gather(all, limit, ask, |row| *row).await.expect("answers");
+        let rows = gather((all, Coverage::Complete), limit, ask, |row| *row)
+            .await
+            .expect("answers")
+            .list;
         (first(rows, limit, |row| *row), read.get())
     }
 
@@ -158,7 +271,40 @@ mod tests {
             Ok(vec![partition; count.min(40)])
         };
         let all = [PartitionId(0), PartitionId(1)].into_iter();
-        let rows = gather(all, 50, ask, |_| ()).await.expect("answers");
-        assert_eq!(rows.len(), 80);
+        let rows = gather((all, Coverage::Complete), 50, ask, |_| ())
+            .await
+            .expect("answers");
+        assert_eq!(rows.list.len(), 80);
+    }
+
+    /// Partition 0 returns `failure`, or never answers. Partition 1 has all rows, so a page takes two rounds.
+    async fn without_one(
+        coverage: Coverage,
+        failure: Option<ErrorCode>,
+    ) -> Result<Partial<Vec<usize>>, Failure> {
+        let ask = |partition: PartitionId, count: usize| async move {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            match (partition.0, failure) {
+                (0, Some(code)) => Err(Failure::new(code, "no")),
+                (0, None) => std::future::pending().await,
+                _ => Ok((0..count).collect()),
+            }
+        };
+        let all = [PartitionId(0), PartitionId(1)].into_iter();
+        gather((all, coverage), 100, ask, |row| *row).await
+    }
+
+    #[tokio::test]
+    async fn a_partial_page_is_filled_by_the_partitions_that_answer() {
+        for failure in [None, Some(ErrorCode::Unavailable)] {
+            let page = without_one(Coverage::partial(), failure)
+                .await
+                .expect("partial");
+            assert_eq!((page.list.len(), page.missing_partitions), (100, Some(1)));
+        }
+        let complete = without_one(Coverage::Complete, Some(ErrorCode::Unavailable));
+        complete.await.expect_err("it needs every partition");
+        let rejected = without_one(Coverage::partial(), Some(ErrorCode::Forbidden));
+        rejected.await.expect_err("a rejection is no outage");
     }
 }

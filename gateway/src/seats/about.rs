@@ -1,6 +1,7 @@
 //! What the box office does not know of events: whether they take place, and by which clocks their times are told.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use futures_util::future::join_all;
 use grid::Read;
@@ -14,7 +15,11 @@ use crate::protocol::view::EventView;
 use crate::shared::Shared;
 
 /// Says it of some events. Where a node of an older build answers, nothing is known but that.
-pub(super) async fn tell(shared: &Shared, events: &mut [EventView], read: Read) {
+pub(super) async fn tell(
+    shared: &Shared,
+    events: &mut [EventView],
+    (read, deadline): (Read, Instant),
+) {
     let mut asked: BTreeMap<PartitionId, Vec<EventId>> = BTreeMap::new();
     for event in events.iter() {
         let partition = shared.grid.layout.partition_of(event.event_id);
@@ -27,9 +32,7 @@ pub(super) async fn tell(shared: &Shared, events: &mut [EventView], read: Read) 
             false => order::Question::Cancelled { among },
         };
         let query = Query::Domain(Named(Question::Tickets(question)));
-        let asked = shared
-            .grid
-            .ask_once(partition, query, read, shared.grid.deadline());
+        let asked = shared.grid.ask_once(partition, query, read, deadline);
         match asked.await.map(|(answer, _)| answer) {
             Ok(Answer::Domain(Named(domains::Answer::Tickets(answer)))) => of_answer(answer),
             _ => Vec::new(),

@@ -19,7 +19,7 @@ use super::refusals::box_office_refusal;
 use super::terms::{SeatChoice, first_edit, new_event, seat_choice};
 use super::views::ticket;
 use super::zones;
-use crate::calls::{self, Asked, Call, Operation, Who, minted_id};
+use crate::calls::{self, Asked, Call, Operation, Who};
 use crate::convert;
 use crate::failure::{Detail, Failure};
 use crate::people::Role;
@@ -103,7 +103,7 @@ async fn create_event(
 ) -> Result<EventCreated, Failure> {
     let (shared, asker) = (asked.shared, asked.by);
     let key = asker.key(&shared.grid)?;
-    let event_id = minted_id(key, b"event");
+    let event_id = asked.new_id(b"event").await?;
     let follows = shared.grid.client.rules() >= RULES_TICKETS;
     let zone = match body.time_zone.as_deref() {
         Some(named) if !follows => {

@@ -15,6 +15,7 @@ use tokio::sync::Semaphore;
 use crate::calls::{Asked, Call, Price, Who, ask_all};
 use crate::convert::currency_from;
 use crate::failure::Failure;
+use crate::grid::scatter::Coverage;
 use crate::people::authorisation::{Action, allows};
 use crate::protocol::code::ErrorCode;
 
@@ -100,13 +101,21 @@ async fn check_allowed(asked: Asked<'_>) -> Result<(), Failure> {
         limit: Some(show::LINES_MAX as u32),
         ..AskShows::default()
     };
-    let lines = ask_all(asked, mine.into(), |answer| match answer {
-        domains::Answer::Show(show::Answer::Shows(lines)) => Some(lines),
-        _ => None,
-    });
+    // One event is proof enough, so a lost partition matters only if no other has one.
+    let coverage = Coverage::partial();
+    let lines = ask_all(
+        Asked { coverage, ..asked },
+        mine.into(),
+        |answer| match answer {
+            domains::Answer::Show(show::Answer::Shows(lines)) => Some(lines),
+            _ => None,
+        },
+    );
     let may_edit = |line: &show::ShowLine| line.may.contains(&Right::Edit);
-    match lines.await?.iter().any(may_edit) {
+    let lines = lines.await?;
+    match lines.list.iter().any(may_edit) {
         true => Ok(()),
+        false if lines.is_partial => Err(grid::GridError::Unavailable.into()),
         false => Err(Failure::new(
             ErrorCode::Forbidden,
             "that needs the role host or manager, or the right to edit an event",

@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use axum::http::Method;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use grid::Read;
+use grid_core::PartitionId;
 use processing_unit::box_office::{self, Answer, Query};
 use processing_unit::{EventId, UserId};
 use schemars::JsonSchema;
@@ -13,8 +16,9 @@ use uuid::Uuid;
 use super::{about, views};
 use crate::calls::{Asked, At, Call, Price, Who};
 use crate::failure::Failure;
-use crate::grid::{Reflected, no_event, scatter};
-use crate::protocol::page::{After, FirstOnes, Limit, Page, Paging};
+use crate::grid::scatter::Partial;
+use crate::grid::{Grid, Reflected, no_event, scatter};
+use crate::protocol::page::{After, FirstOnes, Limit, PAGE_LIMIT_MAX, Page, Paging};
 use crate::protocol::view::{
     EventView, HoldView, OverviewView, OwnTicketView, SeatsView, TicketRowView,
 };
@@ -78,7 +82,11 @@ pub(crate) struct AskEvents {
     pub(crate) q: Option<String>,
 }
 
-async fn list(asked: Asked<'_>, (): (), list: AskEvents) -> Result<Page<EventView>, Failure> {
+async fn list(
+    asked: Asked<'_>,
+    (): (),
+    list: AskEvents,
+) -> Result<Partial<Page<EventView>>, Failure> {
     let (grid, after) = (asked.grid(), list.after.get()?.map(EventId));
     let ask = |partition, limit| {
         let text = list.q.clone();
@@ -90,16 +98,19 @@ async fn list(asked: Asked<'_>, (): (), list: AskEvents) -> Result<Page<EventVie
     };
     let limit = list.limit.get();
     let id = |event: &box_office::EventView| event.event_id;
-    let found = scatter::gather(grid.layout.iter(), limit, ask, id).await?;
-    let events = scatter::first(found, limit, id).into_iter();
-    let mut views: Vec<_> = events.map(views::event).collect();
-    about::tell(
-        asked.shared,
-        &mut views,
+    let found = scatter::gather(asked.partitions(), limit, ask, id).await?;
+    let mut page = found.map(|found| {
+        let events = scatter::first(found, limit, id).into_iter();
+        Page::of(events.map(views::event).collect(), limit, |event| {
+            event.event_id
+        })
+    });
+    let read = (
         Read::StaleWithin(CANCELLED_AGE_MAX),
-    )
-    .await;
-    Ok(Page::of(views, limit, |event| event.event_id))
+        asked.coverage.deadline(grid),
+    );
+    about::tell(asked.shared, &mut page.list.items, read).await;
+    Ok(page)
 }
 
 async fn ask(asked: Asked<'_>, id: Uuid, query: Query) -> Result<(Answer, Reflected), Failure> {
@@ -115,7 +126,7 @@ async fn show(asked: Asked<'_>, id: Uuid, (): ()) -> Result<At<EventView>, Failu
     };
     let mut view = views::event(event.ok_or_else(no_event)?);
     view.waiting_room = Some(waiting::has_room(asked.shared, event_id, reflected.position).await?);
-    let read = Read::AtLeast(reflected.position);
+    let read = (Read::AtLeast(reflected.position), asked.grid().deadline());
     about::tell(asked.shared, std::slice::from_mut(&mut view), read).await;
     Ok(At(view, reflected))
 }
@@ -183,7 +194,11 @@ async fn tickets(
     ))
 }
 
-async fn own_holds(asked: Asked<'_>, (): (), list: FirstOnes) -> Result<Page<HoldView>, Failure> {
+async fn own_holds(
+    asked: Asked<'_>,
+    (): (),
+    list: FirstOnes,
+) -> Result<Partial<Page<HoldView>>, Failure> {
     let (grid, buyer, limit) = (asked.grid(), asked.by.user(), list.limit.get());
     let ask = |partition, limit| {
         let query = Query::HoldsOf { buyer, limit };
@@ -193,37 +208,65 @@ async fn own_holds(asked: Asked<'_>, (): (), list: FirstOnes) -> Result<Page<Hol
         })
     };
     // A partition does not tell them in the order of time.
-    let all = scatter::gather(grid.layout.iter(), limit, ask, |_| ()).await?;
-    let first = scatter::first(all, limit, |hold| (hold.expires_at, hold.hold_id));
-    Ok(Page::only(first.into_iter().map(views::hold)))
+    let all = scatter::gather(asked.partitions(), limit, ask, |_| ()).await?;
+    Ok(all.map(|all| {
+        let first = scatter::first(all, limit, |hold| (hold.expires_at, hold.hold_id));
+        Page::only(first.into_iter().map(views::hold))
+    }))
 }
 
 async fn own_tickets(
     asked: Asked<'_>,
     (): (),
     list: FirstOnes,
-) -> Result<Page<OwnTicketView>, Failure> {
-    let tickets = tickets_of(asked.shared, asked.by.user(), list.limit.get()).await?;
-    Ok(Page::only(tickets.into_iter()))
+) -> Result<Partial<Page<OwnTicketView>>, Failure> {
+    let (grid, buyer, limit) = (asked.grid(), asked.by.user(), list.limit.get());
+    let ask = |partition, limit| tickets_in(grid, partition, buyer, limit);
+    let all = scatter::gather(asked.partitions(), limit, ask, |own| own.event_id).await?;
+    Ok(all.map(|all| {
+        let first = scatter::first(all, limit, |own| (own.event_id, own.ticket.ticket_id));
+        Page::only(
+            first
+                .into_iter()
+                .map(|own| views::own_ticket(own, &asked.shared.signer)),
+        )
+    }))
 }
 
-/// The first tickets of a buyer, over all partitions.
-pub(crate) async fn tickets_of(
-    shared: &Shared,
+async fn tickets_in(
+    grid: &Grid,
+    partition: PartitionId,
     buyer: UserId,
     limit: usize,
-) -> Result<Vec<OwnTicketView>, Failure> {
-    let ask = |partition, limit| {
-        let query = Query::TicketsOf { buyer, limit };
-        scatter::ask_box_office(&shared.grid, partition, query, |answer| match answer {
-            Answer::TicketsOf(tickets) => Some(tickets),
-            _ => None,
-        })
+) -> Result<Vec<box_office::OwnTicketView>, Failure> {
+    let pick = |answer| match answer {
+        Answer::TicketsOf(tickets) => Some(tickets),
+        _ => None,
     };
-    let all = scatter::gather(shared.grid.layout.iter(), limit, ask, |own| own.event_id).await?;
-    let first = scatter::first(all, limit, |own| (own.event_id, own.ticket.ticket_id));
-    let tickets = first.into_iter();
-    Ok(tickets
-        .map(|own| views::own_ticket(own, &shared.signer))
-        .collect())
+    scatter::ask_box_office(grid, partition, Query::TicketsOf { buyer, limit }, pick).await
+}
+
+/// The buyer's ticket with this ID, or any of their tickets without one. Returns as soon as a partition has it, so a lost
+/// partition only fails the search for a ticket that no other partition has.
+pub(crate) async fn find_ticket(
+    shared: &Shared,
+    buyer: UserId,
+    ticket_id: Option<Uuid>,
+) -> Result<Option<OwnTicketView>, Failure> {
+    let limit = ticket_id.map_or(1, |_| PAGE_LIMIT_MAX);
+    let mut queries = FuturesUnordered::new();
+    for partition in shared.grid.layout.iter() {
+        queries.push(tickets_in(&shared.grid, partition, buyer, limit));
+    }
+    let is_wanted =
+        |own: &box_office::OwnTicketView| ticket_id.is_none_or(|id| own.ticket.ticket_id.0 == id);
+    let mut not_found = Ok(None);
+    while let Some(tickets) = queries.next().await {
+        match tickets.map(|tickets| tickets.into_iter().find(is_wanted)) {
+            Ok(Some(own)) => return Ok(Some(views::own_ticket(own, &shared.signer))),
+            Ok(None) => {}
+            Err(failure) => not_found = Err(failure),
+        }
+    }
+    not_found
 }

@@ -14,8 +14,7 @@ use super::printing::{self, KnownEvent};
 use crate::connection::http::{self, Known, Problem};
 use crate::failure::Failure;
 use crate::people::profile;
-use crate::protocol::page::PAGE_LIMIT_MAX;
-use crate::seats::questions::tickets_of;
+use crate::seats::questions::find_ticket;
 use crate::shared::Shared;
 
 pub(crate) fn routes() -> Router<Arc<Shared>> {
@@ -37,9 +36,7 @@ async fn ticket(
         return Err(Failure::not_found("this house has no such passes").into());
     }
     let ticket_id = http::id(&ticket_id)?;
-    let tickets = tickets_of(&shared, known.caller.user, PAGE_LIMIT_MAX).await?;
-    let mut tickets = tickets.into_iter();
-    let own = tickets.find(|own| own.ticket.ticket_id == ticket_id);
+    let own = find_ticket(&shared, known.caller.user, Some(ticket_id)).await?;
     let own = own.ok_or_else(|| Failure::not_found("you have no such ticket"))?;
     let event = KnownEvent::of(&shared.grid, EventId(own.event_id)).await?;
     let person = profile::of(&shared.grid, known.caller.user).await?;

@@ -13,6 +13,7 @@ mod harness;
 mod http;
 mod merging;
 mod orders;
+mod partial_lists;
 mod paying;
 mod payment_news;
 mod people;

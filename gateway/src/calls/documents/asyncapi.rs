@@ -94,6 +94,7 @@ fn request(call: &Call, named: &Option<Value>) -> Value {
             require(&mut payload, "type", json!({"const": call.name}));
         }
         Some(sent) if !call.address.is_empty() => require(&mut payload, "data", sent),
+        Some(sent) if !call.takes_something() => payload["properties"]["data"] = sent,
         _ => named
             .iter()
             .for_each(|sent| require(&mut payload, "data", sent.clone())),

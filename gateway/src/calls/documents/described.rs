@@ -8,8 +8,8 @@ use schemars::SchemaGenerator;
 use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 
-use crate::calls::CALLS;
 use crate::calls::watched::WATCHED;
+use crate::calls::{CALLS, partial};
 use crate::protocol::schema::{Describe, describe};
 use crate::protocol::view::{
     AuctionEventData, AuctionView, EventSnapshotData, HoldExpiredData, PriceChangedData,
@@ -66,7 +66,7 @@ impl Described {
             let sent = call.sent.map(|sent| sent(&mut reading).to_value());
             (call.name, (sent, told(call.answer)))
         });
-        let calls = calls.collect();
+        let mut calls: BTreeMap<_, _> = calls.collect();
         let mut events = of_auctions_and_events(&mut told);
         let mut snapshots = vec![
             (Topic::By("auction_id"), told(describe::<AuctionView>)),
@@ -93,6 +93,11 @@ impl Described {
         let mut schemas: Map<_, _> = written.map(|(name, of)| (name, as_written(of))).collect();
         // Of what goes both ways, what may be sent says less.
         schemas.extend(reading.take_definitions(true));
+        for call in CALLS.iter().filter(|call| call.takes_partial) {
+            let (sent, answer) = calls.get_mut(call.name).expect("described above");
+            partial::describe_request(resolve(sent.get_or_insert_default(), &mut schemas));
+            partial::describe_response(resolve(answer, &mut schemas));
+        }
         for schema in schemas.values_mut() {
             name_choices(schema);
             schema[MARK] = true.into();
@@ -126,6 +131,15 @@ impl Described {
         let codes = schemas["Code"]["enum"].as_array_mut().expect("codes");
         codes.retain(|code| !REFUSAL_CODES.iter().any(|own| code == own));
         codes.extend(REFUSAL_CODES.map(Value::from));
+    }
+}
+
+/// The schema itself, or the named one that it refers to.
+fn resolve<'a>(schema: &'a mut Value, named: &'a mut Map<String, Value>) -> &'a mut Value {
+    let name = schema["$ref"].as_str().and_then(|to| to.rsplit('/').next());
+    match name.and_then(|name| named.get_mut(name)) {
+        Some(target) => target,
+        None => schema,
     }
 }
 

@@ -4,7 +4,6 @@ use serde_json::{Value, json};
 
 use super::described::{Described, MARK, forget_declared, never_null};
 use crate::calls::{CALLS, Call, Who};
-use crate::protocol::schema::whole;
 
 pub(super) fn amend(described: &Described, document: &mut Value) {
     let paths = document["paths"].as_object_mut().expect("an object");
@@ -50,7 +49,7 @@ fn operation(call: &Call, (sent, answer): &(Option<Value>, Value)) -> Value {
             refusals.push("413");
         }
     } else {
-        parameters.extend(call.sent.map(whole).iter().flat_map(in_query));
+        parameters.extend(call.fields().iter().flat_map(in_query));
     }
     if call.is_positioned {
         parameters.extend(["read", "max_age_ms"].map(parameter));

@@ -93,7 +93,10 @@ pub(super) fn types(described: &Described) -> String {
     for (name, (sent, answer)) in &described.calls {
         let with_address = named(name).filter(|call| !call.address.is_empty());
         let sent = with_address.map_or_else(|| sent.clone(), |call| call.sent());
-        let sent = sent.as_ref().map_or("undefined".to_owned(), typescript);
+        let mut sent = sent.as_ref().map_or("undefined".to_owned(), typescript);
+        if named(name).is_some_and(|call| call.takes_partial && !call.takes_something()) {
+            sent.push_str(" | undefined");
+        }
         let answer = typescript(answer);
         writeln!(text, "  {name}: {{ sent: {sent}; answer: {answer} }};").expect("in memory");
     }

@@ -1,0 +1,95 @@
+//! The `partial` parameter of lists that query every partition, and its schemas.
+//!
+//! A call takes the parameter if its function returns [`Partial`]. The parameter is removed before the call's own fields are
+//! parsed, because those types are also queries to the grid, and many reject unknown fields.
+
+use axum::http::Uri;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+
+use super::asked::Answer;
+use super::sent::Sent;
+use crate::failure::Failure;
+use crate::grid::scatter::{Coverage, Partial};
+
+const PARAMETER: &str = "partial";
+
+impl<T: Serialize + JsonSchema> Answer for Partial<T> {
+    type Described = T;
+    const MAY_BE_PARTIAL: bool = true;
+
+    fn view(&self) -> &impl Serialize {
+        self
+    }
+}
+
+/// A request's fields without `partial`.
+pub(super) enum Rest {
+    Query(Uri),
+    Data(String),
+}
+
+impl Rest {
+    pub(super) fn sent(&self) -> Sent<'_> {
+        match self {
+            Self::Query(uri) => Sent::Query(uri),
+            Self::Data(json) => Sent::Data(json),
+        }
+    }
+}
+
+/// Splits `partial` off a request. `None` if the request does not have it.
+pub(super) fn split(sent: Sent<'_>) -> Result<Option<(Coverage, Rest)>, Failure> {
+    #[derive(Deserialize)]
+    struct Parameter {
+        partial: Option<bool>,
+    }
+
+    let rest = if let Sent::Query(uri) = sent {
+        let pairs = uri.query().unwrap_or_default().split('&');
+        let (own, others): (Vec<_>, Vec<_>) =
+            pairs.partition(|pair| pair.split('=').next() == Some(PARAMETER));
+        if own.is_empty() {
+            return Ok(None);
+        }
+        let uri = format!("/?{}", others.join("&")).parse();
+        Rest::Query(uri.map_err(|_| Failure::bad_request("the query string is malformed"))?)
+    } else {
+        // The call's own parser reports malformed JSON.
+        let mut fields: Map<String, Value> = serde_json::from_str(sent.json()).unwrap_or_default();
+        if fields.remove(PARAMETER).is_none() {
+            return Ok(None);
+        }
+        Rest::Data(Value::from(fields).to_string())
+    };
+    let invalid = |_| Failure::bad_request("`partial` is true or false");
+    let coverage = match sent.read::<Parameter>().map_err(invalid)?.partial {
+        Some(true) => Coverage::partial(),
+        Some(false) | None => Coverage::Complete,
+    };
+    Ok(Some((coverage, rest)))
+}
+
+/// Adds `partial` to the schema of a request.
+pub(super) fn describe_request(schema: &mut Value) {
+    schema["type"] = "object".into();
+    schema["properties"][PARAMETER] = json!({
+        "type": "boolean",
+        "description": "Answer within 3 s, without the partitions that are down or late. See `is_partial`.",
+    });
+}
+
+/// Adds the fields of [`Partial`] to the schema of a response.
+#[cfg(test)]
+pub(super) fn describe_response(schema: &mut Value) {
+    schema["properties"]["is_partial"] = json!({
+        "type": "boolean",
+        "description": "True if the list may be incomplete: partitions are missing, or a search reached its work limit.",
+    });
+    schema["properties"]["missing_partitions"] = json!({
+        "type": "integer",
+        "minimum": 1,
+        "description": "How many partitions did not answer. Only with `partial`.",
+    });
+}
