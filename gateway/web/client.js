@@ -1,9 +1,9 @@
 /** The page's one client, and its one watch of what is the visitor's own. */
 /** @import { OwnHandlers, Subscription } from "./spacegrid.js" */
 import { identity, renewingFetch } from "./identity.js";
-import { Spacegrid } from "./spacegrid.js";
+import { PageClient } from "./partial.js";
 
-export const grid = new Spacegrid({ identity: identity(), fetch: renewingFetch });
+export const grid = new PageClient({ identity: identity(), fetch: renewingFetch });
 
 /** @type {OwnHandlers[]} */
 const hearers = [];

@@ -57,7 +57,7 @@ function question() {
 }
 
 /** @param {FoundLots} found */
-function showFound({ lots, total, categories, is_partial: isPartial }) {
+function showFound({ lots, total, categories, is_partial: isPartial, missing_partitions: missing }) {
   cards.show(lots.map((lot) => ({ ...lot, note: [lot.category, lot.place].filter(Boolean).join(" · ") })));
   nextEnd = Math.min(...lots.filter((lot) => lot.state === "open").map((lot) => Date.parse(lot.ends_at)));
   const title = t("{count} lots", { count: total });
@@ -67,7 +67,7 @@ function showFound({ lots, total, categories, is_partial: isPartial }) {
   const notes = [
     asked("sale") ? t("Only lots of one catalogue are shown.") : "",
     lots[0]?.mistakes ? t("Nothing is spelt just so. These are similar.") : "",
-    isPartial || total > FOUND_MAX ? t("There is more than can be shown. Narrow the search.") : "",
+    (isPartial && !missing) || total > FOUND_MAX ? t("There is more than can be shown. Narrow the search.") : "",
   ].filter(Boolean);
   at("found-note").textContent = notes.join(" ");
   show(at("found-note"), notes.length > 0);

@@ -82,8 +82,14 @@ async function isOrganiser() {
     return false;
   }
   const [who, known] = [await ownName(), stored(tab, STAFF_AS)];
-  const isStaff = known?.who === who ? known.isStaff : (await grid.get("/v1/shows?mine=true&limit=1")).shows.length > 0;
-  store(tab, STAFF_AS, { who, isStaff });
+  if (known?.who === who) {
+    return known.isStaff;
+  }
+  const list = await grid.get("/v1/shows?mine=true&limit=1", { partial: true });
+  const isStaff = list.shows.length > 0;
+  if (isStaff || !list.is_partial) {
+    store(tab, STAFF_AS, { who, isStaff });
+  }
   return isStaff;
 }
 

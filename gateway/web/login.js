@@ -20,7 +20,7 @@ const nobody = new Spacegrid();
 async function enter(tokens) {
   const tried = new Spacegrid({ identity: bearer(async () => tokens.access_token) });
   try {
-    await tried.get("/v1/me/holds?limit=1");
+    await tried.get("/v1/me/holds?limit=1", { partial: true });
   } catch (error) {
     throw codeOf(error) === "unauthenticated" ? new LoginFailed(t("This login does not count here. It may have run out, or be for another site.")) : error;
   } finally {

@@ -2,12 +2,13 @@
 /** @import { OwnAccount } from "./calls.js" */
 import { accountToken, hasAccount } from "./identity.js";
 import { grid } from "./page.js";
-import { bearer, Spacegrid } from "./spacegrid.js";
+import { PageClient } from "./partial.js";
+import { bearer } from "./spacegrid.js";
 
 /** A token is not used any more so long before its end. */
 const TOKEN_MARGIN_MS = 30_000;
 
-/** @type {Map<string, Spacegrid>} */
+/** @type {Map<string, PageClient>} */
 const clients = new Map();
 
 /** @param {string} user */
@@ -20,7 +21,7 @@ function clientOf(user) {
     }
     return token;
   };
-  const client = clients.get(user) ?? new Spacegrid({ identity: bearer(fresh) });
+  const client = clients.get(user) ?? new PageClient({ identity: bearer(fresh) });
   clients.set(user, client);
   return client;
 }

@@ -3,7 +3,7 @@
 /** @import { Offer } from "./offers.js" */
 /** @import { EventDescription, OwnTicket, Page, Spacegrid } from "./spacegrid.js" */
 /** @import { Outing, Ticket } from "./tickets.js" */
-/** @typedef {{tickets: Ticket[], orders: Order[], offers: Offer[]}} Holdings */
+/** @typedef {{tickets: Ticket[], orders: Order[], offers: Offer[], isPartial: boolean}} Holdings */
 /** @typedef {{order: Order, name: string, hasInvoice: boolean}} Named with its event's name, and whether it has an invoice or can have one */
 import { onNews } from "./bell.js";
 import { offerCode, readPerson } from "./buyer.js";
@@ -15,6 +15,7 @@ import { earlierNumbers } from "./numbers.js";
 import { isOpen, offersOf, showOffers } from "./offers.js";
 import { at, announce, Countdown, duration, failureText, grid, make, onOld, say, sayForNow, show, spokenDuration, startPage, watchOwn } from "./page.js";
 import { offerNumber, seatName } from "./paying.js";
+import { pocketOf } from "./pocket.js";
 import { isGone, isWaiting, pastRow, stageNews, waitingRow } from "./purchases.js";
 import { mayHaveInvoice, openInvoice } from "./ticketinvoice.js";
 import { forPocket, outingCard, shareNow } from "./tickets.js";
@@ -31,6 +32,8 @@ const CALM_PERIOD_MS = 60_000;
 const WATCHED_MAX = 8;
 /** Changes that come together are looked at together. */
 const LOOK_AFTER_MS = 150;
+/** How long an event may take to load while a partition is down. */
+const PROBE_MS = 1_000;
 
 const paymentPage = new PaymentPage((text) => say(at("said"), "error", text));
 const orders = paymentPage.heard;
@@ -94,15 +97,25 @@ async function holdingsOf(client) {
     const isOffered = offers.some(({ gift }) => isOpen(gift) && gift.ticket?.ticket_id === ticket.ticket_id);
     return { ...ticket, client, order, name, isOffered };
   });
-  return { tickets: whole, orders: own.orders, offers: offers.filter(({ gift }) => gift.ticket) };
+  return { tickets: whole, orders: own.orders, offers: offers.filter(({ gift }) => gift.ticket), isPartial: Boolean(tickets.is_partial) };
 }
 
 /** @returns {Promise<Holdings>} */
 async function allHoldings() {
   const others = earlier ?? (await earlierNumbers());
   const all = await Promise.all([grid, ...others].map(holdingsOf));
-  earlier = others.filter((_, place) => all[place + 1].tickets.length + all[place + 1].orders.length > 0);
-  return { tickets: all.flatMap((one) => one.tickets), orders: all.flatMap((one) => one.orders), offers: all.flatMap((one) => one.offers) };
+  earlier = others.filter((_, place) => all[place + 1].isPartial || all[place + 1].tickets.length + all[place + 1].orders.length > 0);
+  const isPartial = all.some((one) => one.isPartial);
+  return { tickets: all.flatMap((one) => one.tickets), orders: all.flatMap((one) => one.orders), offers: all.flatMap((one) => one.offers), isPartial };
+}
+
+/** The visitor's events whose partition is down. The page goes on without them. @param {Holdings} holdings @param {string} owner */
+async function unreachableEvents({ tickets, orders: all, isPartial }, owner) {
+  const ids = new Set(isPartial ? [...seen, ...[...all, ...(pocketOf(owner)?.events ?? [])].map((one) => one.event_id)] : []);
+  tickets.forEach((ticket) => ids.delete(ticket.event_id));
+  const probe = (/** @type {string} */ id) => grid.get(`/v1/events/${id}`, { deadlineMs: PROBE_MS }).then(() => ids.delete(id));
+  await Promise.allSettled([...ids].map(probe));
+  return ids;
 }
 
 /** Without it the code's text is still there. @param {Ticket} ticket */
@@ -176,13 +189,13 @@ function onDone(text) {
   lookSoon();
 }
 
-/** @param {Outing[]} outings @param {Named[]} all */
-function draw(outings, all) {
+/** @param {Outing[]} outings @param {Named[]} all @param {boolean} isPartial */
+function draw(outings, all, isPartial) {
   const waiting = all.filter(({ order }) => isWaiting(order));
   const ends = waiting.map(({ order }) => order.pay_until ?? "").filter((end) => Date.parse(end) > grid.serverNow());
   clock.at = ends.sort()[0] ?? null;
   // What is open or has the focus stays so while nothing changes; how many seats are free is not shown.
-  const now = JSON.stringify([outings, outings.map(shareNow), all, ends], (name, value) => (name === "client" || name === "sections" ? undefined : value));
+  const now = JSON.stringify([outings, outings.map(shareNow), all, ends, isPartial], (name, value) => (name === "client" || name === "sections" ? undefined : value));
   if (now === shownAs) {
     return;
   }
@@ -193,7 +206,7 @@ function draw(outings, all) {
   at("events").setAttribute("aria-busy", "false");
   show(at("waiting"), waiting.length > 0);
   show(at("past-part"), at("past").children.length > 0);
-  show(at("nothing"), outings.length === 0 && waiting.length === 0);
+  show(at("nothing"), !isPartial && outings.length === 0 && waiting.length === 0);
 }
 
 /** @param {Outing} outing */
@@ -209,18 +222,21 @@ async function look() {
   const [number, owner] = [looks, await ownName()];
   seen.forEach((id) => events.delete(id));
   const holdings = await allHoldings();
+  const unreachable = await unreachableEvents(holdings, owner);
+  unreachable.forEach((id) => seen.delete(id));
+  holdings.orders = holdings.orders.filter((order) => !unreachable.has(order.event_id));
   const [outings, all] = await Promise.all([outingsOf(holdings), named(holdings.orders)]);
   if (number !== looks) {
     return;
   }
-  draw(outings, all);
+  draw(outings, all, holdings.isPartial);
   outings.forEach(watchRules);
   showOffers(holdings.offers, async () => lookSoon());
   say(at("problem"), "info", "");
-  const isTold = !isByLink() && earlier?.length === 0 && !holdings.offers.some(({ gift }) => isOpen(gift));
+  const isTold = !holdings.isPartial && !isByLink() && earlier?.length === 0 && !holdings.offers.some(({ gift }) => isOpen(gift));
   lookIn(isTold ? CALM_PERIOD_MS : READ_PERIOD_MS);
   show(at("register-part"), outings.length > 0 && (!hasLogin() || isPassing()) && (await offersAccounts()));
-  await keepTickets(outings.map(forPocket), owner);
+  await keepTickets(outings.map(forPocket), owner, unreachable);
 }
 
 /** @param {unknown} error */

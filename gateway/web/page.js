@@ -5,6 +5,7 @@ import { grid } from "./client.js";
 import { announce, at, show } from "./elements.js";
 import { startFrame } from "./frame.js";
 import { locale, t } from "./language.js";
+import { hasIncompleteList, listEvents } from "./partial.js";
 import { startVisitor } from "./visitor.js";
 
 export { grid, watchOwn } from "./client.js";
@@ -122,6 +123,8 @@ function startBanner() {
   };
   grid.on("live", look);
   grid.on("status", look);
+  listEvents.addEventListener("change", () => show(at("incomplete"), hasIncompleteList()));
+  at("incomplete-retry").addEventListener("click", () => location.reload());
 }
 
 /** To be called once by each page. */

@@ -83,7 +83,7 @@ async function ofAccount() {
   }
   const paths = ["person", "wallets", "orders", "gifts", `me/tickets?limit=${LIST_LIMIT}`, `me/bids?limit=${LIST_LIMIT}`];
   const earlier = (await earlierNumbers()).map(async (client) => {
-    const parts = paths.map(async (path) => [path.replace(/^me\/|\?.*/g, ""), await client.get(`/v1/${path}`)]);
+    const parts = paths.map(async (path) => [path.replace(/^me\/|\?.*/g, ""), await client.get(`/v1/${path}`, { partial: false })]);
     return Object.fromEntries(await Promise.all(parts));
   });
   return { ...gifts, account: await grid.get("/v1/account"), ...(await grid.get("/v1/news")), earlier_numbers: await Promise.all(earlier) };
@@ -92,7 +92,7 @@ async function ofAccount() {
 /** Saves everything that the grid has of the visitor as a file. */
 async function download() {
   try {
-    const lists = ["tickets", "holds", "bids"].map((what) => grid.get(`/v1/me/${what}?limit=${LIST_LIMIT}`));
+    const lists = ["tickets", "holds", "bids"].map((what) => grid.get(`/v1/me/${what}?limit=${LIST_LIMIT}`, { partial: false }));
     const [tickets, holds, bids] = (await Promise.all(lists)).map((page) => page.items);
     const [about, wallets, orders] = await Promise.all([readPerson(), grid.call("wallets", undefined), grid.call("orders", undefined)]);
     const requests = [];

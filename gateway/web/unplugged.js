@@ -60,22 +60,27 @@ export async function showKept() {
   return true;
 }
 
-/** Takes what the gateway has just told in the place of what was kept. @param {KeptEvent[]} events @param {string} owner as it was when asked */
-export async function keepTickets(events, owner) {
+/**
+ * Takes what the gateway has just told in the place of what was kept. @param {KeptEvent[]} events @param {string} owner as it was when asked
+ * @param {Set<string>} unreachable events whose saved tickets stay, because their partition is down
+ */
+export async function keepTickets(events, owner, unreachable) {
   // They may have logged out while the answer was on its way.
   if (owner !== (await ownName())) {
     return;
   }
   // A login that ends with its tab may be on somebody else's computer.
   const isAsked = hasLogin() && !hasAccount();
-  latest = { owner, at: new Date().toISOString(), events };
+  const before = pocketOf(owner);
+  const saved = before?.events.filter((event) => unreachable.has(event.event_id)) ?? [];
+  latest = { owner, at: before && saved.length > 0 ? before.at : new Date().toISOString(), events: [...events, ...saved] };
   const isLasting = !isAsked || isOnDevice(owner);
   fillPocket(latest, isLasting);
   at("keep").checked = isLasting;
   show(at("keep-part"), isAsked && events.length > 0);
-  at("kept").replaceChildren();
-  show(at("kept"), false);
-  say(at("age"), "info", "");
+  at("kept").replaceChildren(...saved.map(keptCard));
+  show(at("kept"), saved.length > 0);
+  saved.length > 0 ? sayAge(latest) : say(at("age"), "info", "");
 }
 
 /** Takes all codes off the screen. */

@@ -1,0 +1,35 @@
+/** The pages' client. It reads lists with `partial`, so that a lost partition hides only its own entries. */
+/** @import { RequestOptions } from "./spacegrid.js" */
+import { BadRequest, Spacegrid } from "./spacegrid.js";
+
+/** The lists that span all partitions. */
+const LISTS = /^\/v1\/(events|auctions|artists|shows(\/office|\/orders)?|me\/(bids|holds|tickets)|saleroom\/(sales|find|all-mine)|reputation\/objections)$/;
+
+/** The paths whose latest response was incomplete. @type {Set<string>} */
+const incomplete = new Set();
+
+/** Dispatches `change` after each list. */
+export const listEvents = new EventTarget();
+
+export const hasIncompleteList = () => incomplete.size > 0;
+
+export class PageClient extends Spacegrid {
+  /**
+   * A caller that sets `partial` itself, to either value, also deals with the result itself.
+   * @override @param {string} path @param {RequestOptions} [options] @returns {Promise<any>}
+   */
+  async get(path, options = {}) {
+    const [name] = path.split("?");
+    if (!LISTS.test(name)) {
+      return super.get(path, options);
+    }
+    // During an upgrade, a gateway of the older build may reject the parameter.
+    const retry = (/** @type {unknown} */ error) => (error instanceof BadRequest ? super.get(path, { ...options, partial: false }) : Promise.reject(error));
+    const list = await super.get(path, { partial: true, ...options }).catch(retry);
+    if (options.partial === undefined) {
+      list.missing_partitions ? incomplete.add(name) : incomplete.delete(name);
+      listEvents.dispatchEvent(new Event("change"));
+    }
+    return list;
+  }
+}
