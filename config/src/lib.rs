@@ -28,7 +28,7 @@ pub use house::{Colour, HouseSettings};
 pub use identity::{
     DefaultRole, IdentityMode, IdentitySettings, LoginToken, Network, TENANT, TokenAlgorithm,
 };
-pub use load::{ConfigError, ENVIRONMENT_PREFIX, load};
+pub use load::{ConfigError, ENVIRONMENT_PREFIX, is_set, load};
 pub use mail::MailSettings;
 pub use objectives::{ObjectiveSettings, Percent};
 pub use passes::{ApplePassSettings, GooglePassSettings, PassSettings};

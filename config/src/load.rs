@@ -38,24 +38,33 @@ pub enum ConfigError {
 /// # Errors
 /// See [`ConfigError`].
 pub fn load(file: Option<&Path>) -> Result<Settings, ConfigError> {
-    let mut figment = Figment::from(Serialized::defaults(Settings::default()));
-    if let Some(path) = file {
-        if !path.is_file() {
-            return Err(ConfigError::Missing(path.to_owned()));
-        }
-        figment = figment.merge(Toml::file_exact(path));
+    if let Some(path) = file.filter(|path| !path.is_file()) {
+        return Err(ConfigError::Missing(path.to_owned()));
     }
-    let mut settings: Settings = figment
-        .merge(
-            Env::prefixed(ENVIRONMENT_PREFIX)
-                .ignore(&NO_SETTINGS)
-                .split("__"),
-        )
+    let defaults = Figment::from(Serialized::defaults(Settings::default()));
+    let mut settings: Settings = with_sources(defaults, file)
         .extract()
         .map_err(|error| ConfigError::Unreadable(Box::new(error)))?;
     settings.validate()?;
     settings.gateway.wallets = settings.wallets;
     Ok(settings)
+}
+
+/// Whether `file` or the environment sets a key such as `cluster.replicas`, even to its default value.
+#[must_use]
+pub fn is_set(file: Option<&Path>, key: &str) -> bool {
+    with_sources(Figment::new(), file).contains(key)
+}
+
+fn with_sources(mut figment: Figment, file: Option<&Path>) -> Figment {
+    if let Some(path) = file {
+        figment = figment.merge(Toml::file_exact(path));
+    }
+    figment.merge(
+        Env::prefixed(ENVIRONMENT_PREFIX)
+            .ignore(&NO_SETTINGS)
+            .split("__"),
+    )
 }
 
 #[cfg(test)]
@@ -77,6 +86,13 @@ mod tests {
         assert_eq!(settings.cluster.partitions, 4);
         assert_eq!(settings.pump.retry_min_ms, 7);
         assert_eq!(settings.cluster.replicas, 3);
+    }
+
+    #[test]
+    fn a_key_set_to_its_default_counts_as_set() {
+        let file = file("[cluster]\nreplicas = 3\n");
+        assert!(is_set(Some(file.path()), "cluster.replicas"));
+        assert!(!is_set(Some(file.path()), "cluster.partitions"));
     }
 
     #[test]

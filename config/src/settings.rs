@@ -67,7 +67,8 @@ pub enum WalSync {
 pub struct ClusterSettings {
     /// Partitions of the grid, fixed when it is created. Default 16, 1 to 256.
     pub partitions: u32,
-    /// Replicas of each partition, at most one a node. Default 3, 1 to 7, odd.
+    /// Replicas of each partition in a new grid, at most one per node. Default 3, 1 to 7, odd. `grid node replicas`
+    /// changes the count of an existing grid.
     pub replicas: u32,
     /// Leaders send a heartbeat this often. Default 150 ms.
     pub heartbeat_interval_ms: u64,
@@ -106,6 +107,17 @@ impl ClusterSettings {
             self.election_timeout_max_ms,
             self.wal_sync
         )
+    }
+
+    /// Whether nodes with these [fingerprints](Self::fingerprint) can run in one grid.
+    ///
+    /// The replica count is left out, because the cluster map decides it once the grid exists. It stays in the
+    /// fingerprint for released builds, which compare the whole text.
+    #[must_use]
+    pub fn are_compatible(one: &str, other: &str) -> bool {
+        let matters = |part: &&str| !part.starts_with("replicas=");
+        let others = other.split(';').filter(matters);
+        one.split(';').filter(matters).eq(others)
     }
 }
 

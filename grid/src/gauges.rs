@@ -1,8 +1,7 @@
-//! What is measured by looking: set when somebody reads the metrics, so that nobody reading costs
-//! nothing.
+//! Gauges that are computed on each scrape, so that they cost nothing between scrapes.
 //!
-//! Labels are partitions (at most 256) and nodes only. What is counted or timed as it happens is where
-//! it happens; docs/metrics.md lists all.
+//! The only labels are partitions (at most 256) and nodes. Counters and histograms are recorded where their events
+//! happen; docs/metrics.md lists all metrics.
 
 use metrics::gauge;
 
@@ -14,7 +13,8 @@ pub(crate) fn publish(members: &Members) {
     let status = members.status();
     publish_node(&status);
     for replica in &status.replicas {
-        publish_replica(replica);
+        let has_leader = members.has_live_leader(replica.partition);
+        publish_replica(replica, has_leader == Some(true));
     }
     for (partition, member) in members.held.replicas() {
         gauge!("grid_proposal_queue_bytes", "partition" => partition.to_string())
@@ -22,6 +22,11 @@ pub(crate) fn publish(members: &Members) {
     }
     if let Some(map) = members.present_map() {
         gauge!("grid_cluster_map_epoch").set(map.epoch as f64);
+        // For every partition: one whose replicas are all lost has no other series left to alert on.
+        for partition in members.layout.iter() {
+            gauge!("grid_partition_reachable_replicas", "partition" => partition.to_string())
+                .set(members.reachable_replicas(partition) as f64);
+        }
     }
     let moving_for = members.standing.reconciling.lock().moving_for();
     gauge!("grid_moving_seconds").set(moving_for.as_secs_f64());
@@ -70,16 +75,16 @@ fn publish_node(status: &NodeStatus) {
     }
 }
 
-fn publish_replica(replica: &ReplicaStatus) {
+fn publish_replica(replica: &ReplicaStatus, has_leader: bool) {
     let partition = replica.partition.to_string();
     let set = |name: &'static str, value: f64| {
         gauge!(name, "partition" => partition.clone()).set(value);
     };
     set(
         "grid_replica_leader",
-        flag(replica.role == ReplicaRole::Leader),
+        flag(replica.role == ReplicaRole::Leader && has_leader),
     );
-    set("grid_replica_has_leader", flag(replica.leader.is_some()));
+    set("grid_replica_has_leader", flag(has_leader));
     set("grid_replica_term", replica.term as f64);
     set("grid_replica_log_index", replica.last_log_index as f64);
     set("grid_replica_applied_index", replica.applied_index as f64);

@@ -2,12 +2,12 @@
 //!
 //! The *incarnation* is a random number that is made together with the log. A directory that lost its
 //! log, or all it had, gets a new one, by which the grid knows that this node's old votes and entries
-//! are gone: whoever counted on them must not count on this disk.
+//! are gone: its groups must not count on this disk for them.
 //!
 //! Such a directory's snapshots are removed, too, unless they were *planted* there from a backup: the
 //! file `planted` says so until the node has its first map, by which its groups begin from them.
 //!
-//! What it deliberately does not do: decide whether such a node may come back (see `cluster`).
+//! `cluster` decides whether such a node may come back.
 
 use std::path::{Path, PathBuf};
 
@@ -45,7 +45,7 @@ pub(crate) struct Identity {
     pub(crate) has_manifest: bool,
 }
 
-/// What the directory held.
+/// The contents of a claimed directory.
 #[derive(Debug)]
 pub(crate) struct Claimed {
     pub(crate) incarnation: u64,
@@ -55,6 +55,41 @@ pub(crate) struct Claimed {
     pub(crate) is_new: bool,
     /// Whether there must be a manifest beside the log.
     pub(crate) has_manifest: bool,
+}
+
+/// The identity and last cluster map that a node's directory records, read without starting the node.
+#[derive(Clone, Debug)]
+pub struct NodeRecord {
+    /// The grid that the directory belongs to.
+    pub grid_id: u128,
+    /// The node's number.
+    pub node_id: NodeId,
+    /// The last cluster map that the node stored.
+    pub map: ClusterMap,
+    pub(crate) has_manifest: bool,
+}
+
+impl NodeRecord {
+    /// Reads a node's directory and changes nothing. `None` if the node has never been a member of a grid.
+    ///
+    /// # Errors
+    /// When `node.json` or `cluster.map` is unreadable, damaged or of another format.
+    pub fn read(directory: &Path) -> Result<Option<Self>, StartError> {
+        let path = directory.join("node.json");
+        let Some(text) = files::read(&path).map_err(in_file("cannot read", &path))? else {
+            return Ok(None);
+        };
+        let identity = NodeDirectory::parse(&path, &text)?;
+        let grid_id = u128::from_str_radix(&identity.grid_id, 16)
+            .map_err(|error| StartError::Damaged(format!("{}: {error}", path.display())))?;
+        let map = NodeDirectory::new(directory.to_owned()).stored_map()?;
+        Ok(map.map(|map| Self {
+            grid_id,
+            node_id: identity.node_id,
+            map,
+            has_manifest: identity.has_manifest,
+        }))
+    }
 }
 
 /// A node's directory.
@@ -192,7 +227,7 @@ impl NodeDirectory {
         self.path.join(FORGONE)
     }
 
-    /// What that file says; 0 without one.
+    /// The number in that file; 0 without the file.
     ///
     /// # Errors
     /// [`StartError::Options`] when that is no number.
@@ -209,7 +244,7 @@ impl NodeDirectory {
         })
     }
 
-    fn read(path: &Path, text: &[u8], expected: &Identity) -> Result<Identity, StartError> {
+    fn parse(path: &Path, text: &[u8]) -> Result<Identity, StartError> {
         #[derive(Deserialize)]
         struct Format {
             format: u32,
@@ -230,7 +265,11 @@ impl NodeDirectory {
                 supported: DATA_FORMAT,
             });
         }
-        let found: Identity = serde_json::from_slice(text).map_err(damaged)?;
+        serde_json::from_slice(text).map_err(damaged)
+    }
+
+    fn read(path: &Path, text: &[u8], expected: &Identity) -> Result<Identity, StartError> {
+        let found = Self::parse(path, text)?;
         let same = found.grid_id == expected.grid_id
             && found.node_id == expected.node_id
             && found.partitions == expected.partitions;

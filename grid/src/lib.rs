@@ -58,6 +58,8 @@ mod replay_cost;
 mod replica;
 mod restoring;
 mod retention;
+#[cfg(not(feature = "sim"))]
+pub mod salvage;
 mod scrubber;
 mod service;
 mod smoothed_delay;
@@ -77,12 +79,13 @@ pub use client::{
 pub use cluster::{
     ClusterMap, Deposit, GroupEntry, Inquiry, KeyId, KeyOrder, KeyVerdict, META, MemberAction,
     MemberChange, MembershipStatus, Move, MovePlan, MoveReason, NodeEntry, NodeState, Refusal,
-    Revocation, Revocations,
+    Revocation, Revocations, ZoneRisk,
 };
 pub use connect::{ConnectError, ConnectOptions, Connection, GridConnection};
 pub use error::{GridError, OperationError, StartError};
 pub use feed::{Feed, FeedError, FeedSlice, Reach};
 pub use handover::Handover;
+pub use identity::NodeRecord;
 pub use leadership::Leadership;
 pub use node::{GridNode, NodeOptions, RunningNode};
 pub use node_id::NodeId;

@@ -1,4 +1,4 @@
-//! The parts of a node, none of which knows the whole, and what takes several of them to say.
+//! The components of a node, and the queries that need several of them.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -20,11 +20,11 @@ use crate::storage::Storage;
 
 /// See the module.
 pub(crate) struct Members {
-    /// What its partitions are made of.
+    /// The state machine of its partitions.
     pub(crate) kind: &'static dyn SpaceKind,
-    /// What this node says of itself.
+    /// This node's entry for the cluster map.
     pub(crate) info: NodeInfo,
-    /// What it knows of the grid, shared with its clients.
+    /// Its view of the grid, shared with its clients.
     pub(crate) outlook: Arc<Outlook>,
     pub(crate) opener: Opener,
     pub(crate) held: Arc<Held>,
@@ -38,7 +38,7 @@ pub(crate) struct Members {
     pub(crate) start: Mutex<StartStatus>,
 }
 
-/// What a node knows of the grid is asked of the node itself.
+/// Exposes the node's view of the grid directly.
 impl Deref for Members {
     type Target = Outlook;
 
@@ -69,7 +69,24 @@ impl Members {
         });
     }
 
-    /// What this node says of itself.
+    /// Whether `node` is this node, or one that it is connected to.
+    pub(crate) fn reaches(&self, node: NodeId) -> bool {
+        node == self.node || self.transport.is_reachable(node)
+    }
+
+    /// Whether the local replica of a partition has a working leader; `None` without a local replica.
+    pub(crate) fn has_live_leader(&self, partition: PartitionId) -> Option<bool> {
+        let member = self.held.get(partition)?;
+        Some(member.group.has_live_leader(|node| self.reaches(node)))
+    }
+
+    /// The number of nodes with a replica of a partition that this node reaches.
+    pub(crate) fn reachable_replicas(&self, partition: PartitionId) -> usize {
+        let holders = self.holders(partition).into_iter();
+        holders.filter(|node| self.reaches(*node)).count()
+    }
+
+    /// This node's status.
     pub(crate) fn status(&self) -> NodeStatus {
         let replicas = self.held.replicas();
         NodeStatus {

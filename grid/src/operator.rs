@@ -1,4 +1,4 @@
-//! The client's part for operators: what every node says, and the orders that a node carries out.
+//! The operators' part of the client: node statuses and administrative commands.
 
 use std::time::{Duration, Instant};
 
@@ -75,7 +75,17 @@ impl NodeClient {
         self.members.storage.wal.bytes_after(partition.0, index)
     }
 
-    /// Sets this node's gauges to what they are now; to be called before the metrics are read.
+    /// Whether this node has evidence that a partition has no working leader: its own replica has none, or it reaches no
+    /// replica at all.
+    #[must_use]
+    pub fn has_lost_leader(&self, partition: PartitionId) -> bool {
+        match self.members.has_live_leader(partition) {
+            Some(is_live) => !is_live,
+            None => self.members.reachable_replicas(partition) == 0,
+        }
+    }
+
+    /// Updates this node's gauges; call it before each scrape.
     pub fn publish_gauges(&self) {
         gauges::publish(&self.members);
     }
@@ -144,7 +154,7 @@ impl NodeClient {
         Ok(futures_util::future::join_all(asking).await)
     }
 
-    /// How well the grid is, by what its nodes said.
+    /// The grid's health according to these reports.
     #[must_use]
     pub fn assess(&self, reports: &[NodeReport]) -> GridHealth {
         health::assess(reports, self.layout().partitions())

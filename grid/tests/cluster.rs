@@ -2,6 +2,7 @@
 
 mod backlog;
 mod members;
+mod replica_count;
 mod support;
 mod upgrade;
 

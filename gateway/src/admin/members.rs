@@ -1,4 +1,4 @@
-//! For operators: the nodes of the grid, what is being moved, and orders about a node.
+//! Admin routes for membership: list the nodes and planned moves, change a node, set the replica count.
 
 use std::sync::Arc;
 
@@ -24,15 +24,15 @@ struct Members {
     slots_epoch: u64,
     partitions: u32,
     replicas: u32,
-    /// The rules that the grid follows.
+    /// The grid's feature level.
     rules: u16,
     nodes: Vec<NodeView>,
     groups: Vec<GroupView>,
     /// The group that is being moved.
     moving: Option<Group>,
-    /// What is done just now, in words.
+    /// The reconciler's current step, in words.
     activity: Option<String>,
-    /// What is still to be moved.
+    /// The planned moves.
     moves: Vec<MoveView>,
 }
 
@@ -45,7 +45,7 @@ struct NodeView {
     zone: String,
     peer_address: String,
     gateway_address: String,
-    /// Stands for its disk.
+    /// Identifies its disk.
     incarnation: String,
     /// Whether it has come back with another disk and is not let in yet.
     returning: bool,
@@ -53,7 +53,7 @@ struct NodeView {
     replaced_by: Option<NodeId>,
     /// How many replicas it is to hold.
     replicas: usize,
-    /// The newest rules that its build knows.
+    /// The highest feature level that its build supports.
     rules: u16,
 }
 
@@ -87,6 +87,23 @@ struct Changed {
     dry_run: bool,
     epoch: u64,
     moves: Vec<MoveView>,
+    /// Ways in which the change makes the grid less fault-tolerant. They do not stop it.
+    warnings: Vec<Warning>,
+}
+
+#[derive(Serialize)]
+struct Warning {
+    code: &'static str,
+    message: String,
+}
+
+/// `POST /admin/v1/replicas`
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ReplicasBody {
+    replicas: u32,
+    #[serde(default)]
+    dry_run: bool,
 }
 
 /// The options of an order; each order uses those it knows.
@@ -198,22 +215,55 @@ pub(super) async fn change(
         }
         _ => return Err(Failure::not_found("there is no such order about a node").into()),
     };
-    let change = MemberChange { action, dry_run };
-    let changed = shared
-        .node()?
-        .change_members(change, shared.grid.deadline())
-        .await?;
-    match changed {
-        Ok(plan) => ok(&Changed {
-            dry_run,
-            epoch: plan.epoch,
-            moves: moves(plan.moves),
-        }),
-        Err(refusal) => Err(membership_refused(&refusal).into()),
-    }
+    submit(&shared, MemberChange { action, dry_run }).await
 }
 
-/// What the grid says no to, in its own words.
+pub(super) async fn set_replicas(
+    State(shared): State<Arc<Shared>>,
+    known: Known,
+    body: Body,
+) -> Result<Response, Problem> {
+    known.must_manage("only a manager changes the replica count")?;
+    let ReplicasBody { replicas, dry_run } = body.json().await?;
+    let action = MemberAction::SetReplicas { replicas };
+    submit(&shared, MemberChange { action, dry_run }).await
+}
+
+async fn submit(shared: &Shared, change: MemberChange) -> Result<Response, Problem> {
+    let node = shared.node()?;
+    let before = node.membership(shared.grid.deadline()).await?;
+    let changing = node.change_members(change.clone(), shared.grid.deadline());
+    let plan = changing
+        .await?
+        .map_err(|refusal| membership_refused(&refusal))?;
+    ok(&Changed {
+        dry_run: change.dry_run,
+        epoch: plan.epoch,
+        warnings: warnings(&before, &change.action, &plan.moves),
+        moves: moves(plan.moves),
+    })
+}
+
+fn warnings(before: &MembershipStatus, action: &MemberAction, moves: &[Move]) -> Vec<Warning> {
+    let risks = before.map.added_zone_risks(&before.moves, moves);
+    let zones = risks.into_iter().map(|risk| Warning {
+        code: "quorum_in_one_zone",
+        message: format!(
+            "after this change, losing zone {} would leave {} without a quorum",
+            risk.zone,
+            risk.groups_in_words()
+        ),
+    });
+    let is_to_one = *action == MemberAction::SetReplicas { replicas: 1 } && before.map.replicas > 1;
+    let single = is_to_one.then(|| Warning {
+        code: "single_replica",
+        message: "with one replica, a stopped node stops its partitions, and a lost disk loses their data"
+            .to_owned(),
+    });
+    zones.chain(single).collect()
+}
+
+/// The error for a rejected membership change.
 pub(super) fn membership_refused(refusal: &Refusal) -> Failure {
     let reason = Detail::Reason {
         reason: refusal.code(),

@@ -40,6 +40,7 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
         .route("/history/{id}", get(history::history))
         .route("/members", get(members::list))
         .route("/members/{id}/{action}", post(members::change))
+        .route("/replicas", post(members::set_replicas))
         .route("/rules/follow-newest", post(rules::follow_newest))
         .route("/clock/confirm", post(clock::confirm))
         .route("/sessions/{user}/revoke", post(sessions::revoke))

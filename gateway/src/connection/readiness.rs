@@ -1,15 +1,13 @@
-//! Whether balancers should send anybody to this gateway.
+//! Whether load balancers should send clients to this gateway.
 //!
-//! The rule: a gateway becomes ready when every partition has a leader, and stays so for as long as some partition
-//! answers through it. It is ready no more when none has for [`SILENCE_MAX`], and again with the first that does.
+//! A gateway becomes ready when every partition has a known leader and one of them has answered a probe. It stays ready
+//! while any partition answers, and is not ready after [`SILENCE_MAX`] without an answer.
 //!
-//! So what all gateways see alike takes none of them away: an election is over sooner and concerns the partitions of
-//! one leader, and where a partition is lost the others still sell. What is asked is a read of the latest state,
-//! which a leader answers while a majority of its voters hears it, and not otherwise: as long as such reads are
-//! answered, writes are decided.
+//! So a fault that all gateways see alike takes none of them out of service: an election ends sooner than that, and when
+//! one partition is lost the others still sell. The probe is a linearizable read, which a leader answers only while it
+//! has a quorum. A known leader alone proves nothing, because Raft remembers its last leader without a quorum.
 //!
-//! What it deliberately does not do: look at anything but majorities. A leader whose disk is full, or that has too
-//! much to do, says so to each request.
+//! Only quorums are checked. A leader that is overloaded or has a full disk reports that on each request.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -24,10 +22,12 @@ use uuid::Uuid;
 
 use crate::grid::Grid;
 
-/// How long no partition may answer. Several times what an election takes, and less than a request waits for one.
+/// How long no partition may answer. Several elections long, and shorter than a request's timeout.
 const SILENCE_MAX: Duration = Duration::from_millis(5_000);
 /// How often one partition is asked, in turn.
 const ASK_PAUSE: Duration = Duration::from_millis(1_000);
+/// The pause after a failed round, so that a recovery shows soon.
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// How long it may take, before others are asked...
 const ONE_WAIT: Duration = Duration::from_millis(1_000);
 /// ... this many at once...
@@ -35,40 +35,29 @@ const OTHERS_MAX: usize = 16;
 /// ... of which one must answer in this time.
 const OTHERS_WAIT: Duration = Duration::from_millis(3_000);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Readiness {
     has_begun: AtomicBool,
-    /// When a partition last answered, or the gateway began to be ready.
-    answered: Mutex<Instant>,
-    /// Whether nobody is to be sent here yet.
+    /// When a partition last answered a probe.
+    answered: Mutex<Option<Instant>>,
+    /// Whether start-up checks still keep the gateway out of service.
     pub(crate) held_back: AtomicBool,
     /// Whether the gateway is about to stop, while it still serves.
     pub(crate) leaving: AtomicBool,
 }
 
-impl Default for Readiness {
-    fn default() -> Self {
-        Self {
-            has_begun: AtomicBool::new(false),
-            answered: Mutex::new(Instant::now()),
-            held_back: AtomicBool::new(false),
-            leaving: AtomicBool::new(false),
-        }
-    }
-}
-
 impl Readiness {
     /// The rule, given whether every partition has a leader now.
     pub(crate) fn is_ready(&self, is_whole: bool, now: Instant) -> bool {
-        if is_whole && !self.has_begun.swap(true, Ordering::Relaxed) {
-            self.note_answer(now);
+        let answered = *self.answered.lock();
+        if answered.is_none_or(|at| now.saturating_duration_since(at) > SILENCE_MAX) {
+            return false;
         }
-        let silence = now.saturating_duration_since(*self.answered.lock());
-        self.has_begun.load(Ordering::Relaxed) && silence <= SILENCE_MAX
+        self.has_begun.fetch_or(is_whole, Ordering::Relaxed) || is_whole
     }
 
     fn note_answer(&self, now: Instant) {
-        *self.answered.lock() = now;
+        *self.answered.lock() = Some(now);
     }
 
     /// Asks the partitions for as long as the gateway runs.
@@ -82,7 +71,7 @@ impl Readiness {
             if is_answered {
                 self.note_answer(Instant::now());
             }
-            tokio::time::sleep(ASK_PAUSE).await;
+            tokio::time::sleep(if is_answered { ASK_PAUSE } else { RETRY_PAUSE }).await;
         }
     }
 }
@@ -117,6 +106,9 @@ mod tests {
         let start = Instant::now();
         assert!(!readiness.is_ready(false, start), "not founded yet");
         let founded = start + 2 * SILENCE_MAX;
+        assert!(!readiness.is_ready(true, founded), "no leader has answered");
+        readiness.note_answer(founded);
+        assert!(!readiness.is_ready(false, founded), "a leader is missing");
         assert!(readiness.is_ready(true, founded));
         assert!(
             readiness.is_ready(false, founded + SILENCE_MAX),

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
 use crate::admin::ended::Archive;
-use crate::admin::members::MemberBody;
+use crate::admin::members::{MemberBody, ReplicasBody};
 use crate::admin::operate::Target;
 use crate::auctions;
 use crate::calls::{ChangeHall, SetArtist};
@@ -38,7 +38,7 @@ fn act<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<T, Failure> {
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// By a name that is fit for a folder.
-pub(crate) const BODIES: [(&str, Decoder); 24] = [
+pub(crate) const BODIES: [(&str, Decoder); 25] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Purpose::Create)?;
         drop(auctions::new_item(Uuid::nil(), body));
@@ -90,6 +90,7 @@ pub(crate) const BODIES: [(&str, Decoder); 24] = [
     ("replica", |bytes| act::<Target>(bytes).map(drop)),
     ("archive", |bytes| act::<Archive>(bytes).map(drop)),
     ("member", |bytes| act::<MemberBody>(bytes).map(drop)),
+    ("replicas", |bytes| act::<ReplicasBody>(bytes).map(drop)),
 ];
 
 #[cfg(test)]

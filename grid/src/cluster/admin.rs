@@ -1,4 +1,4 @@
-//! What operators ask and order: answered by the meta leader, which alone knows what is under way.
+//! Operators' membership requests. The meta leader answers them, since only it knows the move in progress.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -8,7 +8,7 @@ use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use super::map::{ClusterMap, META};
+use super::map::{ClusterMap, GroupEntry, META};
 use super::messages::SERVICE_ADMIN;
 use super::meta::{execute_meta, meta_leader, present};
 use super::plan::{Conditions, Move, plan};
@@ -33,7 +33,7 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(9_000);
 /// The pause before the next.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
-/// An order about one node.
+/// A membership change. Sent between nodes by position: add variants last.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MemberAction {
     /// Move its replicas to others.
@@ -64,18 +64,23 @@ pub enum MemberAction {
         /// Its successor, a member already.
         with: NodeId,
     },
+    /// Change the replica count of every group.
+    SetReplicas {
+        /// 1, 3, 5 or 7.
+        replicas: u32,
+    },
 }
 
-/// An order, or what would become of it.
+/// A membership request, or its dry run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberChange {
-    /// What is to be done.
+    /// The requested change.
     pub action: MemberAction,
     /// Whether only the plan is wanted.
     pub dry_run: bool,
 }
 
-/// What follows from an order.
+/// The replica moves that follow from a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MovePlan {
     /// The map's epoch after it; the present one for a dry run.
@@ -84,16 +89,16 @@ pub struct MovePlan {
     pub moves: Vec<Move>,
 }
 
-/// The members and what is being done about them.
+/// The members, and the replica moves in progress or planned.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MembershipStatus {
     /// The cluster map.
     pub map: ClusterMap,
-    /// What is still to be moved, the move under way left out.
+    /// The planned moves, without the one in progress.
     pub moves: Vec<Move>,
     /// The group that is being moved.
     pub moving: Option<PartitionId>,
-    /// What is done just now, or waited for, in words.
+    /// The reconciler's current step, in words.
     pub activity: Option<String>,
     /// Members that the meta leader cannot reach.
     pub down: Vec<NodeId>,
@@ -115,7 +120,7 @@ pub(super) enum AdminReply {
     NotLeader(Option<NodeId>),
 }
 
-/// The command that an order comes to, with the moves that follow from it.
+/// Translates an operator's request into a map command, and plans the moves that follow from it.
 ///
 /// # Errors
 /// See [`Refusal`].
@@ -124,42 +129,7 @@ pub(super) fn prepare(
     action: &MemberAction,
     conditions: &Conditions,
 ) -> Result<(MapCommand, Vec<Move>), Refusal> {
-    let (node, command) = match *action {
-        MemberAction::Drain { node, fewer_copies } => (
-            node,
-            MapCommand::Drain {
-                node,
-                fewer_copies,
-                remove: false,
-                replaced_by: None,
-            },
-        ),
-        MemberAction::Activate { node } => (node, MapCommand::Activate { node }),
-        MemberAction::Remove {
-            node, drain: false, ..
-        } if map.holds_anything(node) => (node, MapCommand::Remove { node }),
-        // One that holds nothing lets its clients go before it is removed.
-        MemberAction::Remove {
-            node, fewer_copies, ..
-        } => (
-            node,
-            MapCommand::Drain {
-                node,
-                fewer_copies,
-                remove: true,
-                replaced_by: None,
-            },
-        ),
-        MemberAction::Replace { node, with } => (
-            node,
-            MapCommand::Drain {
-                node,
-                fewer_copies: false,
-                remove: true,
-                replaced_by: Some(with),
-            },
-        ),
-    };
+    let command = command_for(map, action);
     let mut after = MapSpace::default();
     after.carry_out(MapCommand::Found(map.clone()))?;
     after.carry_out(command.clone())?;
@@ -167,17 +137,21 @@ pub(super) fn prepare(
         return Err(Refusal::NotFounded);
     };
     let moves = plan(after, conditions);
-    let is_leaving = !after.eligible().contains(&node);
-    let stuck: Vec<PartitionId> = after
-        .groups
-        .iter()
-        .filter(|(_, group)| is_leaving && group.replicas.contains(&node))
-        .map(|(partition, _)| *partition)
-        .filter(|partition| {
-            !moves
-                .iter()
-                .any(|made| made.partition == *partition && made.from == Some(node))
-        })
+    let eligible = after.eligible();
+    let wanted = eligible.len().min(after.replicas as usize);
+    let is_stuck = |group: &GroupEntry| match *action {
+        MemberAction::SetReplicas { .. } => group.replicas.len() != wanted,
+        MemberAction::Drain { node, .. }
+        | MemberAction::Activate { node }
+        | MemberAction::Remove { node, .. }
+        | MemberAction::Replace { node, .. } => {
+            !eligible.contains(&node) && group.replicas.contains(&node)
+        }
+    };
+    let planned = after.after(&moves).groups.into_iter();
+    let stuck: Vec<PartitionId> = planned
+        .filter(|(_, group)| is_stuck(group))
+        .map(|(partition, _)| partition)
         .collect();
     if !stuck.is_empty() {
         let mut why = conditions.in_words();
@@ -192,8 +166,49 @@ pub(super) fn prepare(
     Ok((command, moves))
 }
 
-/// The same for the present map, whose epoch comes with it, and the nodes as they are just now. `None` where there is
-/// no map.
+fn command_for(map: &ClusterMap, action: &MemberAction) -> MapCommand {
+    match *action {
+        MemberAction::Drain { node, fewer_copies } => MapCommand::Drain {
+            node,
+            fewer_copies,
+            remove: false,
+            replaced_by: None,
+        },
+        MemberAction::Activate { node } => MapCommand::Activate { node },
+        MemberAction::Remove {
+            node, drain: false, ..
+        } if map.holds_anything(node) => MapCommand::Remove { node },
+        // An empty node is drained too, so that it disconnects its clients before it is removed.
+        MemberAction::Remove {
+            node, fewer_copies, ..
+        } => MapCommand::Drain {
+            node,
+            fewer_copies,
+            remove: true,
+            replaced_by: None,
+        },
+        MemberAction::Replace { node, with } => MapCommand::Drain {
+            node,
+            fewer_copies: false,
+            remove: true,
+            replaced_by: Some(with),
+        },
+        MemberAction::SetReplicas { replicas } => MapCommand::SetReplicas { replicas },
+    }
+}
+
+/// Checks that every member can read the map commands of this build, which holds once the upgrade is finished.
+pub(super) fn check_upgraded(members: &Members) -> Result<(), Refusal> {
+    let map = members.present_map().ok_or(Refusal::NotFounded)?;
+    let (followed, needed) = (map.rules, members.kind.rules());
+    match followed >= needed {
+        true => Ok(()),
+        false => Err(Refusal::UpgradeUnfinished { followed, needed }),
+    }
+}
+
+/// Runs [`prepare`] on the current map and node conditions, and returns the map's epoch with the result. `None` without
+/// a map.
 async fn prepare_connected(
     members: &Members,
     meta: &Member,
@@ -273,7 +288,7 @@ impl NodeClient {
         self.members.map.subscribe()
     }
 
-    /// The members and what is being done about them, from the meta leader.
+    /// Fetches the members and the planned moves from the meta leader.
     ///
     /// # Errors
     /// [`GridError::Unavailable`] when no majority of the map's holders answers in time.
@@ -300,7 +315,7 @@ impl NodeClient {
         }
     }
 
-    /// Gives an order about a node, or asks what would follow from it. The moves are made in the
+    /// Submits a membership change, or plans it as a dry run. The moves are made in the
     /// background: see [`Self::membership`].
     ///
     /// # Errors
@@ -312,6 +327,12 @@ impl NodeClient {
         change: MemberChange,
         deadline: Instant,
     ) -> Result<Result<MovePlan, Refusal>, GridError> {
+        // Checked here, because a meta leader of an older build could not even decode the request.
+        if matches!(change.action, MemberAction::SetReplicas { .. })
+            && let Err(refusal) = check_upgraded(&self.members)
+        {
+            return Ok(Err(refusal));
+        }
         match ask(&self.members, AdminRequest::Change(change), deadline).await? {
             AdminReply::Changed(changed) => Ok(changed),
             _ => Err(GridError::Unavailable),

@@ -1,7 +1,7 @@
-//! The cluster map: which nodes there are, where they are reached, and which of them hold what.
+//! The cluster map: the nodes, their addresses, and the placement of replicas.
 //!
-//! One value, replicated in the meta group. It says what is *wanted*; what is, each group's own Raft
-//! membership says. The two differ for at most one group at a time: the one that is being moved.
+//! One value, replicated in the meta group. It records the *desired* placement; each group's Raft
+//! membership is the actual one. The two differ for at most one group at a time: the one that is being moved.
 //!
 //! Invariants:
 //! * `epoch` grows with every change, so of two maps of a grid the later one is known;
@@ -48,9 +48,9 @@ pub struct NodeEntry {
     pub peer_address: String,
     /// Where clients reach its gateway, as a URL; empty when it has none.
     pub gateway_address: String,
-    /// What fails together, such as a rack. Empty when not said.
+    /// Its failure domain, such as a rack; empty for none.
     pub zone: String,
-    /// What it is to do.
+    /// Whether it takes replicas.
     pub state: NodeState,
     /// Stands for its disk.
     pub incarnation: u64,
@@ -105,13 +105,13 @@ pub struct ClusterMap {
     pub replicas: u32,
     /// The rules that leaders stamp entries with; see [`grid_core::Space::RULES`].
     pub rules: u16,
-    /// Every node there is or was.
+    /// The members, and removed nodes for as long as the map has room for them.
     pub nodes: BTreeMap<NodeId, NodeEntry>,
     /// Every partition, and the map itself under [`META`].
     pub groups: BTreeMap<PartitionId, GroupEntry>,
 }
 
-/// What a node says of itself when it comes.
+/// A node's description of itself when it joins or restarts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct NodeInfo {
     pub(crate) node: NodeId,
@@ -246,7 +246,7 @@ impl ClusterMap {
         }
     }
 
-    /// Checks what the module promises.
+    /// Checks the module's invariants.
     ///
     /// # Errors
     /// The first broken promise, in words.

@@ -1,4 +1,4 @@
-//! Which nodes there are and who holds what: the deployment manager of the grid.
+//! Cluster membership and replica placement.
 //!
 //! ```text
 //!   admin command ─► meta leader ─► meta group (MapSpace) ═ replicated ═► every holder ─► every node
@@ -7,7 +7,7 @@
 //!        └─► leaders of the groups: add learner, promote, hand over, demote     closes replicas
 //! ```
 //!
-//! The map says what is wanted, each group's own membership what is; the [`reconciler`] brings the two
+//! The map has the desired placement, each group's membership the actual one; the [`reconciler`] brings the two
 //! together, one replica at a time. All it knows is in those two places, so that the next meta leader
 //! goes on where the last one stopped. Planning ([`plan`]), the next step ([`step`]) and the map's rules
 //! ([`map`], [`space`]) are pure.
@@ -19,8 +19,8 @@
 //! * a node deletes a replica only after the map says that the group's membership is without it;
 //! * a disk that has lost its log is let in after every group has let go of it, and then as a learner.
 //!
-//! What it deliberately does not do: replace a node that merely does not answer (that is an operator's
-//! decision), choose leaders, move slots between partitions.
+//! This module does not replace a node that merely does not answer (that is an operator's
+//! decision), choose leaders, or move slots between partitions.
 
 mod admin;
 mod deposits;
@@ -39,7 +39,10 @@ mod news;
 mod orders;
 mod plan;
 mod reconciler;
+mod rejection;
 mod revocations;
+#[cfg(test)]
+mod scaling_tests;
 mod serving;
 mod space;
 mod standing;
@@ -47,6 +50,7 @@ mod step;
 #[cfg(test)]
 mod tests;
 mod vouching;
+mod zones;
 
 pub use admin::{MemberAction, MemberChange, MembershipStatus, MovePlan};
 pub use deposits::Deposit;
@@ -54,8 +58,9 @@ pub use inquiries::Inquiry;
 pub use keys::{KeyId, KeyOrder, KeyVerdict};
 pub use map::{ClusterMap, GroupEntry, META, NodeEntry, NodeState};
 pub use plan::{Move, MoveReason};
+pub use rejection::Refusal;
 pub use revocations::{Revocation, Revocations};
-pub use space::Refusal;
+pub use zones::ZoneRisk;
 
 pub(crate) use deposits::Deposits;
 pub(crate) use disks::Vouchers;

@@ -1,4 +1,4 @@
-//! Answers what members, guests and gateways ask about the grid itself.
+//! Serves the cluster requests of members, joining nodes (guests) and gateways.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use grid_core::codec;
 
-use super::admin::administer;
+use super::admin::{administer, check_upgraded};
 use super::disks::DiskReport;
 use super::gateways::{
     Briefing, Report, RevokeRequest, SERVICE_DEPOSIT, SERVICE_INQUIRY, SERVICE_KEY, SERVICE_REPORT,
@@ -21,7 +21,7 @@ use super::meta::{execute_here, execute_meta};
 use super::news::news;
 use super::orders;
 use super::reconciler::group_here;
-use super::space::MapCommand;
+use super::space::{MapCommand, Refusal};
 use crate::members::Members;
 use crate::platform::{monotonic_now, wall_now};
 use crate::service::wire::{reply_with, spawn_decoded};
@@ -30,7 +30,7 @@ use crate::transport::Replier;
 
 /// How long a node that is let in may take to be.
 const JOIN_WAIT: Duration = Duration::from_secs(5);
-/// How long a gateway's order may take, whatever it says itself.
+/// The upper bound on the timeout that a gateway asks for with a revocation.
 const REVOKE_WAIT_MAX: Duration = Duration::from_millis(10_000);
 
 /// Serves a member's request, or one of those that [`may_ask`](super::may_ask) lets gateways make.
@@ -83,7 +83,7 @@ pub(crate) fn serve(
         SERVICE_REVOKE => {
             spawn_decoded(members, payload, async |members, request: RevokeRequest| {
                 let wait = Duration::from_millis(request.remaining_ms).min(REVOKE_WAIT_MAX);
-                // By this node's clock: a wrong one would let go of what is still to be refused.
+                // By this node's clock: a wrong one would expire revocations too early.
                 let now_s = wall_now().as_millis() / 1_000;
                 let command = orders::revocation(&members, request.order, now_s);
                 let decided = execute_meta(&members, &command, monotonic_now() + wait).await;
@@ -128,6 +128,13 @@ async fn join(members: &Arc<Members>, info: NodeInfo) -> Joined {
     let Ok(decided) = execute_meta(members, &MapCommand::Join(info), deadline).await else {
         return Joined::NotNow;
     };
+    if decided == Err(Refusal::TooManyNodes) && check_upgraded(members).is_ok() {
+        // Removed nodes must not use up the map. The joining node retries once there is room.
+        return match execute_meta(members, &MapCommand::ForgetRemoved, deadline).await {
+            Ok(Err(refusal)) => Joined::Refused(refusal),
+            Ok(Ok(_)) | Err(_) => Joined::NotNow,
+        };
+    }
     let epoch = match decided {
         Ok(epoch) => epoch,
         Err(refusal) => return Joined::Refused(refusal),

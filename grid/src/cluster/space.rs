@@ -1,172 +1,32 @@
-//! The cluster map as a replicated state: the commands that change it, and what they refuse.
+//! The cluster map as a replicated state machine, with the commands that change it.
 //!
-//! Whatever must hold of the map is checked here, where every replica of it decides alike: one group is
-//! moved at a time, a copy is given up only for the membership that was asked for, a removed node holds
-//! nothing.
+//! The map's invariants are enforced here, so that every replica decides alike: one group moves at a time, a replica
+//! is dropped only for the requested membership, and a removed node holds no replica.
 
 use grid_core::entry::RULES_FIRST;
 use grid_core::{ApplyContext, CodecError, PartitionId, Slot, Space, SpaceView, Timestamp, codec};
 use serde::{Deserialize, Serialize};
 
 use super::keys::{KeyId, KeyOrder, Keys};
-use super::map::{ClusterMap, NodeInfo, NodeState, name_of};
+use super::map::{ClusterMap, NodeInfo, NodeState};
+pub(super) use super::rejection::Refusal;
 use super::revocations::{REVOCATIONS_MAX_BEFORE, Revocation, Revocations};
 use crate::node_id::NodeId;
 
 /// The longest address or zone, in bytes.
 const TEXT_BYTES_MAX: usize = 255;
-/// Nodes of a grid, removed ones included.
-const NODES_MAX: usize = 256;
-/// Where a snapshot has the map.
+/// Node entries in the map. When it is full, [`MapCommand::ForgetRemoved`] drops the entry of a removed node.
+pub(super) const NODES_MAX: usize = 256;
+/// Valid replica counts. An even count tolerates no more failures than the odd count below it.
+const REPLICA_COUNTS: [u32; 4] = [1, 3, 5, 7];
+/// The snapshot slot of the map.
 const MAP_SLOT: u16 = 0;
-/// Where it has what is revoked, if anything ever was: builds before that do not know of it.
+/// The slot of the revocations. It is written only once there are any, since older builds do not know it.
 const REVOCATIONS_SLOT: u16 = 1;
-/// And the ids of keys, if there are any.
+/// The slot of the key IDs, if there are any.
 const KEYS_SLOT: u16 = 2;
 
-/// Why a change of the members is not made. The text says what to do.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-pub enum Refusal {
-    /// There is no map yet.
-    #[error("the grid is not founded yet; try again when its first nodes run")]
-    NotFounded,
-    /// No such node.
-    #[error("there is no node {node}; `grid node list` shows those there are")]
-    UnknownNode {
-        /// The node named.
-        node: NodeId,
-    },
-    /// The node was removed.
-    #[error("node {node} was removed; give it an empty directory or another number to join again")]
-    Removed {
-        /// The node named.
-        node: NodeId,
-    },
-    /// Another process runs under that number.
-    #[error("node {node} is running already at {address}; choose another number")]
-    InUse {
-        /// The node named.
-        node: NodeId,
-        /// Where it runs.
-        address: String,
-    },
-    /// The grid has as many nodes as it may.
-    #[error("the grid has as many nodes as it may have")]
-    TooManyNodes,
-    /// An address or zone is too long, or a number is 0.
-    #[error("{what} is not valid")]
-    Invalid {
-        /// What is wrong.
-        what: String,
-    },
-    /// Nobody would be left.
-    #[error("node {node} is the last that can hold data; add another before")]
-    LastNode {
-        /// The node named.
-        node: NodeId,
-    },
-    /// Fewer nodes than copies would be left.
-    #[error(
-        "without node {node} only {nodes} nodes are left for {replicas} copies of each partition; add a \
-         node before, or accept fewer copies (--fewer-copies)"
-    )]
-    FewerCopies {
-        /// The node named.
-        node: NodeId,
-        /// How many would be left.
-        nodes: u32,
-        /// How many copies are wanted.
-        replicas: u32,
-    },
-    /// The node holds replicas.
-    #[error(
-        "node {node} holds {replicas} replicas; drain it before (grid node drain {node}), or have that \
-         done as well (--drain)"
-    )]
-    HoldsReplicas {
-        /// The node named.
-        node: NodeId,
-        /// How many.
-        replicas: u32,
-    },
-    /// The successor cannot take replicas.
-    #[error("node {node} cannot take replicas over: it drains, is removed or is coming back")]
-    NotEligible {
-        /// The node named.
-        node: NodeId,
-    },
-    /// The node's build knows only older rules than the grid follows.
-    #[error(
-        "node {node} knows the rules up to {known}, the grid follows rules {followed}; start it with a \
-         newer build"
-    )]
-    OlderRules {
-        /// The node named.
-        node: NodeId,
-        /// What it knows.
-        known: u16,
-        /// What the grid follows.
-        followed: u16,
-    },
-    /// Some members do not know the newer rules.
-    #[error(
-        "nodes {nodes:?} do not know rules {rules} yet; start them with the newer build, or remove them"
-    )]
-    OlderNodes {
-        /// The rules asked for.
-        rules: u16,
-        /// Which nodes.
-        nodes: Vec<NodeId>,
-    },
-    /// The map has changed since the command was made.
-    #[error("the cluster map has changed meanwhile")]
-    Outdated,
-    /// Moving replicas would leave these partitions without a majority that answers.
-    #[error("{} would be without a majority that answers: {why}", names_of(.partitions))]
-    NoQuorum {
-        /// The partitions.
-        partitions: Vec<PartitionId>,
-        /// What is missing.
-        why: String,
-    },
-    /// A secret is not the one that the grid goes by.
-    #[error("the grid goes by another {name} key")]
-    OtherKey {
-        /// Which.
-        name: String,
-    },
-}
-
-fn names_of(groups: &[PartitionId]) -> String {
-    let names: Vec<String> = groups.iter().copied().map(name_of).collect();
-    names.join(", ")
-}
-
-impl Refusal {
-    /// A short stable name, for programs.
-    #[must_use]
-    pub fn code(&self) -> &'static str {
-        match self {
-            Self::NotFounded => "not_founded",
-            Self::UnknownNode { .. } => "unknown_node",
-            Self::Removed { .. } => "removed",
-            Self::InUse { .. } => "in_use",
-            Self::TooManyNodes => "too_many_nodes",
-            Self::Invalid { .. } => "invalid",
-            Self::LastNode { .. } => "last_node",
-            Self::FewerCopies { .. } => "fewer_copies",
-            Self::HoldsReplicas { .. } => "holds_replicas",
-            Self::NotEligible { .. } => "not_eligible",
-            Self::OlderRules { .. } => "older_rules",
-            Self::OlderNodes { .. } => "older_nodes",
-            Self::Outdated => "outdated",
-            Self::NoQuorum { .. } => "no_quorum",
-            Self::OtherKey { .. } => "other_key",
-        }
-    }
-}
-
-/// What the map is asked to note.
+/// A change of the map. Stored by position: add variants last.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum MapCommand {
     /// The map of a new grid. Ignored when there is one.
@@ -190,7 +50,7 @@ pub(crate) enum MapCommand {
         replicas: Vec<NodeId>,
         epoch: u64,
     },
-    /// The group's membership is what `Place` asked for.
+    /// The group's membership now matches the last `Place`.
     Settle { group: PartitionId, epoch: u64 },
     /// No group counts on the node's old disk any more.
     Readmit { node: NodeId },
@@ -210,6 +70,10 @@ pub(crate) enum MapCommand {
         id: KeyId,
         order: KeyOrder,
     },
+    /// Sets the replica count; the reconciler then adds or drops one replica at a time. Under the same condition.
+    SetReplicas { replicas: u32 },
+    /// Makes room in a full map by dropping the removed node with the lowest number. Under the same condition.
+    ForgetRemoved,
 }
 
 /// The map's epoch after the command, or why it was not carried out.
@@ -229,7 +93,7 @@ impl MapSpace {
         self.map.as_ref()
     }
 
-    /// What is refused.
+    /// The revoked credentials.
     pub(crate) fn revocations(&self) -> &Revocations {
         &self.revocations
     }
@@ -240,7 +104,7 @@ impl MapSpace {
     }
 }
 
-/// What a drain would be refused for.
+/// Checks that a node may be drained.
 ///
 /// # Errors
 /// See [`Refusal`].
@@ -395,6 +259,35 @@ fn remove(map: &mut ClusterMap, node: NodeId) -> Result<(), Refusal> {
     Ok(())
 }
 
+fn set_replicas(map: &mut ClusterMap, replicas: u32) -> Result<(), Refusal> {
+    if !REPLICA_COUNTS.contains(&replicas) {
+        return Err(Refusal::ReplicaCount { replicas });
+    }
+    let nodes = u32::try_from(map.eligible().len()).unwrap_or(u32::MAX);
+    // Lowering is always allowed: a grid that is short of nodes must be able to ask for less.
+    if replicas > map.replicas && replicas > nodes {
+        return Err(Refusal::TooFewNodes { nodes, replicas });
+    }
+    if replicas != map.replicas {
+        map.replicas = replicas;
+        map.epoch += 1;
+    }
+    Ok(())
+}
+
+/// The lowest number goes first, because new nodes are numbered upwards from the highest.
+fn forget_removed(map: &mut ClusterMap) -> Result<(), Refusal> {
+    if map.nodes.len() < NODES_MAX {
+        return Ok(());
+    }
+    let mut nodes = map.nodes.iter();
+    let removed = nodes.find(|(_, entry)| entry.state == NodeState::Removed);
+    let node = *removed.ok_or(Refusal::TooManyNodes)?.0;
+    map.nodes.remove(&node);
+    map.epoch += 1;
+    Ok(())
+}
+
 fn place(
     map: &mut ClusterMap,
     group: PartitionId,
@@ -468,7 +361,7 @@ fn readmit(map: &mut ClusterMap, node: NodeId) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// There is no way back: from then on logs may hold what older builds cannot apply.
+/// Irreversible: from then on, logs may hold entries that older builds cannot apply.
 fn follow(map: &mut ClusterMap, rules: u16) -> Result<(), Refusal> {
     let older: Vec<NodeId> = map
         .members()
@@ -537,6 +430,8 @@ impl MapSpace {
             MapCommand::Settle { group, epoch } => settle(map, group, epoch)?,
             MapCommand::Readmit { node } => readmit(map, node)?,
             MapCommand::Follow { rules } => follow(map, rules)?,
+            MapCommand::SetReplicas { replicas } => set_replicas(map, replicas)?,
+            MapCommand::ForgetRemoved => forget_removed(map)?,
         }
         Ok(map.epoch)
     }

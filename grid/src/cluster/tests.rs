@@ -12,7 +12,7 @@ use super::space::{MapCommand, MapSpace, Refusal};
 use crate::node_id::NodeId;
 use crate::status::DiskTrouble;
 
-fn info(node: NodeId, zone: &str) -> NodeInfo {
+pub(super) fn info(node: NodeId, zone: &str) -> NodeInfo {
     NodeInfo {
         node,
         incarnation: node * 10,
@@ -23,7 +23,7 @@ fn info(node: NodeId, zone: &str) -> NodeInfo {
     }
 }
 
-fn grid(zones: &[&str], partitions: u32, replicas: u32) -> ClusterMap {
+pub(super) fn grid(zones: &[&str], partitions: u32, replicas: u32) -> ClusterMap {
     let nodes = zones
         .iter()
         .enumerate()
@@ -31,7 +31,7 @@ fn grid(zones: &[&str], partitions: u32, replicas: u32) -> ClusterMap {
     found(nodes.collect(), partitions, replicas)
 }
 
-fn space(map: &ClusterMap) -> MapSpace {
+pub(super) fn space(map: &ClusterMap) -> MapSpace {
     let mut space = MapSpace::default();
     space
         .carry_out(MapCommand::Found(map.clone()))
@@ -52,7 +52,7 @@ fn spread(loads: &[usize]) -> usize {
 }
 
 /// Carries the moves out as the reconciler does, and returns how many there were.
-fn settle_all(space: &mut MapSpace, conditions: &Conditions) -> usize {
+pub(super) fn settle_all(space: &mut MapSpace, conditions: &Conditions) -> usize {
     let mut moves = 0;
     while let Some(next) = space.map().and_then(|map| next_move(map, conditions)) {
         let map = space.map().expect("founded").clone();

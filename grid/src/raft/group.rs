@@ -14,6 +14,7 @@ use tokio::sync::watch;
 use super::acknowledgements::Acknowledgements;
 use super::group_store::GroupStore;
 use super::leadership::{Lease, Past};
+use super::liveness::LeaderContact;
 use super::log_store::LogStore;
 use super::network::PeerNetwork;
 use super::state_machine::StateMachine;
@@ -42,6 +43,7 @@ pub(crate) struct GroupOptions<'a> {
 pub(crate) struct Group {
     pub(super) raft: Raft<TypeConfig, StateMachine>,
     pub(super) lease: Arc<Lease>,
+    pub(super) contact: Arc<LeaderContact>,
     pub(super) snapshots: SnapshotStore,
     pub(super) log: LogStore,
     snapshots_ended: watch::Receiver<u64>,
@@ -119,6 +121,7 @@ impl Group {
                 acknowledged,
                 past,
             )),
+            contact: Arc::new(LeaderContact::new(options.cluster.election_timeout_max_ms)),
             snapshots,
             log,
             snapshots_ended,

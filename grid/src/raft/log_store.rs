@@ -132,7 +132,7 @@ impl LogStore {
     }
 
     /// Whether this replica has less than that. A log that cannot be read is taken for one.
-    pub(super) fn is_below_floor(&self) -> bool {
+    pub(crate) fn is_below_floor(&self) -> bool {
         let floor = self.floor();
         let is_below = floor.is_some() && self.last().ok().flatten() < floor;
         is_below || self.missing_until().is_some()
@@ -253,6 +253,21 @@ impl LogStore {
             .into_iter()
             .map(|entry| (entry.index, normal(&entry).then_some(entry.payload)))
             .collect())
+    }
+
+    /// The term and index of the last entry, if there is one.
+    ///
+    /// # Errors
+    /// When the log cannot be read.
+    #[cfg(not(feature = "sim"))]
+    pub(crate) fn end(&self) -> io::Result<Option<(u64, u64)>> {
+        Ok(self.last()?.map(|last| (*last.leader_id, last.index)))
+    }
+
+    /// The highest index that this replica knew to be committed.
+    #[cfg(not(feature = "sim"))]
+    pub(crate) fn committed_index(&self) -> u64 {
+        self.committed().map_or(0, |committed| committed.index)
     }
 
     /// Entries up to here are known to be committed.

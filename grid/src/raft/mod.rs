@@ -25,6 +25,7 @@ mod group;
 mod group_store;
 mod leadership;
 mod linearizable;
+mod liveness;
 mod log_store;
 mod membership;
 mod network;

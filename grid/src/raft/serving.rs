@@ -1,6 +1,7 @@
-//! What a group does for the same group on other nodes: votes, appends, takes snapshots.
+//! Serves the Raft requests of a group's other replicas: votes, appends and snapshots.
 
 use std::io;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
@@ -28,6 +29,9 @@ pub(crate) fn open_envelope(payload: &[u8]) -> Option<(u32, RaftRequest)> {
 impl Group {
     /// Serves a request of the same group on another node.
     pub(crate) async fn serve(&self, request: RaftRequest, reply: Replier) {
+        if matches!(request, RaftRequest::Append(_)) {
+            self.contact.note();
+        }
         let bytes = match request {
             RaftRequest::Append(request)
                 if !request.entries.is_empty() && !self.log.wait_for_room().await =>
@@ -84,6 +88,8 @@ impl Group {
                 }
                 Some((request, (receiver, log)))
             });
+        let contact = Arc::clone(&self.contact);
+        let requests = requests.inspect(move |_| contact.note());
         #[cfg(feature = "planted-bugs")]
         if platform::simulated::is_planted("reply-before-commit") {
             return self.serve_appends_too_early(sender, requests).await;
@@ -183,6 +189,7 @@ impl Group {
                 left = left
                     .checked_sub(chunk.len() as u64)
                     .ok_or(io::ErrorKind::InvalidData)?;
+                self.contact.note();
                 out.write_all(&chunk).await?;
                 sender.send(Bytes::new()).await.map_err(io::Error::other)?;
             }

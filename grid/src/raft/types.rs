@@ -125,6 +125,12 @@ impl SnapshotPosition {
         })
     }
 
+    /// The term of the last entry in the snapshot.
+    #[cfg(not(feature = "sim"))]
+    pub(crate) fn term(&self) -> u64 {
+        self.0.last_log_id.map_or(0, |id| *id.leader_id)
+    }
+
     /// The index of the last entry in the snapshot.
     pub(crate) fn index(&self) -> u64 {
         self.0.last_log_id.map_or(0, |id| id.index)

@@ -24,6 +24,7 @@
 use std::io;
 
 use bytes::{Buf, BufMut};
+use grid_config::ClusterSettings;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use super::Lane;
@@ -263,7 +264,7 @@ impl Hello {
                 ),
             );
         }
-        if peer.fingerprint != self.fingerprint && !has_gateway {
+        if !has_gateway && !ClusterSettings::are_compatible(&peer.fingerprint, &self.fingerprint) {
             return refuse(
                 RefusalReason::Fingerprint,
                 format!(

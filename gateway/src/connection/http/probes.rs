@@ -1,5 +1,4 @@
-//! For supervisors and door staff, who need no token: liveness, readiness, the ticket key. And the metrics, which
-//! are for operators.
+//! Liveness, readiness and the ticket key, which need no token, and the metrics, which are for operators.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -40,7 +39,7 @@ struct Ready {
     /// Partitions that cannot be served just now, as far as is known here.
     without_leader: Vec<PartitionId>,
     draining: bool,
-    /// What the clock says and the grid does not believe, and what to do.
+    /// A clock jump that the grid has not accepted, and its remedy.
     #[serde(skip_serializing_if = "Option::is_none")]
     clock: Option<String>,
 }
@@ -56,19 +55,21 @@ async fn health() -> Result<Response, Problem> {
 }
 
 async fn ready(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
-    let partitions = shared.grid.layout.iter();
-    let mut without_leader: Vec<_> = partitions
-        .filter(|partition| !shared.is_ready_for(*partition))
-        .collect();
-    let is_whole = without_leader.is_empty();
+    let node = shared.node().ok();
+    let partitions = || shared.grid.layout.iter();
+    let is_whole = partitions().all(|partition| shared.is_ready_for(partition));
     let is_served = shared.readiness.is_ready(is_whole, Instant::now());
-    // Leaders that no majority hears are none.
-    if is_whole && !is_served {
-        without_leader = shared.grid.layout.iter().collect();
-    }
+    // Leaders are known for all partitions and none answers: they have all lost their quorum.
+    let are_all_lost = is_whole && !is_served;
+    let without_leader = partitions()
+        .filter(|partition| {
+            are_all_lost
+                || !shared.is_ready_for(*partition)
+                || node.is_some_and(|node| node.has_lost_leader(*partition))
+        })
+        .collect();
     let draining =
         shared.readiness.leaving.load(Ordering::Relaxed) || shared.tasks.stopping.is_cancelled();
-    let node = shared.node().ok();
     let knows_time = node.is_none_or(|node| node.knows_time());
     let clock = node.and_then(|node| node.clock_jump());
     let is_held = shared.readiness.held_back.load(Ordering::Relaxed);
@@ -90,7 +91,7 @@ async fn ready(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
     )
 }
 
-/// Whether a request may read the metrics: everybody's on this machine in mode `trusted`, else a token's holder.
+/// In mode `trusted` any local request may read the metrics; otherwise the admin or metrics token is needed.
 fn may_read_metrics(shared: &Shared, headers: &HeaderMap) -> bool {
     let is_operator = || {
         let admin = shared.admin.as_ref();

@@ -509,6 +509,9 @@ impl Walk<'_> {
         };
         let member = "/admin/v1/members/{id}/{action}";
         self.post(member, &["1", "activate"], dry).await;
+        let body = Some(json!({"replicas": 1, "dry_run": true}));
+        self.post("/admin/v1/replicas", &[], Asked { body, ..manager() })
+            .await;
         for address in ["/admin/v1/rules/follow-newest", "/admin/v1/clock/confirm"] {
             self.post(address, &[], manager()).await;
         }

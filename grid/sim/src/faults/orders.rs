@@ -1,5 +1,5 @@
 //! Orders about the members, given while clients buy and things break: nodes join, drain, are taken
-//! back, removed and replaced. Each order is only given; the grid carries it out, refuses it, or loses
+//! back, removed and replaced, and the replica count changes. Each order is only given; the grid carries it out, refuses it, or loses
 //! it with the node that was asked.
 //!
 //! Three nodes are left at the least: fewer would not hold three copies, and the grid refuses them
@@ -22,12 +22,19 @@ const PAUSE_MS: (u64, u64) = (800, 4_000);
 const JOINING_MAX: u64 = 3;
 /// Nodes that are left at the least.
 const NODES_MIN: usize = 3;
+/// The share of runs in which the replica count changes, and of the orders in such a run that change it, in percent.
+const RESIZING_RUNS_PERCENT: u64 = 25;
+const RESIZING_ORDERS_PERCENT: u64 = 40;
+/// The counts that a run alternates between. With one replica, the other faults would lose data by design.
+const REPLICAS: (u32, u32) = (3, 5);
 /// Tickets from here on are orders, whose answers only the trace is told.
 const TICKETS: u64 = 1 << 61;
 
 /// The orders of a run.
 pub(super) struct Orders {
     random: Random,
+    /// A separate stream, so that the other runs keep their faults; `None` in those runs.
+    resizing: Option<Random>,
     next_ms: u64,
     first: u64,
     newest: u64,
@@ -38,8 +45,10 @@ pub(super) struct Orders {
 
 impl Orders {
     pub(super) fn new(plan: &Plan) -> Self {
+        let mut resizing = Random::new(plan.seed, 41);
         Self {
             random: Random::new(plan.seed, 4),
+            resizing: resizing.chance(RESIZING_RUNS_PERCENT).then_some(resizing),
             next_ms: 2_000,
             first: plan.nodes,
             newest: plan.nodes,
@@ -71,7 +80,7 @@ impl Orders {
         if kind < 30 {
             return self.join(cluster);
         }
-        let Some(action) = self.choose(&map, kind) else {
+        let Some(action) = self.resize(&map).or_else(|| self.choose(&map, kind)) else {
             return;
         };
         let Some(node) = self.random.pick(&cluster.up()).copied() else {
@@ -96,6 +105,14 @@ impl Orders {
             self.given += 1;
             cluster.add(self.newest);
         }
+    }
+
+    fn resize(&mut self, map: &ClusterMap) -> Option<MemberAction> {
+        let (low, high) = REPLICAS;
+        let replicas = if map.replicas == low { high } else { low };
+        let is_due = self.resizing.as_mut()?.chance(RESIZING_ORDERS_PERCENT);
+        let fits = map.eligible().len() >= replicas as usize;
+        (is_due && fits).then_some(MemberAction::SetReplicas { replicas })
     }
 
     fn choose(&mut self, map: &ClusterMap, kind: u64) -> Option<MemberAction> {

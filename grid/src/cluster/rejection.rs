@@ -1,0 +1,179 @@
+//! Reasons for which the cluster map rejects a change. They travel between nodes by position: add variants last.
+
+use grid_core::PartitionId;
+use serde::{Deserialize, Serialize};
+
+use super::map::name_of;
+use crate::node_id::NodeId;
+
+/// Why a membership change was rejected. The message says what to do.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum Refusal {
+    /// There is no map yet.
+    #[error("the grid is not founded yet; try again when its first nodes run")]
+    NotFounded,
+    /// No such node.
+    #[error("there is no node {node}; `grid node list` shows those there are")]
+    UnknownNode {
+        /// The node named.
+        node: NodeId,
+    },
+    /// The node was removed.
+    #[error("node {node} was removed; give it an empty directory or another number to join again")]
+    Removed {
+        /// The node named.
+        node: NodeId,
+    },
+    /// Another process runs under that number.
+    #[error("node {node} is running already at {address}; choose another number")]
+    InUse {
+        /// The node named.
+        node: NodeId,
+        /// Where it runs.
+        address: String,
+    },
+    /// The grid has as many nodes as it may.
+    #[error("the grid has as many nodes as it may have; remove one first, and finish any upgrade")]
+    TooManyNodes,
+    /// An address or zone is too long, or a number is 0.
+    #[error("{what} is not valid")]
+    Invalid {
+        /// The invalid field.
+        what: String,
+    },
+    /// No active node would be left.
+    #[error("node {node} is the last that can hold data; add another before")]
+    LastNode {
+        /// The node named.
+        node: NodeId,
+    },
+    /// Fewer nodes than copies would be left.
+    #[error(
+        "without node {node} only {nodes} nodes are left for {replicas} copies of each partition; add a \
+         node before, or accept fewer copies (--fewer-copies)"
+    )]
+    FewerCopies {
+        /// The node named.
+        node: NodeId,
+        /// How many would be left.
+        nodes: u32,
+        /// How many copies are wanted.
+        replicas: u32,
+    },
+    /// The node holds replicas.
+    #[error(
+        "node {node} holds {replicas} replicas; drain it before (grid node drain {node}), or have that \
+         done as well (--drain)"
+    )]
+    HoldsReplicas {
+        /// The node named.
+        node: NodeId,
+        /// The number of replicas on the node.
+        replicas: u32,
+    },
+    /// The successor cannot take replicas.
+    #[error("node {node} cannot take replicas over: it drains, is removed or is coming back")]
+    NotEligible {
+        /// The node named.
+        node: NodeId,
+    },
+    /// The node's build does not support the grid's feature level.
+    #[error(
+        "node {node} knows the rules up to {known}, the grid follows rules {followed}; start it with a \
+         newer build"
+    )]
+    OlderRules {
+        /// The node named.
+        node: NodeId,
+        /// The node's feature level.
+        known: u16,
+        /// The grid's feature level.
+        followed: u16,
+    },
+    /// Some members do not support the requested feature level.
+    #[error(
+        "nodes {nodes:?} do not know rules {rules} yet; start them with the newer build, or remove them"
+    )]
+    OlderNodes {
+        /// The requested feature level.
+        rules: u16,
+        /// The nodes with an older build.
+        nodes: Vec<NodeId>,
+    },
+    /// The map has changed since the command was made.
+    #[error("the cluster map has changed meanwhile")]
+    Outdated,
+    /// Moving replicas would leave these partitions without a majority that answers.
+    #[error("{} would be without a majority that answers: {why}", names_of(.partitions))]
+    NoQuorum {
+        /// The partitions.
+        partitions: Vec<PartitionId>,
+        /// The nodes that are down or have disk problems.
+        why: String,
+    },
+    /// A key differs from the one that the grid uses.
+    #[error("the grid goes by another {name} key")]
+    OtherKey {
+        /// The key's name.
+        name: String,
+    },
+    /// The replica count is not one of 1, 3, 5 and 7.
+    #[error("the replica count must be 1, 3, 5 or 7, not {replicas}")]
+    ReplicaCount {
+        /// The requested count.
+        replicas: u32,
+    },
+    /// There are fewer active nodes than requested replicas.
+    #[error(
+        "{replicas} replicas need {replicas} active nodes, and the grid has {nodes}; add nodes first"
+    )]
+    TooFewNodes {
+        /// Active nodes.
+        nodes: u32,
+        /// The requested count.
+        replicas: u32,
+    },
+    /// Some members may run a build that cannot read the command.
+    #[error(
+        "this needs feature level {needed}, and the grid is at {followed}; upgrade all nodes, then run \
+         `grid upgrade finish`"
+    )]
+    UpgradeUnfinished {
+        /// The grid's feature level.
+        followed: u16,
+        /// The feature level of this build.
+        needed: u16,
+    },
+}
+
+fn names_of(groups: &[PartitionId]) -> String {
+    let names: Vec<String> = groups.iter().copied().map(name_of).collect();
+    names.join(", ")
+}
+
+impl Refusal {
+    /// A short stable name, for programs.
+    #[must_use]
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::NotFounded => "not_founded",
+            Self::UnknownNode { .. } => "unknown_node",
+            Self::Removed { .. } => "removed",
+            Self::InUse { .. } => "in_use",
+            Self::TooManyNodes => "too_many_nodes",
+            Self::Invalid { .. } => "invalid",
+            Self::LastNode { .. } => "last_node",
+            Self::FewerCopies { .. } => "fewer_copies",
+            Self::HoldsReplicas { .. } => "holds_replicas",
+            Self::NotEligible { .. } => "not_eligible",
+            Self::OlderRules { .. } => "older_rules",
+            Self::OlderNodes { .. } => "older_nodes",
+            Self::Outdated => "outdated",
+            Self::NoQuorum { .. } => "no_quorum",
+            Self::OtherKey { .. } => "other_key",
+            Self::ReplicaCount { .. } => "replica_count",
+            Self::TooFewNodes { .. } => "too_few_nodes",
+            Self::UpgradeUnfinished { .. } => "upgrade_unfinished",
+        }
+    }
+}
