@@ -1,4 +1,4 @@
-//! Backups: a snapshot of every partition, and a manifest that says what they must be.
+//! Backups: a snapshot of every partition, and a manifest with their checksums.
 //!
 //! ```text
 //!   DIR/manifest.json    the grid, its partitions, and each file's size, checksum, index and state hash
@@ -6,10 +6,9 @@
 //!   DIR/*.key            the grid's secrets, where this machine has them
 //! ```
 //!
-//! All partitions are copied as they were at one moment, so that what one has sent to another is in the backup once. The
-//! manifest is written last, so a directory without one is a backup that did not end.
-//!
-//! What it deliberately does not do: copy the database, which has its own tools.
+//! All partitions are copied as of one moment, so that each cross-partition message is in the backup exactly once. The
+//! manifest is written last, so a directory without one is an incomplete backup. The database is not copied: it has its
+//! own tools.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -27,8 +26,9 @@ use crate::api::Api;
 use crate::cluster::{self, ClusterStatus};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::kept_keys::{self, TICKET_KEY, private_file, write_synced};
+use crate::kept_keys::{self, KeptKey, TICKET_KEY, private_file, write_synced};
 use crate::new_grid::NewGrid;
+use crate::salvage::Losses;
 
 /// The newest format that this build reads.
 const FORMAT: u32 = 1;
@@ -42,6 +42,10 @@ const LEADER_WAIT: Duration = Duration::from_secs(60);
 const LEADER_PAUSE: Duration = Duration::from_millis(500);
 /// How often all partitions are copied before a backup is given up.
 const COPY_ATTEMPTS_MAX: u32 = 5;
+
+/// A copy of a grid must not charge or email people a second time.
+const OUTBOX_NOTICE: &str = "The restored grid holds its outbox jobs (payments, emails, webhooks) until you run `grid \
+                             errands release`. Run it once the old grid is stopped for good.";
 
 /// `manifest.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,6 +63,9 @@ pub(crate) struct Manifest {
     pub(crate) files: Vec<BackupFile>,
     /// Whether the key of ticket codes is with it.
     ticket_key: bool,
+    /// The possible data loss, if the backup was salvaged from surviving nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) salvage: Option<Losses>,
 }
 
 /// One partition's file.
@@ -78,7 +85,7 @@ pub(crate) struct BackupFile {
     pub(crate) state_hash: String,
 }
 
-/// What to make of a backup.
+/// The inputs of a restore.
 #[derive(Debug)]
 pub(crate) struct RestoreOrder {
     /// Where it is.
@@ -89,7 +96,7 @@ pub(crate) struct RestoreOrder {
     pub(crate) config: Option<PathBuf>,
 }
 
-/// What was made.
+/// The result of a restore.
 #[derive(Debug, Serialize)]
 pub(crate) struct Restored {
     /// The new grid.
@@ -99,6 +106,10 @@ pub(crate) struct Restored {
     pub(crate) nodes: u32,
     pub(crate) partitions: u32,
     pub(crate) data_dir: PathBuf,
+    /// The step that remains before the grid takes payments.
+    pub(crate) notice: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) salvage: Option<Losses>,
 }
 
 fn unusable(directory: &Path, why: &str) -> anyhow::Error {
@@ -125,7 +136,18 @@ pub(crate) async fn create(context: &Context, directory: &Path) -> anyhow::Resul
         files.push(check(copied, grid_id, directory).await?);
     }
     let keys = kept_keys::read_all(context.data_dir.path())?;
-    kept_keys::write_all(directory, &keys)?;
+    finish(directory, grid_id, files, &keys, None)
+}
+
+/// Completes a backup whose snapshots are written: adds the keys, then the manifest.
+pub(crate) fn finish(
+    directory: &Path,
+    grid_id: Uuid,
+    files: Vec<BackupFile>,
+    keys: &[KeptKey],
+    salvage: Option<Losses>,
+) -> anyhow::Result<Manifest> {
+    kept_keys::write_all(directory, keys)?;
     let manifest = Manifest {
         format: FORMAT,
         grid_id,
@@ -134,6 +156,7 @@ pub(crate) async fn create(context: &Context, directory: &Path) -> anyhow::Resul
         version: env!("CARGO_PKG_VERSION").to_owned(),
         files,
         ticket_key: keys.iter().any(|(name, _)| *name == TICKET_KEY),
+        salvage,
     };
     write_synced(
         &directory.join(MANIFEST),
@@ -143,7 +166,7 @@ pub(crate) async fn create(context: &Context, directory: &Path) -> anyhow::Resul
     Ok(manifest)
 }
 
-/// Who leads each partition, and what the grid's clock says.
+/// The partitions' leaders, and the grid's time.
 struct Sources {
     /// Partitions with the gateways of their leaders.
     gateways: Vec<(u32, String)>,
@@ -217,7 +240,7 @@ fn is_the_grids(error: &anyhow::Error) -> bool {
         .any(|cause| cause.downcast_ref::<reqwest::Error>().is_some())
 }
 
-fn file_name(partition: u32) -> String {
+pub(crate) fn file_name(partition: u32) -> String {
     format!("p{partition}.snap")
 }
 
@@ -282,6 +305,27 @@ async fn check(copied: Copied, grid_id: Uuid, directory: &Path) -> anyhow::Resul
         index: checked.index,
         bytes: copied.bytes,
         blake3: copied.blake3,
+        state_hash: checked.state_hash,
+    })
+}
+
+/// Reads back the snapshot of a partition in a backup's directory, and returns its manifest entry. Blocking.
+pub(crate) fn describe(
+    directory: &Path,
+    grid_id: Uuid,
+    partition: u32,
+) -> anyhow::Result<BackupFile> {
+    let file = file_name(partition);
+    let path = directory.join(&file);
+    let mut hasher = blake3::Hasher::new();
+    let bytes = std::io::copy(&mut File::open(&path)?, &mut hasher)?;
+    let checked = check_snapshot::<Unit>(&path, grid_id.as_u128(), PartitionId(partition))?;
+    Ok(BackupFile {
+        partition,
+        file,
+        index: checked.index,
+        bytes,
+        blake3: hasher.finalize().to_hex().to_string(),
         state_hash: checked.state_hash,
     })
 }
@@ -368,5 +412,7 @@ pub(crate) fn restore(context: &mut Context, order: &RestoreOrder) -> anyhow::Re
         nodes: order.nodes,
         partitions: manifest.partitions,
         data_dir: path,
+        notice: OUTBOX_NOTICE,
+        salvage: manifest.salvage,
     })
 }

@@ -1,4 +1,4 @@
-//! What a gateway says of the whole grid, as far as several commands need it.
+//! The grid's status as a gateway reports it, and the parts that the CLI attaches to each node's status.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,18 +9,25 @@ use grid::{GatewayEntry, NodeReport, NodeStatus, ReplicaRole, ReplicaStatus};
 use serde::{Deserialize, Serialize};
 
 use crate::api::Api;
+use crate::ignored_settings::IgnoredSetting;
+use crate::placement::Placement;
 use crate::setup::SetupStatus;
 
-/// Under this name a node's status says where its gateway listens.
+/// The key under which a node's status has its gateway's address.
 pub(crate) const ATTACHED_GATEWAY: &str = "gateway";
-/// Under this name a node's status says how its pump stands.
+/// The key under which a node's status has the state of its pump.
 pub(crate) const ATTACHED_PUMP: &str = "pump";
 
-/// Under this name a node's status says what it was set up with.
+/// The key under which a node's status has its configuration digests and certificates.
 pub(crate) const ATTACHED_SETUP: &str = "setup";
 
-/// Under this name a node's status says how payment providers and the mail server answer it.
+/// The key under which a node's status has the health of payment providers and the mail server.
 pub(crate) const ATTACHED_OUTSIDE: &str = "outside";
+
+/// The key under which a node's status lists its settings without effect.
+pub(crate) const ATTACHED_IGNORED_SETTINGS: &str = "ignored_settings";
+/// The key under which a node's status has its view of the cluster map.
+pub(crate) const ATTACHED_PLACEMENT: &str = "placement";
 
 /// `GET /admin/v1/status`.
 #[derive(Debug, Deserialize, Serialize)]
@@ -41,7 +48,7 @@ pub(crate) struct AttachedGateway {
     /// The address for clients that speak TLS, where it has one, such as `https://0.0.0.0:7743`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) tls_url: Option<String>,
-    /// Whether whoever may buy gets tickets for saying that it has paid, though callers must show who they are.
+    /// Whether buyers can confirm their own payments although the gateway is in mode `token`.
     #[serde(default)]
     pub(crate) takes_buyers_word: bool,
 }
@@ -67,13 +74,26 @@ pub(crate) fn gateway_url(status: &NodeStatus) -> Option<String> {
     Some(gateway(status)?.url)
 }
 
-/// What a node was set up with, if it says so.
+/// A node's configuration digests and certificates, if it reports them.
 pub(crate) fn setup(status: &NodeStatus) -> Option<SetupStatus> {
     let attached = status.attached.get(ATTACHED_SETUP)?;
     serde_json::from_value(attached.clone()).ok()
 }
 
-/// How a node's pump stands, if it says so.
+/// A node's settings without effect; none from an older build.
+pub(crate) fn ignored_settings(status: &NodeStatus) -> Vec<IgnoredSetting> {
+    let attached = status.attached.get(ATTACHED_IGNORED_SETTINGS).cloned();
+    let ignored = attached.map(serde_json::from_value);
+    ignored.and_then(Result::ok).unwrap_or_default()
+}
+
+/// A node's view of the cluster map, if it reports one.
+pub(crate) fn placement(status: &NodeStatus) -> Option<Placement> {
+    let attached = status.attached.get(ATTACHED_PLACEMENT)?;
+    serde_json::from_value(attached.clone()).ok()
+}
+
+/// The state of a node's pump, if it reports one.
 pub(crate) fn pump(status: &NodeStatus) -> Option<AttachedPump> {
     let attached = status.attached.get(ATTACHED_PUMP)?;
     serde_json::from_value(attached.clone()).ok()
@@ -105,7 +125,7 @@ impl ClusterStatus {
         api.get("/admin/v1/status").await
     }
 
-    /// What the nodes that answered say.
+    /// The statuses of the nodes that answered.
     pub(crate) fn statuses(&self) -> impl Iterator<Item = &NodeStatus> {
         self.nodes.iter().filter_map(|node| node.status.as_ref())
     }

@@ -1,17 +1,18 @@
-//! A process's metrics: recorded in it, read as Prometheus text over its gateway.
+//! Records a process's metrics, and serves them as Prometheus text through its gateway.
 //!
 //! ```text
-//!   catalogue ──┬─► what is exported, from the first reading on, with its help
+//!   catalogue ──┬─► the series exported from the first scrape on, with their help
 //!               └─► the tables of docs/metrics.md
 //! ```
 //!
-//! The recorder must be there before anything that measures is made, since handles are bound once.
+//! Install the recorder before creating any metric handle, since a handle is bound only once.
 
 mod catalogue;
 #[cfg(test)]
 mod manual;
 mod node_gauges;
 mod process_gauges;
+mod stale;
 
 use std::time::Duration;
 
@@ -24,8 +25,7 @@ use catalogue::{Kind, Labels, Metric, SECTIONS, Unit};
 pub(crate) use node_gauges::NodeGauges;
 pub(crate) use process_gauges::ProcessGauges;
 
-/// How often what was recorded is summed up, whether anybody reads it or not: otherwise it would pile
-/// up between two readings.
+/// How often histogram samples are aggregated. Without scrapes they would otherwise pile up.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// For times of a commit's parts: from 50 µs to 10 s.
@@ -33,7 +33,7 @@ const SECONDS: [f64; 17] = [
     0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5,
     1.0, 2.5, 5.0, 10.0,
 ];
-/// For how many of something were handled at once.
+/// Buckets for batch sizes.
 const COUNTS: [f64; 12] = [
     1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0, 1_024.0, 4_096.0,
 ];
@@ -48,7 +48,7 @@ impl Telemetry {
     /// Records from now on. Once a process.
     ///
     /// # Errors
-    /// When something records already.
+    /// When a recorder is already installed.
     pub(crate) fn install() -> Result<Self, BuildError> {
         let handle = PrometheusBuilder::new()
             .set_buckets_for_metric(Matcher::Suffix("_seconds".to_owned()), &SECONDS)?
@@ -65,17 +65,17 @@ impl Telemetry {
         Ok(Self { handle })
     }
 
-    /// Has a gateway serve everything from now on: what is recorded, and what is looked up when somebody reads it.
+    /// Serves the recorded metrics through a gateway, with the gauges that are computed on each scrape.
     pub(crate) fn serve(self, gateway: &Gateway, process: ProcessGauges, node: Option<NodeGauges>) {
         if node.is_some() {
             catalogue::all().for_each(Metric::begin);
         }
         gateway.serve_metrics(move || {
             process.publish();
-            if let Some(node) = &node {
-                node.publish();
+            match &node {
+                Some(node) => node.publish().retain_current(&self.handle.render()),
+                None => self.handle.render(),
             }
-            self.handle.render()
         });
     }
 
@@ -104,7 +104,7 @@ impl Metric {
         }
     }
 
-    /// Has a series exported though nothing has happened.
+    /// Registers a series, so that it is exported as 0 before its first event.
     fn begin_with(&self, labels: Vec<Label>) {
         match self.kind {
             Kind::Counter => drop(counter!(self.name, labels)),

@@ -1,18 +1,24 @@
-//! `grid backup`: a copy of the grid outside of it, checked, and made into a new grid.
+//! `grid backup`: creates, salvages, verifies and restores backups.
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 
 use crate::backup;
+use crate::confirm;
 use crate::context::Context;
+use crate::failure::Failure;
+use crate::kept_keys::{self, KeptKeys};
 use crate::output::{grouped, table};
+use crate::salvage::{self, Draft, Losses};
 
 /// `grid backup …`
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
     /// Copy every partition's present state into a new directory
     Create(DirectoryArgs),
+    /// Make a backup from the directories of stopped nodes, when most nodes are lost for good
+    Salvage(SalvageArgs),
     /// Read a backup again: checksums, shape, and the rules of sales and auctions
     Verify(DirectoryArgs),
     /// Make a new grid from a backup, in a data directory that is empty (--data-dir)
@@ -24,6 +30,28 @@ pub(crate) enum BackupCommand {
 pub(crate) struct DirectoryArgs {
     /// The backup's directory
     directory: PathBuf,
+}
+
+/// `grid backup salvage`
+#[derive(Debug, Args)]
+pub(crate) struct SalvageArgs {
+    /// The directory to create for the backup; it temporarily needs room for a copy of the nodes' logs
+    directory: PathBuf,
+    /// The directory of a surviving node, which is only read; repeat it for each survivor
+    #[arg(long, value_name = "DIR", required = true)]
+    node_dir: Vec<PathBuf>,
+    /// An earlier backup of the same grid, for partitions that no survivor has
+    #[arg(long, value_name = "DIR")]
+    fallback: Option<PathBuf>,
+    /// The directory with the grid's ticket.key, identity.key and audit.key [default: the data directory]
+    #[arg(long, value_name = "DIR")]
+    keys: Option<PathBuf>,
+    /// Make the backup without asking. Otherwise the command shows what may be missing, and asks on a terminal
+    #[arg(long)]
+    accept_data_loss: bool,
+    /// Put an empty partition in the place of each one of which no copy is left
+    #[arg(long)]
+    allow_empty_partitions: bool,
 }
 
 /// `grid backup restore`
@@ -50,12 +78,17 @@ pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow:
                 format!("{}\n\nthe backup is in {place}", manifest_text(&manifest))
             })
         }
+        BackupCommand::Salvage(args) => salvage(&context, args).await,
         BackupCommand::Verify(args) => {
             let directory = args.directory;
             let checking = tokio::task::spawn_blocking(move || backup::verify(&directory));
             let manifest = checking.await??;
             context.output.result(&manifest, || {
-                format!("{}\n\nthe backup is sound", manifest_text(&manifest))
+                let losses = losses_text(manifest.salvage.as_ref());
+                format!(
+                    "{losses}{}\n\nthe backup is sound",
+                    manifest_text(&manifest)
+                )
             })
         }
         BackupCommand::Restore(args) => {
@@ -67,17 +100,70 @@ pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow:
             let restored = backup::restore(&mut context, &order)?;
             context.output.result(&restored, || {
                 format!(
-                    "grid {} with {} nodes and {} partitions was made in {}; start it with \
-                     `grid --data-dir {} up`",
+                    "{}grid {} with {} nodes and {} partitions was made in {}; start it with \
+                     `grid --data-dir {} up`\n\n{}",
+                    losses_text(restored.salvage.as_ref()),
                     restored.grid_id,
                     restored.nodes,
                     restored.partitions,
                     restored.data_dir.display(),
-                    restored.data_dir.display()
+                    restored.data_dir.display(),
+                    restored.notice
                 )
             })
         }
     }
+}
+
+async fn salvage(context: &Context, args: SalvageArgs) -> anyhow::Result<()> {
+    let keys = match args.keys {
+        None => kept_keys::read_all(context.data_dir.path())?,
+        directory => KeptKeys {
+            directory,
+            ticket_key: None,
+        }
+        .read()?,
+    };
+    let place = args.directory.display().to_string();
+    let order = salvage::Order {
+        directory: args.directory,
+        node_dirs: args.node_dir,
+        fallback: args.fallback,
+        keys,
+    };
+    let draft = tokio::task::spawn_blocking(move || Draft::make(order)).await??;
+    let output = context.output;
+    output.say(&draft.losses.to_string())?;
+    let empty = draft.losses.empty_partitions().join(", ");
+    let (code, remedy) = if !empty.is_empty() && !args.allow_empty_partitions {
+        let remedy = format!(
+            "no copy is left of these partitions: {empty}. Add more survivors with --node-dir, an earlier backup with \
+             --fallback, or give up their data with --allow-empty-partitions"
+        );
+        ("partitions_missing", remedy)
+    } else if args.accept_data_loss
+        || (confirm::is_interactive(output) && confirm::ask("Make the backup?").await?)
+    {
+        let manifest = draft.finish()?;
+        return output.result(&manifest, || {
+            format!("the backup is in {place}; next: `grid --data-dir NEW backup restore {place}`")
+        });
+    } else {
+        ("data_loss", "--accept-data-loss makes it".to_owned())
+    };
+    // With --json the report has not been printed.
+    let report = losses_text(output.json.then_some(&draft.losses));
+    let (code, message) = (
+        code.to_owned(),
+        format!("{report}no backup was made; {remedy}"),
+    );
+    Err(Failure::Refused { code, message }.into())
+}
+
+fn losses_text(losses: Option<&Losses>) -> String {
+    losses.map_or_else(String::new, |losses| {
+        format!("Salvaged from surviving nodes:\n{losses}\n")
+    })
 }
 
 fn manifest_text(manifest: &backup::Manifest) -> String {

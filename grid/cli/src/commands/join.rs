@@ -37,7 +37,7 @@ pub(crate) struct JoinArgs {
     /// The node's number [default: the next free one]
     #[arg(long, value_name = "N")]
     node_id: Option<NodeId>,
-    /// What fails together with this node, such as a rack
+    /// The node's failure domain, such as a rack
     #[arg(long, value_name = "NAME")]
     zone: Option<String>,
     /// Where to listen for other nodes [default: any free port of this machine's own]
@@ -87,7 +87,7 @@ pub(crate) struct JoinArgs {
 }
 
 impl JoinArgs {
-    /// What is remembered of them.
+    /// The options that are stored for the next start.
     fn options(&self) -> JoinOptions {
         JoinOptions {
             zone: self.zone.clone(),
@@ -154,7 +154,7 @@ pub(crate) async fn run(mut context: Context, args: JoinArgs) -> anyhow::Result<
     }
     file.options = args.options().or(&file.options)?;
     file.write(&node_dir)?;
-    // What `grid up` goes by, unless this node was told something else.
+    // The configuration of `grid up`, unless this node was given its own.
     let house = grid.as_ref().and_then(|grid| grid.told.config.clone());
     file.options.config = file.options.config.or(house);
     let gateway = format!("http://{}", file.gateway_listen);
@@ -194,7 +194,7 @@ pub(crate) async fn run(mut context: Context, args: JoinArgs) -> anyhow::Result<
     ended
 }
 
-/// `grid up` has started the node already: says so, and stays as long as somebody wants the node here.
+/// `grid up` has started the node already: reports that, and waits for a signal.
 async fn stay_beside(context: &Context, node_id: NodeId, file: &JoinFile) -> anyhow::Result<()> {
     let mut requests = Requests::listen(false)?;
     let gateway = format!("http://{}", file.gateway_listen);
@@ -246,6 +246,7 @@ fn node_args(
         demo_pages: None,
         threads: None,
         new_keys: false,
+        instance_id: None,
         grid_id: file.grid_id,
         node_id,
         members: file.members,
@@ -284,7 +285,7 @@ fn host_of(address: &str) -> String {
     host.trim_matches(['[', ']']).to_owned()
 }
 
-/// One above all that were ever used.
+/// One above the highest number in the cluster map, removed nodes included.
 fn next_number(members: &Members) -> NodeId {
     let highest = members.nodes.iter().map(|node| node.node_id).max();
     highest.unwrap_or(0) + 1

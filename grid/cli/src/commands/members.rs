@@ -1,4 +1,4 @@
-//! `grid node`: the nodes of a running grid; orders about one of them.
+//! `grid node`: runs a node, lists the members of a running grid, and changes its membership or replica count.
 
 use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
@@ -11,12 +11,13 @@ use serde_json::{Value, json};
 use super::join::{self, JoinArgs};
 use super::node::{self, NodeArgs};
 use crate::api::Api;
+use crate::confirm;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::membership;
 use crate::output::{Output, table};
 
-/// How often it looks how far the moves are.
+/// How often the progress of the moves is polled.
 const LOOK_PAUSE: Duration = Duration::from_millis(200);
 
 /// `grid node`
@@ -29,36 +30,57 @@ pub(crate) struct NodeCommand {
     run: Option<NodeArgs>,
 }
 
-/// What to do about nodes.
+/// The subcommands.
 #[derive(Debug, Subcommand)]
 enum NodeAction {
     /// Start a node on this machine and join it to a running grid; it stays in the foreground
     Join(Box<JoinArgs>),
-    /// Show the nodes and what is being moved
+    /// Show the nodes and the replica moves
     List,
     /// Move a node's replicas to others
     Drain(DrainArgs),
     /// Let a draining node hold its share again
     Activate(ActivateArgs),
-    /// Let a node go for good
+    /// Remove a node from the grid
     Remove(RemoveArgs),
-    /// Move a node's replicas to another one and let it go
+    /// Move a node's replicas to another node, then remove it
     Replace(ReplaceArgs),
+    /// Change the number of replicas of each partition, one replica at a time
+    Replicas(ReplicasArgs),
 }
 
-/// What every order about a node understands.
+/// The arguments of every change of a node.
 #[derive(Clone, Copy, Debug, Args)]
 struct OrderArgs {
     /// The node's number
     #[arg(value_name = "NODE")]
     node: NodeId,
-    /// Only show what would be moved
+    #[command(flatten)]
+    change: ChangeArgs,
+}
+
+#[derive(Debug, Args)]
+struct ReplicasArgs {
+    /// The new replica count: 1, 3, 5 or 7
+    #[arg(value_name = "COUNT")]
+    replicas: u32,
+    #[command(flatten)]
+    change: ChangeArgs,
+}
+
+/// The options of every membership change.
+#[derive(Clone, Copy, Debug, Args)]
+struct ChangeArgs {
+    /// Only show the planned moves and warnings
     #[arg(long)]
     dry_run: bool,
+    /// Do not ask on a terminal when the change makes the grid less fault-tolerant
+    #[arg(long)]
+    yes: bool,
     /// Do not wait until it is done
     #[arg(long)]
     no_wait: bool,
-    /// How long nothing may change before it is no longer waited for, in seconds; the order stands
+    /// Stop waiting after this many seconds without progress; the change goes on
     #[arg(long, value_name = "SECONDS", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..))]
     patience: u64,
 }
@@ -129,9 +151,17 @@ pub(super) struct Members {
     replicas: u32,
     pub(super) rules: u16,
     pub(super) nodes: Vec<Node>,
+    #[serde(default)]
+    groups: Vec<Group>,
     moving: Option<Value>,
     activity: Option<String>,
     moves: Vec<Move>,
+}
+
+/// A partition, or the cluster map.
+#[derive(Debug, Deserialize)]
+struct Group {
+    replicas: Vec<NodeId>,
 }
 
 /// A node.
@@ -162,6 +192,24 @@ struct Move {
 struct Changed {
     epoch: u64,
     moves: Vec<Move>,
+    /// Gateways of older builds send none.
+    #[serde(default)]
+    warnings: Vec<Warning>,
+}
+
+#[derive(Debug, Deserialize, Serialize)]
+struct Warning {
+    code: String,
+    message: String,
+}
+
+impl Changed {
+    fn warnings_text(&self) -> String {
+        let warnings = self.warnings.iter();
+        warnings
+            .map(|warning| format!("WARNING: {}\n", warning.message))
+            .collect()
+    }
 }
 
 /// Reads the members from a gateway.
@@ -201,12 +249,41 @@ pub(crate) async fn run(context: Context, command: NodeCommand) -> anyhow::Resul
             let body = json!({"with": args.with});
             order(&context, "replace", args.order, body, is_removed).await
         }
+        NodeAction::Replicas(ReplicasArgs { replicas, change }) => {
+            let request = Request {
+                path: "/admin/v1/replicas".to_owned(),
+                body: json!({"replicas": replicas}),
+                document: json!({"action": "replicas", "replicas": replicas}),
+            };
+            submit(&context, request, change, |members| {
+                members.has_replicas(replicas)
+            })
+            .await
+        }
     }
 }
 
 impl Members {
     fn is_at_rest(&self) -> bool {
         self.moving.is_none() && self.moves.is_empty()
+    }
+
+    /// Whether every group has reached a replica count. An empty plan does not show that: no move is planned onto a node
+    /// that is down.
+    fn has_replicas(&self, replicas: u32) -> Result<bool, Failure> {
+        if self.replicas != replicas {
+            return Err(Failure::Refused {
+                code: "superseded".to_owned(),
+                message: format!("the replica count was set to {} meanwhile", self.replicas),
+            });
+        }
+        let active = self.nodes.iter().filter(|node| node.state == "active");
+        let wanted = active.count().min(replicas as usize);
+        Ok(self.is_at_rest()
+            && self
+                .groups
+                .iter()
+                .all(|group| group.replicas.len() == wanted))
     }
 }
 
@@ -218,52 +295,92 @@ fn is_removed(node: &Node, _members: &Members) -> bool {
     node.state == "removed"
 }
 
-/// Gives an order, and waits until `is_done`.
+/// Changes a node, and waits until `is_done`.
 async fn order(
     context: &Context,
     action: &str,
-    args: OrderArgs,
-    mut body: Value,
+    OrderArgs { node, change }: OrderArgs,
+    body: Value,
     is_done: impl Fn(&Node, &Members) -> bool,
 ) -> anyhow::Result<()> {
-    let api = context.api()?;
-    let node = args.node;
+    let request = Request {
+        path: format!("/admin/v1/members/{node}/{action}"),
+        body,
+        document: json!({"node_id": node, "action": action}),
+    };
+    submit(context, request, change, |members| {
+        let found = members.nodes.iter().find(|entry| entry.node_id == node);
+        let gone = || Failure::Unreachable(format!("there is no node {node} any more"));
+        note_removal(context, node, members);
+        Ok(is_done(found.ok_or_else(gone)?, members))
+    })
+    .await
+}
+
+/// A membership change for the admin API.
+struct Request {
+    path: String,
+    body: Value,
+    /// The fields of the `--json` output that describe the change.
+    document: Value,
+}
+
+/// Submits a change, after asking at a terminal if it has warnings, and waits until `is_done`.
+async fn submit(
+    context: &Context,
+    Request {
+        path,
+        mut body,
+        mut document,
+    }: Request,
+    args: ChangeArgs,
+    is_done: impl Fn(&Members) -> Result<bool, Failure>,
+) -> anyhow::Result<()> {
+    let (api, output) = (context.api()?, context.output);
+    let asks = !args.dry_run && !args.yes && confirm::is_interactive(output);
+    if asks {
+        body["dry_run"] = true.into();
+        let planned: Changed = api.post(&path, &body, None).await?;
+        let warnings = planned.warnings_text();
+        if !warnings.is_empty() && !confirm::ask(&format!("{warnings}Continue?")).await? {
+            let (code, message) = ("cancelled".to_owned(), "nothing was changed".to_owned());
+            return Err(Failure::Refused { code, message }.into());
+        }
+    }
     body["dry_run"] = args.dry_run.into();
-    let path = format!("/admin/v1/members/{node}/{action}");
     let changed: Changed = api.post(&path, &body, None).await?;
+    if !asks && !changed.warnings.is_empty() {
+        // Before the wait, while the change can still be taken back.
+        output.say(changed.warnings_text().trim_end())?;
+    }
     let waits = !args.dry_run && !args.no_wait;
     if waits {
         let progress = Progress::new(Duration::from_secs(args.patience));
-        let planned = changed.moves.len();
-        let members = wait(&api, context.output, node, planned, progress, is_done).await?;
-        note_removal(context, node, &members);
+        wait(&api, output, changed.moves.len(), progress, is_done).await?;
     }
-    let document = json!({
-        "node_id": node,
-        "action": action,
-        "dry_run": args.dry_run,
-        "done": waits,
-        "epoch": changed.epoch,
-        "moves": changed.moves,
-    });
-    context.output.result(&document, || {
+    document["dry_run"] = args.dry_run.into();
+    document["done"] = waits.into();
+    document["epoch"] = changed.epoch.into();
+    document["moves"] = json!(changed.moves);
+    document["warnings"] = json!(changed.warnings);
+    output.result(&document, || {
         let mut text = moves_text(&changed.moves);
         text.push_str(match (args.dry_run, args.no_wait) {
             (true, _) => "Nothing was changed; leave --dry-run out to do it.\n",
-            (false, true) => "The order is taken; `grid node list` shows how far it is.\n",
+            (false, true) => "The change has started; `grid node list` shows its progress.\n",
             (false, false) => "Done.\n",
         });
         text
     })
 }
 
-/// Notices that nothing changes any more.
+/// Detects moves that have stalled.
 struct Progress {
     patience: Duration,
     seen: Option<Seen>,
 }
 
-/// What was last seen to change, and when.
+/// The last observed progress.
 struct Seen {
     at: Instant,
     moves_left: usize,
@@ -312,8 +429,7 @@ impl Progress {
     }
 }
 
-/// Tells the directory of a node that it is a member no more: one that is dead does not hear of it, and `grid up` would
-/// start it.
+/// Marks a removed node's directory. A dead node cannot do so itself, and `grid up` would start it.
 fn note_removal(context: &Context, node: NodeId, members: &Members) {
     let found = members.nodes.iter().find(|found| found.node_id == node);
     let directory = context
@@ -333,22 +449,16 @@ fn note_removal(context: &Context, node: NodeId, members: &Members) {
 async fn wait(
     api: &Api,
     output: Output,
-    node: NodeId,
     planned: usize,
     mut progress: Progress,
-    is_done: impl Fn(&Node, &Members) -> bool,
-) -> anyhow::Result<Members> {
+    is_done: impl Fn(&Members) -> Result<bool, Failure>,
+) -> anyhow::Result<()> {
     let bar = output.bar(planned as u64, "moving replicas");
     loop {
         let (members, _) = read(api).await?;
-        let found = members.nodes.iter().find(|entry| entry.node_id == node);
-        let Some(found) = found else {
-            let text = format!("there is no node {node} any more");
-            return Err(Failure::Unreachable(text).into());
-        };
-        if is_done(found, &members) {
+        if is_done(&members)? {
             bar.finish_and_clear();
-            return Ok(members);
+            return Ok(());
         }
         progress.look(&members, Instant::now())?;
         bar.set_position(planned.saturating_sub(members.moves.len()) as u64);

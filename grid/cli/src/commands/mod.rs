@@ -31,6 +31,7 @@ pub(crate) mod process;
 pub(crate) mod pump;
 mod pumping;
 pub(crate) mod questions;
+mod rejoin;
 pub(crate) mod replay;
 pub(crate) mod report;
 pub(crate) mod restart;

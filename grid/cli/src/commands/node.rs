@@ -12,10 +12,11 @@ use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use errands::Providers;
 use gateway::{Gateway, GatewayOptions, Home, Mode};
-use grid::{GridClient, GridNode, NodeId, NodeOptions, StartError};
+use grid::{GridClient, GridNode, NodeId, NodeOptions, NodeRecord, StartError};
 use grid_config::{IdentityMode, IdentitySettings, PARTITIONS_MAX, PumpSettings, Settings};
 use processing_unit::Unit;
 use tokio::sync::{mpsc, oneshot};
+use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
 use super::gateway::public_url;
@@ -25,6 +26,7 @@ use super::outside::RunningErrands;
 use super::payments::take_payments;
 use super::process::{End, Requests, listen, lock, share_secret};
 use super::pumping::{PURCHASES, Pumping, attach_pump, purchases, served};
+use super::rejoin::{self, Instance};
 use super::shared_keys::{SharedKeys, foreign_key};
 use super::written;
 use crate::audit_log;
@@ -34,14 +36,16 @@ use crate::container;
 use crate::context::Context;
 use crate::data_dir::SECRET_BYTES;
 use crate::failure::Failure;
+use crate::ignored_settings::{Circumstances, IgnoredSettings};
 use crate::keys::{admin_token_of_node, identity_key_of, ticket_key_of};
 use crate::membership;
 use crate::open_files;
+use crate::placement::Placement;
 use crate::setup::Setup;
 use crate::supervise::{DatabaseAddress, Instruction};
 use crate::telemetry::{ProcessGauges, Telemetry};
 
-/// How long leaderships are handed over when the node stops; what is left then is elected anew.
+/// How long leaderships are handed over when the node stops; the remaining ones need an election.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long the grid may take to say that an empty node is removed.
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -67,7 +71,7 @@ pub(crate) struct NodeArgs {
     /// Where other nodes reach this one, if that is not where it listens
     #[arg(long, value_name = "ADDRESS")]
     pub(super) peer_address: Option<String>,
-    /// What fails together with this node, such as a rack, instead of the configured zone
+    /// The node's failure domain, such as a rack, instead of the configured zone
     #[arg(long, value_name = "NAME")]
     pub(super) zone: Option<String>,
     /// Where to listen for other nodes
@@ -89,7 +93,7 @@ pub(crate) struct NodeArgs {
     #[arg(long, value_name = "FILE")]
     pub(super) ticket_key: PathBuf,
     /// The file with the grid's secret key for the audit trail, in hexadecimal, the same on all nodes.
-    /// Without one, and without pump.audit_key_file, what this node writes is chained and not signed
+    /// Without one, and without pump.audit_key_file, this node's audit trail is chained but not signed
     #[arg(long, value_name = "FILE")]
     pub(super) audit_key: Option<PathBuf>,
     /// The file with the secret key of the grid's own tokens, in hexadecimal, the same on all nodes. Without
@@ -133,6 +137,10 @@ pub(crate) struct NodeArgs {
     /// doors, everybody must log in again, and the database's archive up to then stays closed
     #[arg(long)]
     pub(super) new_keys: bool,
+    /// Identifies this deployment of the node, such as a pod's UID. A removed node that starts with another ID than it
+    /// last served under discards its replicas and joins again, instead of exiting with code 8
+    #[arg(long, value_name = "ID", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub(super) instance_id: Option<String>,
     /// Read orders from standard input and stop at its end, as under `grid up`
     #[arg(long)]
     pub(super) supervised: bool,
@@ -141,7 +149,16 @@ pub(crate) struct NodeArgs {
     pub(crate) log_json: bool,
 }
 
-/// What is told a node that was started by `grid node join`.
+impl NodeArgs {
+    fn instance(&self) -> Option<Instance> {
+        Some(Instance {
+            id: self.instance_id.clone()?,
+            node_dir: self.node_dir.clone(),
+        })
+    }
+}
+
+/// The channels between `grid node join` and the node that it runs.
 #[derive(Debug)]
 pub(crate) struct Watcher {
     /// Gets orders as those of `grid up`; it must stay open.
@@ -166,12 +183,16 @@ pub(crate) async fn run(
 ) -> anyhow::Result<()> {
     let mut requests = Requests::listen(args.supervised)?;
     let (node_dir, grid_id) = (args.node_dir.clone(), args.grid_id);
-    let outcome = run_until_end(context, args, watcher, &mut requests).await;
+    let instance = args.instance();
+    let mut outcome = run_until_end(context, args, watcher, &mut requests).await;
     if let Err(error) = &outcome
         && let Some(Failure::NodeRemoved(_)) = error.downcast_ref()
-        && let Err(error) = membership::note_removed(&node_dir, grid_id)
     {
-        tracing::warn!("`grid up` will start this node again: {error:#}");
+        if let Some(instance) = instance.filter(Instance::is_new) {
+            outcome = instance.rejoin().await;
+        } else if let Err(error) = membership::note_removed(&node_dir, grid_id) {
+            tracing::warn!("`grid up` will start this node again: {error:#}");
+        }
     }
     requests.tell_end(&outcome);
     outcome
@@ -187,7 +208,7 @@ async fn run_until_end(
         requests.orders = Some(watcher.orders);
         watcher.started
     });
-    let mut settings = settings(&args)?;
+    let (mut settings, ignored) = settings(&args)?;
     grid::align_timers(Duration::from_millis(
         settings.cluster.heartbeat_interval_ms,
     ));
@@ -248,11 +269,11 @@ async fn run_until_end(
     requests.note_start();
     tracing::info!(node = args.node_id, gateway = %gateway.address(), "the node has started");
     attach(&node.client(), &gateway, &settings.gateway.identity);
+    ignored.report(&node.client());
+    let _recording = record_instance(&args, &node.client());
     let mut pump = pumping(&args, &settings, (node.client(), &gateway), pump_keys);
     attach_pump(&node.client(), !args.no_database, Vec::new);
-    node.client().attach(ATTACHED_SETUP, move || {
-        serde_json::to_value(setup.present()).unwrap_or_default()
-    });
+    attach_setup(&node.client(), setup);
     if let Some(url) = &database_url {
         pump.start(DatabaseAddress {
             url: url.clone(),
@@ -265,7 +286,7 @@ async fn run_until_end(
     let of_process = ProcessGauges::new(&settings, args.node_dir.join(PURCHASES));
     telemetry.serve(&gateway, of_process, Some(errands.gauges()));
     if let Some(started) = started {
-        // Whoever wanted to know may have gone; the node's own signals end it.
+        // The receiver may be gone; the node's own signals end it.
         let _ = started.send(node.client());
     }
     let foreign_key = foreign_key(node.client(), &gateway, keys);
@@ -286,6 +307,22 @@ async fn run_until_end(
         return Err(Failure::NodeStopped(text).into());
     }
     outcome(end, was_removed, args.node_id)
+}
+
+/// Records `--instance-id` in the background, until the handle is dropped.
+fn record_instance(args: &NodeArgs, client: &GridClient<Unit>) -> Option<AbortOnDropHandle<()>> {
+    let recording = args
+        .instance()?
+        .record_when_confirmed(grid::NodeClient::clone(client));
+    Some(AbortOnDropHandle::new(tokio::spawn(recording)))
+}
+
+/// Adds to the node's status how it is set up, and its view of the cluster map.
+fn attach_setup(client: &GridClient<Unit>, setup: Setup) {
+    client.attach(ATTACHED_SETUP, move || {
+        serde_json::to_value(setup.present()).unwrap_or_default()
+    });
+    Placement::attach(client);
 }
 
 /// The pump, before its database is known.
@@ -309,7 +346,7 @@ fn pumping(
     }
 }
 
-/// What the program's end says of the node's.
+/// The command's result for the way in which the node ended.
 fn outcome(end: End, was_removed: bool, node_id: u64) -> anyhow::Result<()> {
     match end {
         End::Planned(_) | End::Ordered(_) => Ok(()),
@@ -325,11 +362,18 @@ fn outcome(end: End, was_removed: bool, node_id: u64) -> anyhow::Result<()> {
     }
 }
 
-/// The configuration, with what the command line says instead.
-fn settings(args: &NodeArgs) -> Result<Settings, Failure> {
-    let mut settings = grid_config::load(args.config.as_deref())
+/// The configuration with the command line's overrides, and the settings that cannot take effect.
+fn settings(args: &NodeArgs) -> Result<(Settings, IgnoredSettings), Failure> {
+    let configured = grid_config::load(args.config.as_deref())
         .map_err(|error| Failure::Usage(error.to_string()))?;
-    if let Some(partitions) = args.partitions {
+    let mut settings = configured.clone();
+    // The partition count of an existing grid is fixed. The node reports a damaged directory when it starts.
+    let record = NodeRecord::read(&args.node_dir).ok().flatten();
+    let record = record.filter(|record| record.grid_id == args.grid_id.as_u128());
+    if let Some(partitions) = record
+        .map(|record| record.map.partitions)
+        .or(args.partitions)
+    {
         settings.cluster.partitions = partitions;
     }
     settings.node.data_dir.clone_from(&args.node_dir);
@@ -357,10 +401,17 @@ fn settings(args: &NodeArgs) -> Result<Settings, Failure> {
         phones.get_or_insert_with(|| "{phone}@phone.invalid".to_owned());
     }
     secure(args, &mut settings);
-    Ok(settings)
+    let ignored = IgnoredSettings::new(Circumstances {
+        file: args.config.as_deref(),
+        configured: &configured,
+        effective: &settings,
+        partitions_flag: args.partitions,
+        has_database: !args.no_database,
+    });
+    Ok((settings, ignored))
 }
 
-/// How the gateway knows who is asking, and the keys that all nodes must share.
+/// How the gateway authenticates clients, and the keys that all nodes must share.
 fn mode(
     args: &NodeArgs,
     settings: &Settings,
@@ -379,7 +430,7 @@ fn mode(
     Ok((mode, keys))
 }
 
-/// Hands leaderships over where somebody is left to take them, lets clients go, closes everything.
+/// Hands leaderships over if other nodes keep running, disconnects clients, and shuts down.
 async fn stop(end: &End, node: GridNode<Unit>, gateway: Gateway, pump: Pumping) {
     gateway.announce_stop();
     match end {
@@ -434,7 +485,7 @@ fn audit_key(args: &NodeArgs, settings: &PumpSettings) -> anyhow::Result<Option<
     Ok(Some(key))
 }
 
-/// Takes up what the command line says of the connections to other nodes.
+/// Applies the TLS options for connections between nodes.
 fn secure(args: &NodeArgs, settings: &mut Settings) {
     if let Some(directory) = &args.certs {
         let certificates = Certificates::new(directory.clone());
@@ -451,7 +502,7 @@ async fn start_node(args: &NodeArgs, settings: &Settings) -> anyhow::Result<Grid
         grid_id: args.grid_id.as_u128(),
         node_id: args.node_id,
         members: args.members.iter().cloned().collect::<BTreeMap<_, _>>(),
-        seeds: args.seed.clone(),
+        seeds: [args.seed.clone(), rejoin::seeds(&args.node_dir)].concat(),
         peer_address: args.peer_address.clone(),
         gateway_address: gateway_address(args, settings),
         listener: listen(args.raft_listen).await?,

@@ -1,4 +1,4 @@
-//! What the checks go by.
+//! The input of the doctor's checks.
 
 use std::collections::BTreeMap;
 
@@ -10,11 +10,12 @@ use processing_unit::domains::UnreadLetters;
 use serde::Deserialize;
 
 use crate::cluster::{self, AttachedPump};
+use crate::placement::Placement;
 
 /// How a node's gateway answered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum GatewayAnswer {
-    /// It was not asked: nobody knows where it is.
+    /// Its address is unknown.
     Unknown,
     /// It answered.
     Answered,
@@ -31,7 +32,7 @@ pub(crate) struct NodeFacts {
     pub(crate) gateway_url: Option<String>,
     /// How it answered.
     pub(crate) gateway: GatewayAnswer,
-    /// What it says of itself, directly or through another node.
+    /// Its status, fetched directly or through another node.
     pub(crate) status: Option<NodeStatus>,
     /// Why `grid up` cannot start it, where that is known here.
     pub(crate) refusal: Option<String>,
@@ -41,7 +42,7 @@ pub(crate) struct NodeFacts {
     pub(crate) clock_ahead_ms: Option<(i64, u64)>,
 }
 
-/// What the database says.
+/// The database's state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DatabaseFacts {
     /// The doctor does not know where it is.
@@ -55,11 +56,11 @@ pub(crate) enum DatabaseFacts {
     },
     /// It does not.
     Unreachable(String),
-    /// It answers, and keeps whoever asks from here out.
+    /// It answers, but rejects connections from this machine.
     Refuses(AccessTrouble, String),
 }
 
-/// Letters that a partition keeps until it can read them.
+/// Cross-partition messages that a partition keeps until it can decode them.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct UnreadFacts {
     /// Which one.
@@ -71,18 +72,18 @@ pub(crate) struct UnreadFacts {
 /// Everything.
 #[derive(Clone, Debug)]
 pub(crate) struct Facts {
-    /// By number; every node that anybody knows of.
+    /// Every known node, by number.
     pub(crate) nodes: BTreeMap<u64, NodeFacts>,
-    /// The grid's health by what all nodes say, gathered over their gateways.
+    /// The grid's health, from the statuses fetched through each node's own gateway.
     pub(crate) health: GridHealth,
     /// The database.
     pub(crate) database: DatabaseFacts,
-    /// Letters that nobody can read yet, as far as the gateways know of them.
+    /// Cross-partition messages of a newer feature level that wait to be read.
     pub(crate) unread: Vec<UnreadFacts>,
 }
 
 impl Facts {
-    /// What the nodes that could be asked say.
+    /// The statuses of the nodes that answered.
     pub(crate) fn statuses(&self) -> impl Iterator<Item = (u64, &NodeStatus)> {
         self.nodes
             .iter()
@@ -93,6 +94,32 @@ impl Facts {
     pub(crate) fn pumps(&self) -> impl Iterator<Item = (u64, AttachedPump)> {
         self.statuses()
             .filter_map(|(id, status)| Some((id, cluster::pump(status)?)))
+    }
+
+    /// The newest view of the cluster map that a node reports; `None` if only older builds answer.
+    pub(crate) fn placement(&self) -> Option<Placement> {
+        let views = self
+            .statuses()
+            .filter_map(|(_, status)| cluster::placement(status));
+        views.max_by_key(|placement| placement.epoch)
+    }
+
+    /// Whether a majority of these nodes answers.
+    pub(crate) fn has_majority(&self, voters: &[u64]) -> bool {
+        let answers = |voter: &&u64| self.statuses().any(|(id, _)| id == **voter);
+        2 * voters.iter().filter(answers).count() > voters.len()
+    }
+
+    /// Whether some partition has no leader and too few voters to elect one.
+    pub(crate) fn has_lost_partition(&self) -> bool {
+        let mut partitions = self.health.partitions.iter();
+        partitions.any(|one| one.leader.is_none() && !self.has_majority(&one.voters))
+    }
+
+    /// Whether too few replicas of the cluster map answer for any membership change.
+    pub(crate) fn has_lost_map(&self) -> bool {
+        self.placement()
+            .is_some_and(|placement| !self.has_majority(&placement.map_replicas))
     }
 
     /// The nodes that run and cannot reach a node.

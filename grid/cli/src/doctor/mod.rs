@@ -1,4 +1,4 @@
-//! Why a grid is not healthy, and what to do.
+//! Diagnoses an unhealthy grid, and suggests remedies.
 //!
 //! ```text
 //!   gateways, nodes, database ──gather──► Facts ──checks (pure)──► Findings
@@ -19,6 +19,7 @@ mod gather;
 mod nodes;
 mod outside;
 mod payments;
+mod placement;
 mod post;
 mod pumps;
 mod replicas;
@@ -60,13 +61,13 @@ pub(crate) struct Finding {
     pub(crate) code: &'static str,
     /// How bad it is.
     pub(crate) severity: Severity,
-    /// What it is about, such as `node 3`.
+    /// The affected part, such as `node 3`.
     pub(crate) subject: String,
     /// Why it is so, in a sentence.
     pub(crate) cause: String,
-    /// What was seen.
+    /// The observations behind it.
     pub(crate) evidence: Vec<String>,
-    /// What to do, with the command where there is one.
+    /// The remedy, with a command where there is one.
     pub(crate) action: String,
 }
 
@@ -76,6 +77,7 @@ pub(crate) fn examine(facts: &Facts) -> Vec<Finding> {
     nodes::check(facts, &mut findings);
     disks::check(facts, &mut findings);
     replicas::check(facts, &mut findings);
+    placement::check(facts, &mut findings);
     pumps::check(facts, &mut findings);
     audit::check(facts, &mut findings);
     payments::check(facts, &mut findings);

@@ -109,9 +109,29 @@ fn dead(facts: &Facts, id: u64, cause: &str, mut evidence: Vec<String>) -> Findi
         cause: cause.to_owned(),
         evidence,
         action: format!(
-            "start it again: {again}; the end of node-{id}/node.log says why it stopped. If it is gone for good: \
-             `grid node remove {id} --drain`"
+            "start it again: {again}; the end of node-{id}/node.log says why it stopped. If it is gone for good: {}",
+            replacement(facts, id)
         ),
+    }
+}
+
+/// How to go on without a node, by a command that the grid would accept now.
+fn replacement(facts: &Facts, id: u64) -> String {
+    if facts.has_lost_partition() {
+        return "see the finding no_quorum, since a node cannot be removed without a quorum"
+            .to_owned();
+    }
+    if facts.has_lost_map() {
+        return "see the finding map_without_quorum".to_owned();
+    }
+    let remove = format!("`grid node remove {id} --drain`");
+    let is_short = facts.placement().is_some_and(|placement| {
+        let others = placement.zones.keys().filter(|node| **node != id);
+        others.count() < placement.replicas as usize
+    });
+    match is_short {
+        true => format!("add a node to take its replicas, then {remove}"),
+        false => remove,
     }
 }
 

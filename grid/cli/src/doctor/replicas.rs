@@ -73,16 +73,12 @@ fn stopped(id: u64, replica: &ReplicaStatus) -> Option<Finding> {
 }
 
 fn without_leader(facts: &Facts, findings: &mut Vec<Finding>) {
-    let answers = |voter: &&u64| facts.statuses().any(|(id, _)| id == **voter);
     let (electing, lost): (Vec<_>, Vec<_>) = facts
         .health
         .partitions
         .iter()
         .filter(|partition| partition.leader.is_none())
-        .partition(|partition| {
-            let voters = &partition.voters;
-            2 * voters.iter().filter(answers).count() > voters.len()
-        });
+        .partition(|partition| facts.has_majority(&partition.voters));
     let answering: Vec<u64> = facts.statuses().map(|(id, _)| id).collect();
     let evidence = |partitions: &[&PartitionHealth]| {
         let ids: Vec<String> = partitions
@@ -104,7 +100,9 @@ fn without_leader(facts: &Facts, findings: &mut Vec<Finding>) {
             cause: "most of their voters do not answer, so they take no writes".to_owned(),
             evidence: evidence(&lost),
             action: "bring nodes back until a majority of the voters runs; an election then takes \
-                     about a second"
+                     about a second. If they are lost for good, stop the other nodes, make a backup from their \
+                     directories with `grid backup salvage BACKUP --node-dir DIR`, and restore it; `grid restore` \
+                     from the database is the alternative (docs/membership.md)"
                 .to_owned(),
         });
     }
@@ -231,7 +229,15 @@ mod tests {
             replica.role = ReplicaRole::Candidate;
         }
         reassess(&mut facts);
-        assert_eq!(by_code(&facts, "no_quorum").severity, Severity::Critical);
+        let finding = by_code(&facts, "no_quorum");
+        assert_eq!(finding.severity, Severity::Critical);
+        assert!(finding.action.contains("grid backup salvage"));
+        let findings = examine(&facts);
+        assert!(
+            findings
+                .iter()
+                .all(|one| !one.action.contains("`grid node remove"))
+        );
         let dead = examine(&facts)
             .into_iter()
             .filter(|finding| finding.code == "dead_node");

@@ -1,10 +1,11 @@
-//! Nodes that were set up differently, and certificates that end.
+//! Findings about configuration: sections that differ between nodes, settings without effect, expiring certificates.
 
 use std::collections::BTreeMap;
 
 use super::facts::{Facts, node_list};
 use super::{Finding, Severity};
 use crate::cluster;
+use crate::ignored_settings::IgnoredSetting;
 use crate::setup::{CertificateEnd, Purpose, SetupStatus};
 
 /// Certificates that end within so many days are told,
@@ -16,7 +17,7 @@ const DAYS_CRITICAL: i64 = 3;
 struct Section {
     name: &'static str,
     digest: fn(&SetupStatus) -> &String,
-    /// What differs for people.
+    /// The effect of a difference on users.
     harm: &'static str,
 }
 
@@ -48,6 +49,7 @@ pub(super) fn check(facts: &Facts, findings: &mut Vec<Finding>) {
             .iter()
             .filter_map(|section| differs(&setups, section)),
     );
+    findings.extend(ignored(facts));
     let ends = setups.iter().flat_map(|(node, setup)| {
         let certificates = setup.certificates.iter();
         certificates.map(|certificate| (*node, certificate))
@@ -62,6 +64,31 @@ pub(super) fn check(facts: &Facts, findings: &mut Vec<Finding>) {
         told.push((certificate.purpose, &certificate.not_after));
         findings.push(ends_soon(node, certificate));
     }
+}
+
+/// One finding per setting, however many nodes share the configuration.
+fn ignored(facts: &Facts) -> Vec<Finding> {
+    let mut nodes: BTreeMap<IgnoredSetting, Vec<u64>> = BTreeMap::new();
+    for (id, status) in facts.statuses() {
+        for ignored in cluster::ignored_settings(status) {
+            nodes.entry(ignored).or_default().push(id);
+        }
+    }
+    let finding = |(ignored, nodes): (IgnoredSetting, Vec<u64>)| Finding {
+        code: "setting_ignored",
+        severity: match ignored.is_unused {
+            true => Severity::Notice,
+            false => Severity::Warning,
+        },
+        subject: ignored.setting,
+        cause: format!("the setting has no effect: {}", ignored.reason),
+        evidence: vec![format!("set on {}", node_list(&nodes))],
+        action: format!(
+            "{}. A node reads its settings when it starts",
+            ignored.remedy
+        ),
+    };
+    nodes.into_iter().map(finding).collect()
 }
 
 fn differs(setups: &BTreeMap<u64, SetupStatus>, section: &Section) -> Option<Finding> {

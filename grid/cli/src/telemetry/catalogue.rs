@@ -1,7 +1,6 @@
-//! Every metric: its kind, unit, labels, and what it says. Of this are made what a node exports and the tables of
-//! `docs/metrics.md`.
+//! Every metric with its kind, unit, labels and help. Both the exported series and the tables of `docs/metrics.md` come
+//! from this list.
 
-/// What a metric does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Counter,
@@ -9,7 +8,6 @@ pub(super) enum Kind {
     Histogram,
 }
 
-/// In what it is counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Unit {
     Count,
@@ -17,7 +15,7 @@ pub(super) enum Unit {
     Bytes,
 }
 
-/// Which series it has.
+/// The series that a metric has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Labels {
     /// One.
@@ -28,7 +26,7 @@ pub(super) enum Labels {
     Words(&'static str, &'static [&'static str]),
     /// One for each partition and word.
     PartitionAndWords(&'static str, &'static [&'static str]),
-    /// As many as there are of what it counts; whoever counts it begins with all of them.
+    /// The label values are not fixed; the code that records the metric registers them.
     Counted(&'static [&'static str]),
 }
 
@@ -82,23 +80,23 @@ pub(super) const SECTIONS: &[Section] = &[
         of_gateways: false,
         metrics: metrics! {
             Gauge Count grid_seats_held [] "seats on hold in the partitions that the node leads"
-            Gauge Count grid_seats_sold [] "seats that are sold there"
-            Gauge Count grid_seats_sold_price [each currency] "what those cost, without what wallets, returns and fees change of it"
-            Counter Count gateway_doors_total [outcome: let_in refused] "tickets scanned at doors, by what the door was told"
+            Gauge Count grid_seats_sold [] "seats sold in those partitions"
+            Gauge Count grid_seats_sold_price [each currency] "the price of those seats, before wallets, returns and fees"
+            Counter Count gateway_doors_total [outcome: let_in refused] "tickets scanned at check-in, by result"
         },
     },
     Section {
         title: "Payments, mails, phones and signals",
         of_gateways: false,
         metrics: metrics! {
-            Gauge Seconds grid_outside_trouble_seconds [service: stripe yookassa provider mail signal] "for how long requests of the node to a service have failed, of receivers of signals the longest; 0 while all is well"
-            Gauge Count grid_errands_open [partition] "what is to be done outside, such as payments that people have begun; on the leader and its followers"
-            Gauge Count grid_errands_stuck [kind: payment refund receipt payout mail phone signal unknown] "errands that the node has tried in vain for over a minute"
-            Gauge Count grid_errands_given_up [partition] "errands that nobody tries any more"
-            Counter Count grid_mails_total [outcome: sent refused] "mails that the mail server took, and those that it did not"
-            Gauge Count grid_mails_waiting [] "mails that the node is to send"
-            Counter Count grid_signals_total [outcome: taken refused] "signals that other systems took, and those that they did not within three days"
-            Gauge Count grid_signals_waiting [] "signals that the node is to send, one of each receiver"
+            Gauge Seconds grid_outside_trouble_seconds [service: stripe yookassa provider mail signal] "how long the node's requests to an external service have been failing; for webhook receivers (`signal`), the longest; 0 while they succeed"
+            Gauge Count grid_errands_open [partition] "open outbox jobs, such as payments in progress; on the leader and its followers"
+            Gauge Count grid_errands_stuck [kind: payment refund receipt payout mail phone signal unknown] "outbox jobs that have been failing on the node for over a minute"
+            Gauge Count grid_errands_given_up [partition] "outbox jobs that are no longer retried"
+            Counter Count grid_mails_total [outcome: sent refused] "emails that the mail server accepted or rejected"
+            Gauge Count grid_mails_waiting [] "emails that the node has yet to send"
+            Counter Count grid_signals_total [outcome: taken refused] "outgoing webhooks that were accepted, or dropped after three days"
+            Gauge Count grid_signals_waiting [] "outgoing webhooks that the node has yet to send, at most one per receiver"
         },
     },
     Section {
@@ -106,45 +104,46 @@ pub(super) const SECTIONS: &[Section] = &[
         of_gateways: false,
         metrics: metrics! {
             Histogram Seconds grid_queue_seconds [] "a command's wait for its log entry, the longest of each"
-            Histogram Seconds grid_queue_delay_seconds [] "the wait in the queue alone, by which new work is refused"
+            Histogram Seconds grid_queue_delay_seconds [] "the wait in the queue alone, which drives load shedding"
             Histogram Seconds grid_commit_seconds [] "an entry from its proposal to the reply: replicated, synced by a majority, applied"
             Histogram Seconds grid_replicate_seconds [] "an entry from the leader to one follower and back"
             Histogram Seconds grid_apply_seconds [] "applying one entry, on every replica"
             Histogram Count grid_entry_commands [] "commands in an entry"
             Histogram Count grid_wal_batch_records [] "records that one sync of the log has stored"
             Gauge Count grid_proposal_queue_commands [partition] "commands that wait for an entry"
-            Gauge Bytes grid_proposal_queue_bytes [partition] "how much those are"
+            Gauge Bytes grid_proposal_queue_bytes [partition] "the size of those commands"
             Gauge Count grid_entries_in_flight [partition] "entries on their way to the followers"
-            Counter Count grid_overloaded_total [reason: queue bytes delay disk backlog clock] "refusals: the queue is full, or too slow; no room on the disk; the database is too far behind; nobody knows the time"
-            Gauge Count grid_remembered_commands [partition] "commands that a retry finds done"
-            Gauge Count grid_letters_waiting [partition] "what other partitions have not taken yet, such as transfers"
-            Counter Count grid_queries_total [] "what replicas of the node were asked"
+            Counter Count grid_overloaded_total [reason: queue bytes delay disk backlog clock] "rejected commands: the queue is full or too slow, the disk is full, the database is too far behind, or the time is unknown"
+            Gauge Count grid_remembered_commands [partition] "idempotency records"
+            Gauge Count grid_letters_waiting [partition] "cross-partition messages not yet acknowledged, such as transfers"
+            Counter Count grid_queries_total [] "queries to the node's replicas"
         },
     },
     Section {
         title: "Replicas",
         of_gateways: false,
         metrics: metrics! {
-            Gauge Count grid_replica_leader [partition] "1 where the node leads"
-            Gauge Count grid_replica_has_leader [partition] "1 where the replica knows a leader"
+            Gauge Count grid_replica_leader [partition] "1 where the node leads and has a quorum"
+            Gauge Count grid_replica_has_leader [partition] "1 while the replica has a working leader; 0 a few seconds after the quorum is lost"
+            Gauge Count grid_partition_reachable_replicas [each partition] "for every partition of the grid, the nodes with a replica that this node reaches, itself included"
             Gauge Count grid_replica_term [partition] "the Raft term"
             Gauge Count grid_replica_log_index [partition] "the last entry of its log"
             Gauge Count grid_replica_applied_index [partition] "the last entry that it has applied"
             Gauge Count grid_replica_pumped_index [partition] "the last entry that the database has"
-            Gauge Count grid_replica_learners [partition] "replicas that are being moved in"
-            Gauge Count grid_replica_stopped [partition] "1 where it met an entry that it cannot apply or store"
+            Gauge Count grid_replica_learners [partition] "learners: replicas that are being added"
+            Gauge Count grid_replica_stopped [partition] "1 if the replica stopped at an entry that it cannot apply or store"
             Gauge Count grid_replica_diverged [partition] "1 where its state is not that of the others"
-            Gauge Count grid_replication_lag_entries [each partition node] "on the leader, by how much another replica is behind"
+            Gauge Count grid_replication_lag_entries [each partition node] "on the leader, how many entries a follower is behind"
             Counter Count grid_leader_changes_total [] "changes of leaders that the node has seen"
-            Histogram Seconds grid_leaderless_seconds [] "how long each left a partition without one"
+            Histogram Seconds grid_leaderless_seconds [] "how long each leader change left a partition without a leader"
             Counter Count grid_leaderships_handed_over_total [] "leaderships given away before a stop"
             Counter Count grid_divergences_total [] "replicas whose state was found to differ"
-            Histogram Seconds grid_rebuild_seconds [] "making one anew from the leader"
+            Histogram Seconds grid_rebuild_seconds [] "rebuilding a replica from the leader"
             Histogram Seconds grid_snapshot_seconds [] "taking a snapshot"
-            Gauge Bytes grid_snapshot_bytes [partition] "the newest one"
-            Histogram Seconds grid_snapshot_transfer_seconds [] "sending one to another node"
-            Counter Bytes grid_snapshot_sent_bytes_total [] "what was sent of them"
-            Gauge Count grid_cluster_map_epoch [] "changes of where replicas are"
+            Gauge Bytes grid_snapshot_bytes [partition] "the size of the newest snapshot"
+            Histogram Seconds grid_snapshot_transfer_seconds [] "sending a snapshot to another node"
+            Counter Bytes grid_snapshot_sent_bytes_total [] "snapshot bytes sent"
+            Gauge Count grid_cluster_map_epoch [] "the version of the cluster map"
             Gauge Seconds grid_moving_seconds [] "how long the present move of a replica has taken; 0 without one"
             Counter Count grid_feed_replays_total [] "readers of changes that needed the log, not memory"
         },
@@ -157,8 +156,8 @@ pub(super) const SECTIONS: &[Section] = &[
             Gauge Seconds grid_wal_slowest_fsync_seconds [] "the slowest of the last seconds"
             Gauge Seconds grid_wal_usual_fsync_seconds [] "their median; 0 while there were few"
             Gauge Bytes grid_wal_bytes [] "the log's files"
-            Gauge Count grid_wal_segments [] "how many those are"
-            Counter Bytes grid_wal_bytes_total [] "what was written to them"
+            Gauge Count grid_wal_segments [] "the number of those files"
+            Counter Bytes grid_wal_bytes_total [] "bytes written to the log"
             Gauge Count grid_wal_writable [] "0 while the log fails or has no room: the node takes no commands"
             Gauge Count grid_wal_pinning_partition [] "the partition that keeps the oldest file, or -1"
             Gauge Bytes grid_disk_free_bytes [] "room on the node's disk"
@@ -166,7 +165,7 @@ pub(super) const SECTIONS: &[Section] = &[
             Gauge Count grid_disk_fit_to_lead [] "0 while it is full or slow, so that other nodes lead"
             Counter Count grid_leaderships_moved_off_disk_total [] "leaderships given away for that"
             Gauge Count grid_scrub_passes [] "how often all stored files were read again"
-            Gauge Bytes grid_scrub_checked_bytes [] "what was read of them"
+            Gauge Bytes grid_scrub_checked_bytes [] "bytes read by those passes"
             Counter Count grid_scrub_damaged_total [kind: log snapshot] "files that were found damaged"
             Gauge Count grid_scrub_damaged_files [] "those that are not repaired"
             Gauge Seconds grid_clock_off_seconds [] "the machine's clock against the grid's time"
@@ -175,8 +174,8 @@ pub(super) const SECTIONS: &[Section] = &[
             Counter Count grid_transport_refused_total [reason: version grid_id wrong_node unknown_node fingerprint incarnation removed certificate plaintext malformed other too_many garbage incomplete timeout forbidden_to_gateways] "connections of nodes and gateways that were refused"
             Counter Count grid_transport_stream_resets_total [] "requests between nodes that were broken off"
             Gauge Seconds grid_uptime_seconds [] "since the node's start"
-            Gauge Seconds grid_start_seconds [phase: log replicas] "how long that took: reading the log, restoring replicas"
-            Gauge Count grid_start_replayed_entries [] "entries that were applied again for it"
+            Gauge Seconds grid_start_seconds [phase: log replicas] "the duration of the start: reading the log, restoring replicas"
+            Gauge Count grid_start_replayed_entries [] "entries replayed at the start"
         },
     },
     Section {
@@ -184,7 +183,7 @@ pub(super) const SECTIONS: &[Section] = &[
         of_gateways: false,
         metrics: metrics! {
             Gauge Count pump_lag_entries [partition] "on the leader, entries that the database does not have yet"
-            Gauge Bytes pump_lag_bytes [partition] "how much those are"
+            Gauge Bytes pump_lag_bytes [partition] "the size of those entries"
             Gauge Seconds pump_lag_seconds [partition] "the age of the oldest change that was read and not written"
             Gauge Bytes grid_backlog_bytes [] "log that the node keeps for the database"
             Gauge Bytes grid_backlog_drained_bytes_per_second [] "how fast it drains"
@@ -193,11 +192,11 @@ pub(super) const SECTIONS: &[Section] = &[
             Histogram Seconds pump_flush_seconds [partition] "SQL transactions"
             Histogram Count pump_flush_rows [partition] "rows in one"
             Counter Count pump_retries_total [partition] "transactions that were tried again"
-            Counter Count pump_dead_letters_total [partition] "changes that the database refused"
-            Gauge Count pump_parked_changes [partition] "on the leader, those that wait for somebody to look"
-            Gauge Count pump_paused [partition] "1 while somebody has paused it"
+            Counter Count pump_dead_letters_total [partition] "changes that the database rejected"
+            Gauge Count pump_parked_changes [partition] "on the leader, dead-lettered changes that wait for an operator"
+            Gauge Count pump_paused [partition] "1 while an operator has paused the pump"
             Counter Count pump_missing_rows_total [partition] "rows that were to be changed and were not there"
-            Counter Count pump_fence_total [partition, outcome: equal ahead behind] "where the database stood when a leader began to write"
+            Counter Count pump_fence_total [partition, outcome: equal ahead behind] "the database's checkpoint against the expected one, each time a leader began to write"
             Counter Count pump_archived_states_total [partition] "states that were archived"
             Counter Count pump_archive_gaps_total [partition] "gaps in the archive"
             Counter Count pump_audit_roots_total [partition] "signed roots of the audit trail"
@@ -211,22 +210,22 @@ pub(super) const SECTIONS: &[Section] = &[
             Counter Count gateway_requests_total [each type code] "requests; `http_operator` are operators, probes and metrics"
             Histogram Seconds gateway_request_seconds [each type] "how long they took"
             Gauge Count gateway_connections [] "clients that are connected"
-            Counter Count gateway_refused_connections_total [] "clients for whom there was no place"
-            Counter Count gateway_slow_disconnects_total [] "clients that were let go for reading too slowly"
+            Counter Count gateway_refused_connections_total [] "connections rejected at the connection limit"
+            Counter Count gateway_slow_disconnects_total [] "clients disconnected for reading too slowly"
             Counter Count gateway_deliveries_total [] "events handed out, each counted for every subscriber"
             Gauge Count gateway_waiting_events [] "events that wait for slow clients"
             Counter Count gateway_merged_deliveries_total [] "seat updates left out for them"
-            Counter Count gateway_resumes_total [from: gateway grid snapshot] "clients that came back, by where the past was read that they had missed"
-            Counter Count gateway_limited_total [each by what] "refusals for what one address or user may do"
+            Counter Count gateway_resumes_total [from: gateway grid snapshot] "resumed subscriptions, by the source of the missed events"
+            Counter Count gateway_limited_total [each by what] "requests rejected by a limit per address or user"
             Counter Count gateway_handshakes_displaced_total [] "new connections that gave way to others"
-            Counter Count gateway_identity_refused_total [reason: malformed algorithm unknown_key signature expired not_yet_valid issuer audience claims life_too_long revoked ticket keys_away] "tokens that did not count"
+            Counter Count gateway_identity_refused_total [reason: malformed algorithm unknown_key signature expired not_yet_valid issuer audience claims life_too_long revoked ticket keys_away] "rejected tokens"
             Counter Count gateway_identity_key_fetches_total [result: ok failed] "fetches of the identity provider's keys"
             Counter Count gateway_admin_refused_total [reason: no_token wrong_token] "requests for operators' addresses without the admin token"
             Counter Count gateway_tls_handshakes_failed_total [] "clients that speak TLS and could not agree on it"
             Counter Count gateway_tls_reloads_total [] "certificates that were replaced while it ran"
             Counter Count gateway_tls_reloads_failed_total [] "certificates that could not be used; the old one stays"
             Counter Count gateway_ticket_characters_missing_total [] "characters on tickets that no font here has"
-            Counter Count gateway_purchase_notes_lost_total [] "lines of who tried to buy for which there was no room"
+            Counter Count gateway_purchase_notes_lost_total [] "purchase log records dropped for lack of room"
         },
     },
     Section {
@@ -235,10 +234,10 @@ pub(super) const SECTIONS: &[Section] = &[
         metrics: metrics! {
             Gauge Count grid_build_info [each version] "always 1; the label has the version"
             Gauge Seconds grid_certificate_seconds [each certificate] "until a certificate ends: the `node`'s for other nodes, their `ca`'s, the `gateway`'s for clients; only those that there are"
-            Gauge Bytes grid_purchase_log_bytes [] "lines of who tried to buy that wait for the database"
-            Gauge Count grid_purchase_log_files [] "the files that have them"
+            Gauge Bytes grid_purchase_log_bytes [] "purchase log records that wait for the database"
+            Gauge Count grid_purchase_log_files [] "the files with those records"
             Gauge Count process_open_fds [] "files and connections that are open"
-            Gauge Count process_max_fds [] "how many may be"
+            Gauge Count process_max_fds [] "the limit on open files"
             Gauge Bytes process_resident_memory_bytes [] "memory in use"
         },
     },

@@ -1,23 +1,23 @@
-//! What a node measures by looking, when somebody reads its metrics: the grid's own gauges, what is sold, and how errands
-//! go.
+//! A node's gauges that are computed on each scrape: those of the grid, of sales, and of outbox jobs.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
 use errands::{OutsideService, OutsideServices, Progress};
-use grid::GridClient;
+use grid::{GridClient, META, ReplicaRole};
 use metrics::gauge;
 use processing_unit::box_office::SaleTotals;
 use processing_unit::{Currency, Unit};
 
 use super::catalogue;
+use super::stale::LocalReplicas;
 
 /// See the module.
 pub(crate) struct NodeGauges {
     client: GridClient<Unit>,
     services: OutsideServices,
     progress: Progress,
-    /// Those that something was sold in: they are 0 when another node leads.
+    /// Currencies with a series, which must drop to 0 when another node takes the lead.
     currencies: Mutex<BTreeSet<Currency>>,
 }
 
@@ -36,8 +36,8 @@ impl NodeGauges {
         }
     }
 
-    /// Sets them to what is so now.
-    pub(crate) fn publish(&self) {
+    /// Updates the gauges, and returns the replicas whose series are current.
+    pub(crate) fn publish(&self) -> LocalReplicas {
         for partition in self.client.local_partitions() {
             for metric in catalogue::all() {
                 metric.begin_of(partition);
@@ -46,6 +46,16 @@ impl NodeGauges {
         self.client.publish_gauges();
         self.publish_sales();
         self.publish_outside();
+        let status = self.client.status();
+        let replicas = status.replicas.iter();
+        for replica in replicas.filter(|replica| replica.role != ReplicaRole::Leader) {
+            // The pump stops updating these when the node loses the lead.
+            let partition = replica.partition.to_string();
+            gauge!("pump_lag_entries", "partition" => partition.clone()).set(0.0);
+            gauge!("pump_lag_bytes", "partition" => partition).set(0.0);
+        }
+        let holds_map = self.client.holders(META).contains(&status.node_id);
+        LocalReplicas::of(&status, holds_map)
     }
 
     fn publish_sales(&self) {

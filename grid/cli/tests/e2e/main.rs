@@ -54,6 +54,7 @@ mod released;
 mod replays;
 mod restarts;
 mod restores;
+mod scaling;
 mod secrets;
 mod security;
 mod session;
