@@ -27,7 +27,8 @@ metadata:
   name: spacegrid-node
 spec:
   serviceName: spacegrid-nodes
-  # Of a further node's number and name the others learn from itself. Before there are fewer: grid node remove N --drain
+  # The number of nodes. A new node joins by itself. To scale down, run `grid node remove N --drain` for the highest N, then
+  # lower this. The volume may be kept: see --instance-id below.
   replicas: 3
   ordinals: {start: 1}
   # The grid begins when all of its first nodes are there.
@@ -70,6 +71,8 @@ spec:
             - node
             - --grid-id=6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69    # any UUID of yours
             - --node-id=$(NODE_ID)
+            # A removed node stays out while its pod lives. In a new pod it discards its old replicas and joins again.
+            - --instance-id=$(POD_UID)
             - --members=1=spacegrid-node-1.spacegrid-nodes:7801,2=spacegrid-node-2.spacegrid-nodes:7801,3=spacegrid-node-3.spacegrid-nodes:7801
             - --peer-address=spacegrid-node-$(NODE_ID).spacegrid-nodes:7801
             - --zone=$(ZONE)
@@ -87,6 +90,9 @@ spec:
             - name: NODE_ID
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
+            - name: POD_UID
+              valueFrom:
+                fieldRef: {fieldPath: metadata.uid}
             # Empty before Kubernetes 1.35: then replicas are spread over nodes, and not over zones.
             - name: ZONE
               valueFrom:

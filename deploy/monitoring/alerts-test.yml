@@ -7,6 +7,8 @@ tests:
     interval: 1m
     input_series:
       - {series: 'up{job="spacegrid"}', values: '1x30'}
+      - {series: 'grid_uptime_seconds', values: '0+60x30'}
+      - {series: 'grid_partition_reachable_replicas{partition="0"}', values: '3x30'}
       - {series: 'grid_replica_has_leader{partition="0"}', values: '1x30'}
       - {series: 'grid_commit_seconds_bucket{le="0.005"}', values: '0+60x30'}
       - {series: 'grid_commit_seconds_bucket{le="+Inf"}', values: '0+60x30'}
@@ -37,8 +39,31 @@ tests:
     input_series:
       - {series: 'up{job="spacegrid",instance="a"}', values: '1 0x9'}
       - {series: 'up{job="spacegrid",instance="b"}', values: '1x10'}
+      - {series: 'grid_uptime_seconds{instance="b"}', values: '0+60x10'}
     promql_expr_test:
       - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="NodeAway"}', value: 1}]}
+
+  - name: all nodes are down, and only a standalone gateway answers
+    interval: 1m
+    input_series:
+      - {series: 'up{job="spacegrid",instance="a"}', values: '1 0x9'}
+      - {series: 'grid_uptime_seconds{instance="a"}', values: '60 stale'}
+      - {series: 'up{job="spacegrid",instance="gateway"}', values: '1x10'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples: [{labels: '{alertname="NodeAway"}', value: 1}, {labels: '{alertname="NoNodeAnswers"}', value: 1}]
+
+  - name: a partition with no replica left, and one that only a cut-off node misses
+    interval: 1m
+    input_series:
+      - {series: 'grid_partition_reachable_replicas{partition="0",instance="a"}', values: '0x10'}
+      - {series: 'grid_partition_reachable_replicas{partition="0",instance="b"}', values: '0x10'}
+      - {series: 'grid_partition_reachable_replicas{partition="1",instance="a"}', values: '0x10'}
+      - {series: 'grid_partition_reachable_replicas{partition="1",instance="b"}', values: '1x10'}
+      - {series: 'grid_replica_has_leader{partition="1",instance="b"}', values: '1x10'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="PartitionWithoutLeader"}', value: 1}]}
 
   - name: a partition of which no replica knows a leader
     interval: 1m

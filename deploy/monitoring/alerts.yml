@@ -1,5 +1,5 @@
-# When somebody is to look at a grid, and what to do then. `critical`: clients feel it; `warning`: the next fault may cost
-# something, or money and mails wait.
+# Alerts for a grid, each with its remedy. `critical`: clients are affected. `warning`: the next fault may affect them, or
+# payments and emails are delayed.
 groups:
   - name: grid
     rules:
@@ -11,13 +11,23 @@ groups:
           summary: "{{ $labels.instance }} does not answer."
           description: "`grid doctor` says why. The sale goes on as long as most nodes run. See operations.md, Doctor's findings."
 
-      - alert: PartitionWithoutLeader
-        expr: max by (partition) (grid_replica_has_leader) == 0
+      # Without any node, no series is left for the other rules.
+      - alert: NoNodeAnswers
+        expr: count(up{job="spacegrid"}) unless count(grid_uptime_seconds)
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Nobody can buy in partition {{ $labels.partition }}: it has no leader."
-          description: "Bring nodes back until most of them run; `grid doctor` names those that are missing. See operations.md, Doctor's findings."
+          summary: "No node of the grid answers."
+          description: "Start the nodes, or check the network and the metrics token of Prometheus. See operations.md, Doctor's findings."
+
+      # The second series covers a partition whose replicas are all on lost nodes.
+      - alert: PartitionWithoutLeader
+        expr: max by (partition) (grid_replica_has_leader or grid_partition_reachable_replicas == 0) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Partition {{ $labels.partition }} has no leader with a quorum, and takes no writes."
+          description: "Bring nodes back until most of them run; `grid doctor` names those that are missing. If they are lost for good, salvage a backup. See membership.md, Recover from a minority."
 
       - alert: SlowWrites
         expr: histogram_quantile(0.99, sum by (le) (rate(grid_commit_seconds_bucket[5m]))) > 0.5
