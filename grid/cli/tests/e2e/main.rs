@@ -56,6 +56,7 @@ mod replays;
 mod restarts;
 mod restored_grid;
 mod restores;
+mod scaling;
 mod secrets;
 mod security;
 mod session;
