@@ -5,11 +5,10 @@ use std::sync::Arc;
 
 use grid_core::key::SLOT_COUNT;
 use grid_core::{CodecError, Slot, SlotMap, SlowAnswer, Timestamp};
-use serde_bytes::ByteBuf;
 use uuid::Uuid;
 
 use super::messages::{
-    Answer, Away, Command, Digest, Done, Kind, LARGE_PACK_BYTES_MAX, PACK_BYTES_MAX,
+    Answer, Away, Command, Done, Kind, LARGE_PACK_BYTES_MAX, PACK_BYTES_MAX,
     PIECE_BYTES_MAX, Question, Refusal,
 };
 use super::pack::{self, Pack, Seen, Spaces};
