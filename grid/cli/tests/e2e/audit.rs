@@ -5,7 +5,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
-use crate::support::{Grid, grid, person, sample, text, wait_for};
+use crate::support::{Grid, grid, person, text, wait_for};
 
 async fn database(folder: &std::path::Path) -> PgConnection {
     let file = std::fs::read_to_string(folder.join("grid.json")).expect("written");
@@ -65,9 +65,7 @@ async fn what_is_edited_in_sql_is_found_and_a_bid_is_proved() {
     if !grid_up.has_database() {
         return;
     }
-    let event = grid_up
-        .run(&["import", "venue", &sample("arena.json")])
-        .done();
+    let event = grid_up.import_venue();
     let holds = format!("/v1/events/{}/holds", text(&event["event_id"]));
     let held = json!({"quantity": 2, "best_available": true});
     grid_up.post(&holds, person(1), held).await;

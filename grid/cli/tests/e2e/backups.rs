@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::restores::pay_in;
-use crate::support::{Grid, grid as grid_alone, person, sample, text};
+use crate::support::{Grid, grid as grid_alone, person, text};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_becomes_a_grid_with_the_same_sales() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let place = |name: &str| folder.path().join(name).to_str().expect("plain").to_owned();
     let grid = Grid::up(&folder.path().join("first"));
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     let holds = format!("/v1/events/{event_id}/holds");
     let hold = json!({"quantity": 4, "best_available": true});
@@ -65,7 +65,7 @@ async fn a_backup_becomes_a_grid_with_the_same_sales() {
     let restored = restore("second").done();
     assert_ne!(restored["grid_id"], made["grid_id"], "it is another grid");
     assert_eq!(restore("second").code, 6, "a directory in use is refused");
-    let grid = Grid::up_with(&folder.path().join("second"), &["--demo"]);
+    let (grid, _sandbox) = Grid::up_with_sandbox(&folder.path().join("second"), &[]).await;
     let mine = grid.get("/v1/me/tickets", person(1)).await;
     let ids = |tickets: &Value| -> BTreeSet<String> {
         let tickets = tickets.as_array().expect("a list").iter();

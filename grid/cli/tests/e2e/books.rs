@@ -269,7 +269,7 @@ fn measure(grid: &Grid, arguments: &[&str]) -> Value {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sales_are_watched_outlive_their_leader_and_add_up_in_the_books() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_with(folder.path(), &["--demo"]);
+    let (grid, _sandbox) = Grid::up_with_sandbox(folder.path(), &[]).await;
     let watched = measure(
         &grid,
         &[

@@ -24,6 +24,8 @@ const NAMES: [&str; 4] = [
     "google-chrome-stable",
 ];
 const PATH_VARIABLE: &str = "TEST_CHROMIUM";
+const UNUSED_FEATURES: &str = "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,\
+    InitialWebUI,WebUIReloadButton,PreloadTopChromeWebUI,SpareRendererForSitePerProcess";
 const LISTENING: &str = "DevTools listening on ";
 
 /// A running browser. Dropping it kills it.
@@ -69,12 +71,15 @@ impl Browser {
                 "--disable-gpu",
                 "--disable-dev-shm-usage",
                 "--no-first-run",
+                // Otherwise each window loads the address bar's popups in a renderer of its own, and a spare renderer.
+                "--no-startup-window",
+                "--disable-extensions",
+                UNUSED_FEATURES,
                 "--lang=en-US",
                 "--no-proxy-server",
                 "--remote-debugging-port=0",
             ])
             .arg(format!("--user-data-dir={}", profile.path().display()))
-            .arg("about:blank")
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::piped())

@@ -19,12 +19,14 @@ use std::time::{Duration, Instant};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
-use crate::support::{PATIENCE, person, text, wait_for};
+use crate::support::{PATIENCE, person, short_or_full, text, wait_for};
 
 /// Buyers at each gateway; every other one goes to the next gateway when it gets no answer.
 const BUYERS_EACH: usize = 4;
-/// Between two requests of one of them, so that the tests leave each other some of the machine.
-const PACE: Duration = Duration::from_millis(40);
+/// The pause between two requests of a buyer or watcher. Most tests wait for leases and timeouts, and a crowd at the full
+/// pace takes a whole core meanwhile.
+const PACE_SHORT: Duration = Duration::from_millis(120);
+const PACE_FULL: Duration = Duration::from_millis(40);
 /// A little longer than the gateway's own patience.
 const ANSWER_WAIT: Duration = Duration::from_secs(6);
 /// Asks for what may be old, but no older than that.
@@ -33,6 +35,10 @@ const STALE: &str = "?read=stale&max_age_ms=";
 const STALE_MS_MAX: u64 = 2_000;
 /// Holds that are asked for again at the end.
 const ASKED_AGAIN_MAX: usize = 150;
+
+async fn pause() {
+    tokio::time::sleep(short_or_full(PACE_SHORT, PACE_FULL)).await;
+}
 
 /// A request under a key.
 #[derive(Clone, Debug)]
@@ -301,9 +307,9 @@ impl Shared {
                 if roams {
                     node = self.next_node(node);
                 }
-                tokio::time::sleep(PACE).await;
+                pause().await;
             }
-            tokio::time::sleep(PACE).await;
+            pause().await;
         }
     }
 
@@ -312,7 +318,7 @@ impl Shared {
         while !self.is_over.load(Ordering::Relaxed) {
             self.read(node, "").await;
             self.read(node, &stale).await;
-            tokio::time::sleep(PACE).await;
+            pause().await;
         }
     }
 }
@@ -442,7 +448,7 @@ impl Shared {
                 }
                 assert!(Instant::now() < deadline, "asked again in vain");
                 node = self.next_node(node);
-                tokio::time::sleep(PACE).await;
+                pause().await;
             }
         }
     }

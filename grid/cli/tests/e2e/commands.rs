@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::support::{Grid, is_running, sample, text, wait_for};
+use crate::support::{Grid, is_running, text, wait_for};
 
 /// Auctions from their creation to each of their ends.
 fn auctions(grid: &Grid) {
@@ -74,7 +74,7 @@ fn catalogue(grid: &Grid) {
 
 /// A waiting room from its creation to its lottery.
 fn waiting_room(grid: &Grid) {
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let order = |step: &str, more: &[&str]| {
         let order = ["waitingroom", step, text(&event["event_id"])];
         grid.run(&[&order[..], more].concat()).done()

@@ -7,14 +7,14 @@ use serde_json::{Value, json};
 
 use crate::faulty_disk::SmallDisk;
 use crate::nodes::Nodes;
-use crate::support::{Grid, person, sample, text, wait_for};
+use crate::support::{Grid, closed_port, person, text, wait_for};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cut_off_node_a_dead_one_and_a_stopped_database_are_told_apart() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    // Nothing listens there.
-    let database = "--database-url=postgres://nobody@127.0.0.1:1/nothing";
-    let mut nodes = Nodes::start(folder.path(), database).await;
+    let (_socket, address) = closed_port();
+    let database = format!("--database-url=postgres://nobody@{address}/nothing");
+    let mut nodes = Nodes::start(folder.path(), &database).await;
     let all = [1, 2, 3];
     let others = [
         "partitioned_node",
@@ -124,7 +124,7 @@ fn newest_snapshot(data_dir: &Path, node: u64, partition: u64) -> std::path::Pat
 async fn a_diverged_replica_is_named_and_rebuilt() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     let hold = json!({"quantity": 2, "best_available": true});
     let held = grid

@@ -5,14 +5,14 @@ use std::io::Read;
 use serde_json::{Value, json};
 
 use crate::support::{
-    Grid, grid as grid_alone, is_running, kill_at_once, person, sample, sold, text, wait_for,
+    Grid, grid as grid_alone, is_running, kill_at_once, person, short_or_full, sold, text, wait_for,
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_node_costs_nothing_that_was_acknowledged() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     let path = format!("/v1/events/{event_id}");
 
@@ -24,7 +24,7 @@ async fn a_killed_node_costs_nothing_that_was_acknowledged() {
         "--rate",
         "100",
         "--duration",
-        "10s",
+        short_or_full("5s", "10s"),
     ]);
     wait_for("the sale is under way", async || {
         (sold(&grid.get(&path, person(1)).await) > 20).then_some(())
@@ -81,7 +81,7 @@ fn leader_of_most(grid: &Grid) -> u64 {
 async fn everything_killed_comes_back() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     let holds = format!("/v1/events/{event_id}/holds");
     let mut tickets = Vec::new();

@@ -12,7 +12,7 @@ use crate::accounts::{Mails, send};
 use crate::clocks::{DAY_S, FaultyClocks};
 use crate::nodes::NODES;
 use crate::restores::{buy, restore, server, verify};
-use crate::support::{Grid, person, sample, text, wait_for};
+use crate::support::{Grid, person, text, wait_for};
 
 /// Her name, address and login, the end of her browser's address, what she calls it, and how the hash of any password begins.
 const TRACES: [&str; 6] = [
@@ -136,7 +136,7 @@ async fn whoever_is_forgotten_is_found_nowhere_once_the_time_has_passed() {
         .each_ref()
         .map(|(name, value)| (*name, value.as_str()));
     let grid = Grid::up_under(&data, &with_database, &environment);
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     let ann = person(1);
     buy(&grid, &event_id, 1, 2).await;

@@ -10,7 +10,7 @@ const FLOOD_MIB_MAX: u64 = 128;
 
 /// Runs a measurement with small numbers; it must say that all is well.
 pub(crate) fn measure_small(grid: &Grid, arguments: &[&str]) -> Value {
-    grid.run(&["import", "venue", &sample("arena.json")]).done();
+    grid.import_venue();
     let small = [
         "--rate=120",
         "--connections=24",
@@ -249,7 +249,7 @@ fn what_idleness_costs(grid: &Grid) {
     let used = std::thread::scope(|scope| {
         let measuring = scope.spawn(measure);
         while !measuring.is_finished() {
-            grid.run(&["import", "venue", &sample("arena.json")]).done();
+            grid.import_venue();
         }
         measuring.join().expect("measured")
     });

@@ -5,7 +5,7 @@ use std::process::Child;
 
 use serde_json::{Value, json};
 
-use crate::support::{Grid, is_running, kill_at_once, person, ready_line, sample, text, wait_for};
+use crate::support::{Grid, is_running, kill_at_once, person, ready_line, text, wait_for};
 
 /// A `grid node join`. Dropping it kills it.
 pub(crate) struct Joined {
@@ -59,7 +59,7 @@ pub(crate) async fn buy(grid: &Grid, event_id: &str, buyer: u128) {
 async fn a_fourth_node_joins_and_another_is_drained_and_removed_while_selling() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
 
     let public = ["--zone", "b", "--public-url", "https://four.example/"];
@@ -136,7 +136,7 @@ async fn a_fourth_node_joins_and_another_is_drained_and_removed_while_selling() 
 async fn a_killed_node_with_an_emptied_directory_is_rebuilt() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     buy(&grid, &event_id, 1).await;
     let before = grid.run(&["node", "list"]).done();

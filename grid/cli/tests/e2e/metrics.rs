@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::json;
 
-use crate::support::{Grid, person, sample, text};
+use crate::support::{Grid, person, text};
 
 /// Where `scripts/lint` unpacks it.
 const PROMTOOL: &str = "target/lint/prometheus/usr/bin/promtool";
@@ -92,7 +92,7 @@ fn check(reading: &Reading) {
 async fn everything_that_the_manual_names_is_exported_from_the_first_reading_on_and_no_more() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--tls", "--gateways=1"]);
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]);
     let holds = format!("/v1/events/{event_id}/holds");
     let wanted = json!({"quantity": 3, "section": "Floor B", "best_available": true});

@@ -8,14 +8,16 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::buyers::Crowd;
-use crate::support::{Grid, kill_at_once, sample, text, wait_for};
+use crate::support::{Grid, kill_at_once, sample, short_or_full, text, wait_for};
 
-/// Rounds of the short test: in each every replica of a node goes and comes back, with a kill on each way.
-const ROUNDS: u64 = 2;
-/// The same of the long one.
-const ROUNDS_LONG: u64 = 50;
+/// In each round every replica of a node leaves and comes back. A source is killed on one way, a target on the other.
+const ROUNDS_SHORT: u64 = 1;
+/// About ten minutes.
+const ROUNDS_FULL: u64 = 50;
 const NODES: [u64; 4] = [1, 2, 3, 4];
-const LOOK_PAUSE: Duration = Duration::from_millis(20);
+/// Between two polls of all gateways. A status is expensive in a debug build.
+const LOOK_PAUSE_SHORT: Duration = Duration::from_millis(200);
+const LOOK_PAUSE_FULL: Duration = Duration::from_millis(20);
 
 /// What was seen of who owns and leads what.
 #[derive(Default)]
@@ -100,7 +102,7 @@ impl Observer {
                         owners.see_status(&status);
                     }
                 }
-                tokio::time::sleep(LOOK_PAUSE).await;
+                tokio::time::sleep(short_or_full(LOOK_PAUSE_SHORT, LOOK_PAUSE_FULL)).await;
             }
         });
         Self { owners, task }
@@ -207,7 +209,9 @@ async fn everything_is_in_its_place(grid: &Grid) {
     .await;
 }
 
-async fn move_and_kill(rounds: u64) {
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sources_and_targets_killed_amid_moves_leave_one_owner() {
+    let rounds = short_or_full(ROUNDS_SHORT, ROUNDS_FULL);
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--nodes", "4", "--no-database"]);
     let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
@@ -247,16 +251,4 @@ async fn move_and_kill(rounds: u64) {
         owners.leaders.len()
     );
     grid.stop().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sources_and_targets_killed_amid_moves_leave_one_owner() {
-    move_and_kill(ROUNDS).await;
-}
-
-/// Some ten minutes: `cargo test -p grid-cli --test e2e -- --ignored a_hundred_kills`.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes some ten minutes"]
-async fn a_hundred_kills_amid_moves_leave_one_owner() {
-    move_and_kill(ROUNDS_LONG).await;
 }

@@ -9,10 +9,8 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::support::{Grid, PATIENCE, kill_at_once, person, sample, text, wait_for};
+use crate::support::{Grid, PATIENCE, kill_at_once, person, short_or_full, text, wait_for};
 
-/// Leaders killed, one after another.
-const KILLS: u128 = 5;
 /// Buyers whose holds are under way at each kill.
 const BUYERS: u128 = 24;
 
@@ -61,7 +59,7 @@ async fn hold(http: &reqwest::Client, url: &str, buyer: Uuid, key: &str) -> Stri
 async fn a_retry_after_a_killed_leader_has_one_effect() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     let id: Uuid = event_id.parse().expect("an id");
     let partition = SlotLayout::new(4).expect("in range").partition_of(id);
@@ -70,7 +68,9 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
         .build()
         .expect("a client");
     let mut holds = BTreeSet::new();
-    for kill in 0..KILLS {
+    // For each kill, the number of holds that are done before it.
+    let moments = short_or_full(&[0, 8][..], &[0, 4, 8, 12, 16]);
+    for (kill, &done) in (0..).zip(moments) {
         let victim = wait_for("the partition is led", async || {
             leader_of(&grid, partition.0)
         })
@@ -92,8 +92,6 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
                 })
             })
             .collect();
-        // Some are done by now, some are not; with every kill it is a different moment.
-        let done = usize::try_from(kill).expect("small") * 4;
         wait_for("holds are under way", async || {
             let finished = asking.iter().filter(|asking| asking.is_finished()).count();
             (finished >= done).then_some(())
@@ -134,7 +132,7 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
     let held: u64 = sections
         .filter_map(|section| section["held"].as_u64())
         .sum();
-    assert_eq!(u128::from(held), KILLS * BUYERS);
+    assert_eq!(u128::from(held), moments.len() as u128 * BUYERS);
     let verdict = grid.run(&["verify"]).done();
     assert_eq!(verdict["ok"], true, "{verdict}");
     grid.stop().await;

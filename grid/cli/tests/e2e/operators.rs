@@ -9,9 +9,7 @@ use serde_json::{Value, json};
 
 use crate::clocks::{DAY_S, FaultyClocks};
 use crate::members::{Joined, buy};
-use crate::support::{
-    Grid, Outcome, grid as grid_alone, grid_command, person, sample, text, wait_for,
-};
+use crate::support::{Grid, Outcome, grid as grid_alone, grid_command, person, text, wait_for};
 
 /// A start that is refused.
 fn refused(data_dir: &Path, arguments: &[&str]) -> Outcome {
@@ -67,7 +65,7 @@ async fn replaced_nodes_a_reboot_and_lost_keys() {
     let config = folder.path().join("house.toml");
     std::fs::write(&config, "[mail]\nfrom = \"House <house@example.com>\"\n").expect("written");
     let grid = Grid::up_with(&data_dir, &["--config", config.to_str().expect("plain")]);
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     buy(&grid, &event_id, 1).await;
     let tickets = grid.get("/v1/me/tickets", person(1)).await;
@@ -156,7 +154,7 @@ async fn a_machine_that_was_off_for_a_day_starts_with_one_command_and_an_answer(
         .each_ref()
         .map(|(name, value)| (*name, value.as_str()));
     let grid = Grid::up_under(&data_dir, &["--no-database"], &variables);
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let holds = format!("/v1/events/{}/holds", text(&event["event_id"]));
     let hold = json!({"quantity": 1, "best_available": true});
     grid.post(&holds, person(1), hold).await;

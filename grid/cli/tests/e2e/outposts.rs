@@ -274,7 +274,7 @@ async fn a_gateway_that_asks_what_only_nodes_may_is_refused_and_counted() {
     let expected = (asked.len() + opened.len()) as u64;
     assert_eq!(counts["forbidden_to_gateways"], expected, "{counts}");
     // The gateway that does as it should is not among them.
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     sell(&grid, grid.gateway_process(0), text(&event["event_id"])).await;
     grid.stop().await;
 }
@@ -347,7 +347,7 @@ async fn gateways_of_their_own_over_mutual_tls_need_a_certificate_of_their_own()
     let data = folder.path().join("data");
     let arguments = ["--tls", "--no-database", "--gateways", "1"];
     let grid = Grid::up_with(&data, &arguments);
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]);
     sell(&grid, grid.gateway_process(0), event_id).await;
 

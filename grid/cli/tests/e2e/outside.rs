@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::link::{Link, Way};
 use crate::metrics::Reading;
-use crate::support::{Grid, person, sample, text, wait_for};
+use crate::support::{Grid, person, text, wait_for};
 
 /// The way to a service of the sandbox.
 async fn way_to(url: &str) -> Link {
@@ -50,7 +50,7 @@ async fn a_provider_and_a_mail_server_that_are_away_are_seen_until_they_are_back
     let data = folder.path().join("data");
     let grid = Grid::up_with(&data, &["--nodes=1", "--no-database", &config]);
 
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]);
     let buyer = person(1);
     let hold = json!({"quantity": 2, "best_available": true});

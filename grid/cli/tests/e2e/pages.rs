@@ -24,11 +24,15 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::browser::{Browser, Page, chromium};
-use crate::support::{Grid, kill_at_once, person, sold, text, wait_for};
+use crate::support::{Grid, kill_at_once, person, short_or_full, sold, text, wait_for};
 
 const PHONE: (u32, u32) = (360, 800);
 const DESKTOP: (u32, u32) = (1_280, 800);
-const ARGUMENTS: [&str; 1] = ["--no-database"];
+
+/// The size of the grid for a test that is about pages and not about failover. Each node applies every command.
+fn node_count() -> &'static str {
+    short_or_full("--nodes=1", "--nodes=3")
+}
 
 fn in_hours(hours: i64) -> String {
     let at = jiff::Timestamp::now() + jiff::SignedDuration::from_hours(hours);
@@ -91,11 +95,20 @@ async fn assert_usable(page: &mut Page) {
     assert_eq!(page.eval(unnamed).await, json!([]), "without a name");
 }
 
-/// A grid, a browser to look at it with, and where the grid's data lies; nothing where there is no browser.
+/// A data folder, a grid and a browser. `None` if the machine has no browser.
 fn stage() -> Option<(TempDir, Grid, Browser)> {
+    stage_of(node_count())
+}
+
+/// The same with three nodes, for a test that needs several gateways or kills one.
+fn stage_of_three() -> Option<(TempDir, Grid, Browser)> {
+    stage_of("--nodes=3")
+}
+
+fn stage_of(nodes: &str) -> Option<(TempDir, Grid, Browser)> {
     let program = chromium()?;
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_with(&folder.path().join("data"), &ARGUMENTS);
+    let grid = Grid::up_with(&folder.path().join("data"), &["--no-database", nodes]);
     Some((folder, grid, Browser::start(&program)))
 }
 
@@ -168,7 +181,7 @@ async fn pay(page: &mut Page, reference: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bid_from_another_browser_is_on_the_screen() {
-    let Some((_folder, grid, browser)) = stage() else {
+    let Some((_folder, grid, browser)) = stage_of_three() else {
         return;
     };
     let id = auction(&grid).await;
@@ -265,7 +278,7 @@ async fn seats_are_bought_with_the_keyboard_alone() {
     };
     let event = arena(&grid).await;
     let mut watcher = browser
-        .page(&format!("{}/event/{event}", grid.gateway(1)), DESKTOP)
+        .page(&format!("{}/event/{event}", grid.last_gateway()), DESKTOP)
         .await;
     let free = |count: &str| {
         format!("document.getElementById('available').textContent.startsWith('{count}')")
@@ -288,7 +301,7 @@ async fn seats_are_bought_with_the_keyboard_alone() {
 
 /// The best seats, without the map.
 async fn buy_on_desktop(grid: &Grid, browser: &Browser) {
-    let mut page = browser.page(grid.gateway(2), DESKTOP).await;
+    let mut page = browser.page(grid.last_gateway(), DESKTOP).await;
     an_event_is_listed(&mut page).await;
     page.picture("home-desktop.png").await;
     page.eval("document.querySelector('#events a.card').click()")
@@ -305,7 +318,7 @@ async fn buy_on_desktop(grid: &Grid, browser: &Browser) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_page_whose_gateway_dies_comes_back_and_misses_nothing() {
-    let Some((_folder, grid, browser)) = stage() else {
+    let Some((_folder, grid, browser)) = stage_of_three() else {
         return;
     };
     let id = auction(&grid).await;

@@ -10,7 +10,7 @@ use crate::buyers::{Crowd, History};
 use crate::link::Way;
 use crate::namespaces::Namespaces;
 use crate::nodes::{NODES, Nodes};
-use crate::support::{sample, text, wait_for};
+use crate::support::{sample, short_or_full, text, wait_for};
 
 /// Holds that show that a side goes on.
 const ENOUGH: usize = 25;
@@ -221,7 +221,9 @@ async fn a_network_that_comes_and_goes_or_is_slow_and_lossy_loses_nothing() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let scene = Scene::open(folder.path()).await;
     // Every node is cut off in turn, one way or the other, for a part of an election and for longer.
-    for turn in 0..18_u64 {
+    // The short form keeps six turns that cover each node both ways, from the shortest cut to the longest.
+    let turns = short_or_full(vec![0, 5, 8, 9, 10, 13], (0..18_u64).collect());
+    for turn in turns {
         let node = NODES[turn as usize % NODES.len()];
         for other in others(node) {
             scene.nodes.set_way(node, other, Way::Silent);

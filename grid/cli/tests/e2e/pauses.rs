@@ -4,12 +4,13 @@ use nix::sys::signal::Signal;
 
 use crate::nodes::{NODES, Nodes};
 use crate::partitions::{Scene, others};
-use crate::support::wait_for;
+use crate::support::{short_or_full, wait_for};
 
 /// Reads that wait in the stopped node's socket when it wakes up.
 const READS_WAITING: usize = 40;
-/// How often a leader is stopped: only some of its pauses fall between a write and its answers.
-const PAUSES: usize = 8;
+/// How often a leader is stopped briefly: only some pauses fall between a write and its answers.
+const PAUSES_SHORT: usize = 3;
+const PAUSES_FULL: usize = 8;
 /// Holds that show that the others go on.
 const ENOUGH: usize = 25;
 
@@ -36,6 +37,7 @@ async fn a_leader_that_was_stopped_wakes_up_and_tells_nothing_old() {
     scene.crowd.holds(&others, 5).await;
     scene.nodes.signal(leader, Signal::SIGCONT);
     scene.crowd.holds(&[leader], ENOUGH).await;
+    old_answers_give_a_leader_that_was_stopped_no_lease(&mut scene).await;
     let history = scene.close().await;
     println!(
         "MEASURED stopped leader: longest time without a hold {:.1} s",
@@ -43,13 +45,10 @@ async fn a_leader_that_was_stopped_wakes_up_and_tells_nothing_old() {
     );
 }
 
-/// What its followers have said before waits in its sockets when it wakes up, and must not pass for an answer to what
-/// it says then.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn old_answers_give_a_leader_that_was_stopped_no_lease() {
-    let folder = tempfile::tempdir().expect("temporary directory");
-    let mut scene = Scene::open(folder.path()).await;
-    for _ in 0..PAUSES {
+/// When a leader wakes up, its followers' earlier answers wait in its sockets. They must not count as answers to its new
+/// heartbeats.
+async fn old_answers_give_a_leader_that_was_stopped_no_lease(scene: &mut Scene) {
+    for _ in 0..short_or_full(PAUSES_SHORT, PAUSES_FULL) {
         let leader = wait_for("the partition is led", async || {
             scene.nodes.leader(1, scene.partition).await
         })
@@ -62,7 +61,6 @@ async fn old_answers_give_a_leader_that_was_stopped_no_lease() {
         scene.nodes.signal(leader, Signal::SIGCONT);
         scene.crowd.holds(&[leader], 5).await;
     }
-    scene.close().await;
 }
 
 /// The processor time of a process so far, in ticks of 10 ms.
@@ -92,7 +90,7 @@ async fn a_dead_node_costs_the_idle_others_nothing() {
     let mut nodes = Nodes::start(folder.path(), "--no-database").await;
     nodes.is("healthy").await;
     let survivors = [1, 2];
-    let window = std::time::Duration::from_secs(3);
+    let window = std::time::Duration::from_secs(short_or_full(1, 3));
     let measure = async |nodes: &Nodes| {
         let before: u64 = survivors.iter().map(|node| ticks(nodes.pid(*node))).sum();
         tokio::time::sleep(window).await;

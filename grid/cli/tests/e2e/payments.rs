@@ -2,17 +2,20 @@
 
 use serde_json::json;
 
-use crate::support::Grid;
+use crate::support::{Grid, short_or_full};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn with_a_killed_leader_and_a_provider_that_is_away_every_payment_has_seats_or_its_money() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_with(folder.path(), &["--demo"]);
+    let (grid, _sandbox) = Grid::up_with_sandbox(folder.path(), &[]).await;
     edits_reach_everybody_and_buyers_pay_what_they_were_shown(&grid);
+    let event = grid.import_venue();
     let arguments = [
         "load",
         "payments",
-        "--rate=200",
+        short_or_full("--rate=80", "--rate=200"),
+        // The short form has few payments, and some must be declined.
+        short_or_full("--declines=25", "--declines=10"),
         "--connections=24",
         "--duration=6s",
         "--late=0",
@@ -38,13 +41,8 @@ async fn with_a_killed_leader_and_a_provider_that_is_away_every_payment_has_seat
         "{cancelled}"
     );
 
-    let events = grid.run(&["event", "list"]).done();
-    let events = events["events"].as_array().expect("events");
-    // The others are copies of it.
-    let event = events
-        .iter()
-        .find(|event| event["name"] == "Northern Lights Tour");
-    let event = &event.expect("the demonstration's")["event_id"];
+    // The load has sold and cancelled copies of this event.
+    let event = &event["event_id"];
     let moved =
         json!({"event_id": event, "starts_at": "2099-06-01T19:00:00Z", "venue": "City Hall"});
     grid.run(&["call", "move_event", "--with", &moved.to_string()])

@@ -7,7 +7,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
-use crate::support::{Grid, kill_at_once, person, sample, text, wait_for};
+use crate::support::{Grid, kill_at_once, person, text, wait_for};
 
 async fn database(folder: &std::path::Path) -> PgConnection {
     let file = std::fs::read_to_string(folder.join("grid.json")).expect("written");
@@ -91,7 +91,7 @@ async fn a_paused_pump_stays_paused_when_its_leader_dies() {
     if !grid.has_database() {
         return;
     }
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     wait_for("every pump runs", async || all_in_state(&grid, "running")).await;
     let mut sql = database(folder.path()).await;
@@ -193,7 +193,7 @@ async fn what_the_database_refuses_is_listed_retried_and_dropped() {
     if !grid.has_database() {
         return;
     }
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     let mut sql = database(folder.path()).await;
     await_event(&mut sql).await;
@@ -314,7 +314,7 @@ async fn who_tried_to_buy_is_written_down_with_the_address_at_any_gateway() {
     if !grid.has_database() {
         return;
     }
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event = text(&event["event_id"]).to_owned();
     let holds = format!("/v1/events/{event}/holds");
     let hold = grid.post(&holds, person(1), json!({"quantity": 1})).await;

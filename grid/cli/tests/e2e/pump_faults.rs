@@ -13,7 +13,7 @@ use uuid::Uuid;
 use crate::buyers::Crowd;
 use crate::nodes::{NODES, leader_in};
 use crate::sql_proxy::{Caught, Point, SqlProxy};
-use crate::support::{Grid, PATIENCE, kill_at_once, person, sample, text, wait_for};
+use crate::support::{Grid, PATIENCE, kill_at_once, person, text, wait_for};
 
 const USER: &str = "spacegrid";
 const LIVE: &str = "live";
@@ -59,7 +59,7 @@ impl Rig {
         let arguments = ["--database-url", &address];
         let data_dir = folder.path().join("grid");
         let grid = tokio::task::block_in_place(|| Grid::up_with(&data_dir, &arguments));
-        let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+        let event = grid.import_venue();
         let event_id = text(&event["event_id"]).to_owned();
         let rig = Self {
             grid,

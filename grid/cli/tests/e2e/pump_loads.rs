@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use crate::loads::measure_small;
-use crate::support::Grid;
+use crate::support::{Grid, short_or_full};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_database_that_is_behind_away_or_killed_with_its_pumps_lacks_and_repeats_no_fact() {
@@ -31,12 +31,14 @@ fn assert_checked(report: &Value) {
 
 /// Pumps and their database, again and again.
 fn is_killed(grid: &Grid) {
-    let report = measure_small(grid, &["pump-faults", "--kills=4", "--seed=7"]);
+    // Both seeds kill the database before a node in one round, and after a node in another.
+    let (kills, seed) = short_or_full((2, "--seed=2"), (4, "--seed=7"));
+    let report = measure_small(grid, &["pump-faults", &format!("--kills={kills}"), seed]);
     assert_checked(&report);
     let story = &report["story"];
     assert_eq!(
         story["kills"].as_array().map(Vec::len),
-        Some(4),
+        Some(kills),
         "{story:#}"
     );
     assert!(story["database_kills"].as_u64() > Some(0), "{story:#}");

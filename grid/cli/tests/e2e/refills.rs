@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::support::{Grid, grid as grid_alone, person, sample, text, wait_for};
+use crate::support::{Grid, grid as grid_alone, person, text, wait_for};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_empty_database_of_an_old_grid_is_filled_from_its_memory() {
@@ -13,7 +13,7 @@ async fn the_empty_database_of_an_old_grid_is_filled_from_its_memory() {
     if !grid.has_database() {
         return;
     }
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let holds = format!("/v1/events/{}/holds", text(&event["event_id"]));
     let body = json!({"quantity": 4, "best_available": true});
     let hold = grid.post(&holds, person(1), body.clone()).await;

@@ -6,7 +6,7 @@ use std::process::Stdio;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::support::{Client, Grid, grid_command, kill_at_once, person, sample, text, wait_for};
+use crate::support::{Client, Grid, grid_command, kill_at_once, person, text, wait_for};
 
 /// What a command wrote, and whether it succeeded.
 struct Written {
@@ -393,7 +393,7 @@ fn entry_of(update: &Value) -> u64 {
 async fn a_sale_is_told_entry_by_entry_and_adds_up_to_what_clients_saw() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let id = text(&event["event_id"]).to_owned();
     let mut client = grid.connect(1, person(9)).await;
     client

@@ -9,14 +9,14 @@ use nix::unistd::Pid;
 use serde_json::{Value, json};
 
 use crate::support::{
-    Client, Grid, is_running, kill_at_once, person, sample, sold, text, wait_for,
+    Client, Grid, is_running, kill_at_once, person, short_or_full, sold, text, wait_for,
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rolling_restart_fails_no_request_and_a_stopped_node_gives_its_leaders_away() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     restart_all(&grid, &event_id).await;
     stop_one(&grid, folder.path(), &event_id).await;
@@ -55,9 +55,9 @@ async fn restart_all(grid: &Grid, event_id: &str) {
         "--connections",
         "40",
         "--rate",
-        "150",
+        short_or_full("75", "150"),
         "--duration",
-        "20s",
+        short_or_full("10s", "20s"),
     ]);
     wait_for("the sale is under way", async || {
         (sold(&grid.get(&path, person(1)).await) > 20).then_some(())

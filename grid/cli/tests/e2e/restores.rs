@@ -8,7 +8,7 @@ use nix::unistd::Pid;
 use serde_json::{Value, json};
 
 use crate::support::{
-    Grid, Outcome, grid as grid_alone, kill_at_once, person, sample, sold, text, wait_for,
+    Grid, Outcome, grid as grid_alone, kill_at_once, person, sold, text, wait_for,
 };
 
 /// A server beside the grid, as a database has it that outlives the nodes.
@@ -49,7 +49,7 @@ pub(crate) async fn buy(grid: &Grid, event_id: &str, buyer: u128, seats: u32) {
 
 /// A sale with four seats sold, and an auction with two bids.
 async fn sell_and_bid(grid: &Grid) -> (String, String) {
-    let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
     buy(grid, &event_id, 1, 4).await;
     let auction = ["auction", "create", "Clock", "--starting-price", "10.00"];
@@ -67,7 +67,7 @@ async fn bid(grid: &Grid, auction_id: &str, bidder: u128, amount: &str) {
         .await;
 }
 
-/// Pays money in, at the provider of a demonstration.
+/// Tops up a wallet at the sandbox.
 pub(crate) async fn pay_in(grid: &Grid, payer: u128) {
     let payer = person(payer);
     let money = json!({"money": {"amount": "20.00", "currency": "EUR"}});
@@ -172,7 +172,7 @@ async fn a_grid_that_was_stopped_comes_back_from_the_database_alone() {
     let again = restore(&database, &second, &kept);
     assert_eq!(again.code, 6, "a directory in use is refused: {again:?}");
 
-    let grid = Grid::up_with(&second, &["--database-url", &database.url, "--demo"]);
+    let (grid, _sandbox) = Grid::up_with_sandbox(&second, &with_database).await;
     assert_eq!(grid.ready["grid_id"], restored["grid_id"]);
     pay_in(&grid, 2).await;
     let mine = grid.get("/v1/me/tickets", person(1)).await;

@@ -1,17 +1,19 @@
 //! A grid of its own for a test, started by `grid up` and gone with the test.
 
 use std::io::{BufRead, BufReader};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
+use errands::sandbox::Sandbox;
 use futures_util::{SinkExt, StreamExt};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
@@ -19,10 +21,21 @@ use uuid::Uuid;
 
 /// How long anything may take before the test fails.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(90);
-/// Between two looks at something that is waited for.
+/// The shortest pause between two polls of a condition.
 const LOOK_PAUSE_MIN: Duration = Duration::from_millis(25);
-/// The same where a look takes long: many start a command, and what they wait for needs the processor, too.
-const LOOK_PAUSE_MAX: Duration = Duration::from_millis(250);
+/// The longest pause. Many polls start a command, which takes the processor from the grid, so the pause grows with the
+/// cost of a poll and with the time waited.
+const LOOK_PAUSE_MAX: Duration = Duration::from_millis(400);
+
+/// Whether heavy tests run in their full form: `./test --full` sets `TEST_FULL=1`.
+pub(crate) fn is_full() -> bool {
+    std::env::var_os("TEST_FULL").is_some_and(|value| value == "1")
+}
+
+/// Chooses a size for the short form of a test, which CI runs, or for the full form.
+pub(crate) fn short_or_full<T>(short: T, full: T) -> T {
+    if is_full() { full } else { short }
+}
 
 /// What a command came to.
 #[derive(Debug)]
@@ -32,10 +45,19 @@ pub(crate) struct Outcome {
     pub(crate) errors: String,
 }
 
-/// The built binary, away from the developer's own environment.
+/// The built binary, independent of the developer's environment.
 pub(crate) fn grid_command() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_grid"));
     command.env_remove("DATABASE_URL").env_remove("RUST_LOG");
+    // Tests start hundreds of nodes. Parsing the machine's root certificates, which no test needs, and zeroing huge pages
+    // would take half of each start.
+    let root = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/e2e/unused_root.pem");
+    command
+        .env("SSL_CERT_FILE", root)
+        .env_remove("SSL_CERT_DIR");
+    if !is_full() {
+        command.env("MIMALLOC_ALLOW_THP", "0");
+    }
     command
 }
 
@@ -63,14 +85,15 @@ impl Outcome {
 
 /// Waits until `look` finds something.
 pub(crate) async fn wait_for<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + PATIENCE;
+    let start = Instant::now();
     loop {
         let began = Instant::now();
         if let Some(found) = look().await {
             return found;
         }
-        assert!(Instant::now() < deadline, "waited in vain: {what}");
-        let pause = (began.elapsed() * 2).clamp(LOOK_PAUSE_MIN, LOOK_PAUSE_MAX);
+        assert!(start.elapsed() < PATIENCE, "waited in vain: {what}");
+        let pause = (began.elapsed() * 2).max(start.elapsed() / 16);
+        let pause = pause.clamp(LOOK_PAUSE_MIN, LOOK_PAUSE_MAX);
         tokio::time::sleep(pause).await;
     }
 }
@@ -84,6 +107,15 @@ pub(crate) fn is_running(pid: i32) -> bool {
 pub(crate) fn kill_at_once(pid: i32) {
     // A process that is gone is what is wanted.
     let _ = kill(Pid::from_raw(pid), Signal::SIGKILL);
+}
+
+/// A local address that refuses connections. No other process can take the port while the socket lives.
+pub(crate) fn closed_port() -> (TcpSocket, SocketAddr) {
+    let socket = TcpSocket::new_v4().expect("a socket");
+    let any_port = (Ipv4Addr::LOCALHOST, 0).into();
+    socket.bind(any_port).expect("a free port");
+    let address = socket.local_addr().expect("bound");
+    (socket, address)
 }
 
 /// The JSON line by which a command says that it is ready, once it does.
@@ -137,6 +169,19 @@ impl Grid {
         let mut all = vec!["--partitions", "4"];
         all.extend(arguments);
         Self::up_as_it_is(data_dir, &all, environment)
+    }
+
+    /// Starts a grid with the sandbox as payment provider and mail server, but without the data of `--demo`, which takes
+    /// long to create and to verify. The sandbox runs on the test's runtime, which therefore needs worker threads.
+    pub(crate) async fn up_with_sandbox(data_dir: &Path, arguments: &[&str]) -> (Self, Sandbox) {
+        std::fs::create_dir_all(data_dir).expect("a directory");
+        let sandbox = errands::sandbox::start(&data_dir.join("sandbox-payments.jsonl")).await;
+        let sandbox = sandbox.expect("the sandbox listens");
+        let environment = [
+            ("SPACEGRID_PAYMENTS__PROVIDER_URL", sandbox.url.as_str()),
+            ("SPACEGRID_MAIL__SERVER_URL", sandbox.mail_url.as_str()),
+        ];
+        (Self::up_under(data_dir, arguments, &environment), sandbox)
     }
 
     /// Starts the grid of a directory, whatever it consists of.
@@ -215,6 +260,14 @@ impl Grid {
         grid(&all)
     }
 
+    /// Imports an event and returns the command's output. The event has 2,000 seats, or the arena's 20,000 in the full
+    /// form: writing and verifying a row for each seat costs more than most tests do otherwise.
+    pub(crate) fn import_venue(&self) -> Value {
+        let small = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/e2e/small_venue.json");
+        let venue = short_or_full(small.to_owned(), sample("arena.json"));
+        self.run(&["import", "venue", &venue]).done()
+    }
+
     /// Starts a command against it, with its output to be read later.
     pub(crate) fn spawn(&self, arguments: &[&str]) -> Child {
         grid_command()
@@ -232,6 +285,12 @@ impl Grid {
 
     pub(crate) fn gateway(&self, place: usize) -> &str {
         self.ready["gateways"][place].as_str().expect("an address")
+    }
+
+    /// The gateway of the last node: another one than the first, unless the grid has a single node.
+    pub(crate) fn last_gateway(&self) -> &str {
+        let gateways = self.ready["gateways"].as_array().expect("a list");
+        text(gateways.last().expect("a gateway"))
     }
 
     /// A gateway that is a process of its own.

@@ -23,7 +23,7 @@ async fn money_is_under_way(grid: &Grid, load: &mut Child) {
     .await;
 }
 
-/// What all people have but the operator, who has the demo's money.
+/// The money of all users but the operator.
 async fn cents_in_wallets(grid: &Grid) -> i64 {
     let operator = &grid.run(&["call", "wallets"]).done()["user"];
     let mut cents = 0;
@@ -61,7 +61,7 @@ fn carried_out(grid: &Grid) -> u64 {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn killed_leaders_neither_make_nor_lose_money() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_with(folder.path(), &["--demo"]);
+    let (grid, _sandbox) = Grid::up_with_sandbox(folder.path(), &[]).await;
     let mut load = grid.spawn(&[
         "load",
         "transfers",

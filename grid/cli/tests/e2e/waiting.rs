@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::support::{Grid, sample, wait_for};
+use crate::support::{Grid, wait_for};
 
 /// The script that checks an order without any code of this project.
 const SCRIPT: &str = concat!(
@@ -15,7 +15,7 @@ const SCRIPT: &str = concat!(
 
 /// Sells a small sale out to a crowd; returns the report.
 fn rush(grid: &Grid, arguments: &[&str]) -> Value {
-    grid.run(&["import", "venue", &sample("arena.json")]).done();
+    grid.import_venue();
     let mut all = vec!["load", "rush", "--arrivals=60", "--over=4s", "--rate=60000"];
     all.extend(arguments);
     // It waits, and the grid's supervisor needs the thread.

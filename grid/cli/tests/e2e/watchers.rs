@@ -16,11 +16,13 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::nodes::leader_in;
-use crate::support::{Client, Grid, PATIENCE, kill_at_once, person, text, wait_for};
+use crate::support::{Client, Grid, PATIENCE, kill_at_once, person, short_or_full, text, wait_for};
 
 /// Sets how many rounds there are.
 const ROUNDS_VARIABLE: &str = "TEST_WATCHER_ROUNDS";
-const ROUNDS: u32 = 2;
+const ROUNDS_SHORT: u32 = 1;
+/// Enough for every combination of victim and next gateway.
+const ROUNDS_FULL: u32 = 6;
 /// How long faults follow on each other afterwards, for each round.
 const STORM_EACH: Duration = Duration::from_millis(1_200);
 const STORM_WATCHERS: u64 = 8;
@@ -499,8 +501,9 @@ async fn storm(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn watchers_of_killed_nodes_go_on_elsewhere_and_never_back() {
+    let usual = short_or_full(ROUNDS_SHORT, ROUNDS_FULL);
     let count =
-        std::env::var(ROUNDS_VARIABLE).map_or(ROUNDS, |text| text.parse().expect("a number"));
+        std::env::var(ROUNDS_VARIABLE).map_or(usual, |text| text.parse().expect("a number"));
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--no-database"]);
     let gateways: Vec<String> = (0..NODES as usize)

@@ -5,7 +5,10 @@ use nix::unistd::Pid;
 use serde_json::json;
 
 use super::buying::note_what_is_sent;
-use super::{PHONE, auction, auction_until, bidding_is_open, enter_at, lead, says, shows, stage};
+use super::languages::{open, user_of};
+use super::{
+    PHONE, auction, auction_until, bidding_is_open, enter_at, lead, says, shows, stage_of_three,
+};
 use crate::browser::Page;
 use crate::support::{Grid, person, wait_for};
 
@@ -67,7 +70,7 @@ fn in_seconds(seconds: i64) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_typed_is_what_is_bid_and_a_slip_is_asked_about() {
-    let Some((_folder, grid, browser)) = stage() else {
+    let Some((_folder, grid, browser)) = stage_of_three() else {
         return;
     };
     let id = auction(&grid).await;
@@ -110,11 +113,14 @@ async fn what_is_typed_is_what_is_bid_and_a_slip_is_asked_about() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_line_that_falls_silent_near_the_end_is_not_shown_as_live() {
-    let Some((_folder, grid, browser)) = stage() else {
+    let Some((_folder, grid, browser)) = stage_of_three() else {
         return;
     };
-    let short = auction_until(&grid, &in_seconds(10)).await;
+    // The browser has started and cached the page before the short auction begins: a slow machine needs that long.
     let mut home = browser.page(grid.gateway(1), PHONE).await;
+    user_of(&mut home).await;
+    let short = auction_until(&grid, &in_seconds(10)).await;
+    open(&mut home, "/").await;
     home.until(&format!("document.querySelector('a[href$=\"{short}\"]')"))
         .await;
     let id = auction_until(&grid, &in_seconds(115)).await;

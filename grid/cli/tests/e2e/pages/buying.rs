@@ -7,6 +7,7 @@ use super::{
     Browser, DESKTOP, Grid, PHONE, Page, arena, assert_usable, bidding_is_open, chromium, enter_at,
     go_back, in_hours, pay, payment_is_asked, says, shows, stage, the_sale_is_shown,
 };
+use crate::pages::node_count;
 use crate::support::{person, text};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -273,7 +274,10 @@ async fn the_bottom_bar_pays_and_open_pages_say_that_the_event_is_cancelled() {
         return;
     };
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_with(&folder.path().join("data"), &["--no-database", "--demo"]);
+    let grid = Grid::up_with(
+        &folder.path().join("data"),
+        &["--no-database", "--demo", node_count()],
+    );
     let browser = Browser::start(&program);
     let event = text(&grid.ready["demo"]["event_id"]).to_owned();
     let piano = text(&grid.ready["demo"]["auctions"][0]).to_owned();

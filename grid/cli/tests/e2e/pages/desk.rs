@@ -11,6 +11,7 @@ use tokio::sync::mpsc;
 
 use super::tickets::{click, go_to_pay, hold_seats, pay_there};
 use super::{Browser, Grid, PHONE, Page, assert_usable, chromium, says, shows};
+use crate::pages::node_count;
 use crate::support::{person, text, wait_for};
 
 /// Lets the grid tell a server of this test.
@@ -148,13 +149,13 @@ async fn a_question_about_a_ticket_is_answered_and_ends_with_the_money_back() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_under(
         &folder.path().join("data"),
-        &["--no-database", "--demo"],
+        &["--no-database", "--demo", node_count()],
         &SIGNALS,
     );
     let mut receiver = Receiver::of(&grid).await;
     keep_another_busy(&grid).await;
     let browser = Browser::start(&program);
-    let desk = format!("{}/desk", grid.gateway(1));
+    let desk = format!("{}/desk", grid.last_gateway());
     let mut staff = browser.page(&desk, PHONE).await;
     click(&mut staff, "#join-part:not([hidden]) button").await;
     staff

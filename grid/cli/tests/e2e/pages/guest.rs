@@ -9,6 +9,7 @@ use super::{
     Browser, Grid, PHONE, Page, assert_usable, chromium, in_hours, says, shows, the_sale_is_shown,
 };
 use crate::browser::keep;
+use crate::pages::node_count;
 use crate::support::{text, wait_for};
 
 const NAME: &str = "نجيب محفوظ";
@@ -110,7 +111,7 @@ async fn give_away(phone: &mut Page, friend: &mut Page, sandbox: &str) {
 /// Opens the page of somebody at the door.
 async fn door(browser: &Browser, grid: &Grid, event: &str) -> Page {
     let mut door = browser
-        .page(&format!("{}/login", grid.gateway(1)), PHONE)
+        .page(&format!("{}/login", grid.last_gateway()), PHONE)
         .await;
     click(&mut door, "#token-part:not([hidden]) summary").await;
     fill(&mut door, "token", &token(grid, 70, "steward")).await;
@@ -179,7 +180,7 @@ async fn a_guest_who_closes_the_tab_at_the_bank_has_tickets_by_mail_and_both_are
     let settings = "[gateway.identity]\nmode = \"token\"\nguests_may_buy = true\naccounts = true\n";
     std::fs::write(&config, settings).expect("written");
     let config = config.to_str().expect("a plain path");
-    let arguments = ["--no-database", "--demo", "--config", config];
+    let arguments = ["--no-database", "--demo", node_count(), "--config", config];
     let grid = Grid::up_with(&folder.path().join("data"), &arguments);
     let made = offer(
         &grid,

@@ -1,5 +1,6 @@
 //! The frame around all pages: each page in each language without barriers, the choice of a language, and lists that stay true.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
@@ -10,11 +11,11 @@ use super::saleroom::Sale;
 use super::tickets::click;
 use super::window::{Evening, a_show_is_found_passed_on_and_bought};
 use super::{Browser, Grid, PHONE, Page, arena, auction, says, stage};
-use crate::support::{person, text};
+use crate::support::{person, short_or_full, text};
 
 const AXE: &str = "target/lint/node_modules/axe-core/axe.min.js";
-/// Colours are the same in every language, and take axe longest: each scheme is looked at in one.
-const SCHEMES: [(&str, &str); 2] = [("en", "light"), ("ru", "dark")];
+/// Colours are the same in every language and take axe longest, so each page is checked once in each scheme.
+const SCHEMES: [&str; 2] = ["light", "dark"];
 const IS_SHOWN: &str = "!globalThis.isLeft && !document.getElementById('visitor').hidden
     && ![...document.querySelectorAll('[aria-busy=true]')].some(one => one.parentElement.checkVisibility())";
 
@@ -153,7 +154,17 @@ async fn member(house: &House, grid: &Grid, visitor: &Visitor) -> (Page, [String
     (phone.page, ["/account".into(), "/news".into(), gift])
 }
 
-/// What is found at these addresses, in all languages.
+fn languages() -> Vec<String> {
+    let files = std::fs::read_dir(in_project("gateway/web/languages")).expect("the folder");
+    let names = files.map(|file| file.expect("an entry").file_name());
+    let tag = |name: OsString| name.to_string_lossy().replace(".json", "");
+    let mut tags: Vec<String> = names.map(tag).collect();
+    tags.sort();
+    tags
+}
+
+/// The accessibility faults at these addresses. The full form opens each page in every language. The short form opens it
+/// once for each colour scheme, and the languages take turns.
 async fn barriers(page: &mut Page, addresses: &[String]) -> Vec<String> {
     let axe = json!({"source": read(AXE)});
     page.call("Page.enable", json!({})).await;
@@ -161,18 +172,18 @@ async fn barriers(page: &mut Page, addresses: &[String]) -> Vec<String> {
         .await;
     let script = read("grid/cli/tests/e2e/pages/barriers.js");
     let script = script.trim_end().trim_end_matches(';');
+    let languages = languages();
     let mut found = Vec::new();
-    for file in std::fs::read_dir(in_project("gateway/web/languages")).expect("the folder") {
-        let name = file.expect("an entry").file_name();
-        let language = name.to_str().expect("a tag").trim_end_matches(".json");
-        page.speak(language).await;
-        let scheme = SCHEMES.iter().find(|(tag, _)| *tag == language);
-        if let Some((_, scheme)) = scheme {
+    for visit in 0..short_or_full(SCHEMES.len(), languages.len()) {
+        let scheme = SCHEMES.get(visit);
+        if let Some(scheme) = scheme {
             let media = json!({"features": [{"name": "prefers-color-scheme", "value": scheme}]});
             page.call("Emulation.setEmulatedMedia", media).await;
         }
         let look = format!("({script})({}, {})", PHONE.0, scheme.is_some());
-        for address in addresses {
+        for (number, address) in addresses.iter().enumerate() {
+            let language = languages[(number + visit) % languages.len()].as_str();
+            page.speak(language).await;
             open(page, address).await;
             assert_eq!(page.eval("document.documentElement.lang").await, language);
             let here = page.eval(&look).await;

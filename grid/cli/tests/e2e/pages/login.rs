@@ -6,8 +6,8 @@ use tempfile::TempDir;
 use super::provider::{Kind, Provider};
 use super::tickets::{MAIL, click, fill, mail};
 use super::{
-    ARGUMENTS, DESKTOP, PHONE, assert_usable, bid, enter_at, in_hours, pay, payment_is_asked, says,
-    the_sale_is_shown,
+    DESKTOP, PHONE, assert_usable, bid, enter_at, in_hours, node_count, pay, payment_is_asked,
+    says, the_sale_is_shown,
 };
 use crate::browser::{Browser, Page, chromium};
 use crate::support::{Grid, person, text, wait_for};
@@ -24,7 +24,11 @@ fn guarded_stage_with(settings: &str, further: &[&str]) -> Option<(TempDir, Grid
     let config = folder.path().join("grid.toml");
     std::fs::write(&config, settings).expect("written");
     let config = config.to_str().expect("a plain path");
-    let arguments = [&ARGUMENTS[..], &["--config", config], further].concat();
+    let arguments = [
+        &["--no-database", node_count(), "--config", config],
+        further,
+    ]
+    .concat();
     let grid = Grid::up_with(&folder.path().join("data"), &arguments);
     Some((folder, grid, Browser::start(&program)))
 }
@@ -247,7 +251,11 @@ async fn a_token_of_the_grids_own_key_lets_a_bidder_in() {
         "start_time": in_hours(0), "end_time": in_hours(1)
     });
     let made = offer(&grid, "/v1/auctions", body).await;
-    let address = format!("{}/auction/{}", grid.gateway(1), text(&made["auction_id"]));
+    let address = format!(
+        "{}/auction/{}",
+        grid.last_gateway(),
+        text(&made["auction_id"])
+    );
     let mut page = browser.page(&address, DESKTOP).await;
     page.until("!document.getElementById('bidding').hidden")
         .await;

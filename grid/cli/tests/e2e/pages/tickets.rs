@@ -7,6 +7,7 @@ use super::{
     Browser, Grid, PHONE, Page, an_event_is_listed, assert_usable, chromium, go_back, says, shows,
     the_sale_is_shown,
 };
+use crate::pages::node_count;
 use crate::support::{text, wait_for};
 
 pub(super) async fn click(page: &mut Page, selector: &str) {
@@ -183,7 +184,10 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
         return;
     };
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_with(&folder.path().join("data"), &["--no-database", "--demo"]);
+    let grid = Grid::up_with(
+        &folder.path().join("data"),
+        &["--no-database", "--demo", node_count()],
+    );
     let browser = Browser::start(&program);
     let mut ann = browser.page(grid.gateway(0), PHONE).await;
     change_and_be_declined(&mut ann).await;
@@ -206,7 +210,7 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     let event = event.as_str().expect("an event").to_owned();
 
     let mut ben = browser
-        .page(&format!("{}/orders", grid.gateway(1)), PHONE)
+        .page(&format!("{}/orders", grid.last_gateway()), PHONE)
         .await;
     ben.until("document.getElementById('number').textContent !== ''")
         .await;
@@ -231,7 +235,7 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     let good = ben.eval(code).await;
     assert_ne!(good, ended);
 
-    let address = format!("{}/door/{event}", grid.gateway(1));
+    let address = format!("{}/door/{event}", grid.last_gateway());
     let mut door = browser.page(&address, PHONE).await;
     door.until("document.getElementById('about').textContent !== ''")
         .await;
@@ -291,7 +295,10 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
         return;
     };
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_with(&folder.path().join("data"), &["--no-database", "--demo"]);
+    let grid = Grid::up_with(
+        &folder.path().join("data"),
+        &["--no-database", "--demo", node_count()],
+    );
     let browser = Browser::start(&program);
     let mut ann = browser.page(grid.gateway(0), PHONE).await;
     let provider = buy_two(&mut ann).await;
@@ -305,7 +312,7 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
     click(&mut ann, "#back-dialog button[value=yes]").await;
     ann.until(&says("past", "could not go back yet")).await;
 
-    let address = format!("{}/sale/{event}#activity", grid.gateway(1));
+    let address = format!("{}/sale/{event}#activity", grid.last_gateway());
     let mut host = browser.page(&address, PHONE).await;
     host.until(&shows("#needing > li", 1)).await;
     host.until(&says("needing", "could not be sent back")).await;

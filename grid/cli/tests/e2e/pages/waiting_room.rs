@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{
-    DESKTOP, PHONE, assert_usable, enter_at, in_hours, pay, payment_is_asked, says, shows, stage,
-    the_sale_is_shown,
+    DESKTOP, PHONE, assert_usable, enter_at, in_hours, pay, payment_is_asked, says, shows,
+    stage_of_three, the_sale_is_shown,
 };
 use crate::browser::Page;
 use crate::support::{Grid, kill_at_once, person, text};
@@ -93,7 +93,7 @@ async fn number(page: &mut Page) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_visitor_gathers_waits_is_admitted_and_buys() {
-    let Some((_folder, grid, browser)) = stage() else {
+    let Some((_folder, grid, browser)) = stage_of_three() else {
         return;
     };
     let room = json!({"rate_per_minute": 60_000, "opens_at": in_hours(1)});
@@ -151,7 +151,7 @@ async fn a_visitor_gathers_waits_is_admitted_and_buys() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reload_and_a_lost_gateway_keep_the_place_in_line() {
-    let Some((_folder, grid, browser)) = stage() else {
+    let Some((_folder, grid, browser)) = stage_of_three() else {
         return;
     };
     let room = json!({"rate_per_minute": 60_000, "opens_at": in_hours(1), "pass_seconds": 5});

@@ -2,6 +2,7 @@
 
 use super::tickets::{address_transfer, click, fill, go_to_pay, hold_seats, pay_there};
 use super::{Browser, Grid, PHONE, Page, assert_usable, chromium, says, shows};
+use crate::pages::node_count;
 use crate::support::sample;
 
 /// Chooses what to do, fills the form in and sends it.
@@ -24,14 +25,17 @@ async fn money_is_paid_in_exchanged_and_sent_to_somebody_who_sees_it_come() {
         return;
     };
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_with(&folder.path().join("data"), &["--no-database", "--demo"]);
+    let grid = Grid::up_with(
+        &folder.path().join("data"),
+        &["--no-database", "--demo", node_count()],
+    );
     let browser = Browser::start(&program);
     let set = grid.run(&["import", "rates", &sample("rates.csv"), "--margin=1"]);
     assert_eq!(set.done()["date"], "2026-12-18");
 
-    let address = |gateway| format!("{}/wallets", grid.gateway(gateway));
-    let mut ann = browser.page(&address(0), PHONE).await;
-    let mut ben = browser.page(&address(1), PHONE).await;
+    let address = |gateway| format!("{gateway}/wallets");
+    let mut ann = browser.page(&address(grid.gateway(0)), PHONE).await;
+    let mut ben = browser.page(&address(grid.last_gateway()), PHONE).await;
     for page in [&mut ann, &mut ben] {
         page.until("!document.getElementById('nothing').hidden")
             .await;

@@ -10,6 +10,7 @@ use tokio::net::TcpListener;
 use tokio::sync::{Mutex, mpsc};
 
 use crate::browser::{Browser, Page, chromium};
+use crate::pages::node_count;
 use crate::pages::tickets::{click, fill};
 use crate::pages::{PHONE, assert_usable};
 use crate::support::{Grid, PATIENCE, text, wait_for};
@@ -46,7 +47,7 @@ impl House {
         let settings = format!("[gateway.identity]\npush_services = [\"{push_service}\"]\n");
         std::fs::write(&config, settings).expect("written");
         let config = config.to_str().expect("a plain path");
-        let arguments = ["--no-database", "--demo", "--config", config];
+        let arguments = ["--no-database", "--demo", node_count(), "--config", config];
         let grid = Grid::up_with(&folder.path().join("data"), &arguments);
         let house = Self {
             browser: Browser::start(&program),
