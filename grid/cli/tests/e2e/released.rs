@@ -1,22 +1,37 @@
-//! What a released build has stored opens whole, and programs written for it go on with it.
+//! The data of every release opens whole, before and after `grid upgrade finish`, and clients of that release keep working.
 //!
-//! `released/BUILD.tar.zst` holds what that build left: `data/`, the data directory of a grid that was stopped well, and
-//! `tables/`, what it had written of the same to SQL by then, as `COPY … TO STDOUT (HEADER)` has it. To add a release:
-//! `tar -cS data tables | zstd -19 --long=27 > BUILD.tar.zst`, without logs and spare files.
+//! `released/BUILD.tar.zst` holds what that build stored:
+//!
+//! * `data/`: the data directory of a grid that was stopped cleanly, without program logs and spare files;
+//! * `tables/`: the same data as that build wrote it to SQL, in the format of `COPY … TO STDOUT (HEADER)`;
+//! * `answers.json`, optional: that build's responses for data that no table has, by `PATH` or `PATH#USER`, without the
+//!   fields that change with time alone;
+//! * `expires.json`, optional: ids and other words, each with the time from which data that contains it may have changed;
+//! * `secrets.json`, optional: the inputs of [`secrets_still_work`].
+//!
+//! To add a release: `tar -cS data tables *.json | zstd -19 --long=27 > BUILD.tar.zst`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use jiff::{SignedDuration, Timestamp};
 use reqwest::Method;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use tempfile::TempDir;
 use uuid::Uuid;
 
 use crate::free_ports::free_ports;
-use crate::support::{Client, Grid, person, text};
+use crate::support::{Client, Grid, closed_port, person, text, wait_for};
 
-/// A row of a table; what is NULL is not in it.
+/// The user who made the stored responses, unless their path names another.
+const MANAGER: &str = "8723c113-5ec9-5a7c-995e-f70a06f50c8e";
+/// Data that expires within this time is not compared, since it could expire during the test.
+const TEST_TIME_MAX: SignedDuration = SignedDuration::from_hours(1);
+
+/// A row of a table, without its NULL columns.
 type Row = BTreeMap<String, String>;
 
 fn releases() -> Vec<PathBuf> {
@@ -27,36 +42,94 @@ fn releases() -> Vec<PathBuf> {
     files
 }
 
-fn unpack(release: &Path, folder: &Path) {
-    let packed = std::fs::read(release).expect("a release");
-    let archive = zstd::decode_all(packed.as_slice()).expect("whole");
-    let mut tar = Command::new("tar")
-        .args(["-x", "-C"])
-        .arg(folder)
-        .stdin(Stdio::piped())
-        .spawn()
-        .expect("tar");
-    let mut pipe = tar.stdin.take().expect("piped");
-    pipe.write_all(&archive).expect("taken");
-    drop(pipe);
-    assert!(tar.wait().expect("our child").success());
+/// An unpacked release.
+struct Release {
+    folder: TempDir,
+    /// Data that contains one of these words is not compared: it has expired since the release, or it was archived to the
+    /// database, which this test does not have.
+    skipped: Vec<String>,
 }
 
-fn table(folder: &Path, name: &str) -> Vec<Row> {
-    let path = folder.join("tables").join(name).with_extension("tsv");
-    let text = std::fs::read_to_string(path).expect("a table");
-    let mut lines = text.lines();
-    let columns: Vec<&str> = lines.next().expect("a header").split('\t').collect();
-    let row = |line: &str| -> Row {
-        let fields = columns.iter().zip(line.split('\t'));
-        fields
-            .filter(|(_, value)| *value != "\\N")
-            .map(|(column, value)| ((*column).to_owned(), value.to_owned()))
-            .collect()
-    };
-    let rows: Vec<Row> = lines.map(row).collect();
-    assert!(!rows.is_empty(), "{name}");
-    rows
+impl Release {
+    fn unpack(path: &Path) -> Self {
+        let folder = tempfile::tempdir().expect("temporary directory");
+        let packed = std::fs::read(path).expect("a release");
+        let archive = zstd::decode_all(packed.as_slice()).expect("whole");
+        let mut tar = Command::new("tar")
+            .args(["-x", "-C"])
+            .arg(folder.path())
+            .stdin(Stdio::piped())
+            .spawn()
+            .expect("tar");
+        let mut pipe = tar.stdin.take().expect("piped");
+        pipe.write_all(&archive).expect("taken");
+        drop(pipe);
+        assert!(tar.wait().expect("our child").success());
+
+        let skipped = Vec::new();
+        let mut release = Self { folder, skipped };
+        let records = release.table("records").into_iter();
+        let archived = records.filter(|row| row["kind"] == "archived");
+        let archived = archived.map(|row| row["entity"].clone());
+        let expires: BTreeMap<String, Timestamp> = release.document("expires.json");
+        let test_end = Timestamp::now() + TEST_TIME_MAX;
+        let expired = expires.into_iter().filter(|(_, at)| *at < test_end);
+        release.skipped = expired.map(|(word, _)| word).chain(archived).collect();
+        release
+    }
+
+    /// Reads an optional JSON file.
+    fn document<T: DeserializeOwned + Default>(&self, name: &str) -> T {
+        match std::fs::read(self.folder.path().join(name)) {
+            Ok(bytes) => serde_json::from_slice(&bytes).expect("JSON"),
+            Err(_) => T::default(),
+        }
+    }
+
+    /// All rows of a table. Releases before 41ca04e have no `records`.
+    fn table(&self, name: &str) -> Vec<Row> {
+        let path = self.folder.path().join(format!("tables/{name}.tsv"));
+        if name == "records" && !path.exists() {
+            return Vec::new();
+        }
+        let text = std::fs::read_to_string(path).expect("a table");
+        let mut lines = text.lines();
+        let columns: Vec<&str> = lines.next().expect("a header").split('\t').collect();
+        let row = |line: &str| -> Row {
+            let fields = columns.iter().zip(line.split('\t'));
+            fields
+                .filter(|(_, value)| *value != "\\N")
+                // COPY doubles backslashes. Its other escapes are in no column that is compared.
+                .map(|(column, value)| ((*column).to_owned(), value.replace(r"\\", r"\")))
+                .collect()
+        };
+        let rows: Vec<Row> = lines.map(row).collect();
+        assert!(!rows.is_empty(), "{name}");
+        rows
+    }
+
+    /// The rows of a table whose entity, named by `column`, is compared.
+    fn compared_rows(&self, name: &str, column: &str) -> Vec<Row> {
+        let mut rows = self.table(name);
+        rows.retain(|row| !self.skips(&row[column]));
+        assert!(!rows.is_empty(), "all {name} are skipped");
+        rows
+    }
+
+    fn skips(&self, text: &str) -> bool {
+        self.skipped.iter().any(|word| text.contains(word))
+    }
+
+    /// Removes the skipped items from every list in a response.
+    fn remove_skipped(&self, value: &mut Value) {
+        match value {
+            Value::Array(items) => items.retain(|item| !self.skips(&item.to_string())),
+            Value::Object(fields) => fields
+                .values_mut()
+                .for_each(|field| self.remove_skipped(field)),
+            _ => {}
+        }
+    }
 }
 
 /// Decimal text of an amount in minor units.
@@ -71,7 +144,7 @@ fn decimal(minor: &str, digits: usize) -> String {
     }
 }
 
-/// The ports of the machine that stored it may be somebody else's here.
+/// The stored ports may be in use on this machine.
 fn move_to_free_ports(data_dir: &Path) {
     let path = data_dir.join("grid.json");
     let mut grid: Value =
@@ -84,11 +157,12 @@ fn move_to_free_ports(data_dir: &Path) {
     std::fs::write(&path, grid.to_string()).expect("ours");
 }
 
-/// Asks as a manager who has the admin token.
+/// Sends a GET as a manager with the admin token. A user ID may follow the path after `#`.
 async fn ask(grid: &Grid, path: &str) -> Value {
+    let (path, user) = path.split_once('#').unwrap_or((path, MANAGER));
     let asked = reqwest::Client::new()
         .get(format!("{}{path}", grid.gateway(0)))
-        .header("x-user-id", person(0).to_string())
+        .header("x-user-id", user)
         .header("x-roles", "manager")
         .bearer_auth(grid.admin_token())
         .send();
@@ -114,9 +188,9 @@ pub(crate) async fn list(grid: &Grid, path: &str) -> Vec<Value> {
     }
 }
 
-async fn auctions_are_there(grid: &Grid, folder: &Path) {
-    let bids = table(folder, "bids");
-    for row in table(folder, "auctions") {
+async fn auctions_are_there(grid: &Grid, release: &Release) {
+    let bids = release.table("bids");
+    for row in release.compared_rows("auctions", "auction_id") {
         let id = &row["auction_id"];
         let digits = row["minor_digits"].parse().expect("a number");
         let auction = ask(grid, &format!("/v1/auctions/{id}")).await;
@@ -133,7 +207,7 @@ async fn auctions_are_there(grid: &Grid, folder: &Path) {
             (&row["bids"], &json!(price)),
             "{auction}"
         );
-        // What was open or to come may be over by now.
+        // An open or scheduled auction may have ended by now.
         if matches!(row["status"].as_str(), "ended" | "cancelled") {
             assert_eq!(auction["status"], json!(row["status"]), "{auction}");
         }
@@ -164,9 +238,9 @@ async fn auctions_are_there(grid: &Grid, folder: &Path) {
     }
 }
 
-async fn seats_and_tickets_are_there(grid: &Grid, folder: &Path) {
-    let seats = table(folder, "seats");
-    let tickets = table(folder, "tickets");
+async fn seats_and_tickets_are_there(grid: &Grid, release: &Release) {
+    let seats = release.compared_rows("seats", "event_id");
+    let tickets = release.table("tickets");
     let events: BTreeSet<&String> = seats.iter().map(|seat| &seat["event_id"]).collect();
     for event in events {
         let of_event: Vec<&Row> = seats
@@ -211,7 +285,7 @@ async fn seats_and_tickets_are_there(grid: &Grid, folder: &Path) {
     }
 }
 
-/// Whether everything is there that was; fields may have come.
+/// Whether a response has every stored field unchanged. It may have more fields.
 fn has_all(told: &Value, stored: &Value) -> bool {
     match (told, stored) {
         (Value::Object(told), Value::Object(stored)) => stored
@@ -224,26 +298,75 @@ fn has_all(told: &Value, stored: &Value) -> bool {
     }
 }
 
-/// Wallets, orders and whatever else is kept as records, which builds since 41ca04e do.
-async fn records_are_there(grid: &Grid, folder: &Path) {
-    if !folder.join("tables/records.tsv").exists() {
-        return;
-    }
-    let rows = table(folder, "records");
+/// Wallets, orders, lots and all other records.
+async fn records_are_there(grid: &Grid, release: &Release) {
     let key = |kind: &str, entity: &str, part: &str| format!("{kind} {entity} {part}");
-    let mut told = BTreeMap::new();
+    let rows = release.table("records");
+    let mut found = BTreeMap::new();
     let partitions: BTreeSet<&String> = rows.iter().map(|row| &row["partition"]).collect();
     for partition in partitions {
         for record in list(grid, &format!("/admin/v1/partitions/{partition}/records")).await {
             let [kind, entity, part] = ["kind", "entity", "part"].map(|name| text(&record[name]));
-            told.insert(key(kind, entity, part), record["data"].clone());
+            found.insert(key(kind, entity, part), record["data"].clone());
         }
     }
-    assert_eq!(told.len(), rows.len());
-    for row in rows {
-        let stored = serde_json::from_str(&row["data"]).expect("JSON");
-        let told = &told[&key(&row["kind"], &row["entity"], &row["part"])];
-        assert!(has_all(told, &stored), "{row:?} became {told}");
+    for row in &rows {
+        let key = key(&row["kind"], &row["entity"], &row["part"]);
+        let record = found.remove(&key).unwrap_or_default();
+        if !release.skips(&format!("{key} {}", row["data"])) {
+            let stored = serde_json::from_str(&row["data"]).expect("JSON");
+            assert!(has_all(&record, &stored), "{row:?} became {record}");
+        }
+    }
+    found.retain(|key, record| !release.skips(&format!("{key} {record}")));
+    assert!(found.is_empty(), "the release did not store {found:#?}");
+}
+
+/// Accounts, gifts, support requests, halls and sales with lots: the responses that the release gave.
+async fn responses_are_the_same(grid: &Grid, release: &Release) {
+    let responses: BTreeMap<String, Value> = release.document("answers.json");
+    for (path, mut stored) in responses {
+        if release.skips(&path) {
+            continue;
+        }
+        let mut response = ask(grid, &path).await;
+        release.remove_skipped(&mut stored);
+        release.remove_skipped(&mut response);
+        assert!(
+            has_all(&response, &stored),
+            "{path}: {stored} became {response}"
+        );
+    }
+}
+
+async fn everything_is_there(grid: &Grid, release: &Release) {
+    auctions_are_there(grid, release).await;
+    seats_and_tickets_are_there(grid, release).await;
+    records_are_there(grid, release).await;
+    responses_are_the_same(grid, release).await;
+}
+
+/// Uses stored data that no response shows: a password, a bidder's secret maximum and a price code. One set of inputs is
+/// stored in snapshots, the other in the log.
+async fn secrets_still_work(grid: &Grid, release: &Release) {
+    let euros = |amount: &str| json!({"amount": amount, "currency": "EUR"});
+    for inputs in release.document::<Vec<Value>>("secrets.json") {
+        let login = json!({"who": inputs["login"], "password": inputs["password"]});
+        let account = grid.post("/v1/accounts/login", person(5), login).await;
+        assert_eq!(account["user"], inputs["user"], "{account}");
+
+        if !release.skips(text(&inputs["sale_id"])) {
+            let rival = text(&inputs["rival"]).parse().expect("an id");
+            let bid = json!({"sale_id": inputs["sale_id"], "lot": 1, "amount": euros("500.00")});
+            let lot = grid.post("/v1/saleroom/bid", rival, bid).await["now"].take();
+            let defended = (&json!(1), &euros("510.00"));
+            assert_eq!((&lot["leader"], &lot["price"]), defended, "{lot}");
+        }
+
+        let holds = format!("/v1/events/{}/holds", text(&inputs["event_id"]));
+        let request = json!({"seats": ["Stalls-C-19"], "code": "FRIEND"});
+        let hold = grid.post(&holds, person(6), request).await;
+        assert_eq!(hold["total"], euros("18.00"), "{hold}");
     }
 }
 
@@ -253,7 +376,7 @@ fn has_fields(value: &Value, fields: &[&str]) {
     }
 }
 
-/// A bidder's session as the protocol's page told it then, in an auction that had not begun.
+/// A bidder's session in a scheduled auction, as the first release documented it.
 async fn an_auction_goes_on(grid: &Grid, row: &Row) {
     let id = &row["auction_id"];
     let host: Uuid = row["host"].parse().expect("an id");
@@ -339,7 +462,7 @@ async fn an_auction_goes_on(grid: &Grid, row: &Row) {
     );
 }
 
-/// The same of a buyer, at a sale that had begun; `sold` is a seat of it that somebody has.
+/// A buyer's session at an event that is on sale. `sold` is a sold seat of that event.
 async fn a_sale_goes_on(grid: &Grid, sold: &Row) {
     let event = &sold["event_id"];
     let holds = format!("/v1/events/{event}/holds");
@@ -378,36 +501,50 @@ async fn a_sale_goes_on(grid: &Grid, sold: &Row) {
     assert_eq!(released, (200, json!({"released": 3})));
 }
 
+/// Bids and buys as the clients of the release do. Returns the ids of the auction and the event that this changes.
+async fn clients_keep_working(grid: &Grid, release: &Release) -> [String; 2] {
+    let auctions = release.compared_rows("auctions", "auction_id");
+    let scheduled = auctions.iter().find(|row| row["status"] == "scheduled");
+    let scheduled = scheduled.expect("a scheduled auction");
+    an_auction_goes_on(grid, scheduled).await;
+
+    let mut sold = release.compared_rows("seats", "event_id");
+    sold.retain(|row| row["state"] == "sold");
+    let sold_of = |event: &str| sold.iter().filter(|row| row["event_id"] == event).count();
+    let seat = sold.iter().max_by_key(|row| sold_of(&row["event_id"]));
+    let seat = seat.expect("a sold seat");
+    a_sale_goes_on(grid, seat).await;
+    [scheduled["auction_id"].clone(), seat["event_id"].clone()]
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_released_builds_stored_opens_whole_and_goes_on() {
-    for release in releases() {
-        println!("what {} stored", release.display());
-        let folder = tempfile::tempdir().expect("temporary directory");
-        unpack(&release, folder.path());
-        let data_dir = folder.path().join("data");
+    // Open payments and emails of the release find no server, and stay open.
+    let (_socket, nowhere) = closed_port();
+    let (provider, mail) = (format!("http://{nowhere}"), format!("smtp://{nowhere}"));
+    let settings = [
+        ("SPACEGRID_NODE__CLOCK_GAP_MAX_S", "9999999999"),
+        ("SPACEGRID_PAYMENTS__PROVIDER_URL", &provider),
+        ("SPACEGRID_MAIL__SERVER_URL", &mail),
+    ];
+    for path in releases() {
+        println!("the data of {}", path.display());
+        let mut release = Release::unpack(&path);
+        let data_dir = release.folder.path().join("data");
         move_to_free_ports(&data_dir);
-        // However long ago it was, and whatever waits for a payment provider.
-        let still = [
-            ("SPACEGRID_NODE__CLOCK_GAP_MAX_S", "9999999999"),
-            ("SPACEGRID_PAYMENTS__PROVIDER_URL", "http://127.0.0.1:1"),
-        ];
-        let grid = Grid::up_as_it_is(&data_dir, &["--no-database"], &still);
-        auctions_are_there(&grid, folder.path()).await;
-        seats_and_tickets_are_there(&grid, folder.path()).await;
-        records_are_there(&grid, folder.path()).await;
+        let grid = Grid::up_as_it_is(&data_dir, &["--no-database"], &settings);
+        everything_is_there(&grid, &release).await;
+        let changed = clients_keep_working(&grid, &release).await;
+        release.skipped.extend(changed);
 
-        let auctions = table(folder.path(), "auctions");
-        let mut to_come = auctions.iter().filter(|row| row["status"] == "scheduled");
-        an_auction_goes_on(&grid, to_come.next().expect("one to come")).await;
-        let seats = table(folder.path(), "seats");
-        // Of the sale that has sold most.
-        let sold = |event: &str| {
-            let of_event = seats.iter().filter(|row| row["event_id"] == event);
-            of_event.filter(|row| row["state"] == "sold").count()
-        };
-        let all_sold = seats.iter().filter(|row| row["state"] == "sold");
-        let seat = all_sold.max_by_key(|row| sold(&row["event_id"]));
-        a_sale_goes_on(&grid, seat.expect("a sold one")).await;
+        wait_for("every node has announced its feature level", async || {
+            let status = grid.run(&["upgrade", "status"]).done();
+            (status["can_finish"] == true).then_some(())
+        })
+        .await;
+        grid.run(&["upgrade", "finish"]).done();
+        everything_is_there(&grid, &release).await;
+        secrets_still_work(&grid, &release).await;
         let verdict = grid.run(&["verify", "--no-database"]).done();
         assert_eq!(verdict["ok"], true, "{verdict}");
         grid.stop().await;
