@@ -21,6 +21,8 @@ const PARTITIONS: u32 = 4;
 
 /// How often it is looked whether the nodes have come to rest.
 const REST_PAUSE: Duration = Duration::from_millis(50);
+/// Between two commands of a writer. Where syncs cost nothing, it would otherwise take the processor from the moves.
+const WRITE_PAUSE: Duration = Duration::from_millis(10);
 
 /// Adds one to every partition in turn, and knows how often it was told that it was done.
 struct Writer {
@@ -49,6 +51,7 @@ impl Writer {
                         .expect("no command fails");
                     *sum += 1;
                     counter.fetch_add(1, Ordering::Relaxed);
+                    tokio::time::sleep(WRITE_PAUSE).await;
                 }
             }
             sums

@@ -312,7 +312,7 @@ pub(crate) async fn until(what: &str, condition: impl Fn() -> bool) {
 
 /// A deadline far beyond what any test takes when it passes.
 pub(crate) fn soon() -> Instant {
-    Instant::now() + Duration::from_secs(30)
+    Instant::now() + Duration::from_secs(90)
 }
 
 /// A command under a key.

@@ -26,7 +26,9 @@ impl Document {
 
     /// Fails the test where the value is not as the schema says.
     pub(super) fn check(&self, what: &str, schema: &Value, value: &Value) {
-        let whole = json!({"components": self.0["components"], "allOf": [schema]});
+        // Copying all components for each check would take most of the test's time.
+        let mut whole = json!({"allOf": [schema]});
+        self.copy_referenced(schema, &mut whole);
         let validator = jsonschema::options()
             .should_validate_formats(true)
             .build(&whole)
@@ -36,6 +38,23 @@ impl Document {
             .map(|error| format!("{} at {}", error, error.instance_path()))
             .collect();
         assert!(faults.is_empty(), "{what}: {faults:#?}\n{value}");
+    }
+
+    /// Copies the components that `schema` refers to, directly or not, to the same places in `whole`.
+    fn copy_referenced(&self, schema: &Value, whole: &mut Value) {
+        if let Some(reference) = schema["$ref"].as_str() {
+            let path = reference.split('/').skip(1);
+            let place = path.fold(&mut *whole, |place, key| &mut place[key]);
+            if place.is_null() {
+                let component = self.resolve(schema);
+                *place = component.clone();
+                self.copy_referenced(component, whole);
+            }
+        }
+        let fields = schema.as_object().into_iter().flat_map(Map::values);
+        for part in fields.chain(schema.as_array().into_iter().flatten()) {
+            self.copy_referenced(part, whole);
+        }
     }
 
     pub(super) fn map(&self, pointer: &str) -> &Map<String, Value> {
