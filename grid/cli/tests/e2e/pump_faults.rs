@@ -13,7 +13,7 @@ use uuid::Uuid;
 use crate::buyers::Crowd;
 use crate::nodes::{NODES, leader_in};
 use crate::sql_proxy::{Caught, Point, SqlProxy};
-use crate::support::{Grid, PATIENCE, kill_at_once, person, text, wait_for};
+use crate::support::{Grid, PATIENCE, kill_at_once, person, sample, text, wait_for};
 
 const USER: &str = "spacegrid";
 const LIVE: &str = "live";
@@ -40,7 +40,7 @@ fn socket_folder(url: &str) -> PathBuf {
 
 impl Rig {
     /// `None`, loudly, where PostgreSQL is not installed.
-    async fn start() -> Option<Self> {
+    async fn start(import: fn(&Grid) -> Value) -> Option<Self> {
         let folder = tempfile::tempdir().expect("temporary directory");
         let mut options = DatabaseOptions::new(folder.path().join("sql"));
         options.choice = DatabaseChoice::Supervised;
@@ -59,7 +59,7 @@ impl Rig {
         let arguments = ["--database-url", &address];
         let data_dir = folder.path().join("grid");
         let grid = tokio::task::block_in_place(|| Grid::up_with(&data_dir, &arguments));
-        let event = grid.import_venue();
+        let event = import(&grid);
         let event_id = text(&event["event_id"]).to_owned();
         let rig = Self {
             grid,
@@ -192,7 +192,7 @@ async fn execute(url: &str, sql: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
 async fn a_pump_killed_at_any_point_of_a_transaction_loses_and_repeats_nothing() {
-    let Some(mut rig) = Rig::start().await else {
+    let Some(mut rig) = Rig::start(Grid::import_venue).await else {
         return;
     };
     for point in [Point::BeforeBegin, Point::AfterRows, Point::AfterCommit] {
@@ -228,7 +228,9 @@ async fn a_pump_killed_at_any_point_of_a_transaction_loses_and_repeats_nothing()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
 async fn a_leader_killed_while_the_database_is_away_leaves_nothing_out_and_repeats_nothing() {
-    let Some(mut rig) = Rig::start().await else {
+    // The crowd would sell a small venue out.
+    let arena = |grid: &Grid| grid.run(&["import", "venue", &sample("arena.json")]).done();
+    let Some(mut rig) = Rig::start(arena).await else {
         return;
     };
     let gateways = (0..NODES.len()).map(|place| rig.grid.gateway(place).to_owned());
@@ -253,7 +255,7 @@ async fn a_leader_killed_while_the_database_is_away_leaves_nothing_out_and_repea
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
 async fn a_database_that_goes_back_in_time_is_noticed_while_nobody_buys_and_filled_again() {
-    let Some(mut rig) = Rig::start().await else {
+    let Some(mut rig) = Rig::start(Grid::import_venue).await else {
         return;
     };
     for _ in 0..3 {
