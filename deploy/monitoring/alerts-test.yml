@@ -223,3 +223,16 @@ tests:
       - {series: 'grid_errands_given_up{partition="0"}', values: '1x10'}
     promql_expr_test:
       - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="ErrandsGivenUp"}', value: 1}]}
+
+  - name: an entity that fills up, and later a snapshot that fails
+    interval: 1m
+    input_series:
+      - {series: 'grid_entity_budget_used_ratio{partition="0", instance="a"}', values: '0.69x5 0.7x15'}
+      - {series: 'grid_entity_budget_used_ratio{partition="0", instance="b"}', values: '0x21'}
+      - {series: 'grid_snapshot_failing{partition="0", instance="b"}', values: '0x10 1x10'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 5m, exp_samples: []}
+      - {expr: *firing, eval_time: 10m, exp_samples: [{labels: '{alertname="EntityNearItsBudget"}', value: 1}]}
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="EntityNearItsBudget"}', value: 1}, {labels: '{alertname="SnapshotFails"}', value: 1}]

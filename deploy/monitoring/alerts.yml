@@ -53,6 +53,22 @@ groups:
           summary: "{{ $labels.instance }} has stopped its replica of partition {{ $labels.partition }}."
           description: "`grid doctor` says whether to rebuild it (`grid partition rebuild`) or to restart the node. See operations.md, Replicas that differ."
 
+      - alert: SnapshotFails
+        expr: max by (instance) (grid_snapshot_failing) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write a snapshot, so its log grows."
+          description: "`grid doctor` names the cause. See limits.md, Large requests and answers."
+
+      - alert: EntityNearItsBudget
+        expr: max by (partition) (grid_entity_budget_used_ratio) >= 0.7
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "An entity of partition {{ $labels.partition }} has used {{ $value | humanizePercentage }} of its byte budget."
+          description: "`grid entities` names it. At 100 % it rejects additions. See limits.md, Watching and raising a budget."
+
   - name: machines
     rules:
       - alert: LogNotWritable

@@ -16,6 +16,7 @@ import { isNothing } from "./costs.js";
 import { t } from "./language.js";
 import { askLot } from "./lotform.js";
 import { digitsOf, less, show as money } from "./money.js";
+import { PAGE_ROWS } from "./listing.js";
 import { invoiceListing } from "./officeinvoices.js";
 import { lotListing } from "./officelots.js";
 import { paddleListing } from "./officepaddles.js";
@@ -148,6 +149,15 @@ async function read() {
   } else if (tab === "invoices") {
     /** @type {SaleInvoices} */
     const { invoices, total } = await ask("/v1/saleroom/invoices", { sale_id: saleId, after: lists.invoices.skip });
+    // Long invoices come in shorter pages than the list shows.
+    while (invoices.length < Math.min(PAGE_ROWS, total - lists.invoices.skip)) {
+      /** @type {SaleInvoices} */
+      const more = await ask("/v1/saleroom/invoices", { sale_id: saleId, after: lists.invoices.skip + invoices.length });
+      if (more.invoices.length === 0) {
+        break;
+      }
+      invoices.push(...more.invoices.slice(0, PAGE_ROWS - invoices.length));
+    }
     lists.invoices.take(invoices, total);
   }
   sayProblem();

@@ -106,6 +106,17 @@ fn publish_replica(replica: &ReplicaStatus, has_leader: bool) {
         "grid_errands_given_up",
         replica.post.errands_given_up as f64,
     );
+    set("grid_remembered_bytes", replica.remembered_bytes as f64);
+    set("grid_feed_bytes", replica.feed_bytes as f64);
+    let fullest = replica.largest_entities.first();
+    set(
+        "grid_entity_budget_used_ratio",
+        fullest.map_or(0.0, |size| size.bytes as f64 / size.budget_bytes as f64),
+    );
+    set(
+        "grid_snapshot_failing",
+        flag(replica.snapshot_failure.is_some()),
+    );
     let snapshot = replica.snapshots.last();
     set(
         "grid_snapshot_bytes",

@@ -3,9 +3,10 @@
 use clap::{Parser, Subcommand};
 
 use crate::commands::{
-    auction, audit, backup, call, certs, clock, completions, doctor, errands, event, gateway,
-    import, leaders, load, manual, members, partition, person, pump, replay, report, restart,
-    restore, sample, session, snapshot, status, texts, token, up, upgrade, verify, waitingroom,
+    auction, audit, backup, call, certs, clock, completions, doctor, entities, errands, event,
+    gateway, import, leaders, load, manual, members, partition, person, pump, replay, report,
+    restart, restore, sample, session, snapshot, status, texts, token, up, upgrade, verify,
+    waitingroom,
 };
 use crate::context::GlobalArgs;
 use crate::failure::EXIT_CODES;
@@ -43,6 +44,8 @@ pub(crate) enum Command {
     Doctor(doctor::DoctorArgs),
     /// Show which node leads which partition
     Leaders(leaders::LeadersArgs),
+    /// List the entities that have used the most of their byte budgets
+    Entities(entities::EntitiesArgs),
     /// Show partitions, or rebuild a replica
     #[command(subcommand)]
     Partition(partition::PartitionCommand),

@@ -40,6 +40,7 @@ mod salvage;
 mod sample;
 mod secret_argument;
 mod setup;
+mod sizes;
 mod supervise;
 mod telemetry;
 

@@ -8,8 +8,8 @@ use grid_core::{CodecError, Slot, SlotMap, SlowAnswer, Timestamp};
 use uuid::Uuid;
 
 use super::messages::{
-    Answer, Away, Command, Done, Kind, LARGE_PACK_BYTES_MAX, PACK_BYTES_MAX,
-    PIECE_BYTES_MAX, Question, Refusal,
+    Answer, Away, Command, Done, Kind, LARGE_PACK_BYTES_MAX, PACK_BYTES_MAX, PIECE_BYTES_MAX,
+    Question, Refusal,
 };
 use super::pack::{self, Pack, Seen, Spaces};
 use super::prepared::{Arrival, Departure};

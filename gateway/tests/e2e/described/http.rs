@@ -227,6 +227,11 @@ impl Walk<'_> {
         };
         self.post("/v1/rates", &[], manager).await;
         self.get("/v1/rates", &[]).await;
+        let budget = Asked {
+            roles: "manager",
+            ..with(9, json!({"entity": person(1), "bytes": 1_000_000}))
+        };
+        self.post("/v1/budgets", &[], budget).await;
         let money = with(1, json!({"money": euros("40.00")}));
         self.post("/v1/wallets/top-up", &[], money).await;
         self.ask(Method::GET, "/v1/wallets", &[], by(1), 200).await;

@@ -354,6 +354,13 @@ impl Talk {
             .say(&mut client, call("set_rates", rates.clone()))
             .await;
         assert_eq!(refused["code"], "forbidden", "{refused}");
+        let refused = self
+            .say(
+                &mut client,
+                call("set_budget", json!({"entity": person(1)})),
+            )
+            .await;
+        assert_eq!(refused["code"], "forbidden", "{refused}");
         let mut watcher = grid.connect(person(2)).await;
         let watch = json!({"type": "subscribe", "topic": "rates"});
         let none = self.say(&mut watcher, watch.clone()).await;

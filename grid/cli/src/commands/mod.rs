@@ -10,6 +10,7 @@ pub(crate) mod completions;
 pub(crate) mod database;
 pub(crate) mod doctor;
 mod ended;
+pub(crate) mod entities;
 pub(crate) mod errands;
 pub(crate) mod event;
 pub(crate) mod gateway;
@@ -76,6 +77,7 @@ async fn carry_out(context: Context, command: Command) -> anyhow::Result<()> {
         Command::Status(args) => status::run(&context, args).await,
         Command::Doctor(args) => doctor::run(&context, args).await,
         Command::Leaders(args) => leaders::run(&context, args).await,
+        Command::Entities(args) => entities::run(&context, args).await,
         Command::Partition(command) => partition::run(&context, command).await,
         Command::Pump(command) => pump::run(&context, command).await,
         Command::Audit(command) => audit::run(&context, command).await,

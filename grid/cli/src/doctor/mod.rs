@@ -16,6 +16,7 @@ mod facts;
 #[cfg(test)]
 pub(crate) mod fixtures;
 mod gather;
+mod growth;
 mod nodes;
 mod outside;
 mod payments;
@@ -78,6 +79,7 @@ pub(crate) fn examine(facts: &Facts) -> Vec<Finding> {
     disks::check(facts, &mut findings);
     replicas::check(facts, &mut findings);
     placement::check(facts, &mut findings);
+    growth::check(facts, &mut findings);
     pumps::check(facts, &mut findings);
     audit::check(facts, &mut findings);
     payments::check(facts, &mut findings);

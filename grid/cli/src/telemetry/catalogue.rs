@@ -115,6 +115,10 @@ pub(super) const SECTIONS: &[Section] = &[
             Gauge Count grid_entries_in_flight [partition] "entries on their way to the followers"
             Counter Count grid_overloaded_total [reason: queue bytes delay disk backlog clock] "rejected commands: the queue is full or too slow, the disk is full, the database is too far behind, or the time is unknown"
             Gauge Count grid_remembered_commands [partition] "idempotency records"
+            Gauge Bytes grid_remembered_bytes [partition] "the memory of the idempotency records"
+            Gauge Bytes grid_feed_bytes [partition] "the memory of the change feed"
+            Gauge Count grid_entity_budget_used_ratio [partition] "on the leader: the share of its byte budget that the fullest entity has used; 1 is full"
+            Counter Count grid_deferred_commands_total [] "commands that did not fit into the work budget of their log entry, and were sent again"
             Gauge Count grid_letters_waiting [partition] "cross-partition messages not yet acknowledged, such as transfers"
             Counter Count grid_queries_total [] "queries to the node's replicas"
         },
@@ -141,6 +145,7 @@ pub(super) const SECTIONS: &[Section] = &[
             Histogram Seconds grid_rebuild_seconds [] "rebuilding a replica from the leader"
             Histogram Seconds grid_snapshot_seconds [] "taking a snapshot"
             Gauge Bytes grid_snapshot_bytes [partition] "the size of the newest snapshot"
+            Gauge Count grid_snapshot_failing [partition] "1 if the latest snapshot could not be written or read back"
             Histogram Seconds grid_snapshot_transfer_seconds [] "sending a snapshot to another node"
             Counter Bytes grid_snapshot_sent_bytes_total [] "snapshot bytes sent"
             Gauge Count grid_cluster_map_epoch [] "the version of the cluster map"

@@ -13,6 +13,7 @@ mod backups;
 mod best_available;
 mod books;
 mod browser;
+mod budgets;
 mod buyers;
 mod clients;
 mod clocks;

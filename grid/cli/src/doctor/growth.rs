@@ -1,0 +1,75 @@
+//! Findings about growth: entities near their byte budgets, and snapshots that fail, so that the log grows.
+
+use super::facts::{Facts, node_list};
+use super::{Finding, Severity};
+use crate::output::grouped;
+use crate::sizes::{Listed, WARNING_PERCENT, fullest_first};
+
+pub(super) fn check(facts: &Facts, findings: &mut Vec<Finding>) {
+    let largest = fullest_first(facts.statuses().map(|(_, status)| status));
+    let near = largest
+        .iter()
+        .filter(|listed| listed.size.percent() >= WARNING_PERCENT);
+    findings.extend(near.map(near_budget));
+    findings.extend(failed_snapshots(facts));
+}
+
+fn near_budget(Listed { partition, size }: &Listed) -> Finding {
+    let (code, severity, cause) = match size.percent() {
+        100.. => (
+            "entity_full",
+            Severity::Critical,
+            "it has reached its byte budget, and rejects additions".to_owned(),
+        ),
+        percent => (
+            "entity_near_budget",
+            Severity::Warning,
+            format!(
+                "it has used {percent} % of its byte budget, and will reject additions at 100 %"
+            ),
+        ),
+    };
+    Finding {
+        code,
+        severity,
+        subject: format!("{} {}", size.kind, size.entity),
+        cause,
+        evidence: vec![format!(
+            "{} of {} bytes, in partition {partition}",
+            grouped(size.bytes),
+            grouped(size.budget_bytes)
+        )],
+        action:
+            "finish and archive it, or have a manager raise its budget with `grid call set_budget`"
+                .to_owned(),
+    }
+}
+
+/// One finding for the grid: a full disk fails the snapshots of many partitions at once.
+fn failed_snapshots(facts: &Facts) -> Option<Finding> {
+    const EVIDENCE_MAX: usize = 8;
+    let (mut nodes, mut evidence) = (Vec::new(), Vec::new());
+    for (id, status) in facts.statuses() {
+        for replica in &status.replicas {
+            if let Some(failure) = &replica.snapshot_failure {
+                nodes.push(id);
+                evidence.push(format!(
+                    "partition {} on node {id}: {}",
+                    replica.partition, failure.reason
+                ));
+            }
+        }
+    }
+    nodes.dedup();
+    evidence.truncate(EVIDENCE_MAX);
+    (!nodes.is_empty()).then(|| Finding {
+        code: "snapshot_failed",
+        severity: Severity::Warning,
+        subject: node_list(&nodes),
+        cause: "a snapshot cannot be written or read back, so the log grows, restarts take longer, and backups may fail".to_owned(),
+        evidence,
+        action: "remove the cause that the evidence names, then `grid snapshot take`; report a snapshot that cannot be decoded \
+                 as a bug"
+            .to_owned(),
+    })
+}
