@@ -28,6 +28,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::kept_keys::{self, KeptKey, TICKET_KEY, private_file, write_synced};
 use crate::new_grid::NewGrid;
+use crate::outbox_hold::RESTORE_NOTICE;
 use crate::salvage::Losses;
 
 /// The newest format that this build reads.
@@ -42,10 +43,6 @@ const LEADER_WAIT: Duration = Duration::from_secs(60);
 const LEADER_PAUSE: Duration = Duration::from_millis(500);
 /// How often all partitions are copied before a backup is given up.
 const COPY_ATTEMPTS_MAX: u32 = 5;
-
-/// A copy of a grid must not charge or email people a second time.
-const OUTBOX_NOTICE: &str = "The restored grid holds its outbox jobs (payments, emails, webhooks) until you run `grid \
-                             errands release`. Run it once the old grid is stopped for good.";
 
 /// `manifest.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -412,7 +409,7 @@ pub(crate) fn restore(context: &mut Context, order: &RestoreOrder) -> anyhow::Re
         nodes: order.nodes,
         partitions: manifest.partitions,
         data_dir: path,
-        notice: OUTBOX_NOTICE,
+        notice: RESTORE_NOTICE,
         salvage: manifest.salvage,
     })
 }
