@@ -360,7 +360,7 @@ impl EndedSpace {
         };
         let pack = match Pack::of(seen, entity, now.0) {
             _ if self.away(entity).is_some() => return Some(Box::new(|| Answer::Left)),
-            Err(refusal) => return Some(Box::new(|| Answer::Stays(refusal))),
+            Err(refusal) => return Some(Box::new(move || Answer::Stays(refusal))),
             Ok(pack) => pack,
         };
         let (slot, (auctions, sales, orders)) = (Slot::of(entity), seen);
