@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use serde_json::{Value, json};
 
 use super::post::{By, PASSWORD, Post, code_in, link_in, number};
-use crate::harness::{Grid, patiently, person, text};
+use crate::harness::{Grid, person, text};
 use crate::orders::buy;
 use crate::people::link_in_mail;
 use crate::provider::{Provider, RSA, claims};
@@ -134,16 +134,7 @@ async fn strangers_who_guess_are_slowed_and_the_owner_is_not_locked_out() {
     let first = post.done(By::Nobody, "log_in", shown).await;
     let show = async |password: &str, device: &Value| {
         let shown = json!({"who": who, "password": password, "device": device});
-        // A slow machine sheds some of the 200 guesses before it looks at them. A client sends those again.
-        patiently("a guess that is not shed", async {
-            loop {
-                let code = post.refusal(By::Nobody, "log_in", shown.clone()).await;
-                if code != "overloaded" {
-                    break code;
-                }
-            }
-        })
-        .await
+        post.refusal(By::Nobody, "log_in", shown).await
     };
     assert_eq!(
         show(&PASSWORD.to_uppercase(), &first["device"]).await,
