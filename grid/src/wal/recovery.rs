@@ -219,7 +219,7 @@ impl Recovery {
         offset: usize,
     ) -> Result<Option<TornTail>, WalError> {
         let rest = bytes.get(offset..).unwrap_or_default();
-        let Some(last) = rest.iter().rposition(|byte| *byte != 0) else {
+        let Some(last) = last_written(rest) else {
             return Ok(None);
         };
         // Damage, not a torn write, if a later record was laid out when this one was synced already.
@@ -373,4 +373,13 @@ impl Recovery {
             locations.purge_to(index);
         }
     }
+}
+
+/// The position of the last byte that is not zero. Most of a segment is zeros, so whole blocks are compared first.
+fn last_written(bytes: &[u8]) -> Option<usize> {
+    static ZEROS: [u8; 4096] = [0; 4096];
+    let mut blocks = bytes.chunks(ZEROS.len()).enumerate();
+    let (number, block) = blocks.rfind(|(_, block)| **block != ZEROS[..block.len()])?;
+    let within = block.iter().rposition(|byte| *byte != 0)?;
+    Some(number * ZEROS.len() + within)
 }
