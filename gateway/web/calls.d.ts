@@ -1127,6 +1127,14 @@ export type Entered = {
   user: string;
 };
 
+/** The byte budget of an entity. */
+export type EntityBudget = {
+  /** The logical size from which additions are rejected. */
+  budget_bytes: number;
+  /** The entity's ID. */
+  entity: string;
+};
+
 /** A movement as the wallet's owner reads it. */
 export type Entry = {
   /** When. */
@@ -2606,7 +2614,9 @@ export type OwnSale = {
   billing?: Party;
   /** Where they leave their deposit, while they are to. */
   deposit_url?: string;
-  /** Their invoices and credit notes. */
+  /** The numbers of older ones that did not fit. Get each with `invoice`. */
+  earlier_invoices?: Array<number>;
+  /** Their invoices and credit notes: the newest ones, up to about 8 MiB. */
   invoices: Array<Invoice>;
   /** Those that they watch or have bid for, at most 500. */
   lots: Array<OwnLot>;
@@ -3441,7 +3451,7 @@ export type SaleHead = {
 
 /** A page of invoices. */
 export type SaleInvoices = {
-  /** Ascending. */
+  /** Ascending: at most 500, and at most about 8 MiB. Continue `after` the last one's number. */
   invoices: Array<InvoicePage>;
   /** How many there are. */
   total: number;
@@ -3662,6 +3672,14 @@ export type SetArtist = {
   artist_id?: string | null;
   /** What the editor has seen: a newer one is not overwritten. */
   version?: number | null;
+};
+
+/** Set the byte budget of one event, auction, sale, desk or user. */
+export type SetBudget = {
+  /** From 1 to 268,435,456. Leave it out to return to the default, 134,217,728. */
+  bytes?: number | null;
+  /** The entity's ID. */
+  entity: string;
 };
 
 /** Says how a desk works. What is left out stays as it is. A manager opens a further desk by giving it an id of its own. */
@@ -4420,7 +4438,7 @@ export type WriteNote = {
 };
 
 /** Why nothing was done. */
-export type RefusalCode = "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up";
+export type RefusalCode = "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "entity_full" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up";
 
 /** By name: what is sent, and what comes back. */
 export interface Calls {
@@ -4713,6 +4731,7 @@ export interface Calls {
   send_again: { sent: SendAgain; answer: SignalNow };
   send_tickets: { sent: SendTickets; answer: Order };
   set_artist: { sent: SetArtist; answer: Artist };
+  set_budget: { sent: SetBudget; answer: EntityBudget };
   set_desk: { sent: SetDesk; answer: DeskSettings };
   set_limit: { sent: SetLimit; answer: Paddle };
   set_lots: { sent: SetLots; answer: LotsSet };

@@ -153,7 +153,7 @@ impl EndedSpace {
                 if self.departure_of(&pack).is_none() {
                     let departure = Arc::new(Departure::new(pack, LARGE_PACK_BYTES_MAX));
                     self.departure = Some(Arc::clone(&departure));
-                    context.prepare(move || drop(departure.summary()));
+                    context.prepare(move || _ = departure.summary());
                 }
                 Ok(Done::Preparing)
             }

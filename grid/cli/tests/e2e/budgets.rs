@@ -171,7 +171,7 @@ async fn an_event_with_large_replies_is_saved_often_and_the_grid_backs_up_and_re
 async fn a_large_event_is_archived_and_brought_back() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--partitions=1"]);
-    if !grid.gets_database() {
+    if !grid.has_database() {
         return;
     }
     let outline = vec![[100_000, 100_000]; 200];
