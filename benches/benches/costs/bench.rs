@@ -1,0 +1,341 @@
+//! One partition that owns all slots, with the work of its leader, and a stopwatch around `apply`.
+
+use std::time::{Duration, Instant};
+
+use grid_core::courier::errands::ErrandNews;
+use grid_core::courier::letters::{PARCEL_BYTES_MAX, PARCEL_LETTERS_MAX, Parcel, Receipt};
+use grid_core::{
+    CommandRecord, Delivery, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState,
+    SlotLayout, Space, Timestamp, codec,
+};
+use processing_unit::auction::Actor;
+use processing_unit::domains::{self, Issued};
+use processing_unit::payment::TaskResult;
+use processing_unit::{Answer, Command, Named, Query, Reply, Unit, UserId};
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+const PARTITION: PartitionId = PartitionId(0);
+/// Commands in an entry of the set-up, as under load.
+const ENTRY_COMMANDS: usize = 256;
+
+/// The manager, who hosts everything.
+pub(crate) const HOST: u128 = 0;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Sender {
+    Buyer,
+    Staff,
+    /// Deadlines, cross-partition messages, job results, and the pump's commands.
+    Grid,
+}
+
+impl Sender {
+    pub(crate) const ALL: [Self; 3] = [Self::Buyer, Self::Staff, Self::Grid];
+
+    /// The bound is in ordinary holds.
+    pub(crate) const fn title_and_bound(self) -> (&'static str, u128) {
+        match self {
+            Self::Buyer => ("buyers and bidders", 1_000),
+            Self::Staff => ("staff", 50_000),
+            Self::Grid => ("the grid's own entries", 50_000),
+        }
+    }
+}
+
+pub(crate) const fn user(number: u128) -> UserId {
+    // Spread like real IDs, so that no look-up finds them in order.
+    UserId(Uuid::from_u128(
+        (number + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835),
+    ))
+}
+
+pub(crate) const fn actor(number: u128) -> Actor {
+    Actor {
+        user: user(number),
+        is_manager: number == HOST,
+    }
+}
+
+pub(crate) fn euros(whole: u128) -> Value {
+    json!({"amount": format!("{whole}.00"), "currency": "EUR"})
+}
+
+pub(crate) fn issued(by: u128, command: impl Into<domains::Command>) -> Command {
+    Command::Domain(Named(Issued {
+        by: actor(by),
+        command: command.into(),
+    }))
+}
+
+/// A command of a declared domain, written as `{"Domain": {"Command": fields}}`.
+pub(crate) fn declared(by: u128, (domain, name): (&str, &str), fields: &Value) -> Command {
+    let command = serde_json::from_value::<domains::Command>(json!({domain: {name: fields}}));
+    issued(
+        by,
+        command.unwrap_or_else(|error| panic!("{name}: {error}")),
+    )
+}
+
+fn is_accepted(reply: &Reply) -> bool {
+    matches!(
+        reply,
+        Reply::Auction(Ok(_))
+            | Reply::BoxOffice(Ok(_))
+            | Reply::WaitingRoom(Ok(_))
+            | Reply::Domain(Named(Ok(_)))
+    )
+}
+
+pub(crate) struct Bench {
+    state: PartitionState<Unit>,
+    pub(crate) now_ms: u64,
+    keys: u128,
+    costs: Vec<(Sender, String, Duration)>,
+}
+
+impl Bench {
+    pub(crate) fn new() -> Self {
+        Self {
+            state: PartitionState::new(PARTITION),
+            now_ms: 1_000,
+            keys: 0,
+            costs: Vec::new(),
+        }
+    }
+
+    pub(crate) fn into_costs(self) -> Vec<(Sender, String, Duration)> {
+        self.costs
+    }
+
+    fn apply(
+        &mut self,
+        commands: &[Command],
+        deliveries: Vec<Delivery>,
+    ) -> (Duration, Vec<Outcome<Reply>>) {
+        let bodies: Vec<_> = commands
+            .iter()
+            .map(|command| codec::encode(command).expect("plain"))
+            .collect();
+        let index = self.state.applied_index() + 1;
+        let mut entry = Entry::tick(Timestamp::from_millis(self.now_ms), index.into())
+            .with_deliveries(deliveries);
+        entry.rules = Unit::RULES;
+        for body in &bodies {
+            self.keys += 1;
+            entry.commands.push(CommandRecord {
+                key: IdempotencyKey(user(self.keys).0.as_u128()),
+                fingerprint: 0,
+                body,
+            });
+        }
+        let bytes = entry.encode().expect("plain");
+        let began = Instant::now();
+        let applied = self.state.apply(index, &bytes).expect("well-formed");
+        let took = began.elapsed();
+        // A node runs these on another thread.
+        applied
+            .preparations
+            .into_iter()
+            .for_each(grid_core::Preparation::run);
+        (took, applied.outcomes)
+    }
+
+    fn one(&mut self, command: Command) -> (Duration, Reply) {
+        let (took, outcomes) = self.apply(&[command], Vec::new());
+        match &outcomes[..] {
+            [Outcome::Reply { reply, .. }] => (took, reply.clone()),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    /// Measures a command that may be rejected.
+    pub(crate) fn attempt(&mut self, sender: Sender, what: &str, command: Command) -> Reply {
+        let (took, reply) = self.one(command);
+        self.note(sender, what, took);
+        reply
+    }
+
+    /// Measures a command that must be accepted, and the messages that it causes.
+    pub(crate) fn measure(&mut self, sender: Sender, what: &str, command: Command) -> Reply {
+        let reply = self.attempt(sender, what, command);
+        assert!(is_accepted(&reply), "{what}: {reply:?}");
+        let took = self.deliver();
+        self.note(Sender::Grid, &format!("messages after: {what}"), took);
+        reply
+    }
+
+    /// Keeps the longest time of each name.
+    fn note(&mut self, sender: Sender, what: &str, took: Duration) {
+        match self
+            .costs
+            .iter_mut()
+            .find(|(by, known, _)| *by == sender && known == what)
+        {
+            Some((.., longest)) => *longest = took.max(*longest),
+            None => self.costs.push((sender, what.to_owned(), took)),
+        }
+    }
+
+    /// Applies commands that must be accepted, and returns the time that their entries took.
+    pub(crate) fn set_up(&mut self, commands: impl IntoIterator<Item = Command>) -> Duration {
+        let (mut commands, mut waiting, mut all) =
+            (commands.into_iter().fuse(), Vec::new(), Duration::ZERO);
+        loop {
+            let room = ENTRY_COMMANDS - waiting.len();
+            waiting.extend(commands.by_ref().take(room));
+            if waiting.is_empty() {
+                return all;
+            }
+            let (took, outcomes) = self.apply(&waiting, Vec::new());
+            all += took;
+            let mut outcomes = outcomes.into_iter();
+            waiting.retain(|_| match outcomes.next() {
+                Some(Outcome::Deferred) => true,
+                Some(Outcome::Reply { reply, .. }) if is_accepted(&reply) => false,
+                other => panic!("the set-up failed: {other:?}"),
+            });
+            self.deliver();
+        }
+    }
+
+    /// Delivers all messages, and returns the time of the longest entry.
+    fn deliver(&mut self) -> Duration {
+        let mut longest = Duration::ZERO;
+        loop {
+            let (letters, mut bytes) = (self.state.post().letters(), 0);
+            let fitting = letters.after(0, PARCEL_LETTERS_MAX).take_while(|sent| {
+                bytes += sent.letter.body.len();
+                bytes == sent.letter.body.len() || bytes <= PARCEL_BYTES_MAX
+            });
+            let parcel = Parcel {
+                from: PARTITION,
+                after: letters.acknowledged(PARTITION).mark,
+                letters: fitting.cloned().collect(),
+            };
+            if parcel.letters.is_empty() {
+                return longest;
+            }
+            longest = longest.max(self.apply(&[], vec![Delivery::Parcel(parcel)]).0);
+            let taken = self.state.post().letters().taken(PARTITION);
+            let layout = SlotLayout::new(1).expect("one partition");
+            let receipt = Receipt {
+                by: PARTITION,
+                layout,
+                mark: taken.mark,
+                answers: taken.answers,
+                is_present: false,
+            };
+            longest = longest.max(self.apply(&[], vec![Delivery::Receipt(receipt)]).0);
+        }
+    }
+
+    /// Lets time pass, and measures the longest entry of the deadlines that fire.
+    pub(crate) fn wait_until(&mut self, what: &str, until_ms: u64) {
+        while let Some(due) = self
+            .state
+            .next_deadline()
+            .filter(|due| due.as_millis() <= until_ms)
+        {
+            self.now_ms = self.now_ms.max(due.as_millis());
+            let took = self.apply(&[], Vec::new()).0.max(self.deliver());
+            self.note(Sender::Grid, what, took);
+        }
+        self.now_ms = self.now_ms.max(until_ms);
+    }
+
+    /// Has the payment provider open the newest payment, and then report it as paid.
+    pub(crate) fn pay(&mut self, what: &str) {
+        let (reference, url) = ("payment".to_owned(), "http://127.0.0.1/".to_owned());
+        for result in [
+            TaskResult::Opened {
+                reference,
+                url,
+                receipt_due: false,
+            },
+            TaskResult::Paid,
+        ] {
+            let number = self.state.post().errands().opened();
+            let news = ErrandNews::Done {
+                number,
+                result: domains::write_result(&result),
+            };
+            let took = self
+                .apply(&[], vec![Delivery::Errand(news)])
+                .0
+                .max(self.deliver());
+            self.note(Sender::Grid, what, took);
+        }
+    }
+
+    pub(crate) fn ask(&self, question: impl Into<domains::Question>) -> domains::Answer {
+        match self
+            .state
+            .space()
+            .query(&Query::Domain(Named(question.into())))
+        {
+            Answer::Domain(Named(answer)) => answer,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    /// Prints an entity's logical size, for the table of the combined budget.
+    pub(crate) fn report_size(&self, what: &str, entity: Uuid) {
+        let (bytes, budget_bytes) = self.state.space().domains().size_of(entity);
+        eprintln!(
+            "  {what}: {:.1} of {} MiB",
+            bytes as f64 / f64::from(1 << 20),
+            budget_bytes >> 20
+        );
+    }
+
+    /// Archives an entity and brings it back, as the pump does.
+    pub(crate) fn archive_and_return(&mut self, what: &str, entity: Uuid) {
+        use processing_unit::ended::{self, Away, PIECE_BYTES_MAX};
+
+        let (leaving, returning) = (format!("archive {what}"), format!("bring back {what}"));
+        self.measure(
+            Sender::Grid,
+            &leaving,
+            issued(HOST, ended::Command::Prepare { entity }),
+        );
+        let (now, mut whole) = (Timestamp::from_millis(self.now_ms).into(), Vec::new());
+        let pack = loop {
+            match self.ask(ended::Question::PackPart {
+                entity,
+                now,
+                offset: whole.len() as u64,
+            }) {
+                domains::Answer::Ended(ended::Answer::PackPart {
+                    digest,
+                    length,
+                    bytes,
+                }) => {
+                    whole.extend_from_slice(&bytes);
+                    if whole.len() as u64 == length {
+                        break Away { entity, digest };
+                    }
+                }
+                other => panic!("{other:?}"),
+            }
+        };
+        eprintln!("  the pack of {what}: {} MiB", whole.len() >> 20);
+        self.measure(
+            Sender::Grid,
+            &leaving,
+            issued(HOST, ended::Command::Leave(pack)),
+        );
+        let (length, mut offset) = (whole.len() as u64, 0);
+        for piece in whole.chunks(PIECE_BYTES_MAX).chain([&[][..]]) {
+            let bring = ended::Command::Bring {
+                pack,
+                length,
+                offset,
+                piece: piece.to_vec().into(),
+            };
+            self.measure(Sender::Grid, &returning, issued(HOST, bring));
+            offset += piece.len() as u64;
+        }
+        self.report_size(&format!("{what}, back from the archive"), entity);
+    }
+}
