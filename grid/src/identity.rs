@@ -66,7 +66,8 @@ pub struct NodeRecord {
     pub node_id: NodeId,
     /// The last cluster map that the node stored.
     pub map: ClusterMap,
-    pub(crate) has_manifest: bool,
+    /// Whether the log must have a manifest.
+    pub has_manifest: bool,
 }
 
 impl NodeRecord {

@@ -13,7 +13,7 @@ const HOST: u128 = 9;
 async fn event(grid: &Grid, rows: Value, about: Value) -> String {
     let now = Timestamp::now();
     let body = json!({
-        "name": "Concert", "currency": "EUR", "about": about,
+        "name": "Concert", "currency": "EUR", "about": about, "max_seats_per_buyer": 10,
         "on_sale_at": now - SignedDuration::from_hours(1), "starts_at": now + SignedDuration::from_hours(1),
         "sections": [{"name": "A", "price": "20.00", "rows": rows}],
     });
@@ -113,7 +113,7 @@ async fn an_event_with_large_replies_is_saved_often_and_the_grid_backs_up_and_re
         folder.path().join("data"),
         ["--nodes=1", "--partitions=1", "--no-database"],
     );
-    let grid = Grid::up_with(&data_dir, &arguments);
+    let grid = Grid::up_as_it_is(&data_dir, &arguments, &[]);
     let outline: Vec<_> = (0..100).map(|corner| [1_000, 1_000 + corner]).collect();
     let landmarks = vec![json!({"label": "Bar", "outline": outline}); 200];
     let event_id = event(
@@ -155,7 +155,7 @@ async fn an_event_with_large_replies_is_saved_often_and_the_grid_backs_up_and_re
     assert!(verified.status.success(), "{verified:?}");
     grid.stop().await;
 
-    let grid = Grid::up_with(&data_dir, &arguments);
+    let grid = Grid::up_as_it_is(&data_dir, &arguments, &[]);
     grid.post(
         "/v1/shows/edit",
         person(HOST),
@@ -170,7 +170,7 @@ async fn an_event_with_large_replies_is_saved_often_and_the_grid_backs_up_and_re
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_large_event_is_archived_and_brought_back() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_with(folder.path(), &["--partitions=1"]);
+    let grid = Grid::up_as_it_is(folder.path(), &["--partitions=1"], &[]);
     if !grid.has_database() {
         return;
     }
