@@ -4,7 +4,7 @@
 //! with a note of why.
 
 use super::chat::Said;
-use super::messages::{Done, REFUNDS_MAX, RefundRequest, Refusal};
+use super::messages::{Done, MESSAGES_MAX, REFUNDS_MAX, RefundRequest, Refusal};
 use super::request::{ChatSide, RequestStatus};
 use super::state::Kept;
 use super::work::Work;
@@ -12,6 +12,7 @@ use crate::ids::Actor;
 use crate::messages::write;
 use crate::order::asked::{AskedRefund, RefundNews, RefundOutcome, RequestRefund};
 use crate::order::messages::{ForRequest, RefundDetail, RefundStage};
+use crate::rules::RULES_BUDGETS;
 
 impl Work<'_, '_> {
     /// Asks an event to give money back.
@@ -77,14 +78,20 @@ impl Work<'_, '_> {
         self.keep(kept);
     }
 
-    /// Has somebody look after a request again, also one that was over, and notes why.
+    /// Reopens a request, also one that has ended, and adds a note with the reason.
     fn open_again(&self, kept: &mut Kept, why: &str) {
-        kept.say(Said {
+        let note = Said {
             side: ChatSide::Note,
             at: self.context.now().into(),
             by: None,
             text: why.into(),
-        });
+        };
+        // Refunds work on a full desk and can be repeated, so their notes need a limit of their own.
+        let has_room =
+            (kept.request.notes as usize) < MESSAGES_MAX && !kept.chat.is_repeated(&note);
+        if has_room || self.context.rules() < RULES_BUDGETS {
+            kept.say(note);
+        }
         if kept.request.status != RequestStatus::New {
             self.stand(kept, RequestStatus::Open);
         }

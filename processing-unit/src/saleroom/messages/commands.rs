@@ -332,9 +332,9 @@ impl message::Command for Command {
             | Self::SetLots(_)
             | Self::Enrol(_)
             | Self::Bid(_)
-            | Self::Correct(_)
-            | Self::InvoiceAuction(_) => true,
+            | Self::Correct(_) => true,
             Self::SetSale(_)
+            | Self::InvoiceAuction(_)
             | Self::Publish(_)
             | Self::Cancel(_)
             | Self::RunLot(_)
