@@ -22,6 +22,7 @@ mod departures;
 mod disk;
 mod doctor;
 mod ended;
+mod every_command;
 mod faults;
 mod faulty_disk;
 mod files;

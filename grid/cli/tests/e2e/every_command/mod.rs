@@ -1,0 +1,125 @@
+//! Every command of the call table is sent at its size limits and repeated until its entity is full or stops growing.
+//! Then the grid takes a snapshot, restarts, and is restored from a backup.
+//!
+//! The cases and their notation are in `cases.toml`. `TEST_SEED` repeats a run, and `TEST_CASE` selects cases by name.
+
+mod cases;
+mod driver;
+mod template;
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use gateway::calls::CALLS;
+use reqwest::StatusCode;
+use tokio::net::TcpListener;
+
+use crate::support::{Grid, grid_command, is_full};
+use cases::Case;
+use driver::Driver;
+
+#[test]
+fn every_command_has_a_case() {
+    let cases = cases::read();
+    let repeated = cases
+        .iter()
+        .flat_map(|case| case.cycle.iter().chain(&case.last));
+    let repeated: BTreeSet<_> = repeated.map(|step| step.call.as_str()).collect();
+    let commands = CALLS.iter().filter(|call| call.is_command());
+    let missing: Vec<_> = commands
+        .map(|call| call.name)
+        .filter(|name| !repeated.contains(name))
+        .collect();
+    assert!(
+        missing.is_empty(),
+        "add these to a `cycle` or `last` in cases.toml: {missing:?}"
+    );
+}
+
+fn is_selected(case: &Case) -> bool {
+    if let Ok(part) = std::env::var("TEST_CASE") {
+        return case.name.contains(&part);
+    }
+    if case.is_slow && !is_full() {
+        println!("NOT TESTED in the short form: {}", case.name);
+        return false;
+    }
+    true
+}
+
+/// A webhook that gets this answer is given up at once, and can be sent again.
+async fn start_server_that_is_gone() -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let url = format!("http://{}", listener.local_addr().expect("bound"));
+    let router = axum::Router::new().fallback(async || StatusCode::GONE);
+    tokio::spawn(axum::serve(listener, router).into_future());
+    url
+}
+
+fn restore(backup: &str, data_dir: &Path) {
+    let mut command = grid_command();
+    command
+        .arg("--data-dir")
+        .arg(data_dir)
+        .args(["backup", "restore", backup, "--nodes=1"]);
+    let restored = command.output().expect("the binary is built");
+    assert!(restored.status.success(), "{restored:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_command_grows_an_entity_without_end_and_all_of_it_is_read_again() {
+    let seed = std::env::var("TEST_SEED").map_or(42, |seed| seed.parse().expect("a number"));
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let path = |name: &str| folder.path().join(name);
+    let sandbox = errands::sandbox::start(&path("book"))
+        .await
+        .expect("it listens");
+    let gone = start_server_that_is_gone().await;
+    let servers = (sandbox.url.as_str(), gone.as_str());
+    let settings = format!(
+        "[payments]\nprovider_url = \"{0}\"\n[mail]\nserver_url = \"{1}\"\n[gateway.identity]\npush_services = [\"{0}\"]\n\
+         [signals]\nallowed = [\"127.0.0.1\"]\nallow_http = true\n",
+        sandbox.url, sandbox.mail_url
+    );
+    std::fs::write(path("settings.toml"), settings).expect("written");
+    let config = format!("--config={}", path("settings.toml").display());
+    let up = |name: &str, more: &[&str]| {
+        Grid::up_with(&path(name), &[&["--nodes=1", &config], more].concat())
+    };
+
+    let grid = up("data", &[]);
+    let (mut entities, mut failures) = (Vec::new(), Vec::new());
+    for case in cases::read().iter().filter(|case| is_selected(case)) {
+        match Driver::new(&grid, servers, (seed, &case.name))
+            .run(case)
+            .await
+        {
+            Ok(entity) => entities.push((case.name.clone(), entity)),
+            Err(failure) => failures.push(format!("{}: {failure}", case.name)),
+        }
+    }
+    assert!(failures.is_empty(), "seed {seed}:\n{}", failures.join("\n"));
+    if grid.has_database() {
+        grid.run(&["verify"]).done();
+    }
+
+    let sizes = async |grid: &Grid| {
+        let (driver, mut sizes) = (Driver::new(grid, servers, (seed, "")), Vec::new());
+        for (name, entity) in &entities {
+            sizes.push((name, driver.size_of(entity).await));
+        }
+        sizes
+    };
+    let before = sizes(&grid).await;
+    grid.run(&["snapshot", "take"]).done();
+    let backup = path("backup").display().to_string();
+    grid.run(&["backup", "create", &backup]).done();
+    grid.stop().await;
+
+    restore(&backup, &path("restored"));
+    for name in ["data", "restored"] {
+        let grid = up(name, &["--no-database"]);
+        assert_eq!(sizes(&grid).await, before, "{name}");
+        grid.stop().await;
+    }
+}
