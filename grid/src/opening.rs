@@ -106,6 +106,12 @@ impl Opener {
         self.settings.data_dir.join("snapshots").join(name)
     }
 
+    /// Creates a replica's directory. Returns false if the disk is full; opening the replica reports any other error.
+    pub(crate) fn has_room_for(&self, partition: PartitionId) -> bool {
+        let created = platform::fs::create_dir_all(self.snapshots(partition));
+        !created.is_err_and(|error| error.kind() == std::io::ErrorKind::StorageFull)
+    }
+
     /// The groups that the log knows and that are not open.
     pub(crate) fn unopened(&self) -> Vec<PartitionId> {
         let recovered = self.recovered.lock();

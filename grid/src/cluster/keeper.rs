@@ -189,7 +189,10 @@ async fn open_missing(members: &Arc<Members>, map: &ClusterMap) -> Result<bool, 
                 "the cluster map has a partition {partition} that this grid does not have"
             )));
         };
-        if !newcomer::prepare(members, partition, group).await? {
+        // On a full disk a new replica waits, so that the node goes on serving its other replicas.
+        if !newcomer::prepare(members, partition, group).await?
+            || !members.opener.has_room_for(partition)
+        {
             are_open = false;
             continue;
         }
