@@ -29,6 +29,8 @@ pub(crate) fn run_here(arguments: &Run, seed: u64) -> io::Result<bool> {
     plan.partitions = arguments.partitions.unwrap_or(plan.partitions);
     if let Some(bug) = &arguments.bug {
         plant(bug)?;
+        // The planted bugs are in consensus and messaging, which the other commands load harder.
+        plan.has_market = false;
     }
     if arguments.trace.is_some() {
         simulation::trace_to_memory();

@@ -18,12 +18,17 @@ use crate::random::Random;
 use crate::requests::{Asked, Request, Result as Ended, Ticket};
 
 mod halls;
+mod market;
 mod shows;
 
+use market::Market;
+pub use market::Reached;
 use shows::Shows;
 
 /// Pauses between requests of one client, in simulated milliseconds.
 const PAUSE_MS_MAX: u64 = 60;
+/// In a run with a market, this share of the commands goes to it.
+const MARKET_PERCENT: u64 = 60;
 /// Pauses before a retry.
 const RETRY_MS_MAX: u64 = 300;
 /// Of a hundred clients that do not know what became of a command, so many leave it at that.
@@ -117,12 +122,14 @@ pub(crate) struct Counts {
     pub(crate) commands: u64,
     pub(crate) queries: u64,
     pub(crate) unknown: u64,
+    pub(crate) reached: Reached,
 }
 
 /// All clients of a run.
 pub(crate) struct Clients {
     random: Random,
     shows: Shows,
+    market: Option<Market>,
     clients: Vec<Client>,
     waiting: BTreeMap<Ticket, usize>,
     /// Requests that were sent to a second node as well; nobody waits for their answers, which must be
@@ -144,6 +151,9 @@ impl Clients {
     pub(crate) fn new(plan: &Plan, layout: SlotLayout) -> Self {
         let mut random = Random::new(plan.seed, 2);
         let shows = Shows::of(&mut random);
+        let market = plan.has_market.then(|| Market::new(&mut random, layout));
+        let mut creations = shows.creations();
+        creations.extend(market.iter().flat_map(Market::creations));
         let client = |number| Client {
             user: UserId(Uuid::from_u128(0x100 + number)),
             state: State::Idle { until_ms: 0 },
@@ -168,8 +178,9 @@ impl Clients {
             is_closing: false,
             counts: Counts::default(),
             shows,
+            market,
         };
-        for (key, command) in clients.shows.creations() {
+        for (key, command) in creations {
             let partition = layout.partition_of(key);
             let mut job = clients.command(partition, command, 0);
             job.must_succeed = true;
@@ -293,7 +304,12 @@ impl Clients {
         }
         let owed = |event_id| owed(history, self.layout, event_id);
         let buyer = (client.user, &client.holds[..]);
-        let (key, command) = self.shows.command(&mut self.random, buyer, &owed);
+        let (key, command) = match &mut self.market {
+            Some(market) if self.random.chance(MARKET_PERCENT) => {
+                market.command(&mut self.random, client.user, (&self.shows, history))
+            }
+            _ => self.shows.command(&mut self.random, buyer, &owed),
+        };
         let partition = self.layout.partition_of(key);
         let floor = history.get(partition).map_or(0, |log| log.acknowledged);
         Some(self.command(partition, command, floor))
@@ -402,6 +418,7 @@ impl Clients {
             return Ok(());
         };
         self.counts.commands += 1;
+        self.counts.reached.count(&executed.reply);
         check(history, &fact)?;
         self.acknowledged(number, history, executed.position);
         self.remember_hold(number, &job, &executed.reply);

@@ -43,5 +43,6 @@ mod random;
 mod requests;
 mod run;
 
+pub use clients::Reached;
 pub use plan::Plan;
 pub use run::{Outcome, Summary, run};

@@ -21,6 +21,8 @@ pub struct Plan {
     pub feed_bytes_max: usize,
     /// Whether a pump reads the feeds and the log is kept for it.
     pub has_pump: bool,
+    /// Whether clients also use sales with lots, accounts, archiving and small byte budgets. Every fifth seed does.
+    pub has_market: bool,
     /// What goes wrong in one order only, in place of faults by chance.
     pub story: Option<Story>,
     /// Which faults happen. Each run has a part of them only: together they would hide each other.
@@ -115,6 +117,7 @@ impl Plan {
             snapshot_every_entries: random.between(10, 200),
             feed_bytes_max: random.between(1_000, 60_000) as usize,
             has_pump: random.chance(50),
+            has_market: seed.is_multiple_of(5),
             faults,
         };
         Story::of(seed).map_or(plan.clone(), |story| plan.with(story))

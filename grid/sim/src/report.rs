@@ -49,6 +49,11 @@ pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, changes: &[String], json: 
             "unknown": summary.unknown,
             "faults": summary.faults,
             "displaced": summary.displaced,
+            "full": summary.reached.full,
+            "invoices": summary.reached.invoices,
+            "logins": summary.reached.logins,
+            "archived": summary.reached.archived,
+            "brought_back": summary.reached.brought_back,
             "violation": wrong,
         });
         println!("{line}");

@@ -7,7 +7,7 @@ use grid::simulation::{self, Observation, WALL_EPOCH_MS};
 use grid::{ClusterMap, META, ReplicaRole};
 use grid_core::{PartitionId, SlotLayout, Timestamp};
 
-use crate::clients::Clients;
+use crate::clients::{Clients, Reached};
 use crate::cluster::{Cluster, STEP_MS};
 use crate::faults::Faults;
 use crate::history::History;
@@ -48,6 +48,8 @@ pub struct Summary {
     pub faults: u64,
     /// Sales whose seats were taken out of their hall: they were moved, or refunded.
     pub displaced: u64,
+    /// The rare outcomes of a run with a market.
+    pub reached: Reached,
 }
 
 /// How a run ended.
@@ -140,6 +142,7 @@ impl Run<'_> {
             commands: counts.commands,
             queries: counts.queries,
             unknown: counts.unknown,
+            reached: counts.reached,
             faults: self.faults.count(),
             displaced: self.history.displaced(),
         }

@@ -13,7 +13,7 @@ fn simulate(arguments: &[&str]) -> (bool, String) {
 
 #[test]
 fn the_same_seed_gives_the_same_run() {
-    for seed in ["1", "23", "69"] {
+    for seed in ["1", "20", "69"] {
         let (same, text) = simulate(&["same", "--seed", seed]);
         assert!(same, "{text}");
     }
@@ -33,4 +33,22 @@ fn different_seeds_give_different_runs() {
 fn seeds_that_once_failed_pass() {
     let (passed, text) = simulate(&["run", "--seeds", "6..10"]);
     assert!(passed, "{text}");
+    // A node's disk fills just before it gets a new replica.
+    let (passed, text) = simulate(&["run", "--seed", "205"]);
+    assert!(passed, "{text}");
+}
+
+#[test]
+fn the_market_reaches_budgets_invoices_logins_and_the_archive() {
+    let runs = ["5", "10", "15"].map(|seed| {
+        let (passed, text) = simulate(&["run", "--seed", seed, "--json"]);
+        assert!(passed, "{text}");
+        serde_json::from_str::<serde_json::Value>(&text).expect("one line of JSON")
+    });
+    for outcome in ["full", "invoices", "logins", "archived", "brought_back"] {
+        assert!(
+            runs.iter().any(|run| run[outcome].as_u64() > Some(0)),
+            "no {outcome}: {runs:?}"
+        );
+    }
 }

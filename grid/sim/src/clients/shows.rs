@@ -21,7 +21,7 @@ use uuid::Uuid;
 use super::{Held, Owed, halls};
 use crate::random::Random;
 
-const HOST: UserId = UserId(Uuid::from_u128(0x99));
+pub(super) const HOST: UserId = UserId(Uuid::from_u128(0x99));
 const EVENTS: u128 = 2;
 const AUCTIONS: u128 = 3;
 /// Events begin so long after the run, whose clocks jump by an hour: no sale comes to its end.
@@ -153,6 +153,41 @@ fn currency() -> Currency {
     Currency::from_code("EUR").expect("the euro is in the list")
 }
 
+pub(super) fn create_auction(item_id: ItemId, auction_id: AuctionId, lasts_ms: u64) -> Command {
+    let start_time = Timestamp::from_millis(WALL_EPOCH_MS - 1_000);
+    let step = IncrementStep {
+        from_price: 0,
+        increment: 10,
+    };
+    Command::Auction(auction::Command::CreateAuction {
+        host: HOST,
+        auction: Box::new(NewAuction {
+            auction_id,
+            item: ItemChoice::New(NewItem {
+                item_id,
+                name: "Thing".to_owned(),
+                description: String::new(),
+                category: String::new(),
+                images: Vec::new(),
+            }),
+            title: "Thing".to_owned(),
+            category: String::new(),
+            currency: currency(),
+            starting_price: 100,
+            reserve_price: None,
+            increments: vec![step],
+            start_time,
+            end_time: Timestamp::from_millis(WALL_EPOCH_MS + lasts_ms),
+            soft_close: Some(SoftClose {
+                window_ms: 1_000,
+                extend_ms: 2_000,
+                max_extensions: 3,
+            }),
+            withdrawal: auction::WithdrawalPolicy::Forbidden,
+        }),
+    })
+}
+
 impl Shows {
     pub(super) fn of(random: &mut Random) -> Self {
         let event = |number: u128| EventId(Uuid::from_u128(0x300 + (number << 64)));
@@ -175,7 +210,8 @@ impl Shows {
             .iter()
             .map(|event| (event.0, self.create_event(*event)));
         let auctions = self.auctions.iter();
-        let auctions = auctions.map(|(item, id)| (item.0, self.create_auction(*item, *id)));
+        let auctions =
+            auctions.map(|(item, id)| (item.0, create_auction(*item, *id, self.auction_ms)));
         events.chain(auctions).collect()
     }
 
@@ -216,39 +252,8 @@ impl Shows {
         })
     }
 
-    fn create_auction(&self, item_id: ItemId, auction_id: AuctionId) -> Command {
-        let start_time = Timestamp::from_millis(WALL_EPOCH_MS - 1_000);
-        let step = IncrementStep {
-            from_price: 0,
-            increment: 10,
-        };
-        Command::Auction(auction::Command::CreateAuction {
-            host: HOST,
-            auction: Box::new(NewAuction {
-                auction_id,
-                item: ItemChoice::New(NewItem {
-                    item_id,
-                    name: "Thing".to_owned(),
-                    description: String::new(),
-                    category: String::new(),
-                    images: Vec::new(),
-                }),
-                title: "Thing".to_owned(),
-                category: String::new(),
-                currency: currency(),
-                starting_price: 100,
-                reserve_price: None,
-                increments: vec![step],
-                start_time,
-                end_time: Timestamp::from_millis(WALL_EPOCH_MS + self.auction_ms),
-                soft_close: Some(SoftClose {
-                    window_ms: 1_000,
-                    extend_ms: 2_000,
-                    max_extensions: 3,
-                }),
-                withdrawal: auction::WithdrawalPolicy::Forbidden,
-            }),
-        })
+    pub(super) fn any_event(&self, random: &mut Random) -> EventId {
+        self.events[random.next() as usize % self.events.len()]
     }
 
     /// A last command to each partition, so that each is seen to work.
@@ -270,7 +275,7 @@ impl Shows {
     /// A question, with its partition key.
     pub(super) fn query(&self, random: &mut Random) -> (Uuid, Query) {
         if random.chance(60) {
-            let event_id = self.events[random.next() as usize % self.events.len()];
+            let event_id = self.any_event(random);
             let section = None;
             let query = Query::BoxOffice(box_office::Query::Seats { event_id, section });
             return (event_id.0, query);
@@ -291,7 +296,7 @@ impl Shows {
         if random.chance(OWN_PERCENT) {
             return (buyer.0, own_order(random, buyer));
         }
-        let event_id = self.events[random.next() as usize % self.events.len()];
+        let event_id = self.any_event(random);
         let kind = random.between(0, 99);
         if kind < 30
             && let Some(held) = random.pick(holds)

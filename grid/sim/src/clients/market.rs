@@ -1,0 +1,293 @@
+//! The further workload of some seeds: sales with lots, logins, archiving, and byte budgets that are small enough to be reached.
+
+use std::collections::BTreeMap;
+
+use grid::simulation::WALL_EPOCH_MS;
+use grid_core::{Slot, SlotLayout, Space as _, Timestamp};
+use processing_unit::auction::{self, Actor};
+use processing_unit::budget::{self, SetBudget};
+use processing_unit::domains::{self, Domains, Done, Refusal};
+use processing_unit::ended::{self, Away, Digest};
+use processing_unit::handle::{self, Act, Code, Shown};
+use processing_unit::person::{AccountCommand, Enter, Held, Proof, Session};
+use processing_unit::{
+    Answer, AuctionId, Command, ItemId, Moment, Named, Query, Reply, UserId, saleroom,
+};
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use super::shows::{HOST, Shows, create_auction};
+use crate::history::History;
+use crate::random::Random;
+
+const SALES: u128 = 2;
+const AUCTIONS: u128 = 2;
+const LOTS_MAX: u64 = 4;
+/// Auctions end early, so that there is time to archive them and bring them back.
+const AUCTION_MS: u64 = 3_000;
+/// A lowered budget leaves room for a few commands at most.
+const ROOM_BYTES_MAX: u64 = 200;
+
+/// How often the replies showed each rare outcome. A test checks that the workload reaches all of them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Reached {
+    /// Rejections with `entity_full`.
+    pub full: u64,
+    /// Invoices that were corrected or paid.
+    pub invoices: u64,
+    /// Login codes that were accepted.
+    pub logins: u64,
+    /// Auctions that were archived.
+    pub archived: u64,
+    /// Auctions that were brought back.
+    pub brought_back: u64,
+}
+
+impl Reached {
+    pub(super) fn count(&mut self, reply: &Reply) {
+        let Reply::Domain(Named(result)) = reply else {
+            return;
+        };
+        match result {
+            Err(Refusal::Budget(budget::Refusal::EntityFull {})) => self.full += 1,
+            Ok(Done::Saleroom(saleroom::Done::Invoice(_))) => self.invoices += 1,
+            Ok(Done::Handle(handle)) if handle.owner.is_some() => self.logins += 1,
+            Ok(Done::Ended(ended::Done::Left)) => self.archived += 1,
+            Ok(Done::Ended(ended::Done::Back)) => self.brought_back += 1,
+            _ => {}
+        }
+    }
+}
+
+pub(super) struct Market {
+    layout: SlotLayout,
+    /// Each sale's ID, and when its lots end.
+    sales: Vec<(Uuid, Timestamp)>,
+    auctions: Vec<(ItemId, AuctionId)>,
+    /// Stands for the archive in the database.
+    packs: BTreeMap<[u8; 32], Vec<u8>>,
+}
+
+fn issued(user: UserId, command: domains::Command) -> Command {
+    let by = Actor {
+        user,
+        is_manager: user == HOST,
+    };
+    Command::Domain(Named(domains::Issued { by, command }))
+}
+
+fn euros(cents: u64) -> Value {
+    json!({"amount": format!("{}.{:02}", cents / 100, cents % 100), "currency": "EUR"})
+}
+
+impl Market {
+    pub(super) fn new(random: &mut Random, layout: SlotLayout) -> Self {
+        let sale = |number: u128| {
+            let ends_at = Timestamp::from_millis(WALL_EPOCH_MS + random.between(6_000, 10_000));
+            (Uuid::from_u128(0x400 + (number << 64)), ends_at)
+        };
+        let auction = |number: u128| {
+            let item = ItemId(Uuid::from_u128(0x500 + (number << 64)));
+            (
+                item,
+                AuctionId(Slot::of(item.0).mint((number + 0x500) << 64)),
+            )
+        };
+        Self {
+            layout,
+            sales: (0..SALES).map(sale).collect(),
+            auctions: (0..AUCTIONS).map(auction).collect(),
+            packs: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn creations(&self) -> impl Iterator<Item = (Uuid, Command)> {
+        self.auctions
+            .iter()
+            .map(|(item, id)| (item.0, create_auction(*item, *id, AUCTION_MS)))
+    }
+
+    /// A command and its routing key.
+    pub(super) fn command(
+        &mut self,
+        random: &mut Random,
+        user: UserId,
+        (shows, history): (&Shows, &History),
+    ) -> (Uuid, Command) {
+        let sale = self.sales[random.next() as usize % self.sales.len()];
+        let (_, auction_id) = self.auctions[random.next() as usize % self.auctions.len()];
+        match random.between(0, 99) {
+            0..55 => (sale.0, sale_command(random, user, sale)),
+            55..70 => account_command(random, user),
+            70..88 => (
+                auction_id.0,
+                self.auction_command(random, (user, auction_id), history),
+            ),
+            _ => {
+                let entities = [sale.0, auction_id.0, user.0, shows.any_event(random).0];
+                let entity = entities[random.next() as usize % entities.len()];
+                let bytes = self
+                    .domains_of(entity, history)
+                    .map_or(0, |domains| domains.size_of(entity).0);
+                let bytes = random
+                    .chance(40)
+                    .then(|| bytes + random.between(1, ROOM_BYTES_MAX));
+                (entity, issued(HOST, SetBudget { entity, bytes }.into()))
+            }
+        }
+    }
+
+    fn domains_of<'a>(&self, entity: Uuid, history: &'a History) -> Option<&'a Domains> {
+        let log = history.get(self.layout.partition_of(entity))?;
+        Some(log.state().space().domains())
+    }
+
+    /// Bids while the auction runs, then archives it and brings it back in turns.
+    fn auction_command(
+        &mut self,
+        random: &mut Random,
+        (bidder, auction_id): (UserId, AuctionId),
+        history: &History,
+    ) -> Command {
+        let entity = auction_id.0;
+        let away = self
+            .domains_of(entity, history)
+            .and_then(|domains| domains.ended.away(entity));
+        if let Some((pack, bytes)) =
+            away.and_then(|pack| Some((pack, self.packs.get(&pack.digest.0)?)))
+        {
+            let half = bytes.len() / 2;
+            let (offset, piece) = if random.chance(50) {
+                (0, &bytes[..half])
+            } else {
+                (half, &bytes[half..])
+            };
+            let bring = ended::Command::Bring {
+                pack,
+                length: bytes.len() as u64,
+                offset: offset as u64,
+                piece: piece.to_vec().into(),
+            };
+            return issued(HOST, bring.into());
+        }
+        let answer = history.get(self.layout.partition_of(entity)).map(|log| {
+            let question = ended::Question::Pack {
+                entity,
+                now: Moment(log.state().clock()),
+            };
+            log.state()
+                .space()
+                .query(&Query::Domain(Named(question.into())))
+        });
+        if let Some(Answer::Domain(Named(domains::Answer::Ended(ended::Answer::Pack(bytes))))) =
+            answer
+        {
+            let digest = Digest::of(&bytes);
+            self.packs.insert(digest.0, bytes.into_vec());
+            return issued(HOST, ended::Command::Leave(Away { entity, digest }).into());
+        }
+        let amount = 100 + 10 * random.between(1, 60) as i64;
+        Command::Auction(auction::Command::PlaceBid {
+            auction_id,
+            bidder,
+            amount,
+        })
+    }
+}
+
+/// Any command of a sale's life. Many come at the wrong time and are rejected.
+fn sale_command(
+    random: &mut Random,
+    bidder: UserId,
+    (sale_id, ends_at): (Uuid, Timestamp),
+) -> Command {
+    let party = json!({"name": "Ann Lee", "address": "1 High Street"});
+    let (lot, number) = (random.between(1, LOTS_MAX), random.between(1, 2 * LOTS_MAX));
+    let (user, name, mut fields) = match random.between(0, 99) {
+        0..8 => {
+            let terms = json!({"title": "Sale", "currency": "EUR", "first_end": Moment(ends_at), "pace_s": 0, "extension_s": 0, "issuer": party});
+            (HOST, "Create", json!({"terms": terms, "seed": vec![7; 32]}))
+        }
+        8..20 => {
+            let lot = |label: u64| json!({"label": label.to_string(), "title": "Vase", "start": euros(10)});
+            (
+                HOST,
+                "SetLots",
+                json!({"lots": (1..=random.between(2, LOTS_MAX)).map(lot).collect::<Vec<_>>()}),
+            )
+        }
+        20..30 => (HOST, "Publish", json!({})),
+        30..48 => (bidder, "Enrol", json!({"billing": party})),
+        48..72 => (
+            bidder,
+            "Bid",
+            json!({"lot": lot, "maximum": euros(100 * random.between(1, 5))}),
+        ),
+        72..76 => (bidder, "WithdrawBid", json!({"lot": lot})),
+        76..80 => (
+            bidder,
+            "Watch",
+            json!({"lot": lot, "stop": random.chance(30)}),
+        ),
+        80..88 => (
+            HOST,
+            "Correct",
+            json!({"number": number, "billing": {"name": format!("Name {}", random.next()), "address": "York"}}),
+        ),
+        _ => (
+            bidder,
+            "Pay",
+            json!({"number": number, "pay_with": if random.chance(50) { "wallet" } else { "provider" }}),
+        ),
+    };
+    fields["sale_id"] = json!(sale_id);
+    if name == "Enrol" {
+        fields = json!({"sent": fields, "reputation": processing_unit::reputation::ReputationCounts::default()});
+    }
+    let command = serde_json::from_value(json!({"Saleroom": {name: fields}}));
+    issued(
+        user,
+        command.expect("the fields above are those of the command"),
+    )
+}
+
+/// One step of a login by a mailed code.
+fn account_command(random: &mut Random, user: UserId) -> (Uuid, Command) {
+    let handle = Uuid::from_u128((user.0.as_u128() << 64) | 0x600);
+    let (mail, digits) = (
+        format!("{}@example.com", user.0.as_u128()),
+        "123456".to_owned(),
+    );
+    let session_id = Uuid::from_u128(random.between(1, 30).into());
+    let of_handle = |act| (handle, issued(user, handle::Command { handle, act }.into()));
+    let of_account = |command: AccountCommand| (user.0, issued(user, command.into()));
+    match random.between(0, 9) {
+        0..3 => of_handle(Act::SendCode(Code {
+            to: mail,
+            is_for_phone: false,
+            language: None,
+            digits,
+            link: session_id,
+        })),
+        3..6 => of_handle(Act::ShowCode {
+            shown: Shown::Digits(digits),
+            newcomer: user,
+        }),
+        6..9 => of_account(AccountCommand::Enter(Box::new(Enter {
+            proof: Proof::Mail(Held { text: mail, handle }),
+            session: Session {
+                id: session_id,
+                secret: session_id,
+                label: String::new(),
+                since: Timestamp::ZERO,
+                seen_at: Timestamp::ZERO,
+            },
+            name: None,
+            language: None,
+            new_password: None,
+            moves_in: None,
+            links: None,
+        }))),
+        _ => of_account(AccountCommand::Seen(session_id)),
+    }
+}
