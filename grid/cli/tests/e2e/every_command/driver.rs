@@ -59,7 +59,7 @@ impl<'a> Driver<'a> {
             let before = self.size_of(&entity).await;
             self.limits_hold(&case.cycle).await?;
             let size = self.size_of(&entity).await;
-            let room = size.saturating_sub(before).max(1_000) * short_or_full(2, 20);
+            let room = size.saturating_sub(before).max(1_000) * short_or_full(2, 10);
             let rejection = match case.is_long && !is_full() {
                 true => self.accepted(&case.cycle).await.map(|()| None)?,
                 false => self.repeat(&case.cycle, &entity, size + room).await?,
