@@ -172,14 +172,13 @@ fn the_pure_crates_have_no_way_to_the_outside() {
         }
         for path in sources(&root().join(folder).join("src")) {
             let text = fs::read_to_string(&path).expect("a source file");
+            // A serde format needs a method for every primitive type. It computes nothing with them.
+            let text = text
+                .replace("serialize_f64(f64)", "")
+                .replace("fn deserialize_f64", "")
+                .replace("visit_f64(f64::from_le_bytes", "");
             for word in forbidden {
-                // A serde format needs a method for every primitive type. It computes nothing with them.
-                let is_needed = word == "f64" && text.contains("serialize_f64");
-                assert!(
-                    is_needed || !text.contains(word),
-                    "{} names {word}",
-                    path.display()
-                );
+                assert!(!text.contains(word), "{} names {word}", path.display());
             }
         }
     }

@@ -13,7 +13,7 @@ fn simulate(arguments: &[&str]) -> (bool, String) {
 
 #[test]
 fn the_same_seed_gives_the_same_run() {
-    for seed in ["1", "20", "69"] {
+    for seed in ["1", "20", "23", "69"] {
         let (same, text) = simulate(&["same", "--seed", seed]);
         assert!(same, "{text}");
     }
