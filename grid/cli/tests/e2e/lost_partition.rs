@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use crate::browser::{Browser, Page, chromium};
 use crate::nodes::Nodes;
-use crate::support::{Grid, person, text};
+use crate::support::{Grid, person, text, wait_for};
 
 const LOST_NODE: u64 = 3;
 /// Every list that queries all partitions: its call, its path, and the field with its entries.
@@ -104,7 +104,10 @@ async fn a_lost_partition_affects_only_its_own_data() {
     let mut nodes = Nodes::start_with(folder.path(), "--no-database", &one_replica).await;
     let mut lost = BTreeSet::new();
     for partition in 0..4 {
-        if nodes.leader(1, partition).await == Some(LOST_NODE) {
+        let leader = wait_for("node 1 knows the leader", async || {
+            nodes.leader(1, partition).await
+        });
+        if leader.await == LOST_NODE {
             lost.insert(partition);
         }
     }
