@@ -197,10 +197,13 @@ fn command_for(map: &ClusterMap, action: &MemberAction) -> MapCommand {
     }
 }
 
-/// Checks that every member can read the map commands of this build, which holds once the upgrade is finished.
+/// Builds of this feature level and later can read all map commands.
+const MAP_COMMANDS_LEVEL: u16 = 16;
+
+/// Checks that every member can read the map commands of this build.
 pub(super) fn check_upgraded(members: &Members) -> Result<(), Refusal> {
     let map = members.present_map().ok_or(Refusal::NotFounded)?;
-    let (followed, needed) = (map.rules, members.kind.rules());
+    let (followed, needed) = (map.rules, members.kind.rules().min(MAP_COMMANDS_LEVEL));
     match followed >= needed {
         true => Ok(()),
         false => Err(Refusal::UpgradeUnfinished { followed, needed }),
