@@ -14,6 +14,13 @@ fn lowest_bit(number: usize) -> usize {
 }
 
 impl GoneRanks {
+    /// So many ranks, of which none has left.
+    pub(super) fn none_of(ranks: usize) -> Self {
+        Self {
+            sums: vec![0; ranks],
+        }
+    }
+
     /// Adds a rank at the end, of an entry that is there.
     pub(super) fn push(&mut self) {
         let number = self.sums.len() + 1;

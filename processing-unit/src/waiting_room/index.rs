@@ -44,12 +44,11 @@ impl RoomIndex {
                 *of_number = rank;
             }
         }
-        self.gone = GoneRanks::default();
-        for rank in 0..room.entries.len() as u32 {
-            self.gone.push();
-            let entry = room.entry(room.number_of(rank));
-            if entry.is_some_and(|entry| entry.stage == Stage::Left) {
-                self.gone.leave(rank);
+        self.gone = GoneRanks::none_of(room.entries.len());
+        for (number, entry) in (0..).zip(room.entries.iter()) {
+            if entry.stage == Stage::Left {
+                let rank = self.ranks.get(number as usize).copied();
+                self.gone.leave(rank.unwrap_or(number));
             }
         }
     }

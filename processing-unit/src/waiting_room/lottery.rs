@@ -89,10 +89,15 @@ pub fn score(seed: &Digest, number: u32) -> Digest {
 /// The numbers of so many early entries in the order of their ranks.
 #[must_use]
 pub fn order(seed: &Digest, early: u32) -> Vec<u32> {
-    let mut scored: Vec<(Digest, u32)> = (0..early)
-        .map(|number| (score(seed, number), number))
+    // Sorting by the first four bytes of each score is several times faster, and leaves few ties.
+    let prefix = |[a, b, c, d, ..]: Digest| u32::from_be_bytes([a, b, c, d]);
+    let mut scored: Vec<(u32, u32)> = (0..early)
+        .map(|number| (prefix(score(seed, number)), number))
         .collect();
-    scored.sort_unstable();
+    scored.sort_unstable_by_key(|(prefix, _)| *prefix);
+    for tied in scored.chunk_by_mut(|one, other| one.0 == other.0) {
+        tied.sort_unstable_by_key(|(_, number)| (score(seed, *number), *number));
+    }
     scored.into_iter().map(|(_, number)| number).collect()
 }
 
@@ -107,6 +112,17 @@ mod tests {
         sorted.sort_unstable();
         assert!(sorted.into_iter().eq(0..1_000));
         assert_ne!(first, order(&[2; 32], 1_000));
+    }
+
+    #[test]
+    fn scores_that_begin_alike_are_ordered_by_their_other_bytes() {
+        let seed = [1; 32];
+        let scores: Vec<Digest> = order(&seed, 200_000)
+            .into_iter()
+            .map(|number| score(&seed, number))
+            .collect();
+        assert!(scores.windows(2).any(|pair| pair[0][..4] == pair[1][..4]));
+        assert!(scores.is_sorted());
     }
 
     /// What Python's hashlib gives for the same input, so that a change of the formula is seen.
