@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use grid_core::{FixedHashMap, ShardedMap, Timestamp};
 
+use super::bidder_index::{BidderIndex, LaterBids};
 use super::messages::{Status, WithdrawalPolicy};
 use super::state::Auction;
 use crate::ids::{AuctionId, BidId, ItemId, UserId};
@@ -20,8 +21,7 @@ pub(super) struct AuctionIndex {
     /// The unfinished auction of an item.
     pub(super) unfinished: FixedHashMap<ItemId, AuctionId>,
     pub(super) aliases: ShardedMap<(AuctionId, UserId), u32>,
-    /// A bidder's bids by time; the last part is the bid's place in its auction.
-    pub(super) by_bidder: BTreeSet<(UserId, Timestamp, AuctionId, u32)>,
+    pub(super) by_bidder: BidderIndex,
     /// Only for unfinished auctions whose bids may be withdrawn.
     pub(super) withdrawable: FixedHashMap<AuctionId, StandingBids>,
     /// Accepted bids of all auctions, withdrawn ones included.
@@ -38,6 +38,15 @@ pub(super) struct StandingBids {
 impl AuctionIndex {
     /// Adds an auction with all its bids.
     pub(super) fn add(&mut self, auction_id: AuctionId, auction: &Auction) {
+        self.add_prepared(auction_id, auction, LaterBids::of(auction));
+    }
+
+    pub(super) fn add_prepared(
+        &mut self,
+        auction_id: AuctionId,
+        auction: &Auction,
+        later: LaterBids,
+    ) {
         let terms = &auction.terms;
         let marks = [Self::mark_of(auction.status), Mark::word(&terms.category)];
         let title = Mark::of_text(&terms.title);
@@ -52,12 +61,15 @@ impl AuctionIndex {
                 self.withdrawable.entry(auction_id).or_default();
             }
         }
-        for (place, bid) in (0..).zip(auction.bids.iter()) {
-            if let Some(bidder) = auction.bidder(bid.alias) {
-                self.add_bid(auction_id, place, bid.bid_id, bidder, bid.at);
-            }
-            if bid.withdrawn {
-                self.remove_standing(auction_id, place, bid.bid_id);
+        self.bids += auction.bids.len() as u64;
+        self.by_bidder.add_auction(auction_id, auction, later);
+        if let Some(standing) = self.withdrawable.get_mut(&auction_id) {
+            for (place, bid) in (0..)
+                .zip(auction.bids.iter())
+                .filter(|(_, bid)| !bid.withdrawn)
+            {
+                standing.places.insert(place);
+                standing.place_of.insert(bid.bid_id, place);
             }
         }
     }
@@ -68,12 +80,8 @@ impl AuctionIndex {
         for bidder in auction.bidders.iter() {
             self.aliases.remove(&(auction_id, *bidder));
         }
-        for (place, bid) in (0..).zip(auction.bids.iter()) {
-            if let Some(bidder) = auction.bidder(bid.alias) {
-                self.bids -= 1;
-                self.by_bidder.remove(&(bidder, bid.at, auction_id, place));
-            }
-        }
+        self.bids -= auction.bids.len() as u64;
+        self.by_bidder.remove_auction(auction_id, auction);
     }
 
     /// What auctions of a status are listed by.
@@ -91,7 +99,7 @@ impl AuctionIndex {
         at: Timestamp,
     ) {
         self.bids += 1;
-        self.by_bidder.insert((bidder, at, auction_id, place));
+        self.by_bidder.add_bid(bidder, at, auction_id, place);
         if let Some(standing) = self.withdrawable.get_mut(&auction_id) {
             standing.places.insert(place);
             standing.place_of.insert(bid_id, place);

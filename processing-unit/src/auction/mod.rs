@@ -18,6 +18,7 @@
 
 pub(crate) mod messages;
 
+mod bidder_index;
 mod bidding;
 mod details;
 mod increment;
@@ -34,6 +35,6 @@ mod terms;
 pub use crate::ids::Actor;
 pub use details::Details;
 pub use messages::*;
-pub(crate) use packing::Packed;
+pub(crate) use packing::{Indexed, Packed};
 pub use space::AuctionSpace;
 pub(crate) use standing::Standing;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use grid_core::{Slot, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::bidder_index::LaterBids;
 use super::space::AuctionSpace;
 use super::state::{Auction, Item};
 use crate::ids::{AuctionId, ItemId, UserId};
@@ -16,7 +17,16 @@ pub(crate) struct Packed {
     auction: Arc<Auction>,
 }
 
+/// The same with the part of the bidders' index that can be built beforehand.
+#[derive(Debug)]
+pub(crate) struct Indexed(Packed, LaterBids);
+
 impl Packed {
+    pub(crate) fn indexed(self) -> Indexed {
+        let later = LaterBids::of(&self.auction);
+        Indexed(self, later)
+    }
+
     /// Whether nothing has changed between the two: a write copies a value that is shared.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.item, &other.item) && Arc::ptr_eq(&self.auction, &other.auction)
@@ -64,10 +74,10 @@ impl AuctionSpace {
     }
 
     /// Returns its item, which is here from now on.
-    pub(crate) fn put_back(&mut self, auction_id: AuctionId, packed: Packed) -> ItemId {
-        let Packed { item, auction } = packed;
+    pub(crate) fn put_back(&mut self, auction_id: AuctionId, indexed: Indexed) -> ItemId {
+        let Indexed(Packed { item, auction }, later) = indexed;
         let item_id = auction.item_id;
-        self.index.add(auction_id, &auction);
+        self.index.add_prepared(auction_id, &auction, later);
         let slot = self.slots.get_mut(Slot::of(auction_id.0));
         slot.items.entry(item_id).or_insert(item);
         slot.auctions.insert(auction_id, auction);

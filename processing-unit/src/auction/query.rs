@@ -1,6 +1,6 @@
 //! Answers from the present state.
 
-use grid_core::{Part, Slot, Timestamp};
+use grid_core::{Part, Slot};
 use uuid::Uuid;
 
 use super::index::AuctionIndex;
@@ -126,22 +126,16 @@ impl AuctionSpace {
     }
 
     fn bids_of(&self, bidder: UserId, limit: usize) -> Vec<OwnBidView> {
-        let first = (bidder, Timestamp::ZERO, AuctionId(Uuid::nil()), 0);
-        let end_of_time = Timestamp::from_millis(u64::MAX);
-        let last = (bidder, end_of_time, AuctionId(Uuid::max()), u32::MAX);
-        self.index
-            .by_bidder
-            .range(first..=last)
-            .rev()
-            .take(limit)
-            .filter_map(|(_, _, auction_id, place)| {
-                let auction = self.auction(*auction_id)?;
+        let newest = self.index.by_bidder.newest(bidder, limit);
+        newest
+            .filter_map(|(auction_id, place)| {
+                let auction = self.auction(auction_id)?;
                 Some(OwnBidView {
-                    auction_id: *auction_id,
+                    auction_id,
                     currency: auction.terms.currency,
                     status: auction.status,
-                    leads: auction.leader == Some(*place),
-                    bid: auction.bid_view(*place as usize, auction.bids.get(*place as usize)?)?,
+                    leads: auction.leader == Some(place),
+                    bid: auction.bid_view(place as usize, auction.bids.get(place as usize)?)?,
                 })
             })
             .collect()

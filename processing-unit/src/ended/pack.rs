@@ -28,10 +28,10 @@ pub(crate) enum Pack {
     },
 }
 
-/// A pack with the look-ups that belong to it alone. Those of auctions are shared by their partition.
+/// A pack with the look-ups that belong to it alone.
 #[derive(Debug)]
 pub(crate) enum IndexedPack {
-    Auction(auction::Packed),
+    Auction(auction::Indexed),
     Event(
         Box<(
             box_office::Indexed,
@@ -146,7 +146,7 @@ impl Pack {
 
     pub(crate) fn indexed(self) -> IndexedPack {
         match self {
-            Self::Auction(packed) => IndexedPack::Auction(packed),
+            Self::Auction(packed) => IndexedPack::Auction(packed.indexed()),
             Self::Event { sale, room, orders } => IndexedPack::Event(Box::new((
                 sale.indexed(),
                 room.map(waiting_room::Packed::indexed),

@@ -1,0 +1,136 @@
+//! Finds a bidder's bids in all auctions of a partition, newest first.
+//!
+//! An auction's first bids are in one tree that all auctions share. Its later bids are in a tree of its own, so archiving
+//! or bringing back a large auction moves that tree as a whole.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use grid_core::Timestamp;
+use uuid::Uuid;
+
+use super::state::Auction;
+use crate::ids::{AuctionId, UserId};
+
+/// How many bids of an auction are in the shared tree. A query looks at each auction that has more.
+const SHARED_BIDS_MAX: usize = 20_000;
+
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct BidderIndex {
+    /// The last part is the bid's place in its auction.
+    shared: BTreeSet<(UserId, Timestamp, AuctionId, u32)>,
+    later: BTreeMap<AuctionId, LaterBids>,
+}
+
+/// The bids of one auction beyond [`SHARED_BIDS_MAX`].
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct LaterBids(BTreeSet<(UserId, Timestamp, u32)>);
+
+impl LaterBids {
+    pub(super) fn of(auction: &Auction) -> Self {
+        Self(bids(auction).skip(SHARED_BIDS_MAX).collect())
+    }
+}
+
+fn bids(auction: &Auction) -> impl Iterator<Item = (UserId, Timestamp, u32)> {
+    let bids = (0..).zip(auction.bids.iter());
+    bids.filter_map(|(place, bid)| Some((auction.bidder(bid.alias)?, bid.at, place)))
+}
+
+impl BidderIndex {
+    pub(super) fn add_auction(
+        &mut self,
+        auction_id: AuctionId,
+        auction: &Auction,
+        later: LaterBids,
+    ) {
+        for (bidder, at, place) in bids(auction).take(SHARED_BIDS_MAX) {
+            self.shared.insert((bidder, at, auction_id, place));
+        }
+        if !later.0.is_empty() {
+            self.later.insert(auction_id, later);
+        }
+    }
+
+    pub(super) fn remove_auction(&mut self, auction_id: AuctionId, auction: &Auction) {
+        for (bidder, at, place) in bids(auction).take(SHARED_BIDS_MAX) {
+            self.shared.remove(&(bidder, at, auction_id, place));
+        }
+        self.later.remove(&auction_id);
+    }
+
+    pub(super) fn add_bid(
+        &mut self,
+        bidder: UserId,
+        at: Timestamp,
+        auction_id: AuctionId,
+        place: u32,
+    ) {
+        if (place as usize) < SHARED_BIDS_MAX {
+            self.shared.insert((bidder, at, auction_id, place));
+        } else {
+            self.later
+                .entry(auction_id)
+                .or_default()
+                .0
+                .insert((bidder, at, place));
+        }
+    }
+
+    /// The auction and the place of each of the bidder's `limit` newest bids.
+    pub(super) fn newest(
+        &self,
+        bidder: UserId,
+        limit: usize,
+    ) -> impl Iterator<Item = (AuctionId, u32)> {
+        let (earliest, latest) = (Timestamp::ZERO, Timestamp::from_millis(u64::MAX));
+        let first = (bidder, earliest, AuctionId(Uuid::nil()), 0);
+        let last = (bidder, latest, AuctionId(Uuid::max()), u32::MAX);
+        let shared = self.shared.range(first..=last).rev().take(limit);
+        let mut found: Vec<_> = shared
+            .map(|(_, at, auction_id, place)| (*at, *auction_id, *place))
+            .collect();
+        for (auction_id, LaterBids(later)) in &self.later {
+            let own = later.range((bidder, earliest, 0)..=(bidder, latest, u32::MAX));
+            found.extend(
+                own.rev()
+                    .take(limit)
+                    .map(|(_, at, place)| (*at, *auction_id, *place)),
+            );
+        }
+        found.sort_unstable();
+        let newest = found.into_iter().rev().take(limit);
+        newest.map(|(_, auction_id, place)| (auction_id, place))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn early_and_late_bids_of_all_auctions_are_listed_by_time() {
+        let [ann, bob] = [1, 2].map(|number| UserId(Uuid::from_u128(number)));
+        let [large, small] = [1, 2].map(|number| AuctionId(Uuid::from_u128(number)));
+        let (mut index, late) = (BidderIndex::default(), SHARED_BIDS_MAX as u32);
+        let bids = [
+            (ann, large, late - 1),
+            (ann, large, late),
+            (bob, large, late + 1),
+            (ann, small, 0),
+            (ann, large, late + 2),
+        ];
+        for (at, (bidder, auction_id, place)) in (1..).zip(bids) {
+            index.add_bid(bidder, Timestamp::from_millis(at), auction_id, place);
+        }
+        let all = [
+            (large, late + 2),
+            (small, 0),
+            (large, late),
+            (large, late - 1),
+        ];
+        for limit in 0..=all.len() {
+            assert_eq!(index.newest(ann, limit).collect::<Vec<_>>(), all[..limit]);
+        }
+        assert!(index.newest(bob, 10).eq([(large, late + 1)]));
+    }
+}
