@@ -68,11 +68,13 @@ pub(crate) fn ordinary_hold() -> Duration {
 }
 
 /// As an imported plan has them: each seat with its name and its point.
-fn drawn_row() -> RowSeats {
+fn drawn_row(count: u32) -> RowSeats {
     let plan = RowPlan {
-        count: 50,
-        labels: (101..=150).map(|seat| seat.to_string()).collect(),
-        points: (0..50).map(|seat| [30 * seat, 60_000]).collect(),
+        count,
+        labels: (101..=100 + count).map(|seat| seat.to_string()).collect(),
+        points: (0..count)
+            .map(|seat| [30 * seat.cast_signed(), 60_000])
+            .collect(),
         ..RowPlan::default()
     };
     plan.into()
@@ -88,10 +90,14 @@ pub(crate) fn edit_hall(event_id: EventId, edit: &Value) -> Command {
 
 pub(crate) fn edits(bench: &mut Bench) {
     let halls = [
-        ("200,000 drawn seats", hall(100, 40, &drawn_row())),
+        ("200,000 drawn seats", hall(100, 40, &drawn_row(50))),
         (
             "200,000 rows of one seat",
             hall(1, 200_000, &RowSeats::Count(1)),
+        ),
+        (
+            "200,000 drawn rows of one seat",
+            hall(1, 200_000, &drawn_row(1)),
         ),
     ];
     for (number, (name, sections)) in (1..).zip(halls) {
@@ -131,9 +137,16 @@ pub(crate) fn edits(bench: &mut Bench) {
             "replace the plan",
             edit_hall(id, &json!({"replace": sections})),
         );
+        let all = sections
+            .iter()
+            .map(|section| json!({"section": section.name, "seat_use": "held_back"}));
+        measure(
+            "hold all seats back",
+            edit_hall(id, &json!({"changes": all.collect::<Vec<_>>()})),
+        );
         bench.report_size(name, id.0);
     }
-    bench.set_up([create(event_id(9), hall(99, 40, &drawn_row()))]);
+    bench.set_up([create(event_id(9), hall(99, 40, &drawn_row(50)))]);
     let add = json!({"add": [Section { name: "S1".to_owned(), price: 5_000, rows: vec![Row { name: "X".to_owned(), seats: RowSeats::Count(5) }] }]});
     bench.measure(
         Staff,
@@ -154,7 +167,7 @@ pub(crate) fn searches(bench: &mut Bench) {
     };
     let lone = |plan: &mut RowPlan| plan.aisles_after = (0..plan.count - 1).collect();
     let halls = [
-        ("drawn seats", hall(100, 40, &drawn_row())),
+        ("drawn seats", hall(100, 40, &drawn_row(50))),
         ("rows of equal rank", hall(1, 1_000, &row(200, |_| {}))),
         ("seats that stand alone", hall(1, 1_000, &row(200, lone))),
         (

@@ -61,7 +61,9 @@ fn main() -> ExitCode {
     println!("An ordinary hold (the two best of 20,000 seats) takes {hold:.2?}.");
     let mut is_within = true;
     for sender in Sender::ALL {
-        let own = costs.iter().filter(|((by, _), _)| *by == sender);
+        let own = costs
+            .iter()
+            .filter(|((by, _), took)| *by == sender && !took.is_zero());
         let mut own: Vec<_> = own.map(|((_, what), took)| (*took, what)).collect();
         own.sort_by(|one, other| other.cmp(one));
         let (title, bound) = sender.title_and_bound();

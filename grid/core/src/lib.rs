@@ -61,3 +61,9 @@ pub use time::Timestamp;
     reason = "this is the fixed-hasher form that is allowed"
 )]
 pub type FixedHashMap<K, V> = std::collections::HashMap<K, V, rustc_hash::FxBuildHasher>;
+
+/// The hash that [`FixedHashMap`] uses. It may differ between builds, so it must not be stored or decide an outcome.
+#[must_use]
+pub fn fixed_hash(value: &impl std::hash::Hash) -> u64 {
+    std::hash::BuildHasher::hash_one(&rustc_hash::FxBuildHasher, value)
+}

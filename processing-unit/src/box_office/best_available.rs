@@ -307,6 +307,9 @@ impl<'a> Search<'a> {
     /// Finds the row's runs of suitable free seats, which end at taken seats and at aisles.
     fn among_seats(&mut self, row_number: usize, row: &RowPlace) -> Option<Placement> {
         self.effort.steps += row.seats.len() as u64;
+        if self.effort.is_exhausted() {
+            return None;
+        }
         let (chosen, mut aisles) = (self.chosen_in(row), &row.cuts[..]);
         let (mut best, mut run_start) = (None, row.seats.start);
         for (seat, state) in row
@@ -338,6 +341,12 @@ impl<'a> Search<'a> {
         }
         let (size, last) = (self.size, run.end - self.size);
         let middle = row.seats.start + row.seats.end;
+        // Every placement in this run is further from the middle than one that leaves no lone seat.
+        let is_beaten =
+            |best: Placement| best.lone == 0 && 2 * run.start + size >= middle + best.off_centre;
+        if self.wheelchairs == 0 && best.is_some_and(is_beaten) {
+            return;
+        }
         let mut consider = |first: SeatIndex| {
             let placement = Placement {
                 lone: u8::from(first - run.start == 1) + u8::from(last - first == 1),

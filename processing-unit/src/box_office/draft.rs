@@ -1,369 +1,236 @@
-//! A hall while it is edited. Every seat keeps its place in the run of seats; what is new comes last.
+//! A hall while it is edited. Every seat keeps its index, and new seats come last.
+//!
+//! An edit may touch 200,000 rows within one log entry, so a row is only rewritten if it changes.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use super::layout::Layout;
 use super::messages::{
-    HYPHEN, NewEvent, Refusal, Row, RowKind, RowPlan, SEATS_MAX, SeatIndex, SeatUse, Section,
+    HYPHEN, NewEvent, Refusal, RowSeats, SEATS_MAX, SeatIndex, SeatUse, Section,
 };
-use super::terms::check_event;
+use super::names::{Position, SeatName};
+use super::plan::SeatMark;
+use super::replacement::Replacement;
+use super::terms::{check_edited_hall, check_hall};
 use crate::show::commands::{HallEdit, SeatChange};
 
-/// Seats that the changes of one edit name together, at most.
+/// The most seats that the changes of one edit may name together.
 const NAMED_MAX: usize = 2 * SEATS_MAX;
 
-fn invalid(rule: &str) -> Refusal {
-    Refusal::Invalid(rule.to_owned())
-}
-
-/// An event with its rows as plans, by their numbers in the layout.
 struct Draft {
     event: NewEvent,
-    layout: Layout,
-    plans: Vec<RowPlan>,
+    /// Only its names, positions and ranks are current.
+    layout: Arc<Layout>,
+    /// By seat. [`Self::write_prices`] puts them into the event.
+    prices: Vec<i64>,
 }
 
-/// The event after an edit of its hall.
+/// The event after an edit of its hall, with its layout.
 ///
 /// # Errors
-/// The edit names what is not there, or what comes of it is no hall.
+/// The edit names a section, row or seat that does not exist, or the result is no valid hall.
 pub(super) fn edited(
-    event: &NewEvent,
+    (event, layout): (&NewEvent, &Arc<Layout>),
     edit: &HallEdit,
     is_occupied: impl Fn(SeatIndex) -> bool,
-) -> Result<NewEvent, Refusal> {
-    let mut event = match &edit.replace {
-        Some(sections) => replaced(event, sections)?,
-        None => event.clone(),
+) -> Result<(NewEvent, Layout), Refusal> {
+    let mut draft = Draft {
+        event: event.clone(),
+        layout: Arc::clone(layout),
+        prices: layout.all_prices().into_owned(),
     };
-    if !edit.add.is_empty() {
-        event = with_added(event, edit.add.clone())?;
+    if let Some(sections) = &edit.replace {
+        draft.replace(sections)?;
     }
-    let mut draft = Draft::new(event);
+    if !edit.add.is_empty() {
+        draft.add(edit.add.clone())?;
+    }
     let mut named = 0;
     for change in &edit.changes {
         let seats = draft.named_by(change)?;
         named += seats.len();
         if named > NAMED_MAX {
-            return Err(invalid(&format!(
-                "changes: at most {NAMED_MAX} seats together"
-            )));
+            let rule = format!("changes: at most {NAMED_MAX} seats together");
+            return Err(Refusal::Invalid(rule));
         }
-        for seat in draft.meant_by(change, seats, &is_occupied) {
+        for seat in draft.selected_by(change, seats, &is_occupied) {
             draft.change(seat, change);
         }
     }
-    let event = draft.finish();
-    check_event(&event).map(|()| event)
-}
-
-fn with_added(mut event: NewEvent, mut sections: Vec<Section>) -> Result<NewEvent, Refusal> {
-    for section in &mut sections {
-        let is_known = event
-            .sections
-            .iter()
-            .any(|known| known.name == section.name);
-        if let Some(first) = section.rows.first_mut().filter(|_| is_known) {
-            first.seats = RowPlan {
-                is_added: true,
-                ..first.seats.to_plan()
-            }
-            .into();
-        }
-    }
-    event.sections.append(&mut sections);
-    check_event(&event).map(|()| event)
-}
-
-/// Seats whose labels are in the other hall become as that says, the others are taken out, and its new ones are added.
-fn replaced(event: &NewEvent, sections: &[Section]) -> Result<NewEvent, Refusal> {
-    let other = NewEvent {
-        sections: sections.to_vec(),
-        ..event.clone()
-    };
-    check_event(&other)?;
-    let (mut draft, other) = (Draft::new(event.clone()), Draft::new(other));
-    let mut is_known = vec![false; other.layout.seats() as usize];
-    for row_number in 0..draft.plans.len() {
-        let seats = draft.layout.rows[row_number].seats.clone();
-        let twins: Vec<_> = seats
-            .map(|seat| other.twin_of(&draft, row_number, seat))
-            .collect();
-        twins
-            .iter()
-            .flatten()
-            .for_each(|twin| is_known[*twin as usize] = true);
-        other.copy(&twins, &mut draft.plans[row_number]);
-    }
-    let mut draft = Draft::new(with_added(draft.finish(), other.without(&is_known))?);
-    draft.rank_as(&other);
-    Ok(draft.finish())
+    draft.write_prices();
+    draft.check()?;
+    let layout = Layout::with_names(&draft.event.sections, Arc::clone(&draft.layout.names));
+    Ok((draft.event, layout))
 }
 
 impl Draft {
-    fn new(event: NewEvent) -> Self {
-        let rows = event.sections.iter().flat_map(|section| &section.rows);
-        let plans = rows.map(|row| row.seats.to_plan()).collect();
-        Self {
-            layout: Layout::new(&event),
-            event,
-            plans,
-        }
-    }
-
-    /// A section whose seats all cost the same has that price.
-    fn finish(self) -> NewEvent {
-        let (mut event, mut plans) = (self.event, self.plans.into_iter());
-        for section in &mut event.sections {
-            let own: Vec<RowPlan> = plans.by_ref().take(section.rows.len()).collect();
-            let mut prices: BTreeSet<i64> = own
-                .iter()
-                .flat_map(|plan| plan.prices.values().copied())
-                .collect();
-            if own
-                .iter()
-                .any(|plan| plan.prices.len() < plan.count as usize)
-            {
-                prices.insert(section.price);
-            }
-            if let (Some(price), 1) = (prices.first(), prices.len()) {
-                section.price = *price;
-            }
-            for (row, mut plan) in section.rows.iter_mut().zip(own) {
-                plan.prices.retain(|_, price| *price != section.price);
-                row.seats = plan.into();
-            }
-        }
-        event
-    }
-
-    fn names(&self, row_number: usize) -> (&Section, &Row) {
-        let (part, row) = self.layout.path_of(row_number);
-        let section = &self.event.sections[part];
-        (section, &section.rows[row])
-    }
-
-    /// The number of a seat's row, and its place there.
-    fn place_of(&self, seat: SeatIndex) -> (usize, u32) {
-        let row_number = self.layout.row_of(seat);
-        (row_number, seat - self.layout.rows[row_number].seats.start)
-    }
-
-    /// The seat here that is called as one of another hall is.
-    fn twin_of(&self, other: &Self, row_number: usize, seat: SeatIndex) -> Option<SeatIndex> {
-        let (section, row) = other.names(row_number);
-        let name = row
-            .seats
-            .name(seat - other.layout.rows[row_number].seats.start);
-        self.layout.seat_in(
-            &self.event,
-            self.layout.section(&section.name),
-            (&row.name, &name),
+    fn check(&self) -> Result<(), Refusal> {
+        let event = &self.event;
+        check_edited_hall(
+            &event.sections,
+            &self.layout.names,
+            event.max_seats_per_buyer,
         )
     }
 
-    fn are_neighbours(&self, one: SeatIndex, other: SeatIndex) -> bool {
-        one.abs_diff(other) == 1
-            && self.layout.rows[self.layout.row_of(one)]
-                .stretch_of(one)
-                .contains(&other)
+    fn row(&self, row: u32) -> &RowSeats {
+        &self.layout.names.row(&self.event.sections, row).seats
     }
 
-    /// Makes the seats of a row as these are here.
-    fn copy(&self, twins: &[Option<SeatIndex>], plan: &mut RowPlan) {
-        if let Some(first) = twins.iter().flatten().next() {
-            let from = &self.plans[self.layout.row_of(*first)];
-            (plan.kind, plan.floor, plan.outline) =
-                (from.kind, from.floor.clone(), from.outline.clone());
-            plan.points.resize(
-                if from.points.is_empty() {
-                    0
-                } else {
-                    twins.len()
-                },
-                [0, 0],
-            );
+    fn row_mut(&mut self, row: u32) -> &mut RowSeats {
+        let (part, number) = self.layout.names.path_of(row);
+        &mut self.event.sections[part].rows[number].seats
+    }
+
+    fn add(&mut self, mut added: Vec<Section>) -> Result<(), Refusal> {
+        for section in &mut added {
+            let is_known = self.layout.section(&section.name).is_some();
+            if let Some(first) = section.rows.first_mut().filter(|_| is_known) {
+                first.seats.plan_mut().is_added = true;
+            }
         }
-        for (place, twin) in (0..).zip(twins) {
-            let Some(twin) = *twin else {
-                plan.set_use(place, SeatUse::TakenOut);
+        let sections = &mut self.event.sections;
+        sections.append(&mut added);
+        let names = check_hall(sections, self.event.max_seats_per_buyer)?;
+        self.layout = Arc::new(Layout::with_names(sections, names));
+        let known = self.prices.len();
+        self.prices.extend(&self.layout.all_prices()[known..]);
+        Ok(())
+    }
+
+    /// Seats whose labels are in the new plan become as it says, the others are taken out, and its new seats are added.
+    fn replace(&mut self, sections: &[Section]) -> Result<(), Refusal> {
+        let names = check_hall(sections, self.event.max_seats_per_buyer)?;
+        let layout = Layout::with_names(sections, names);
+        let plan = Replacement { sections, layout };
+        let matching_rows = plan.matching_rows(&self.event.sections);
+        let (mut is_known, mut matches) = (vec![false; plan.layout.seats() as usize], Vec::new());
+        let rows = self.event.sections.iter_mut();
+        let rows = rows.flat_map(|section| &mut section.rows);
+        for ((row, place), matching) in rows.zip(&self.layout.rows).zip(matching_rows) {
+            matches.clear();
+            matches.extend(plan.matching_seats(matching, &row.seats));
+            for seat in matches.iter().flatten() {
+                is_known[plan.layout.index_of(*seat) as usize] = true;
+            }
+            let prices = &mut self.prices[place.seats.start as usize..place.seats.end as usize];
+            plan.copy(&matches, &mut row.seats, prices);
+        }
+        self.write_prices();
+        let added = plan.new_sections(&is_known);
+        match added.is_empty() {
+            true => self.check()?,
+            false => self.add(added)?,
+        }
+        self.rank_as(&plan);
+        self.write_prices();
+        Ok(())
+    }
+
+    /// Gives rows and sections the ranks that they have in the new plan.
+    fn rank_as(&mut self, plan: &Replacement<'_>) {
+        let layout = Arc::clone(&self.layout);
+        let matching_rows = plan.matching_rows(&self.event.sections);
+        for ((number, row), matching) in (0..).zip(&layout.rows).zip(matching_rows) {
+            let matches = plan.matching_seats(matching, self.row(number));
+            let Some(seat) = matches.flatten().next() else {
                 continue;
             };
-            let (row_number, at) = self.place_of(twin);
-            let from = &self.plans[row_number];
-            plan.set_use(place, from.use_of(at));
-            plan.prices.insert(place, self.layout.price(twin));
-            mark(
-                &mut plan.accessible,
-                place,
-                Some(from.accessible.contains(&at)),
-            );
-            mark(
-                &mut plan.companion,
-                place,
-                Some(from.companion.contains(&at)),
-            );
-            mark(
-                &mut plan.poor_view,
-                place,
-                Some(from.poor_view.contains(&at)),
-            );
-            let next = twins.get(place as usize + 1).copied().flatten();
-            let is_parted = next.is_some_and(|next| !self.are_neighbours(twin, next));
-            mark(
-                &mut plan.aisles_after,
-                place,
-                Some(is_parted && plan.kind != RowKind::Standing),
-            );
-            if let (Some(point), Some(from)) = (
-                plan.points.get_mut(place as usize),
-                from.points.get(at as usize),
-            ) {
-                *point = *from;
+            let other = &plan.layout.rows[seat.row as usize];
+            if other.rank != row.rank {
+                self.row_mut(number).plan_mut().rank = Some(other.rank);
             }
-        }
-        if let Some(first) = twins
-            .iter()
-            .flatten()
-            .next()
-            .filter(|_| plan.kind == RowKind::Standing)
-        {
-            // Those that are gone too: standing places are all alike.
-            plan.prices = (0..plan.count)
-                .map(|place| (place, self.layout.price(*first)))
-                .collect();
-            for marks in [
-                &mut plan.aisles_after,
-                &mut plan.accessible,
-                &mut plan.companion,
-                &mut plan.poor_view,
-            ] {
-                marks.clear();
-            }
-        }
-    }
-
-    /// This hall's sections, as far as their seats are not known.
-    fn without(&self, is_known: &[bool]) -> Vec<Section> {
-        let rest_of = |row_number: usize| {
-            let ((_, row), seats) = (self.names(row_number), &self.layout.rows[row_number].seats);
-            let new: Vec<_> = seats
-                .clone()
-                .filter(|seat| !is_known[*seat as usize])
-                .collect();
-            if new.len() == seats.len() || new.is_empty() {
-                return (!new.is_empty()).then(|| row.clone());
-            }
-            let mut plan = RowPlan {
-                count: new.len() as u32,
-                labels: new
-                    .iter()
-                    .map(|seat| row.seats.name(seat - seats.start).into_owned())
-                    .collect(),
-                ..RowPlan::default()
-            };
-            self.copy(&new.into_iter().map(Some).collect::<Vec<_>>(), &mut plan);
-            Some(Row {
-                name: row.name.clone(),
-                seats: plan.into(),
-            })
-        };
-        let parts = self.event.sections.iter().zip(&self.layout.parts);
-        let sections = parts.map(|(section, part)| Section {
-            name: section.name.clone(),
-            price: section.price,
-            rows: part
-                .rows
-                .clone()
-                .filter_map(|row| rest_of(row as usize))
-                .collect(),
-        });
-        sections
-            .filter(|section| !section.rows.is_empty())
-            .collect()
-    }
-
-    /// Gives rows and sections the ranks that they have in another hall.
-    fn rank_as(&mut self, other: &Self) {
-        for (row_number, row) in self.layout.rows.iter().enumerate() {
-            let Some(twin) = row
-                .seats
-                .clone()
-                .find_map(|seat| other.twin_of(self, row_number, seat))
-            else {
-                continue;
-            };
-            let twin = &other.layout.rows[other.layout.row_of(twin)];
-            if twin.rank != row.rank {
-                self.plans[row_number].rank = Some(twin.rank);
-            }
-            let section =
-                &self.layout.sections[self.layout.parts[row.part as usize].section as usize];
-            let rank =
-                other.layout.sections[other.layout.parts[twin.part as usize].section as usize].rank;
+            let (section, rank) = (layout.section_of(row), plan.layout.section_of(other).rank);
             if rank != section.rank {
-                let first_row = self.layout.parts[section.parts[0] as usize].rows.start;
-                self.plans[first_row as usize].section_rank = Some(rank);
+                let first_row = layout.parts[section.parts[0] as usize].rows.start;
+                self.row_mut(first_row).plan_mut().section_rank = Some(rank);
+            }
+        }
+    }
+
+    /// A section whose seats all cost the same gets that price. Rows list only the prices that differ from their section's.
+    fn write_prices(&mut self) {
+        let mut places = self.layout.rows.iter();
+        for (section, part) in self.event.sections.iter_mut().zip(&self.layout.parts) {
+            if let [first, rest @ ..] =
+                &self.prices[part.seats.start as usize..part.seats.end as usize]
+                && rest.iter().all(|price| price == first)
+            {
+                section.price = *first;
+            }
+            for (row, place) in section.rows.iter_mut().zip(&mut places) {
+                let prices = &self.prices[place.seats.start as usize..place.seats.end as usize];
+                let prices = (0..).zip(prices.iter().copied());
+                let own = prices.filter(|(_, price)| *price != section.price);
+                let listed = row.seats.details().prices.iter();
+                if !own
+                    .clone()
+                    .eq(listed.map(|(place, price)| (*place, *price)))
+                {
+                    row.seats.plan_mut().prices = own.collect();
+                }
+                row.seats.simplify();
             }
         }
     }
 
     /// The seats that a change names, ascending.
-    fn named_by(&self, change: &SeatChange) -> Result<Vec<SeatIndex>, Refusal> {
-        let section = self
-            .layout
+    fn named_by(&self, change: &SeatChange) -> Result<Vec<Position>, Refusal> {
+        let (layout, sections) = (&self.layout, &self.event.sections);
+        let section = layout
             .section(&change.section)
             .ok_or(Refusal::SectionNotFound)?;
-        let row = change.row.as_ref().map(|row| row.replace('-', HYPHEN));
+        let row_name = change.row.as_ref().map(|row| row.replace('-', HYPHEN));
         let unknown = |rest: &str| Refusal::SeatNotFound {
             seats: vec![format!("{}-{rest}", change.section)],
         };
         if !change.seats.is_empty() {
-            let row = row.ok_or_else(|| invalid("changes.row: the row of these seats"))?;
+            let missing = || Refusal::Invalid("changes.row: the row of these seats".to_owned());
+            let row_name = row_name.ok_or_else(missing)?;
+            let row = layout
+                .names
+                .rows_named(sections, (section, &row_name))
+                .next();
             let find = |seat: &String| {
-                let found = self.layout.seat_in(
-                    &self.event,
-                    Some(section),
-                    (&row, &seat.replace('-', HYPHEN)),
-                );
-                found.ok_or_else(|| unknown(&format!("{row}-{seat}")))
+                let name = seat.replace('-', HYPHEN);
+                row.and_then(|row| layout.names.seat(sections, row, SeatName::parse(&name)))
+                    .ok_or_else(|| unknown(&format!("{row_name}-{seat}")))
             };
             let seats: Result<BTreeSet<_>, _> = change.seats.iter().map(find).collect();
             return Ok(seats?.into_iter().collect());
         }
-        let rows: Vec<u32> = match &row {
-            Some(name) => self
-                .layout
-                .rows_named(section, name)
-                .map(|(_, row)| row)
-                .collect(),
+        let seats_of = |row: u32| {
+            let count = layout.rows[row as usize].seats.len() as u32;
+            (0..count).map(move |place| Position { row, place })
+        };
+        let seats: Vec<_> = match &row_name {
+            Some(name) => {
+                let rows = layout.names.rows_named(sections, (section, name));
+                rows.flat_map(seats_of).collect()
+            }
             None => {
-                let parts = self.layout.sections[section as usize].parts.iter();
-                parts
-                    .flat_map(|part| self.layout.parts[*part as usize].rows.clone())
-                    .collect()
+                let parts = layout.sections[section as usize].parts.iter();
+                let rows = parts.flat_map(|part| layout.parts[*part as usize].rows.clone());
+                rows.flat_map(seats_of).collect()
             }
         };
-        let seats: Vec<_> = rows
-            .into_iter()
-            .flat_map(|row| self.layout.rows[row as usize].seats.clone())
-            .collect();
         match seats.is_empty() {
-            true => Err(unknown(&row.unwrap_or_default())),
+            true => Err(unknown(&row_name.unwrap_or_default())),
             false => Ok(seats),
         }
     }
 
-    /// Those of them that it is for.
-    fn meant_by(
+    /// Applies a change's `only` and `count` to the seats that it names.
+    fn selected_by(
         &self,
         change: &SeatChange,
-        mut seats: Vec<SeatIndex>,
+        mut seats: Vec<Position>,
         is_occupied: impl Fn(SeatIndex) -> bool,
-    ) -> Vec<SeatIndex> {
+    ) -> Vec<Position> {
         seats.retain(|seat| {
-            let (row_number, place) = self.place_of(*seat);
-            let now = self.plans[row_number].use_of(place);
+            let now = self.row(seat.row).details().use_of(seat.place);
             match (change.only, change.seat_use) {
                 (Some(only), _) => now == only,
                 (None, Some(wanted)) => {
@@ -373,31 +240,31 @@ impl Draft {
             }
         });
         if let Some(count) = change.count {
-            seats.sort_by_key(|seat| (is_occupied(*seat), std::cmp::Reverse(*seat)));
+            seats.sort_by_cached_key(|seat| {
+                let index = self.layout.index_of(*seat);
+                (is_occupied(index), Reverse(index))
+            });
             seats.truncate(count as usize);
         }
         seats
     }
 
-    fn change(&mut self, seat: SeatIndex, change: &SeatChange) {
-        let (row_number, place) = self.place_of(seat);
-        let plan = &mut self.plans[row_number];
-        if let Some(seat_use) = change.seat_use {
-            plan.set_use(place, seat_use);
-        }
+    fn change(&mut self, seat: Position, change: &SeatChange) {
         if let Some(price) = change.price {
-            plan.prices.insert(place, price.minor);
+            self.prices[self.layout.index_of(seat) as usize] = price.minor;
         }
-        mark(&mut plan.accessible, place, change.accessible);
-        mark(&mut plan.companion, place, change.companion);
-        mark(&mut plan.poor_view, place, change.poor_view);
+        let row = self.row_mut(seat.row);
+        if let Some(seat_use) = change.seat_use {
+            row.set_use(seat.place, seat_use);
+        }
+        for (mark, is_set) in [
+            (SeatMark::Accessible, change.accessible),
+            (SeatMark::Companion, change.companion),
+            (SeatMark::PoorView, change.poor_view),
+        ] {
+            if let Some(is_set) = is_set {
+                row.set_mark(mark, seat.place, is_set);
+            }
+        }
     }
-}
-
-fn mark(places: &mut BTreeSet<u32>, place: u32, is_so: Option<bool>) {
-    match is_so {
-        Some(true) => places.insert(place),
-        Some(false) => places.remove(&place),
-        None => false,
-    };
 }

@@ -53,7 +53,7 @@ impl BoxOfficeSpace {
         let is_other = event.terms.without_hall() != terms;
         if is_other {
             check_terms(&terms)?;
-            check_tables(&event.terms, terms.max_seats_per_buyer)?;
+            check_tables(&event.terms.sections, terms.max_seats_per_buyer)?;
         }
         if file.has_reductions() {
             event.fix_prices(&index.layout);
@@ -99,8 +99,10 @@ impl BoxOfficeSpace {
         edit: HallEdit,
     ) -> Option<SlowAnswer<Result<HallEffect, Refusal>>> {
         let event = Arc::clone(self.slots.get(Slot::of(event_id.0))?.get(&event_id)?);
+        let index = self.indexes.get(&event_id)?;
+        let (layout, bytes) = (Arc::clone(&index.layout), index.sizes.hall);
         Some(Box::new(move || {
-            let before = (&Layout::new(&event.terms), event.terms.hall_bytes());
+            let before = (&layout, bytes);
             Ok(event.try_hall(before, &edit, RULES_BUDGETS)?.effect)
         }))
     }
@@ -118,12 +120,13 @@ impl BoxOfficeSpace {
         };
         let old = &index.layout;
         let (mut priced, mut kept) = (Vec::new(), Vec::new());
-        for seat in 0..new.seats() {
+        let old_prices = old.all_prices();
+        for (seat, price) in (0..).zip(new.all_prices().iter()) {
             let is_new = seat >= old.seats();
             if is_new {
                 event.seats.push(Seat::FREE);
             }
-            if is_new || old.price(seat) != new.price(seat) {
+            if old_prices.get(seat as usize) != Some(price) {
                 priced.push(seat);
             }
             let seat_use = new.use_of(seat);
@@ -167,23 +170,23 @@ impl BoxOfficeSpace {
 impl Event {
     fn try_hall(
         &self,
-        (old, old_bytes): (&Layout, u64),
+        (old, old_bytes): (&Arc<Layout>, u64),
         edit: &HallEdit,
         rules: u16,
     ) -> Result<HallDraft, Refusal> {
-        let terms = draft::edited(&self.terms, edit, |seat| self.is_occupied(seat))?;
+        let (terms, new) = draft::edited((&self.terms, old), edit, |seat| self.is_occupied(seat))?;
         // Taking seats out or repricing them must work in a hall at its limit, and adds a bounded amount.
         let bytes = match edit.replace.is_some() || !edit.add.is_empty() {
             true => check_hall_bytes(&terms, old_bytes, rules)?,
             false => terms.hall_bytes(),
         };
-        let new = Layout::new(&terms);
+        let (old_prices, prices) = (old.all_prices(), new.all_prices());
         let mut effect = HallEffect::nothing(self.money(0), self.file().version);
         effect.is_changed = terms != *self.terms;
         effect.added = new.seats() - old.seats();
         let (mut people, mut least) = (BTreeSet::new(), i64::MAX);
         for seat in 0..old.seats() {
-            effect.repriced += u32::from(old.price(seat) != new.price(seat));
+            effect.repriced += u32::from(old_prices[seat as usize] != prices[seat as usize]);
             let seat_use = new.use_of(seat);
             if seat_use == old.use_of(seat) {
                 continue;
@@ -204,7 +207,7 @@ impl Event {
                 Some(Occupancy::Sold(number)) => {
                     effect.tickets += 1;
                     effect.paid.minor = effect.paid.minor.saturating_add(self.price(old, seat));
-                    least = least.min(new.price(seat));
+                    least = least.min(prices[seat as usize]);
                     people.extend(self.sales.get(number as usize).map(|sale| sale.buyer));
                 }
                 _ => {}
@@ -213,7 +216,7 @@ impl Event {
         let is_equal = |seat: &SeatIndex| {
             new.use_of(*seat) == SeatUse::OnSale
                 && !self.is_occupied(*seat)
-                && new.price(*seat) >= least
+                && prices[*seat as usize] >= least
         };
         effect.equal_free = (0..new.seats()).filter(is_equal).count() as u32;
         effect.people = people.len() as u32;

@@ -2,6 +2,7 @@
 //! by a restore, compared with a recount by the invariants' check.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use grid_core::ShardedMap;
 
@@ -17,7 +18,7 @@ use crate::ids::{HoldId, UserId};
 /// One event's layout, counters and look-ups.
 #[derive(Debug)]
 pub(super) struct EventIndex {
-    pub(super) layout: Layout,
+    pub(super) layout: Arc<Layout>,
     /// By row, so that rows without a place for a party are passed over.
     pub(super) row_runs: Vec<FreeRuns>,
     /// By part of a section, the sum of its rows'.
@@ -65,8 +66,12 @@ impl EventIndex {
     /// The index of an event in any state. References that lead nowhere are left out, for the
     /// invariants' check to find.
     pub(super) fn new(event: &Event) -> Self {
+        Self::with_layout(event, Layout::new(&event.terms))
+    }
+
+    pub(super) fn with_layout(event: &Event, layout: Layout) -> Self {
         let mut index = Self {
-            layout: Layout::default(),
+            layout: Arc::default(),
             row_runs: Vec::new(),
             part_runs: Vec::new(),
             parts: Vec::new(),
@@ -78,7 +83,7 @@ impl EventIndex {
             buyers: Buyers::default(),
             sizes: EventSizes::of(event),
         };
-        index.set_layout(event, Layout::new(&event.terms));
+        index.set_layout(event, layout);
         for (number, hold) in event.holds.iter() {
             index.add_hold(number, hold);
         }
@@ -92,10 +97,12 @@ impl EventIndex {
 
     /// Takes the layout of the event's current hall, and counts the seats anew. Holds and sales keep their look-ups.
     pub(super) fn set_layout(&mut self, event: &Event, layout: Layout) {
-        self.row_runs = vec![FreeRuns::default(); layout.rows.len()];
+        self.row_runs.clear();
+        self.row_runs.resize(layout.rows.len(), FreeRuns::default());
         self.part_runs = vec![FreeRuns::default(); layout.parts.len()];
         self.parts = vec![Counters::default(); layout.parts.len()];
-        (self.standing, self.code_uses, self.layout) = (BTreeMap::new(), BTreeMap::new(), layout);
+        (self.standing, self.code_uses) = (BTreeMap::new(), BTreeMap::new());
+        self.layout = Arc::new(layout);
         for row_number in 0..self.layout.rows.len() {
             self.count_row(event, row_number);
         }

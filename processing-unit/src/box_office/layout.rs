@@ -1,14 +1,16 @@
-//! The layout of an event: labels to seats and back without a string a seat, what each costs, and which are the better ones.
+//! The layout of a hall: the positions, prices, marks and ranks of its seats, and their labels.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::sync::Arc;
 
-use grid_core::FixedHashMap;
 use smallvec::SmallVec;
 
 use super::messages::{
-    HYPHEN, LABEL_BYTES_MAX, NewEvent, Row, RowKind, RowPlan, SeatIndex, SeatUse,
+    HYPHEN, LABEL_BYTES_MAX, NewEvent, Row, RowKind, RowPlan, SeatIndex, SeatUse, Section,
 };
+use super::names::{Names, Position, SeatName};
 
 /// A place for a wheelchair, among the bits of [`Layout::marks`].
 pub(super) const ACCESSIBLE: u8 = 1;
@@ -35,8 +37,7 @@ pub(super) struct Layout {
     marks: Vec<u8>,
     /// By seat; empty where all have their section's.
     prices: Vec<i64>,
-    section_by_name: FixedHashMap<String, u32>,
-    row_by_name: FixedHashMap<String, SmallVec<[u32; 4]>>,
+    pub(super) names: Arc<Names>,
     seats: u32,
 }
 
@@ -78,8 +79,6 @@ pub(super) struct RowPlace {
     /// The seats that follow an aisle, ascending.
     pub(super) cuts: Vec<SeatIndex>,
     pub(super) summary: SeatSummary,
-    /// For named seats: their places in the row in the order of their names.
-    by_name: Vec<u32>,
 }
 
 /// Bounds for the seats of a row or section, by which a search skips it without looking at them.
@@ -144,37 +143,40 @@ impl RowPlace {
 impl Layout {
     /// The layout of an event whose terms were accepted.
     pub(super) fn new(event: &NewEvent) -> Self {
-        let mut layout = Self::default();
-        // By section: the ranks of its rows. What is added to a row has that row's.
-        let mut ranks: Vec<BTreeMap<&str, u32>> = Vec::new();
-        for (part, terms) in (0u32..).zip(&event.sections) {
-            let next = layout.sections.len() as u32;
-            let section = *layout
-                .section_by_name
-                .entry(terms.name.clone())
-                .or_insert(next);
-            if section == next {
-                let said = terms
-                    .rows
-                    .first()
-                    .and_then(|row| row.seats.plan()?.section_rank);
+        Self::with_names(&event.sections, Arc::new(Names::new(&event.sections)))
+    }
+
+    pub(super) fn with_names(sections: &[Section], names: Arc<Names>) -> Self {
+        let row_count = sections.iter().map(|section| section.rows.len()).sum();
+        let mut layout = Self {
+            rows: Vec::with_capacity(row_count),
+            names,
+            ..Self::default()
+        };
+        // By section: how many different row names it has so far.
+        let mut name_counts = Vec::new();
+        for (part, terms) in (0u32..).zip(sections) {
+            let section = layout.names.section_of_part(part);
+            if section as usize == layout.sections.len() {
+                let first = terms.rows.first();
+                let rank = first.and_then(|row| row.seats.plan()?.section_rank);
                 layout.sections.push(SectionPlace {
                     parts: SmallVec::new(),
-                    rank: said.unwrap_or(next + 1),
+                    rank: rank.unwrap_or(section + 1),
                     block: 0,
                 });
-                ranks.push(BTreeMap::new());
+                name_counts.push(0);
             }
             layout.sections[section as usize].parts.push(part);
             let (first_row, first_seat) = (layout.rows.len(), layout.seats);
+            let name_count = &mut name_counts[section as usize];
             for row in &terms.rows {
-                let ranks = &mut ranks[section as usize];
-                let (said, next) = (
-                    row.seats.plan().and_then(|plan| plan.rank),
-                    ranks.len() as u32 + 1,
-                );
-                let usual = *ranks.entry(&row.name).or_insert(said.unwrap_or(next));
-                layout.add_row((part, terms.price), row, said.unwrap_or(usual));
+                // Seats that were added to a row have that row's rank.
+                let first = layout.names.first_of(layout.rows.len() as u32);
+                let inherited = layout.rows.get(first as usize).map(|first| first.rank);
+                *name_count += u32::from(inherited.is_none());
+                let rank = row.seats.plan().and_then(|plan| plan.rank).or(inherited);
+                layout.add_row((part, terms.price), row, rank.unwrap_or(*name_count));
             }
             layout.parts.push(PartPlace {
                 section,
@@ -192,13 +194,11 @@ impl Layout {
             });
         }
         layout.rank_sections();
-        layout.note_plans(event);
+        layout.note_plans(sections);
         layout
     }
 
     fn add_row(&mut self, (part, price): (u32, i64), row: &Row, rank: u32) {
-        let rows = self.row_by_name.entry(row.name.clone()).or_default();
-        rows.push(self.rows.len() as u32);
         let first = self.seats;
         self.seats += row.seats.count() as u32;
         let plan = row.seats.plan();
@@ -210,7 +210,7 @@ impl Layout {
             kind: plan.map(|plan| plan.kind).unwrap_or_default(),
             rank,
             cuts: cuts.filter(|cut| *cut < self.seats).collect(),
-            by_name: order_by_name(row.seats.labels()),
+
             summary: SeatSummary::default(),
         };
         place.summary = SeatSummary::of(&place, plan, price);
@@ -241,27 +241,60 @@ impl Layout {
         }
     }
 
-    fn note_plans(&mut self, event: &NewEvent) {
-        let rows = event.sections.iter().flat_map(|section| &section.rows);
+    fn note_plans(&mut self, sections: &[Section]) {
+        let rows = sections.iter().flat_map(|section| &section.rows);
         if rows.clone().all(|row| row.seats.plan().is_none()) {
             let prices: BTreeSet<i64> = self.parts.iter().map(|part| part.price).collect();
             self.price_list = prices.into_iter().collect();
             return;
         }
-        self.has_tables = self.rows.iter().any(|row| row.kind == RowKind::Table);
-        let mut prices = BTreeSet::new();
-        for seat in event.hall() {
-            let marks = seat
-                .row
-                .seats
-                .plan()
-                .map_or(0, |plan| marks_of(plan, seat.place));
-            self.has_poor_view |= marks & POOR_VIEW != 0;
-            self.marks.push(marks);
-            self.prices.push(seat.price());
-            prices.extend((marks & TAKEN_OUT == 0).then(|| seat.price()));
+        self.prices = self.section_prices();
+        self.marks = vec![0; self.seats as usize];
+        for (row, place) in rows.zip(&self.rows) {
+            let Some(plan) = row.seats.plan() else {
+                continue;
+            };
+            let first = place.seats.start as usize;
+            self.has_tables |= plan.kind == RowKind::Table;
+            self.has_poor_view |= !plan.poor_view.is_empty();
+            for (place, price) in &plan.prices {
+                self.prices[first + *place as usize] = *price;
+            }
+            set_marks(plan, &mut self.marks[first..]);
+        }
+        let seats = self.prices.iter().zip(&self.marks);
+        let present = seats.filter(|(_, marks)| **marks & TAKEN_OUT == 0);
+        let (mut prices, mut last) = (BTreeSet::new(), None);
+        for (price, _) in present {
+            if last.replace(price) != Some(price) {
+                prices.insert(*price);
+            }
         }
         self.price_list = prices.into_iter().collect();
+    }
+
+    fn section_prices(&self) -> Vec<i64> {
+        let mut prices = Vec::with_capacity(self.seats as usize);
+        for part in &self.parts {
+            prices.resize(part.seats.end as usize, part.price);
+        }
+        prices
+    }
+
+    /// The list price of every seat, for callers that walk the whole hall.
+    pub(super) fn all_prices(&self) -> Cow<'_, [i64]> {
+        match self.prices.is_empty() {
+            true => self.section_prices().into(),
+            false => self.prices.as_slice().into(),
+        }
+    }
+
+    pub(super) fn index_of(&self, seat: Position) -> SeatIndex {
+        self.rows[seat.row as usize].seats.start + seat.place
+    }
+
+    pub(super) fn section_of(&self, row: &RowPlace) -> &SectionPlace {
+        &self.sections[self.parts[row.part as usize].section as usize]
     }
 
     /// The number of seats.
@@ -271,7 +304,7 @@ impl Layout {
 
     /// The section of this name.
     pub(super) fn section(&self, name: &str) -> Option<u32> {
-        self.section_by_name.get(name).copied()
+        self.names.section(name)
     }
 
     /// The number of the row that a seat is in.
@@ -313,7 +346,7 @@ impl Layout {
     }
 
     /// The seat of a label, `SECTION-ROW-SEAT`. Only the section's name may hold a `-`, so the label
-    /// is read from its end; a number is written without leading zeros. Who types `-` for a [`HYPHEN`] is understood.
+    /// is read from its end; a number is written without leading zeros. A typed `-` also matches a [`HYPHEN`].
     pub(super) fn seat(&self, event: &NewEvent, label: &str) -> Option<SeatIndex> {
         let (row_label, seat) = label.rsplit_once('-')?;
         let (section, row) = row_label.rsplit_once('-')?;
@@ -335,63 +368,16 @@ impl Layout {
         })
     }
 
-    /// The rows of a section with this name, ascending, each with its part: seats that were added later are a row of their own.
-    pub(super) fn rows_named(&self, section: u32, name: &str) -> impl Iterator<Item = (&u32, u32)> {
-        // Row names repeat between sections; their numbers ascend.
-        let candidates = self.row_by_name.get(name).map_or(&[][..], |rows| rows);
-        let parts = self
-            .sections
-            .get(section as usize)
-            .into_iter()
-            .flat_map(|section| &section.parts);
-        parts.filter_map(move |part| {
-            let rows = &self.parts.get(*part as usize)?.rows;
-            let first = candidates.partition_point(|row| *row < rows.start);
-            Some((
-                part,
-                *candidates.get(first).filter(|row| rows.contains(row))?,
-            ))
-        })
-    }
-
-    /// The seat of these names in a section.
-    pub(super) fn seat_in(
+    fn seat_in(
         &self,
         event: &NewEvent,
         section: Option<u32>,
         (row, seat): (&str, &str),
     ) -> Option<SeatIndex> {
-        self.rows_named(section?, row)
-            .find_map(|(part, row_number)| {
-                let rows = &self.parts.get(*part as usize)?.rows;
-                let row = self.rows.get(row_number as usize)?;
-                let terms = event.sections.get(*part as usize)?;
-                let labels = terms
-                    .rows
-                    .get((row_number - rows.start) as usize)?
-                    .seats
-                    .labels();
-                let place = match labels.is_empty() {
-                    true => parse_number(seat).filter(|n| *n as usize <= row.seats.len())? - 1,
-                    false => {
-                        let found = row
-                            .by_name
-                            .binary_search_by(|place| labels[*place as usize].as_str().cmp(seat));
-                        *row.by_name.get(found.ok()?)?
-                    }
-                };
-                Some(row.seats.start + place)
-            })
-    }
-
-    /// Where the event has a row: in which of its sections, and which row of that.
-    pub(super) fn path_of(&self, row_number: usize) -> (usize, usize) {
-        let part = self.rows.get(row_number).map_or(0, |row| row.part as usize);
-        let first = self
-            .parts
-            .get(part)
-            .map_or(0, |part| part.rows.start as usize);
-        (part, row_number - first)
+        let (names, sections) = (&self.names, &event.sections);
+        let row = names.rows_named(sections, (section?, row)).next()?;
+        let found = names.seat(sections, row, SeatName::parse(seat))?;
+        Some(self.index_of(found))
     }
 
     /// The label of a seat.
@@ -404,7 +390,7 @@ impl Layout {
         let Some(row) = self.rows.get(row_number) else {
             return String::new();
         };
-        let (part, in_part) = self.path_of(row_number);
+        let (part, in_part) = self.names.path_of(row_number as u32);
         let section = &event.sections[part];
         let terms = &section.rows[in_part];
         let place = seat - row.seats.start;
@@ -421,28 +407,24 @@ impl Layout {
     }
 }
 
-fn marks_of(plan: &RowPlan, place: u32) -> u8 {
-    let has = |places: &BTreeSet<u32>, mark| if places.contains(&place) { mark } else { 0 };
-    let kept = match plan.use_of(place) {
-        SeatUse::OnSale => 0,
-        SeatUse::HeldBack => HELD_BACK,
-        SeatUse::TakenOut => TAKEN_OUT,
-    };
-    kept | has(&plan.accessible, ACCESSIBLE)
-        | has(&plan.companion, COMPANION)
-        | has(&plan.poor_view, POOR_VIEW)
-}
-
-fn order_by_name(labels: &[String]) -> Vec<u32> {
-    let mut order: Vec<u32> = (0..labels.len() as u32).collect();
-    order.sort_by_key(|place| &labels[*place as usize]);
-    order
-}
-
-/// A positive number without sign or leading zeros.
-fn parse_number(text: &str) -> Option<u32> {
-    let starts_well = matches!(text.as_bytes().first(), Some(b'1'..=b'9'));
-    if starts_well { text.parse().ok() } else { None }
+/// `marks` begins with the row's first seat.
+fn set_marks(plan: &RowPlan, marks: &mut [u8]) {
+    for (places, mark) in [
+        (&plan.accessible, ACCESSIBLE),
+        (&plan.companion, COMPANION),
+        (&plan.poor_view, POOR_VIEW),
+    ] {
+        for place in places {
+            marks[*place as usize] |= mark;
+        }
+    }
+    for (place, seat_use) in &plan.uses {
+        marks[*place as usize] |= match seat_use {
+            SeatUse::OnSale => 0,
+            SeatUse::HeldBack => HELD_BACK,
+            SeatUse::TakenOut => TAKEN_OUT,
+        };
+    }
 }
 
 fn push_number(text: &mut String, mut number: u32) {

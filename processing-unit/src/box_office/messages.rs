@@ -1,5 +1,7 @@
 //! What goes into and comes out of the box-office space.
 
+use std::sync::Arc;
+
 use grid_core::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -39,8 +41,8 @@ pub enum RowSeats {
     Count(u32),
     /// Named one by one, in their order along the row.
     Labels(Vec<String>),
-    /// With all that a hall says of them; since [`crate::RULES_HALLS`].
-    Plan(Box<Named<RowPlan>>),
+    /// With marks, prices and coordinates; since [`crate::RULES_HALLS`]. Copies of a hall share the rows that are unchanged.
+    Plan(Arc<Named<RowPlan>>),
 }
 
 /// A row.

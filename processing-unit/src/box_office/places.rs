@@ -1,8 +1,10 @@
 //! An event's seats one by one, however its rows say them.
 
 use std::borrow::Cow;
+use std::sync::{Arc, LazyLock};
 
 use super::messages::{NewEvent, Row, RowPlan, RowSeats, SeatUse, Section};
+use super::plan::SeatMark;
 use crate::named::Named;
 
 impl RowSeats {
@@ -45,6 +47,50 @@ impl RowSeats {
         })
     }
 
+    /// The row's plan, or an empty one. Its `count` and `labels` are not to be read.
+    pub(super) fn details(&self) -> &RowPlan {
+        static NONE: LazyLock<RowPlan> = LazyLock::new(RowPlan::default);
+        self.plan().unwrap_or_else(|| &NONE)
+    }
+
+    /// The row's plan for writing. A row without one gets one, and a shared one is copied.
+    pub(super) fn plan_mut(&mut self) -> &mut RowPlan {
+        let count = self.count() as u32;
+        let labels = match self {
+            Self::Plan(plan) => return &mut Arc::make_mut(plan).0,
+            Self::Labels(labels) => std::mem::take(labels),
+            Self::Count(_) => Vec::new(),
+        };
+        *self = Self::Plan(Arc::new(Named(RowPlan {
+            count,
+            labels,
+            ..RowPlan::default()
+        })));
+        self.plan_mut()
+    }
+
+    pub(super) fn set_use(&mut self, place: u32, seat_use: SeatUse) {
+        let listed = (seat_use != SeatUse::OnSale).then_some(&seat_use);
+        if self.details().uses.get(&place) != listed {
+            self.plan_mut().set_use(place, seat_use);
+        }
+    }
+
+    pub(super) fn set_mark(&mut self, mark: SeatMark, place: u32, is_set: bool) {
+        match (self.details().marked(mark).contains(&place), is_set) {
+            (false, true) => self.plan_mut().marked_mut(mark).insert(place),
+            (true, false) => self.plan_mut().marked_mut(mark).remove(&place),
+            _ => false,
+        };
+    }
+
+    /// Drops a plan that has no details, so that equal rows have one form.
+    pub(super) fn simplify(&mut self) {
+        if self.plan().is_some_and(|plan| !plan.has_details()) {
+            *self = std::mem::take(self.plan_mut()).into();
+        }
+    }
+
     /// The name of the seat at a place.
     #[must_use]
     pub fn name(&self, place: u32) -> Cow<'_, str> {
@@ -55,18 +101,13 @@ impl RowSeats {
     }
 }
 
-/// As every build reads it, where the plan says nothing but names.
+/// A plan without details takes a form that every release can read.
 impl From<RowPlan> for RowSeats {
-    fn from(mut plan: RowPlan) -> Self {
-        let (count, labels) = (plan.count, std::mem::take(&mut plan.labels));
-        match plan
-            == (RowPlan {
-                count,
-                ..RowPlan::default()
-            }) {
-            true if labels.is_empty() => Self::Count(count),
-            true => Self::Labels(labels),
-            false => Self::Plan(Box::new(Named(RowPlan { labels, ..plan }))),
+    fn from(plan: RowPlan) -> Self {
+        match plan.has_details() {
+            true => Self::Plan(Arc::new(Named(plan))),
+            false if plan.labels.is_empty() => Self::Count(plan.count),
+            false => Self::Labels(plan.labels),
         }
     }
 }
@@ -140,7 +181,11 @@ impl NewEvent {
     /// How many seats it has, without walking them.
     #[must_use]
     pub fn seat_count(&self) -> usize {
-        let rows = self.sections.iter().flat_map(|section| &section.rows);
-        rows.fold(0, |sum, row| sum.saturating_add(row.seats.count()))
+        seat_count(&self.sections)
     }
+}
+
+pub(super) fn seat_count(sections: &[Section]) -> usize {
+    let rows = sections.iter().flat_map(|section| &section.rows);
+    rows.fold(0, |sum, row| sum.saturating_add(row.seats.count()))
 }

@@ -93,7 +93,75 @@ pub struct RowPlan {
     pub outline: Vec<Point>,
 }
 
+/// The sets of places that a [`RowPlan`] has.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum SeatMark {
+    AisleAfter,
+    Accessible,
+    Companion,
+    PoorView,
+}
+
+impl SeatMark {
+    pub(super) const ALL: [Self; 4] = [
+        Self::AisleAfter,
+        Self::Accessible,
+        Self::Companion,
+        Self::PoorView,
+    ];
+}
+
 impl RowPlan {
+    pub(super) const fn marked(&self, mark: SeatMark) -> &BTreeSet<u32> {
+        match mark {
+            SeatMark::AisleAfter => &self.aisles_after,
+            SeatMark::Accessible => &self.accessible,
+            SeatMark::Companion => &self.companion,
+            SeatMark::PoorView => &self.poor_view,
+        }
+    }
+
+    pub(super) const fn marked_mut(&mut self, mark: SeatMark) -> &mut BTreeSet<u32> {
+        match mark {
+            SeatMark::AisleAfter => &mut self.aisles_after,
+            SeatMark::Accessible => &mut self.accessible,
+            SeatMark::Companion => &mut self.companion,
+            SeatMark::PoorView => &mut self.poor_view,
+        }
+    }
+
+    /// Whether it says anything besides the number and the names of its seats.
+    pub(super) fn has_details(&self) -> bool {
+        let Self {
+            count: _,
+            labels: _,
+            kind,
+            aisles_after,
+            prices,
+            accessible,
+            companion,
+            poor_view,
+            uses,
+            section_rank,
+            rank,
+            is_added,
+            floor,
+            points,
+            outline,
+        } = self;
+        let is_plain = points.is_empty()
+            && outline.is_empty()
+            && *kind == RowKind::Seats
+            && [aisles_after, accessible, companion, poor_view]
+                .into_iter()
+                .all(BTreeSet::is_empty)
+            && prices.is_empty()
+            && uses.is_empty()
+            && (section_rank, rank, floor) == (&None, &None, &None)
+            && !is_added;
+        !is_plain
+    }
+
     /// Says whom a seat is there for.
     pub fn set_use(&mut self, place: u32, seat_use: SeatUse) {
         match seat_use {

@@ -87,8 +87,11 @@ impl Event {
     /// From here on each seat has its own price: those that somebody has keep the list's, whatever becomes of the list.
     pub(super) fn fix_prices(&mut self, layout: &Layout) {
         let agreed = &mut self.extras_mut().agreed;
-        for seat in agreed.len() as u32..layout.seats() {
-            agreed.push(Agreed::at(layout.price(seat)));
+        let known = agreed.len();
+        if known < layout.seats() as usize {
+            for price in &layout.all_prices()[known..] {
+                agreed.push(Agreed::at(*price));
+            }
         }
     }
 

@@ -8,6 +8,7 @@ use uuid::Uuid;
 
 use super::extras::Head;
 use super::index::{Counters, EventIndex};
+use super::layout::Layout;
 use super::messages::{Change, Command, NewEvent, Refusal, Reply, Wish};
 use super::seat::{Occupancy, Seat};
 use super::sizes::SEAT_STEPS;
@@ -123,7 +124,8 @@ impl BoxOfficeSpace {
         host: UserId,
         terms: NewEvent,
     ) -> Result<Reply, Refusal> {
-        terms::check_event(&terms)?;
+        terms::check_terms(&terms)?;
+        let names = terms::check_hall(&terms.sections, terms.max_seats_per_buyer)?;
         terms::check_hall_bytes(&terms, 0, context.rules())?;
         let event_id = terms.event_id;
         if self.indexes.contains_key(&event_id) {
@@ -136,6 +138,7 @@ impl BoxOfficeSpace {
         let seats = terms.seat_count();
         let extras = (context.rules() >= RULES_HALLS).then(Box::default);
         context.spend(seats as u64 * SEAT_STEPS);
+        let layout = Layout::with_names(&terms.sections, names);
         let event = Event {
             head: Head { host, extras },
             terms: Arc::new(terms),
@@ -144,7 +147,7 @@ impl BoxOfficeSpace {
             sales: grid_core::CowVec::default(),
             expired: ExpiredHolds::default(),
         };
-        self.add_index(event_id, &event, EventIndex::new(&event));
+        self.add_index(event_id, &event, EventIndex::with_layout(&event, layout));
         let slot = self.slots.get_mut(Slot::of(event_id.0));
         slot.insert(event_id, Arc::new(event));
         if let Some(EventWriter { event, index, .. }) = self.writer(event_id) {

@@ -1,27 +1,20 @@
-//! Which events are accepted. Every refusal names the field.
+//! Validation of events and halls. Every rejection names the field.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use super::messages::{
     CORNERS_MAX, HOLD_MS_MAX, LABEL_BYTES_MAX, NAME_BYTES_MAX, NewEvent, Refusal, Row, RowKind,
     RowPlan, SEATS_MAX, SEATS_PER_REQUEST_MAX, SECTIONS_MAX, Section,
 };
+use super::names::{Names, Position, Repeats};
+use super::places::{HallSeat, seat_count};
 use super::sizes::HALL_BYTES_MAX;
 use crate::money::AMOUNT_MINOR_MAX;
 use crate::rules::RULES_BUDGETS;
 
 fn invalid(field: &str, rule: impl std::fmt::Display) -> Refusal {
     Refusal::Invalid(format!("{field}: {rule}"))
-}
-
-/// Checks an event with its hall.
-///
-/// # Errors
-/// [`Refusal::Invalid`].
-pub(super) fn check_event(event: &NewEvent) -> Result<(), Refusal> {
-    check_terms(event)?;
-    check_hall(event)?;
-    check_tables(event, event.max_seats_per_buyer)
 }
 
 /// Checks that a hall which grows stays within [`HALL_BYTES_MAX`], and returns its logical size.
@@ -69,54 +62,76 @@ pub(super) fn check_terms(event: &NewEvent) -> Result<(), Refusal> {
     Ok(())
 }
 
-fn check_hall(event: &NewEvent) -> Result<(), Refusal> {
-    if event.sections.is_empty() || event.sections.len() > SECTIONS_MAX {
+/// Checks a hall, and returns the index of its names.
+///
+/// # Errors
+/// [`Refusal::Invalid`].
+pub(super) fn check_hall(
+    sections: &[Section],
+    max_seats_per_buyer: u32,
+) -> Result<Arc<Names>, Refusal> {
+    if sections.is_empty() || sections.len() > SECTIONS_MAX {
         return Err(invalid("sections", format!("between 1 and {SECTIONS_MAX}")));
     }
     // Counted before anything is built from it: one number can claim four billion seats.
-    let seats = event.seat_count();
-    if seats > SEATS_MAX {
+    if seat_count(sections) > SEATS_MAX {
         return Err(invalid("sections", format!("at most {SEATS_MAX} seats")));
     }
-    let (mut names, mut has_added) = (BTreeSet::new(), false);
-    for section in &event.sections {
+    let names = Names::new(sections);
+    check_edited_hall(sections, &names, max_seats_per_buyer)?;
+    Ok(Arc::new(names))
+}
+
+/// The same for a hall whose sections, rows and seats are still those of `names`.
+///
+/// # Errors
+/// [`Refusal::Invalid`].
+pub(super) fn check_edited_hall(
+    sections: &[Section],
+    names: &Names,
+    max_seats_per_buyer: u32,
+) -> Result<(), Refusal> {
+    let (mut seen, mut first_row) = (BTreeSet::new(), 0);
+    for section in sections {
         let first = section.rows.first().and_then(|row| row.seats.plan());
-        let is_again = !names.insert(section.name.as_str());
+        let is_again = !seen.insert(section.name.as_str());
         if is_again && !first.is_some_and(|plan| plan.is_added) {
             return Err(invalid("sections.name", "unique in the event"));
         }
-        has_added |= is_again;
-        check_section(section)?;
+        check_section(section, first_row, &names.repeats)?;
+        first_row += section.rows.len() as u32;
     }
-    let mut labels = BTreeSet::new();
-    for seat in event.hall().take_while(|_| has_added) {
-        if !labels.insert(seat.label()) {
-            return Err(invalid(
-                "rows.seats",
-                format!("{} is there already", seat.label()),
-            ));
+    if let Some(Position { row, place }) = names.repeats.seat_in_section {
+        let (section, row) = (&sections[names.path_of(row).0], names.row(sections, row));
+        let label = HallSeat {
+            section,
+            row,
+            place,
+        }
+        .label();
+        return Err(invalid("rows.seats", format!("{label} is there already")));
+    }
+    let mut prices = BTreeSet::new();
+    for price in plans(sections).flat_map(|plan| plan.prices.values()) {
+        if prices.insert(price) && prices.len() > SECTIONS_MAX {
+            let rule = format!("at most {SECTIONS_MAX} different ones");
+            return Err(invalid("rows.prices", rule));
         }
     }
-    let rows = event.sections.iter().flat_map(|section| &section.rows);
-    let plans = rows.filter_map(|row| row.seats.plan());
-    let prices: BTreeSet<_> = plans.flat_map(|plan| plan.prices.values()).collect();
-    if prices.len() > SECTIONS_MAX {
-        return Err(invalid(
-            "rows.prices",
-            format!("at most {SECTIONS_MAX} different ones"),
-        ));
-    }
-    Ok(())
+    check_tables(sections, max_seats_per_buyer)
+}
+
+fn plans(sections: &[Section]) -> impl Iterator<Item = &RowPlan> {
+    let rows = sections.iter().flat_map(|section| &section.rows);
+    rows.filter_map(|row| row.seats.plan())
 }
 
 /// Checks that a buyer with this limit can have each of the hall's tables.
 ///
 /// # Errors
 /// [`Refusal::Invalid`].
-pub(super) fn check_tables(event: &NewEvent, max_seats_per_buyer: u32) -> Result<(), Refusal> {
-    let rows = event.sections.iter().flat_map(|section| &section.rows);
-    let plans = rows.filter_map(|row| row.seats.plan());
-    let tables = plans.filter(|plan| plan.kind == RowKind::Table);
+pub(super) fn check_tables(sections: &[Section], max_seats_per_buyer: u32) -> Result<(), Refusal> {
+    let tables = plans(sections).filter(|plan| plan.kind == RowKind::Table);
     let most = max_seats_per_buyer.min(SEATS_PER_REQUEST_MAX as u32);
     match tables
         .map(|plan| plan.count)
@@ -131,7 +146,7 @@ pub(super) fn check_tables(event: &NewEvent, max_seats_per_buyer: u32) -> Result
     }
 }
 
-fn check_section(section: &Section) -> Result<(), Refusal> {
+fn check_section(section: &Section, first_row: u32, repeats: &Repeats) -> Result<(), Refusal> {
     check_label("sections.name", &section.name)?;
     if !(0..=AMOUNT_MINOR_MAX).contains(&section.price) {
         return Err(invalid("sections.price", "not negative and not too large"));
@@ -139,25 +154,25 @@ fn check_section(section: &Section) -> Result<(), Refusal> {
     if section.rows.is_empty() {
         return Err(invalid("sections.rows", "at least 1"));
     }
-    let mut names = BTreeSet::new();
-    for row in &section.rows {
-        if !names.insert(row.name.as_str()) {
+    for (number, row) in (first_row..).zip(&section.rows) {
+        if repeats.row_in_part == Some(number) {
             return Err(invalid("rows.name", "unique in its section"));
         }
-        check_row(row)?;
+        let repeat = repeats.seat_in_row.filter(|seat| seat.row == number);
+        check_row(row, repeat.map(|seat| seat.place))?;
     }
     Ok(())
 }
 
-fn check_row(row: &Row) -> Result<(), Refusal> {
+/// `repeat` is the first place whose label an earlier one has.
+fn check_row(row: &Row, repeat: Option<u32>) -> Result<(), Refusal> {
     check_part("rows.name", &row.name)?;
     if row.seats.count() == 0 {
         return Err(invalid("rows.seats", "at least 1"));
     }
-    let mut names = BTreeSet::new();
-    for label in row.seats.labels() {
+    for (place, label) in (0..).zip(row.seats.labels()) {
         check_part("rows.seats", label)?;
-        if !names.insert(label.as_str()) {
+        if repeat == Some(place) {
             return Err(invalid("rows.seats", "unique in their row"));
         }
     }
