@@ -4,7 +4,7 @@
 //! it. Everything younger is MessagePack with names: a field that is `None` is left out, an unknown one is refused.
 
 use grid_core::CodecError;
-use grid_core::codec::{Appending, check_end};
+use grid_core::codec::Appending;
 use rmp_serde::encode::write_named;
 use serde::de::{DeserializeOwned, Error as _};
 use serde::ser::Error as _;
@@ -102,10 +102,14 @@ pub(crate) fn to_bytes<T: Serialize>(value: &T) -> Result<Vec<u8>, CodecError> {
 /// # Errors
 /// When they are none.
 pub(crate) fn from_bytes<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
-    let mut rest = bytes;
-    let value = T::deserialize(&mut rmp_serde::Deserializer::new(&mut rest))
-        .map_err(|error| CodecError::Decode(error.to_string()))?;
-    check_end(rest).map(|()| value)
+    let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
+    let value =
+        T::deserialize(&mut reader).map_err(|error| CodecError::Decode(error.to_string()))?;
+    // This reader copies no strings, but does not reveal its position. Only at the end does it find no marker to read.
+    match bool::deserialize(&mut reader) {
+        Err(rmp_serde::decode::Error::InvalidMarkerRead(_)) => Ok(value),
+        _ => Err(CodecError::Decode("bytes follow the value".to_owned())),
+    }
 }
 
 #[cfg(test)]
@@ -149,9 +153,11 @@ mod tests {
 
     #[test]
     fn nothing_may_follow() {
-        let mut bytes = to_bytes(&Old { number: 7 }).expect("plain");
+        let bytes = to_bytes(&Old { number: 7 }).expect("plain");
         assert_eq!(from_bytes::<Old>(&bytes).expect("plain").number, 7);
-        bytes.push(0);
-        from_bytes::<Old>(&bytes).expect_err("one byte more");
+        for byte in 0..=u8::MAX {
+            let longer = [&bytes[..], &[byte]].concat();
+            from_bytes::<Old>(&longer).expect_err("one byte more");
+        }
     }
 }
