@@ -68,16 +68,28 @@ pub(crate) fn ordinary_hold() -> Duration {
 }
 
 /// As an imported plan has them: each seat with its name and its point.
-fn drawn_row(count: u32) -> RowSeats {
+fn drawn_row() -> RowSeats {
     let plan = RowPlan {
-        count,
-        labels: (101..=100 + count).map(|seat| seat.to_string()).collect(),
-        points: (0..count)
-            .map(|seat| [30 * seat.cast_signed(), 60_000])
-            .collect(),
+        count: 50,
+        labels: (101..=150).map(|seat| seat.to_string()).collect(),
+        points: (0..50).map(|seat| [30 * seat, 60_000]).collect(),
         ..RowPlan::default()
     };
     plan.into()
+}
+
+/// The most rows that a hall can have, each with a plan of its own.
+fn scattered_seats() -> Vec<Section> {
+    let mut sections = hall(1, 200_000, &RowSeats::Count(1));
+    for (number, row) in (0..).zip(&mut sections[0].rows) {
+        let points = vec![[30 * (number % 500), 30 * (number / 500)]];
+        row.seats = RowPlan {
+            points,
+            ..row.seats.to_plan()
+        }
+        .into();
+    }
+    sections
 }
 
 pub(crate) fn edit_hall(event_id: EventId, edit: &Value) -> Command {
@@ -90,15 +102,12 @@ pub(crate) fn edit_hall(event_id: EventId, edit: &Value) -> Command {
 
 pub(crate) fn edits(bench: &mut Bench) {
     let halls = [
-        ("200,000 drawn seats", hall(100, 40, &drawn_row(50))),
+        ("200,000 drawn seats", hall(100, 40, &drawn_row())),
         (
             "200,000 rows of one seat",
             hall(1, 200_000, &RowSeats::Count(1)),
         ),
-        (
-            "200,000 drawn rows of one seat",
-            hall(1, 200_000, &drawn_row(1)),
-        ),
+        ("200,000 drawn rows of one seat", scattered_seats()),
     ];
     for (number, (name, sections)) in (1..).zip(halls) {
         let id = event_id(number);
@@ -146,7 +155,7 @@ pub(crate) fn edits(bench: &mut Bench) {
         );
         bench.report_size(name, id.0);
     }
-    bench.set_up([create(event_id(9), hall(99, 40, &drawn_row(50)))]);
+    bench.set_up([create(event_id(9), hall(99, 40, &drawn_row()))]);
     let add = json!({"add": [Section { name: "S1".to_owned(), price: 5_000, rows: vec![Row { name: "X".to_owned(), seats: RowSeats::Count(5) }] }]});
     bench.measure(
         Staff,
@@ -167,7 +176,7 @@ pub(crate) fn searches(bench: &mut Bench) {
     };
     let lone = |plan: &mut RowPlan| plan.aisles_after = (0..plan.count - 1).collect();
     let halls = [
-        ("drawn seats", hall(100, 40, &drawn_row(50))),
+        ("drawn seats", hall(100, 40, &drawn_row())),
         ("rows of equal rank", hall(1, 1_000, &row(200, |_| {}))),
         ("seats that stand alone", hall(1, 1_000, &row(200, lone))),
         (

@@ -144,7 +144,7 @@ pub(crate) fn event_created(event: u128, seats: u32) -> Change {
     };
     Change::BoxOffice(box_office::Change::EventCreated {
         host: UserId(id(1)),
-        event: Box::new(NewEvent {
+        event: Arc::new(NewEvent {
             event_id: EventId(id(event)),
             name: "Autumn concert".to_owned(),
             artist: "The Sextet".to_owned(),

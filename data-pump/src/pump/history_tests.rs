@@ -1,6 +1,7 @@
 //! What the pump wrote reads back as what happened.
 
 use std::ops::ControlFlow;
+use std::sync::Arc;
 
 use grid_core::Timestamp;
 use processing_unit::auction::{
@@ -359,7 +360,7 @@ fn event_changes() -> impl Strategy<Value = Change> {
         (ids(), events(event_id))
             .prop_map(|(host, event)| C::EventCreated {
                 host: UserId(host),
-                event: Box::new(event),
+                event: Arc::new(event),
             })
             .boxed(),
         (ids(), ids(), vec(any::<u32>(), 0..7), times())

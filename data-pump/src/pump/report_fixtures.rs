@@ -59,7 +59,7 @@ impl Log {
     fn event(&mut self, event: u128, name: &str, currency: &str, sections: Vec<Section>) {
         let created = box_office::Change::EventCreated {
             host: UserId(id(1)),
-            event: Box::new(NewEvent {
+            event: Arc::new(NewEvent {
                 event_id: EventId(id(event)),
                 name: name.to_owned(),
                 // A spreadsheet would take that for a formula.

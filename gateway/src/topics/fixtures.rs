@@ -66,7 +66,7 @@ pub(super) fn expired(seat: SeatIndex) -> Change {
 
 pub(super) fn edited(event: NewEvent) -> Change {
     Change::BoxOffice(box_office::Change::EventEdited {
-        event: Box::new(event),
+        event: Arc::new(event),
         hall_version: 1,
         seats: Box::default(),
     })

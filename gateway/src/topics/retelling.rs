@@ -165,6 +165,8 @@ fn of_sale(fact: &Fact, cursor: Cursor, at: Timestamp) -> Option<Bytes> {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use processing_unit::auction::{NotSoldReason, Outcome, WithdrawalPolicy};
     use processing_unit::box_office::{ReleaseReason, RowSeats};
     use processing_unit::{AuctionId, BidId, EventId, HoldId, ItemId};
@@ -258,7 +260,7 @@ mod tests {
     fn an_edit_that_adds_seats_is_told_as_a_snapshot() {
         let created = Change::BoxOffice(box_office::Change::EventCreated {
             host: ANNA,
-            event: Box::new(small_hall()),
+            event: Arc::new(small_hall()),
         });
         let mut retelling = Retelling::new(None);
         told(&mut retelling, 1, &[created]);
@@ -274,7 +276,7 @@ mod tests {
         let event_id = EventId(Uuid::from_u128(5));
         let created = Change::BoxOffice(box_office::Change::EventCreated {
             host: UserId(Uuid::from_u128(1)),
-            event: Box::new(concert(
+            event: Arc::new(concert(
                 event_id,
                 vec![section("A", 5_000, &[("1", RowSeats::Count(3))])],
             )),

@@ -1,5 +1,5 @@
-//! What is derived from the slots' state and kept beside it for speed: never in a snapshot, rebuilt
-//! by a restore, compared with a recount by the invariants' check.
+//! Indexes over all auctions of a partition. They are not in snapshots: a restore rebuilds them, and the invariant
+//! check compares them with a recount.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use crate::signatures::{Mark, SignatureFile};
 pub(super) struct AuctionIndex {
     /// All auctions, for lists in the order of ids, by status, category and title.
     pub(super) listed: SignatureFile<AuctionId>,
-    /// When the next thing happens by itself, for every unfinished auction.
+    /// The next deadline of every unfinished auction.
     pub(super) deadlines: BTreeSet<(Timestamp, AuctionId)>,
     /// The unfinished auction of an item.
     pub(super) unfinished: FixedHashMap<ItemId, AuctionId>,
@@ -84,7 +84,7 @@ impl AuctionIndex {
         self.by_bidder.remove_auction(auction_id, auction);
     }
 
-    /// What auctions of a status are listed by.
+    /// The search mark of a status.
     pub(super) fn mark_of(status: Status) -> Mark {
         Mark::State(status as u8)
     }
@@ -129,7 +129,7 @@ impl AuctionIndex {
         }
     }
 
-    /// Forgets what only an unfinished auction needs.
+    /// Drops the indexes that only an unfinished auction needs.
     pub(super) fn finish(&mut self, auction_id: AuctionId, item_id: ItemId) {
         self.unfinished.remove(&item_id);
         self.withdrawable.remove(&auction_id);

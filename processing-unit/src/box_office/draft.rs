@@ -23,8 +23,10 @@ struct Draft {
     event: NewEvent,
     /// Only its names, positions and ranks are current.
     layout: Arc<Layout>,
-    /// By seat. [`Self::write_prices`] puts them into the event.
+    /// By seat. [`Self::finish`] puts them into the event.
     prices: Vec<i64>,
+    /// Whether the event has these prices, and has been checked since.
+    is_finished: bool,
 }
 
 /// The event after an edit of its hall, with its layout.
@@ -40,6 +42,7 @@ pub(super) fn edited(
         event: event.clone(),
         layout: Arc::clone(layout),
         prices: layout.all_prices().into_owned(),
+        is_finished: false,
     };
     if let Some(sections) = &edit.replace {
         draft.replace(sections)?;
@@ -57,16 +60,20 @@ pub(super) fn edited(
         }
         for seat in draft.selected_by(change, seats, &is_occupied) {
             draft.change(seat, change);
+            draft.share_finished_row(seat);
         }
     }
-    draft.write_prices();
-    draft.check()?;
+    draft.finish()?;
     let layout = Layout::with_names(&draft.event.sections, Arc::clone(&draft.layout.names));
     Ok((draft.event, layout))
 }
 
 impl Draft {
-    fn check(&self) -> Result<(), Refusal> {
+    fn finish(&mut self) -> Result<(), Refusal> {
+        if std::mem::replace(&mut self.is_finished, true) {
+            return Ok(());
+        }
+        self.write_prices();
         let event = &self.event;
         check_edited_hall(
             &event.sections,
@@ -95,6 +102,7 @@ impl Draft {
         sections.append(&mut added);
         let names = check_hall(sections, self.event.max_seats_per_buyer)?;
         self.layout = Arc::new(Layout::with_names(sections, names));
+        self.is_finished = false;
         let known = self.prices.len();
         self.prices.extend(&self.layout.all_prices()[known..]);
         Ok(())
@@ -118,14 +126,15 @@ impl Draft {
             let prices = &mut self.prices[place.seats.start as usize..place.seats.end as usize];
             plan.copy(&matches, &mut row.seats, prices);
         }
-        self.write_prices();
         let added = plan.new_sections(&is_known);
-        match added.is_empty() {
-            true => self.check()?,
-            false => self.add(added)?,
+        if added.is_empty() {
+            self.finish()?;
+        } else {
+            self.write_prices();
+            self.add(added)?;
+            self.write_prices();
         }
         self.rank_as(&plan);
-        self.write_prices();
         Ok(())
     }
 
@@ -249,7 +258,20 @@ impl Draft {
         seats
     }
 
+    /// Once its last seat is changed, a row that equals the previous one shares that row's plan. Otherwise a change to
+    /// many short rows would allocate a plan for each.
+    fn share_finished_row(&mut self, seat: Position) {
+        let row = self.row(seat.row);
+        if row.plan().is_some_and(|plan| plan.count == seat.place + 1)
+            && let Some(previous) = seat.row.checked_sub(1).map(|row| self.row(row))
+            && previous == row
+        {
+            *self.row_mut(seat.row) = previous.clone();
+        }
+    }
+
     fn change(&mut self, seat: Position, change: &SeatChange) {
+        self.is_finished = false;
         if let Some(price) = change.price {
             self.prices[self.layout.index_of(seat) as usize] = price.minor;
         }

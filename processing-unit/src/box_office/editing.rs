@@ -1,4 +1,4 @@
-//! An event that changes while it sells: its terms, its file, its hall.
+//! Edits of an event that is on sale: its terms, its file and its hall.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -40,7 +40,7 @@ impl BoxOfficeSpace {
     /// Replaces an event's terms, which come without their hall, and its file.
     ///
     /// # Errors
-    /// The terms make no sense; nothing was done.
+    /// The terms are invalid; nothing was done.
     pub(crate) fn set_file(
         &mut self,
         context: Context,
@@ -71,7 +71,7 @@ impl BoxOfficeSpace {
         Ok(())
     }
 
-    /// An event's file, for what changes no price and no seat. One of the older events has none until it is edited.
+    /// An event's file, for changes that affect no price and no seat. An event from before feature level 15 has none until it is edited.
     pub(crate) fn file_mut(&mut self, event_id: EventId) -> Option<&mut ShowFile> {
         let event = self.writer(event_id)?.event;
         event.head.extras.is_some().then(|| event.file_mut())
@@ -107,7 +107,7 @@ impl BoxOfficeSpace {
         }))
     }
 
-    /// Gives an event the hall that [`Self::try_hall`] has made. Whoever has a seat keeps it, and its price.
+    /// Gives an event the hall that [`Self::try_hall`] has made. Buyers keep their seats and their prices.
     pub(crate) fn set_hall(&mut self, context: Context, draft: HallDraft) {
         let HallDraft {
             terms,
@@ -230,7 +230,7 @@ impl Event {
 
     fn tell_terms(&self, context: Context, seats: Box<[SeatIndex]>) {
         context.emit(Change::EventEdited {
-            event: Box::new((*self.terms).clone()),
+            event: Arc::clone(&self.terms),
             hall_version: self.file().hall_version,
             seats,
         });

@@ -1,5 +1,5 @@
-//! What is derived from an event's state and kept beside it for speed: never in a snapshot, rebuilt
-//! by a restore, compared with a recount by the invariants' check.
+//! Indexes over an event's state. They are not in snapshots: a restore rebuilds them, and the invariant check
+//! compares them with a recount.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -38,20 +38,20 @@ pub(super) struct EventIndex {
     pub(super) sizes: EventSizes,
 }
 
-/// How the seats of a part stand.
+/// The seats of a part, counted by state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Counters {
     pub(super) free: u32,
     pub(super) held: u32,
-    /// Those of the held ones that are not on sale when they come back.
+    /// The held seats that will not be on sale when they are released.
     pub(super) held_aside: u32,
     pub(super) sold: u32,
     pub(super) kept: u32,
-    /// What the sold ones cost, in minor units.
+    /// The sum of the sold seats' prices, in minor units.
     pub(super) takings: i128,
 }
 
-/// What happens to a seat, as the counters see it.
+/// A change of a seat's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SeatMove {
     FreeToHeld,

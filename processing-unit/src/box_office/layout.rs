@@ -22,26 +22,26 @@ const TAKEN_OUT: u8 = 16;
 /// Where an event's sections and rows lie in its run of seats; derived from the event.
 #[derive(Debug, Default)]
 pub(super) struct Layout {
-    /// As the event has them: what was added to a section is a part of its own.
+    /// The event's sections. Seats that were added to a section later are a part of their own.
     pub(super) parts: Vec<PartPlace>,
     /// One for each name.
     pub(super) sections: Vec<SectionPlace>,
     pub(super) rows: Vec<RowPlace>,
     /// The best first.
     pub(super) blocks: Vec<Block>,
-    /// The prices of the seats that are there, ascending.
+    /// The prices of the seats that are not taken out, ascending.
     pub(super) price_list: Vec<i64>,
     pub(super) has_poor_view: bool,
     pub(super) has_tables: bool,
-    /// By seat; empty where none has any.
+    /// By seat; empty if no row has a plan.
     marks: Vec<u8>,
-    /// By seat; empty where all have their section's.
+    /// By seat; empty if no row has a plan.
     prices: Vec<i64>,
     pub(super) names: Arc<Names>,
     seats: u32,
 }
 
-/// The place of a section, or of what was added to one.
+/// A section, or a later addition to one.
 #[derive(Debug)]
 pub(super) struct PartPlace {
     pub(super) section: u32,
@@ -69,7 +69,6 @@ pub(super) struct Block {
     pub(super) rows: Vec<u32>,
 }
 
-/// A row's place.
 #[derive(Debug)]
 pub(super) struct RowPlace {
     pub(super) part: u32,
@@ -123,7 +122,7 @@ impl SeatSummary {
 }
 
 impl RowPlace {
-    /// The seats that no aisle parts from this one.
+    /// The seats between the same two aisles as this one.
     pub(super) fn stretch_of(&self, seat: SeatIndex) -> Range<SeatIndex> {
         let after = self.cuts.partition_point(|cut| *cut <= seat);
         let start = after
@@ -297,12 +296,10 @@ impl Layout {
         &self.sections[self.parts[row.part as usize].section as usize]
     }
 
-    /// The number of seats.
     pub(super) fn seats(&self) -> u32 {
         self.seats
     }
 
-    /// The section of this name.
     pub(super) fn section(&self, name: &str) -> Option<u32> {
         self.names.section(name)
     }
@@ -313,13 +310,13 @@ impl Layout {
         after.saturating_sub(1)
     }
 
-    /// What the list says that a seat costs.
+    /// A seat's list price.
     pub(super) fn price(&self, seat: SeatIndex) -> i64 {
         let own = self.prices.get(seat as usize).copied();
         own.unwrap_or_else(|| self.price_in(self.row_of(seat), seat))
     }
 
-    /// The same of a seat whose row is known.
+    /// The list price of a seat whose row is known.
     pub(super) fn price_in(&self, row_number: usize, seat: SeatIndex) -> i64 {
         let of_section = || {
             Some(
@@ -380,7 +377,6 @@ impl Layout {
         Some(self.index_of(found))
     }
 
-    /// The label of a seat.
     pub(super) fn label(&self, event: &NewEvent, seat: SeatIndex) -> String {
         self.label_in(event, self.row_of(seat), seat)
     }

@@ -332,7 +332,7 @@ pub enum TicketEnd {
 pub enum Change {
     EventCreated {
         host: UserId,
-        event: Box<NewEvent>,
+        event: Arc<NewEvent>,
     },
     SeatsHeld {
         event_id: EventId,
@@ -380,7 +380,7 @@ pub enum Change {
     /// Its terms or its hall are others; since [`crate::RULES_HALLS`], as the next. Every seat keeps its index and its label, and
     /// new ones come last, free.
     EventEdited {
-        event: Box<NewEvent>,
+        event: Arc<NewEvent>,
         /// Counts the changes of `event.sections`.
         hall_version: u32,
         /// Those that are new, or have another price in the list; ascending.

@@ -1,4 +1,4 @@
-//! An event's seats one by one, however its rows say them.
+//! Access to a hall's rows and seats, in whichever form a row is stored.
 
 use std::borrow::Cow;
 use std::sync::{Arc, LazyLock};
@@ -28,7 +28,7 @@ impl RowSeats {
         }
     }
 
-    /// What is said of them besides.
+    /// The row's plan, if it has one.
     #[must_use]
     pub fn plan(&self) -> Option<&RowPlan> {
         match self {
@@ -37,7 +37,7 @@ impl RowSeats {
         }
     }
 
-    /// The same row, so that more can be said of it.
+    /// A copy of the row as a plan.
     #[must_use]
     pub fn to_plan(&self) -> RowPlan {
         self.plan().cloned().unwrap_or_else(|| RowPlan {
@@ -142,7 +142,7 @@ impl HallSeat<'_> {
         own.copied().unwrap_or(self.section.price)
     }
 
-    /// Whom it is there for.
+    /// Whether it is on sale, held back, or taken out.
     #[must_use]
     pub fn seat_use(&self) -> SeatUse {
         self.row

@@ -1,4 +1,4 @@
-//! What a hall says of a row beyond its seats' names. Seats go by their places in the row, from 0.
+//! The details of a row: marks, prices and coordinates. Seats are numbered by their place in the row, from 0.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::named::is_default;
 
-/// What stands for `-` in the name of a row or a seat. It looks the same, and a label is still read from its end.
+/// Replaces `-` in the name of a row or a seat. It looks the same, and a label is still read from its end.
 pub const HYPHEN: &str = "\u{2010}";
 /// The most corners of an outline.
 pub const CORNERS_MAX: usize = 200;
@@ -58,19 +58,19 @@ pub struct RowPlan {
     /// Seats that are not beside the next one.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub aisles_after: BTreeSet<u32>,
-    /// Where not the section's, in minor units.
+    /// Prices that differ from the section's, in minor units.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub prices: BTreeMap<u32, i64>,
     /// Places for wheelchairs.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub accessible: BTreeSet<u32>,
-    /// Seats for who comes with somebody in a wheelchair.
+    /// Seats for the companions of wheelchair users.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub companion: BTreeSet<u32>,
-    /// Seats from which not all is seen.
+    /// Seats with a restricted view.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub poor_view: BTreeSet<u32>,
-    /// Where not on sale.
+    /// The seats that are not on sale.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub uses: BTreeMap<u32, SeatUse>,
     /// Of a section's first row: the section's rank, if not its place among the sections, from 1.
@@ -85,7 +85,7 @@ pub struct RowPlan {
     /// The drawing that it is on, where there are several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub floor: Option<String>,
-    /// Where each seat is drawn, if that is said.
+    /// The position of each seat, or empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub points: Vec<Point>,
     /// Around a standing area or a table.
@@ -162,7 +162,7 @@ impl RowPlan {
         !is_plain
     }
 
-    /// Says whom a seat is there for.
+    /// Puts a seat on sale, holds it back, or takes it out.
     pub fn set_use(&mut self, place: u32, seat_use: SeatUse) {
         match seat_use {
             SeatUse::OnSale => self.uses.remove(&place),
@@ -170,7 +170,7 @@ impl RowPlan {
         };
     }
 
-    /// Whom a seat is there for.
+    /// Whether a seat is on sale, held back, or taken out.
     #[must_use]
     pub fn use_of(&self, place: u32) -> SeatUse {
         self.uses.get(&place).copied().unwrap_or_default()

@@ -131,9 +131,10 @@ impl BoxOfficeSpace {
         if self.indexes.contains_key(&event_id) {
             return Err(Refusal::IdInUse);
         }
+        let terms = Arc::new(terms);
         context.emit(Change::EventCreated {
             host,
-            event: Box::new(terms.clone()),
+            event: Arc::clone(&terms),
         });
         let seats = terms.seat_count();
         let extras = (context.rules() >= RULES_HALLS).then(Box::default);
@@ -141,7 +142,7 @@ impl BoxOfficeSpace {
         let layout = Layout::with_names(&terms.sections, names);
         let event = Event {
             head: Head { host, extras },
-            terms: Arc::new(terms),
+            terms,
             seats: std::iter::repeat_n(Seat::FREE, seats).collect(),
             holds: HoldSlab::default(),
             sales: grid_core::CowVec::default(),

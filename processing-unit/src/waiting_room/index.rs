@@ -1,5 +1,5 @@
-//! What is derived from a room's state and kept beside it for speed: never in a snapshot, rebuilt by a
-//! restore, compared with a recount by the invariants' check.
+//! Indexes over a room's state. They are not in snapshots: a restore rebuilds them, and the invariant check
+//! compares them with a recount.
 
 use grid_core::{ShardedMap, Timestamp};
 
@@ -36,7 +36,7 @@ impl RoomIndex {
         index
     }
 
-    /// Takes the ranks in.
+    /// Indexes the ranks that the lottery has drawn.
     pub(super) fn open(&mut self, room: &Room) {
         self.ranks = vec![0; room.lottery.order.len()];
         for (rank, number) in (0..).zip(room.lottery.order.iter()) {

@@ -451,7 +451,7 @@ impl BoxOffice {
             expired: Vec::new(),
             sales: Vec::new(),
         });
-        let event = Box::new(terms);
+        let event = terms.into();
         emit(context, Change::EventCreated { host, event });
         Ok(Reply::EventCreated {
             event_id,

@@ -6,6 +6,8 @@
 //! where in the log. A bid's or ticket's place is then the state's own log index with a negative `seq`, which no
 //! fact has; bids keep their order.
 
+use std::sync::Arc;
+
 use grid_core::{PartitionState, Slot, Space, Timestamp};
 use processing_unit::auction::{self, AuctionView, Status};
 use processing_unit::box_office::{self, EventView, HoldRow, HoldState, SeatIndex, SeatUse};
@@ -349,7 +351,7 @@ impl Story {
         });
         let created = box_office::Change::EventCreated {
             host: event.host,
-            event: Box::new(terms),
+            event: Arc::new(terms),
         };
         for change in std::iter::once(created).chain(kept) {
             self.project(rows, Timestamp::ZERO, change);

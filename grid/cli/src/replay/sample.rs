@@ -1,5 +1,7 @@
 //! Histories for this folder's tests.
 
+use std::sync::Arc;
+
 use grid_core::{PartitionId, Timestamp};
 use processing_unit::auction::{
     self, IncrementStep, ItemChoice, NewAuction, Outcome, SoftClose, WithdrawalPolicy,
@@ -209,7 +211,7 @@ pub(super) fn event() -> Vec<Entry> {
             0,
             vec![Change::BoxOffice(box_office::Change::EventCreated {
                 host: UserId(id(1)),
-                event: Box::new(NewEvent {
+                event: Arc::new(NewEvent {
                     event_id: EVENT,
                     name: "Autumn concert".to_owned(),
                     artist: "The Sextet".to_owned(),
@@ -265,10 +267,10 @@ pub(super) fn edited_event() -> Vec<Entry> {
     use box_office::Change as C;
 
     let mut history = event();
-    let Change::BoxOffice(C::EventCreated { mut event, .. }) = history[0].changes[0].1.clone()
-    else {
+    let Change::BoxOffice(C::EventCreated { event, .. }) = history[0].changes[0].1.clone() else {
         panic!("it begins with its creation");
     };
+    let mut event = Arc::unwrap_or_clone(event);
     "Winter concert".clone_into(&mut event.name);
     event.sections.push(Section {
         name: "Box".to_owned(),
@@ -279,7 +281,7 @@ pub(super) fn edited_event() -> Vec<Entry> {
         }],
     });
     let edited = C::EventEdited {
-        event,
+        event: event.into(),
         hall_version: 1,
         seats: [9, 45, 46, 47].into(),
     };
