@@ -181,16 +181,23 @@ pub(crate) fn crowded_lot(bench: &mut Bench, closing: &str) {
         &format!("withdraw a bid, {closing} lot with 10,000 bidders"),
         withdraw(10_000),
     );
-    bench.set_up((10_000..100_000).map(bid));
+    bench.set_up((10_000..=50_000).map(bid));
+    bench.attempt(
+        Buyer,
+        &format!("withdraw a bid, {closing} lot with 50,000 bidders"),
+        withdraw(50_000),
+    );
+    bench.set_up((50_001..100_000).map(bid));
     bench.measure(
         Buyer,
         &format!("bid, {closing} lot with 100,000 bidders"),
         bid(100_000),
     );
-    bench.attempt(
-        Buyer,
-        &format!("withdraw a bid, {closing} lot with 100,000 bidders"),
-        withdraw(100_000),
+    let what = format!("withdraw a bid, {closing} lot with 100,000 bidders");
+    let reply = bench.attempt(Buyer, &what, withdraw(100_000));
+    assert!(
+        format!("{reply:?}").contains("too many bidders"),
+        "{what}: {reply:?}"
     );
     let removal = in_sale(HOST, "WithdrawBid", json!({"lot": 1, "paddle": 99_998}));
     bench.measure(

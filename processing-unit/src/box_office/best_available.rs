@@ -31,6 +31,8 @@ const THOROUGH_STEPS_MAX: u64 = 100_000;
 const STEPS_MAX: u64 = 300_000;
 /// A skipped row or section is one step and a seat is one. Beginning to look at a row's seats costs this many.
 const ROW_STEPS: u64 = 8;
+/// A search that is beyond [`THOROUGH_STEPS_MAX`] still looks at so many seats of a row before it takes the best so far.
+const HURRIED_SEATS_MIN: u32 = 200;
 
 /// Some seats, ascending.
 pub(super) type Seats = SmallVec<[SeatIndex; 4]>;
@@ -61,6 +63,14 @@ impl Effort {
 
     const fn is_hurried(&self) -> bool {
         self.rules >= RULES_BUDGETS && self.steps > THOROUGH_STEPS_MAX
+    }
+
+    /// How many seats of the next row are compared before the best placement so far is taken.
+    fn seats_to_compare(&self) -> u32 {
+        match self.rules >= RULES_BUDGETS {
+            true => (THOROUGH_STEPS_MAX.saturating_sub(self.steps) as u32).max(HURRIED_SEATS_MIN),
+            false => u32::MAX,
+        }
     }
 
     pub(super) const fn is_exhausted(&self) -> bool {
@@ -306,17 +316,25 @@ impl<'a> Search<'a> {
 
     /// Finds the row's runs of suitable free seats, which end at taken seats and at aisles.
     fn among_seats(&mut self, row_number: usize, row: &RowPlace) -> Option<Placement> {
+        let enough = row
+            .seats
+            .start
+            .saturating_add(self.effort.seats_to_compare());
         self.effort.steps += row.seats.len() as u64;
         if self.effort.is_exhausted() {
             return None;
         }
         let (chosen, mut aisles) = (self.chosen_in(row), &row.cuts[..]);
-        let (mut best, mut run_start) = (None, row.seats.start);
+        let (mut best, mut run_start) = (None::<Placement>, row.seats.start);
         for (seat, state) in row
             .seats
             .clone()
             .zip(self.seats.iter_from(row.seats.start as usize))
         {
+            if seat >= enough && best.is_some() {
+                self.effort.steps -= u64::from(row.seats.end - seat);
+                return best;
+            }
             if let [aisle, rest @ ..] = aisles
                 && *aisle == seat
             {

@@ -22,10 +22,23 @@ const PROMOTED_OFFERS_MAX: u32 = 20_000;
 const WATCHES_MAX: usize = 500_000;
 /// Withdrawing a bid for a timed lot goes through all its bidders, so beyond this many only the staff does it.
 const OWN_WITHDRAWAL_BIDDERS_MAX: usize = 10_000;
+/// For a silent lot only the leader's withdrawal does, and it costs less for each bidder.
+const SILENT_WITHDRAWAL_BIDDERS_MAX: usize = 50_000;
 /// The work of looking at one paddle's bid, in steps.
 const OFFER_STEPS: u64 = 8;
 /// So long before a timed lot's end bidders can take nothing back, in ms: a high bid would else keep others away until it is too late.
 const BINDS_MS: u64 = 3_600_000;
+
+/// Rejects a bidder's withdrawal that would exceed the work budget.
+fn check_bidders(context: Context, bidders: usize, bidders_max: usize) -> Result<(), Refusal> {
+    if context.rules() >= RULES_BUDGETS && bidders > bidders_max {
+        return invalid(
+            "lot",
+            "it has too many bidders: ask the auction house to withdraw the bid",
+        );
+    }
+    Ok(())
+}
 
 impl Sale {
     /// The least bid of somebody who has none that counts.
@@ -138,18 +151,16 @@ impl Sale {
         let paddle = paddle.ok_or_else(|| Refusal::NotFound("bid".to_owned()))?;
         let (before, bidders) = (lot.leader(), lot.offers.len());
         if lot.is_silent() {
+            if is_own && before == Some(paddle) {
+                check_bidders(context, bidders, SILENT_WITHDRAWAL_BIDDERS_MAX)?;
+            }
             self.delete_silent(number, paddle);
         } else {
             if is_own {
                 if lot.ends_at < context.now() + BINDS_MS {
                     return Err(Refusal::BidBinds {});
                 }
-                if context.rules() >= RULES_BUDGETS && bidders > OWN_WITHDRAWAL_BIDDERS_MAX {
-                    return invalid(
-                        "lot",
-                        "it has too many bidders: ask the auction house to withdraw the bid",
-                    );
-                }
+                check_bidders(context, bidders, OWN_WITHDRAWAL_BIDDERS_MAX)?;
                 check_room(context)?;
                 self.mark(context, paddle, MarkKind::Withdrawn, number);
             }

@@ -364,7 +364,7 @@ fn the_search_for_best_seats_ends_within_its_budget_and_older_levels_search_on()
     let no_place = theatre.gets(json!({"quantity": 8, "wheelchairs": 1, "apart": true}));
     assert!(no_place.starts_with("NotEnoughSeats"), "{no_place}");
 
-    // Every piece has to look at the whole of this row.
+    // The first piece uses up the thorough part of the budget, and the rest does not cover this row.
     let endless = || {
         vec![row(
             "1",
@@ -372,6 +372,8 @@ fn the_search_for_best_seats_ends_within_its_budget_and_older_levels_search_on()
             json!({"aisles_after": (0..199_999).collect::<Vec<_>>()}),
         )]
     };
+    let single = unchecked(processing_unit::RULES_BUDGETS, endless()).gets(json!({"quantity": 1}));
+    assert!(single.starts_with("Field-1-999"), "{single}");
     let wish = json!({"quantity": 3, "apart": true});
     let rejection = unchecked(processing_unit::RULES_BUDGETS, endless()).gets(wish.clone());
     assert!(
