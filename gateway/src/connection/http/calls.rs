@@ -11,6 +11,7 @@ use grid::Read;
 use uuid::Uuid;
 
 use super::answer::answered;
+use super::blocking::{QUICK_BODY_BYTES_MAX, off_the_workers};
 use super::extract::{Body, fresh, idempotency_key, identified};
 use super::problem::Problem;
 use crate::calls::{Asker, CALLS, Call, Parts, Price, Sent};
@@ -93,8 +94,11 @@ async fn serve(shared: Arc<Shared>, call: &Call, request: Request) -> Result<Res
     };
     let sent = json.as_deref().map_or(Sent::Query(&uri), Sent::Body);
     let key = key.as_deref();
-    let done = call.begin((&shared, Asker { caller, key }), (&address, sent), read);
-    let done = done?.await?;
+    let begin = || call.begin((&shared, Asker { caller, key }), (&address, sent), read);
+    let done = match sent.json().len() > QUICK_BODY_BYTES_MAX {
+        true => Box::pin(off_the_workers(async { begin()?.await })).await?,
+        false => begin()?.await?,
+    };
     unread.note(done.unread);
     Ok(answered(call.status, done.json, done.reflected))
 }

@@ -2,6 +2,7 @@
 //! or no client's has a handler in the room that it is about.
 
 mod answer;
+mod blocking;
 mod calls;
 pub(crate) mod extract;
 mod identify;
