@@ -246,7 +246,11 @@ async fn a_lost_posting_is_found(grid: &Grid, data_dir: &Path) {
         "DELETE FROM postings WHERE movement = 'proceeds_reversed' AND from_account = 'available'";
     assert_eq!(sql.execute(lose).await.expect("deleted").rows_affected(), 1);
     sql.close().await.expect("closed");
-    let verdict = grid.run(&["verify", "--patience=1"]);
+    let verdict = wait_for("the database has caught up", async || {
+        let verdict = grid.run(&["verify", "--patience=1"]);
+        (verdict.json["error"]["code"] != "database").then_some(verdict)
+    })
+    .await;
     assert_eq!(
         (verdict.code, &verdict.json["money"]["adds_up"]),
         (1, &json!(false)),
