@@ -36,6 +36,8 @@ pub const RULES_SALEROOM: u16 = 14;
 pub const RULES_HALLS: u16 = 15;
 /// Entities have byte budgets, commands have work budgets, and the replica count can be changed.
 pub const RULES_BUDGETS: u16 = 16;
+/// Ownership needs the role, and staff and bidders of one sale exclude each other.
+pub const RULES_ACCESS: u16 = 17;
 
 /// The newest level that this build knows.
-pub(crate) const RULES_NEWEST: u16 = RULES_BUDGETS;
+pub(crate) const RULES_NEWEST: u16 = RULES_ACCESS;
