@@ -19,8 +19,6 @@ pub use writing::{Jpeg, jpeg};
 
 /// The longest file, in bytes.
 pub const FILE_BYTES_MAX: usize = 25_000_000;
-/// The most pixels of a picture. Phones make 50 million.
-const PIXELS_MAX: u64 = 64_000_000;
 /// What the large JPEG fits in. With the small one it must fit into one inquiry of a gateway, 512 KiB.
 const LARGE: writing::Room = writing::Room {
     side_px: 1_600,
@@ -32,22 +30,24 @@ const SMALL: writing::Room = writing::Room {
     bytes: 48 << 10,
 };
 
-/// Why a file is not taken.
+/// Why a file is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unfit {
     /// Over [`FILE_BYTES_MAX`].
     #[error("the file has more than {} MB: save the picture smaller, as JPEG", FILE_BYTES_MAX / 1_000_000)]
     TooLong,
     /// It would take too much memory.
-    #[error("a picture of {0} × {1} pixels is too large: save it as JPEG of at most {max} megapixels", max = PIXELS_MAX / 1_000_000)]
+    #[error(
+        "a picture of {0} × {1} pixels is too large: save it as JPEG in RGB of at most 64 megapixels"
+    )]
     TooManyPixels(u32, u32),
     /// A picture of another kind, which is named.
     #[error("the file is {0}, which is not read here: save it as JPEG, PNG or WebP")]
     OtherKind(&'static str),
-    /// It begins as none does.
+    /// The first bytes match no known format.
     #[error("the file is no picture: send a JPEG, PNG or WebP file as it is")]
     NoPicture,
-    /// It begins as one does, and does not go on so.
+    /// The format is known, but decoding failed.
     #[error("the picture is damaged or cut off: open it and save it again ({0})")]
     Damaged(String),
 }
@@ -61,7 +61,7 @@ pub struct Prepared {
     pub small: Jpeg,
 }
 
-/// What a file is known by: the first half of its SHA-256.
+/// A file's ID: the first half of its SHA-256.
 #[must_use]
 pub fn id_of(file: &[u8]) -> [u8; 16] {
     let mut id = [0; 16];
@@ -78,7 +78,7 @@ pub fn written(id: [u8; 16]) -> String {
 /// Takes up to some seconds, and up to about 600 MB for the largest pictures.
 ///
 /// # Errors
-/// See [`Unfit`]. What is too large is refused before any pixel is read.
+/// See [`Unfit`]. Sizes are checked before any pixel is decoded.
 pub fn prepare(file: &[u8]) -> Result<Prepared, Unfit> {
     let pixels = reading::read(file, LARGE.side_px)?;
     Ok(Prepared {

@@ -1,9 +1,10 @@
-//! From a file to pixels as its maker saw them.
+//! Decodes a file to upright sRGB pixels.
+
+mod jpeg;
 
 use std::borrow::Cow;
 use std::io::Cursor;
 
-use image::codecs::jpeg::JpegDecoder;
 use image::codecs::png::PngDecoder;
 use image::codecs::webp::WebPDecoder;
 use image::imageops::{flip_horizontal, flip_vertical, rotate90, rotate180, rotate270};
@@ -12,48 +13,36 @@ use image::{ColorType, ImageDecoder, ImageError, Limits, RgbImage};
 use moxcms::{ColorProfile, DataColorSpace, Layout, TransformOptions};
 
 use crate::writing::smaller;
-use crate::{FILE_BYTES_MAX, PIXELS_MAX, Unfit};
+use crate::{FILE_BYTES_MAX, Unfit};
 
-/// What the pixels of a file may take when they are unpacked, in bytes.
+/// The limit for the decoded pixels of a file.
 const UNPACKED_BYTES_MAX: u64 = 256 << 20;
-/// What a PNG's texts and colour profile may be unpacked to, in bytes.
+/// The limit for PNG and WebP, which are decoded at full size. A "64 megapixel" camera makes up to 64.5 million pixels.
+const PIXELS_MAX: u64 = UNPACKED_BYTES_MAX / 4;
+/// The limit for a PNG's decompressed texts and colour profile.
 const PNG_EXTRAS_BYTES_MAX: u64 = 16 << 20;
-/// Marks in a JPEG.
-const PIXELS_BEGIN: u8 = 0xda;
-const END: [u8; 2] = [0xff, 0xd9];
+
+/// Pixels as a file stores them.
+struct Decoded {
+    pixels: RgbImage,
+    orientation: Orientation,
+    /// The ICC profile, unless it is applied already.
+    profile: Option<Vec<u8>>,
+}
 
 fn damaged(error: &ImageError) -> Unfit {
     Unfit::Damaged(error.to_string().trim().to_owned())
 }
 
-/// Whether a JPEG lacks its end; a decoder fills the rest with grey. The preview among its notes has an end too.
-fn is_cut_off(jpeg: &[u8]) -> bool {
-    let mut rest = &jpeg[2..];
-    while let [0xff, kind, high, low, ..] = *rest {
-        match kind {
-            PIXELS_BEGIN => return !rest.windows(2).any(|mark| mark == END),
-            0xff => rest = &rest[1..],
-            _ => {
-                let length = 2 + usize::from(u16::from_be_bytes([high, low]));
-                rest = rest.get(length..).unwrap_or_default();
-            }
-        }
-    }
-    false
-}
-
-/// By its first bytes, whatever the file is called.
-fn decoder(file: &[u8]) -> Result<Box<dyn ImageDecoder + '_>, Unfit> {
+/// Chooses the decoder by the file's first bytes. The result may be larger than `side_px`.
+fn decode(file: &[u8], side_px: u32) -> Result<Decoded, Unfit> {
     fn boxed<'a>(decoder: impl ImageDecoder + 'a) -> Box<dyn ImageDecoder + 'a> {
         Box::new(decoder)
     }
     let has = |at: usize, mark: &[u8]| file.get(at..).is_some_and(|rest| rest.starts_with(mark));
     let source = Cursor::new(file);
     let decoder = if has(0, b"\xff\xd8\xff") {
-        if is_cut_off(file) {
-            return Err(Unfit::Damaged("its end is missing".to_owned()));
-        }
-        JpegDecoder::new(source).map(boxed)
+        return jpeg::decode(file, side_px);
     } else if has(0, b"\x89PNG") {
         let mut limits = Limits::default();
         limits.max_alloc = Some(PNG_EXTRAS_BYTES_MAX);
@@ -75,7 +64,27 @@ fn decoder(file: &[u8]) -> Result<Box<dyn ImageDecoder + '_>, Unfit> {
         let other = others.iter().find(|(at, mark, _)| has(*at, mark));
         return Err(other.map_or(Unfit::NoPicture, |(_, _, kind)| Unfit::OtherKind(kind)));
     };
-    decoder.map_err(|error| damaged(&error))
+    decode_whole(decoder.map_err(|error| damaged(&error))?)
+}
+
+fn decode_whole(mut decoder: Box<dyn ImageDecoder + '_>) -> Result<Decoded, Unfit> {
+    let ((width, height), colours) = (decoder.dimensions(), decoder.color_type());
+    let bytes = decoder.total_bytes();
+    if u64::from(width) * u64::from(height) > PIXELS_MAX || bytes > UNPACKED_BYTES_MAX {
+        return Err(Unfit::TooManyPixels(width, height));
+    }
+    // Unreadable metadata is no reason to reject a picture.
+    let orientation = decoder.orientation().unwrap_or(Orientation::NoTransforms);
+    let profile = decoder.icc_profile().ok().flatten();
+    let mut samples = vec![0; bytes as usize];
+    let unpacked = decoder.read_image_boxed(&mut samples);
+    unpacked.map_err(|error| damaged(&error))?;
+    let pixels = RgbImage::from_raw(width, height, on_white(samples, colours));
+    Ok(Decoded {
+        pixels: pixels.filter(|_| bytes > 0).ok_or(Unfit::NoPicture)?,
+        orientation,
+        profile,
+    })
 }
 
 /// The picture upright, on white, in sRGB, and at most `side_px` wide and high.
@@ -83,26 +92,20 @@ pub(crate) fn read(file: &[u8], side_px: u32) -> Result<RgbImage, Unfit> {
     if file.len() > FILE_BYTES_MAX {
         return Err(Unfit::TooLong);
     }
-    let mut decoder = decoder(file)?;
-    let ((width, height), colours) = (decoder.dimensions(), decoder.color_type());
-    let bytes = decoder.total_bytes();
-    if u64::from(width) * u64::from(height) > PIXELS_MAX || bytes > UNPACKED_BYTES_MAX {
-        return Err(Unfit::TooManyPixels(width, height));
-    }
-    // A note that cannot be read spoils no picture.
-    let orientation = decoder.orientation().unwrap_or(Orientation::NoTransforms);
-    let profile = decoder.icc_profile().ok().flatten();
-    let mut samples = vec![0; bytes as usize];
-    let unpacked = decoder.read_image_boxed(&mut samples);
-    unpacked.map_err(|error| damaged(&error))?;
-    let pixels = RgbImage::from_raw(width, height, on_white(samples, colours));
-    let pixels = pixels.filter(|_| bytes > 0).ok_or(Unfit::NoPicture)?;
+    let Decoded {
+        pixels,
+        orientation,
+        profile,
+    } = decode(file, side_px)?;
     let pixels = match smaller(&pixels, side_px) {
         Cow::Owned(smaller) => smaller,
         Cow::Borrowed(_) => pixels,
     };
     let pixels = upright(pixels, orientation);
-    let converted = profile.and_then(|profile| in_srgb(&pixels, &profile));
+    // Phones save in Display P3 and studios in Adobe RGB, which look pale without their profile.
+    let converted = profile
+        .and_then(|profile| in_srgb(&pixels, (DataColorSpace::Rgb, Layout::Rgb), &profile))
+        .and_then(|samples| RgbImage::from_raw(pixels.width(), pixels.height(), samples));
     Ok(converted.unwrap_or(pixels))
 }
 
@@ -140,15 +143,19 @@ fn upright(pixels: RgbImage, orientation: Orientation) -> RgbImage {
     }
 }
 
-/// Phones save in Display P3 and studios in Adobe RGB, which look pale without their profile.
-fn in_srgb(pixels: &RgbImage, profile: &[u8]) -> Option<RgbImage> {
+/// Converts samples by their ICC profile. Returns `None` if the profile is damaged or describes another colour space.
+fn in_srgb(
+    samples: &[u8],
+    (space, layout): (DataColorSpace, Layout),
+    profile: &[u8],
+) -> Option<Vec<u8>> {
     let profile = ColorProfile::new_from_slice(profile).ok()?;
-    if profile.color_space != DataColorSpace::Rgb {
+    if profile.color_space != space {
         return None;
     }
     let (srgb, options) = (ColorProfile::new_srgb(), TransformOptions::default());
-    let transform = profile.create_transform_8bit(Layout::Rgb, &srgb, Layout::Rgb, options);
-    let mut converted = RgbImage::new(pixels.width(), pixels.height());
-    transform.ok()?.transform(pixels, &mut converted).ok()?;
+    let transform = profile.create_transform_8bit(layout, &srgb, Layout::Rgb, options);
+    let mut converted = vec![0; samples.len() / layout.channels() * 3];
+    transform.ok()?.transform(samples, &mut converted).ok()?;
     Some(converted)
 }

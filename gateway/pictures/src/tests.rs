@@ -128,3 +128,85 @@ fn a_refusal_names_its_cause() {
         assert!(matches!(refusal(&whole[..length]), Unfit::Damaged(_)));
     }
 }
+
+/// A press that prints grey without ink, and black with any full ink. Ideal inks would give white and bright colours.
+fn grey_paper_profile() -> Vec<u8> {
+    use moxcms::{DataColorSpace, LutDataType, LutStore, LutType, LutWarehouse};
+
+    // L*, a* and b* at the 16 corners of the CMYK cube.
+    let mut corners = [0, 0x8000, 0x8000].repeat(16);
+    corners[0] = 0x7f80;
+    let table = LutDataType {
+        num_input_channels: 4,
+        num_output_channels: 3,
+        num_clut_grid_points: 2,
+        matrix: moxcms::Matrix3d::IDENTITY,
+        num_input_table_entries: 2,
+        num_output_table_entries: 2,
+        input_table: LutStore::Store16([0, u16::MAX].repeat(4)),
+        clut_table: LutStore::Store16(corners),
+        output_table: LutStore::Store16([0, u16::MAX].repeat(3)),
+        lut_type: LutType::Lut16,
+    };
+    let mut profile = moxcms::ColorProfile::default();
+    profile.profile_class = moxcms::ProfileClass::OutputDevice;
+    (profile.color_space, profile.pcs) = (DataColorSpace::Cmyk, DataColorSpace::Lab);
+    profile.lut_a_to_b_perceptual = Some(LutWarehouse::Lut(table));
+    profile.encode().expect("a profile")
+}
+
+#[test]
+fn a_cmyk_picture_is_converted_by_its_profile_or_else_as_ideal_inks() {
+    let printed = |inks: [u8; 4], colours, profile: &[u8]| {
+        let mut file = Vec::new();
+        let mut encoder = Encoder::new(&mut file, 90);
+        encoder.add_icc_profile(profile).expect("fits");
+        // Wide enough to be reduced while it is decoded.
+        let written = encoder.encode(&inks.repeat(3_200 * 16), 3_200, 16, colours);
+        written.expect("a JPEG");
+        colour(&prepare(&file).expect("taken").large, (1, 1))
+    };
+    for colours in [ColorType::Cmyk, ColorType::CmykAsYcck] {
+        let paper = printed([0; 4], colours, &grey_paper_profile());
+        assert!(is_near(paper, [119; 3]), "{paper:?}");
+        let ideal = printed([255, 0, 128, 51], colours, b"damaged");
+        assert!(is_near(ideal, [0, 204, 102]), "{ideal:?}");
+    }
+}
+
+/// A small JPEG whose header claims another size. The decoder fills the missing blocks.
+fn claiming(width: u16, height: u16, is_progressive: bool) -> Vec<u8> {
+    let mut file = photograph(64, 64, |to| to.set_progressive(is_progressive));
+    let marker = if is_progressive {
+        b"\xff\xc2"
+    } else {
+        b"\xff\xc0"
+    };
+    let frame = file.windows(2).position(|mark| mark == marker);
+    let size = [height.to_be_bytes(), width.to_be_bytes()].concat();
+    file[frame.expect("a frame") + 5..][..4].copy_from_slice(&size);
+    file
+}
+
+#[test]
+fn a_64_megapixel_photograph_is_accepted_and_larger_progressive_ones_are_not() {
+    let large = prepare(&claiming(9_248, 6_936, false))
+        .expect("taken")
+        .large;
+    assert_eq!((large.width, large.height), (1_600, 1_200));
+    let refusal = prepare(&claiming(12_000, 9_000, true)).expect_err("too much memory");
+    assert_eq!(refusal, Unfit::TooManyPixels(12_000, 9_000));
+    assert!(prepare(&claiming(64, 0, false)).is_err());
+}
+
+#[test]
+fn a_grey_jpeg_stays_grey() {
+    for width in [8, 3_200] {
+        let mut file = Vec::new();
+        let pixels = vec![60; usize::from(width) * 16];
+        let written = Encoder::new(&mut file, 90).encode(&pixels, width, 16, ColorType::Luma);
+        written.expect("a JPEG");
+        let seen = colour(&prepare(&file).expect("taken").large, (1, 1));
+        assert!(is_near(seen, [60; 3]), "{seen:?}");
+    }
+}
