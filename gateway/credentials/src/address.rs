@@ -2,12 +2,15 @@
 
 use std::ops::RangeInclusive;
 
+use phonenumber::Mode;
+use phonenumber::metadata::DATABASE;
 use unicode_normalization::UnicodeNormalization;
 
 const LOGIN_CHARS: RangeInclusive<usize> = 3..=32;
-/// With the country's. E.164 sets the most; the least is that of small islands.
+/// Including the country calling code. E.164 sets the maximum; small islands have the minimum.
 const PHONE_DIGITS: RangeInclusive<usize> = 7..=15;
-/// Nobody types more of a number or a login name, whatever they put between.
+const CALLING_CODE_DIGITS_MAX: usize = 3;
+/// The limit for a typed phone number or login name, including separators.
 const TYPED_BYTES_MAX: usize = 256;
 /// The zeros of the scripts that people write numbers in, each followed by its one to nine.
 const ZEROS: [char; 20] = [
@@ -16,10 +19,10 @@ const ZEROS: [char; 20] = [
     '\u{1040}', '\u{17e0}', '\u{1810}',
 ];
 
-/// What an address is looked up by. Letters that only look alike, such as a Latin and a Cyrillic `a`, stay apart.
+/// The lookup key of an email address. Letters that only look alike, such as a Latin and a Cyrillic `a`, stay apart.
 ///
-/// A server may keep apart what is one here: what lets somebody into an account has to be sent to the address that
-/// the account has, never to another spelling of it.
+/// A mail server may distinguish spellings that have the same key. So login codes and links must go to the address that
+/// is stored in the account, never to another spelling of it.
 pub fn canonical_mail(address: &str) -> String {
     let Some((local, domain)) = address.trim().rsplit_once('@') else {
         return folded(address.trim());
@@ -43,7 +46,9 @@ fn folded(text: &str) -> String {
     lower.nfkc().collect()
 }
 
-/// A phone number as E.164 writes it, `+491715550123`, of what somebody typed. Nothing where it names no country.
+/// A typed phone number in E.164 form, such as `+491715550123`. Returns `None` if it has no known country calling code.
+///
+/// Numbers outside the assigned ranges are accepted, because ranges are assigned faster than this program is released.
 pub fn read_phone(typed: &str) -> Option<String> {
     if typed.len() > TYPED_BYTES_MAX {
         return None;
@@ -58,7 +63,35 @@ pub fn read_phone(typed: &str) -> Option<String> {
     let is_number = digits.bytes().all(|sign| sign.is_ascii_digit())
         && PHONE_DIGITS.contains(&digits.len())
         && !digits.starts_with('0');
-    is_number.then(|| format!("+{digits}"))
+    is_number.then(|| without_trunk_prefix(&digits))?
+}
+
+/// Drops the prefix for calls within the country, which people often leave in: the 0 of `+44 07…`, the 8 of `+7 8 9…`.
+/// Returns `None` for an unknown calling code.
+fn without_trunk_prefix(digits: &str) -> Option<String> {
+    let (code, national, plans) = (1..=CALLING_CODE_DIGITS_MAX).find_map(|length| {
+        let (code, national) = digits.split_at_checked(length)?;
+        Some((
+            code,
+            national,
+            DATABASE.by_code(&code.parse::<u16>().ok()?)?,
+        ))
+    })?;
+    let typed = format!("+{digits}");
+    let prefix = plans.iter().find_map(|plan| plan.national_prefix());
+    let shortened = prefix.and_then(|prefix| national.strip_prefix(prefix));
+    // An area code may begin with the same digit, as St Petersburg's 812 does.
+    let shortened = shortened
+        .map(|rest| format!("+{code}{rest}"))
+        .filter(|shortened| is_assigned(shortened) && !is_assigned(&typed));
+    Some(shortened.unwrap_or(typed))
+}
+
+/// Whether a number is valid exactly as it is written.
+fn is_assigned(e164: &str) -> bool {
+    phonenumber::parse(None, e164).is_ok_and(|number| {
+        number.is_valid() && number.format().mode(Mode::E164).to_string() == e164
+    })
 }
 
 /// With the marks of direction that phones put around a number that is copied.
@@ -144,8 +177,34 @@ mod tests {
                 "{typed}"
             );
         }
+        for (typed, wanted) in [
+            ("+49 0171 5550123", "+491715550123"),
+            ("+44 07400 123456", "+447400123456"),
+            ("+7 8 912 345-67-89", "+79123456789"),
+            ("+1 1 201 555 0123", "+12015550123"),
+            ("+7 812 345-67-89", "+78123456789"),
+            ("+44 7700 900123", "+447700900123"),
+            ("+225 01 23 45 67 89", "+2250123456789"),
+        ] {
+            assert_eq!(read_phone(typed).as_deref(), Some(wanted), "{typed}");
+        }
         let rome = read_phone("+39 (0)6 5550 1234");
         assert_eq!(rome.as_deref(), Some("+390655501234"));
+    }
+
+    /// Stored handles are hashes of this form, so it must never change for a real number.
+    #[test]
+    fn a_mobile_number_of_every_country_keeps_its_e164_form() {
+        let mut count = 0;
+        for plan in DATABASE.iter() {
+            let mobile = plan.descriptors().mobile();
+            if let Some(example) = mobile.and_then(|mobile| mobile.example()) {
+                let number = format!("+{}{example}", plan.country_code());
+                assert_eq!(read_phone(&number), Some(number));
+                count += 1;
+            }
+        }
+        assert!(count > 200, "{count}");
     }
 
     #[test]
@@ -158,6 +217,7 @@ mod tests {
             "491715550123",
             "+0171 5550123",
             "+49 1715",
+            "+999 171 5550123",
             "+49 171 5550123 4567",
             "+49 171 CALL ANN",
             "+49 171+5550123",
