@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 
 /// What stands for the number in `phone_mail`.
 const PHONE: &str = "{phone}";
-/// Those of Chrome, Firefox, Safari and Edge.
-const PUSH_SERVICES: [&str; 4] = [
+/// Those of Chrome, Chromium, Firefox, Safari and Edge.
+const PUSH_SERVICES: [&str; 5] = [
     "https://fcm.googleapis.com",
+    "https://jmt17.google.com",
     "https://updates.push.services.mozilla.com",
     "https://*.push.apple.com",
     "https://*.notify.windows.com",

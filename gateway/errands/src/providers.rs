@@ -38,6 +38,8 @@ pub(crate) enum Attempt<T = TaskResult> {
     Refused(String),
     /// The other side takes no more today.
     Tomorrow(String),
+    /// The service failed, and requested this delay before the next attempt.
+    RetryAfter(Duration, String),
 }
 
 impl<T: Serialize> Attempt<T> {
@@ -50,6 +52,7 @@ impl<T: Serialize> Attempt<T> {
             Self::Failed(reason) => Attempt::Failed(reason),
             Self::Refused(reason) => Attempt::Refused(reason),
             Self::Tomorrow(reason) => Attempt::Tomorrow(reason),
+            Self::RetryAfter(delay, reason) => Attempt::RetryAfter(delay, reason),
         }
     }
 }

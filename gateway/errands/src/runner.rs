@@ -19,7 +19,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::daily;
-use crate::mail::Mailer;
+use crate::mail::{Mailer, unless_stale};
 use crate::ownership::RestoreHold;
 use crate::phones::Phones;
 use crate::progress::Progress;
@@ -28,6 +28,7 @@ use crate::schedule::{BANKS, Course, ErrandId, Next, PEOPLE, Schedule, Word};
 use crate::signals::{Sent, Signals};
 use crate::tasks::Waited;
 use crate::troubles::OutsideServices;
+use crate::web::Retry;
 use crate::writing;
 
 /// Errands that are under way at a time. How often providers are asked, their budgets say; these are bounds of memory.
@@ -353,6 +354,8 @@ enum Step {
     Away(Option<Duration>, String),
     /// The other side says no, and an operator is asked unless that changes.
     Refused(String),
+    /// As `Refused`, with at least the delay that the service requested.
+    RetryAfter(Duration, String),
     /// The other side takes no more today.
     Tomorrow(String),
     /// It cannot succeed any more.
@@ -385,14 +388,16 @@ async fn attempt(
             after_writing(writing::mail(writer, (owner, this.key), &mail).await)
         }
         Some(Task::Push(push)) => {
-            after_writing(writing::push(writer, (owner, this.key), &push).await)
+            let attempt = writing::push(writer, (owner, this.key), &push).await;
+            let age = Duration::from_millis(this.now.millis_since(errand.at));
+            after_writing(unless_stale(attempt, push.says.kind.is_passing(), age))
         }
         Some(Task::Signal(signal)) => tell_receiver(outside, when, &signal).await,
         Some(Task::Passes(event_id)) => match &outside.phones {
             None => Step::Done(Vec::new()),
             Some(phones) => match phones.tell(event_id).await {
                 Ok(()) => Step::Done(Vec::new()),
-                Err(reason) => Step::Refused(reason),
+                Err(Retry { reason, after }) => Step::RetryAfter(after, reason),
             },
         },
     };
@@ -424,7 +429,14 @@ async fn attempt(
             tracing::debug!(%partition, number, reason, "an errand could not be carried out");
             return failed(None, reason);
         }
-        Step::Refused(reason) | Step::GivenUp(reason) | Step::Tomorrow(reason) => {
+        Step::RetryAfter(delay, reason) if course.failures + 1 < FAILURES_MAX => {
+            tracing::debug!(%partition, number, reason, ?delay, "an outbox job is retried");
+            return failed(Some(delay.max(course.failed().1)), reason);
+        }
+        Step::Refused(reason)
+        | Step::RetryAfter(_, reason)
+        | Step::GivenUp(reason)
+        | Step::Tomorrow(reason) => {
             tracing::warn!(%partition, number, reason, "an errand is given up; see `grid errands list`");
             ErrandNews::GivenUp { number, reason }
         }
@@ -503,6 +515,7 @@ async fn pay(
         }
         Attempt::Busy => Step::Busy,
         Attempt::Failed(reason) => Step::Away(None, reason),
+        Attempt::RetryAfter(delay, reason) => Step::Away(Some(delay), reason),
         Attempt::Refused(reason) | Attempt::Tomorrow(reason) => Step::Refused(reason),
     }
 }
@@ -523,6 +536,7 @@ fn after_writing(attempt: Attempt<MailOutcome>) -> Step {
         Attempt::NotYet | Attempt::Busy => Step::Busy,
         Attempt::Failed(reason) | Attempt::Refused(reason) => Step::Refused(reason),
         Attempt::Tomorrow(reason) => Step::Tomorrow(reason),
+        Attempt::RetryAfter(delay, reason) => Step::RetryAfter(delay, reason),
     }
 }
 
@@ -553,40 +567,4 @@ async fn tell(client: &GridClient<Unit>, partition: PartitionId, news: ErrandNew
 }
 
 #[cfg(test)]
-mod tests {
-    use processing_unit::Moment;
-    use uuid::Uuid;
-
-    use super::*;
-
-    #[test]
-    fn signals_wait_behind_nothing_else() {
-        let progress = Progress::default();
-        let signal = Task::Signal(Signal {
-            receiver: Uuid::nil(),
-            url: "https://orders.example".to_owned(),
-            number: 1,
-            kind: "request.decided".to_owned(),
-            at: Moment::default(),
-            body: "{}".to_owned(),
-        });
-        let errand = Errand {
-            number: 1,
-            entity: Uuid::nil(),
-            key: Uuid::nil(),
-            at: Timestamp::ZERO,
-            given_up: None,
-            body: domains::write_result(&signal),
-        };
-        let place = (PartitionId(0), 1);
-        Queues::new(&progress).add(place, &errand, Instant::now());
-        assert_eq!(progress.signals_waiting(), 1);
-        let others = [
-            &progress.pages,
-            &progress.watches,
-            &progress.refunds,
-            &progress.mails,
-        ];
-        assert!(others.iter().all(|schedule| !schedule.lock().knows(place)));
-    }
-}
+mod tests;

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use axum::body::Bytes;
 use axum::http::request::Builder;
@@ -31,6 +31,8 @@ const TRIES_WHEN_BUSY: u32 = 5;
 const BUSY: Duration = Duration::from_secs(1);
 /// ... and the longest that is believed.
 const BUSY_MAX: Duration = Duration::from_secs(300);
+/// A longer `Retry-After` is shortened to this.
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(86_400);
 
 /// Why something could not be done.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,10 +49,41 @@ pub(crate) enum Trouble {
     Busy,
 }
 
-/// For how long a service wants to be left alone, if it says that in seconds.
+/// The delay that `Retry-After` requests, in seconds or as a date (RFC 9110, 10.2.3), up to [`RETRY_AFTER_MAX`].
 pub(crate) fn retry_after(headers: &HeaderMap) -> Option<Duration> {
-    let text = headers.get(header::RETRY_AFTER)?.to_str().ok()?;
-    text.trim().parse().ok().map(Duration::from_secs)
+    let text = |name| Some(headers.get(name)?.to_str().ok()?.trim());
+    let date = |name| httpdate::parse_http_date(text(name)?).ok();
+    let delay = match text(header::RETRY_AFTER)?.parse() {
+        Ok(seconds) => Duration::from_secs(seconds),
+        Err(_) => {
+            // The service's own clock, which may differ from ours.
+            let now = date(header::DATE).unwrap_or_else(SystemTime::now);
+            date(header::RETRY_AFTER)?.duration_since(now).ok()?
+        }
+    };
+    Some(delay.min(RETRY_AFTER_MAX))
+}
+
+/// A request that failed and may be retried.
+#[derive(Debug)]
+pub(crate) struct Retry {
+    pub(crate) reason: String,
+    /// The delay that the service requested; zero if it requested none.
+    pub(crate) after: Duration,
+}
+
+impl Retry {
+    pub(crate) fn by(headers: &HeaderMap, reason: String) -> Self {
+        let after = retry_after(headers).unwrap_or_default();
+        Self { reason, after }
+    }
+}
+
+impl From<String> for Retry {
+    fn from(reason: String) -> Self {
+        let after = Duration::ZERO;
+        Self { reason, after }
+    }
 }
 
 /// A service that says of something what nobody here has heard of.
@@ -247,6 +280,11 @@ impl Service {
             let turn = budget.turn(endpoint, self.urgency).await;
             let answered = self.carry(request.clone()).await.map_err(Trouble::Later)?;
             drop(turn);
+            if answered.status() == StatusCode::SERVICE_UNAVAILABLE
+                && let Some(pause) = retry_after(answered.headers()).filter(|it| !it.is_zero())
+            {
+                budget.fall_back(Some(endpoint), pause.min(BUSY_MAX));
+            }
             if answered.status() != StatusCode::TOO_MANY_REQUESTS {
                 return Ok((answered.status(), answered.into_body()));
             }
@@ -261,16 +299,15 @@ impl Service {
         Err(Trouble::Busy)
     }
 
-    /// The answer to a request, whatever it is.
+    /// Sends a request and returns the response, with any status.
     pub(crate) async fn send(
         &self,
         request: Builder,
         body: impl Into<Bytes>,
-    ) -> Result<(StatusCode, Bytes), String> {
+    ) -> Result<Response<Bytes>, String> {
         let request = request.body(Full::new(body.into()));
         let request = request.map_err(|error| error.to_string())?;
-        let answered = self.carry(request).await?;
-        Ok((answered.status(), answered.into_body()))
+        self.carry(request).await
     }
 
     async fn carry(&self, request: Request<Full<Bytes>>) -> Result<Response<Bytes>, String> {
@@ -287,5 +324,46 @@ impl Service {
         tokio::time::timeout(ANSWER_TIMEOUT, answer)
             .await
             .map_err(|_| format!("no answer within {} s", ANSWER_TIMEOUT.as_secs()))?
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::Router;
+
+    use super::*;
+
+    #[test]
+    fn retry_after_is_read_as_seconds_or_as_a_date_and_is_bounded() {
+        let seconds = |value: &str| {
+            let headers = [
+                (header::DATE, "Sun, 06 Nov 1994 08:49:37 GMT"),
+                (header::RETRY_AFTER, value),
+            ];
+            let headers = headers.map(|(name, text)| (name, text.parse().expect("a header")));
+            retry_after(&headers.into_iter().collect()).map(|delay| delay.as_secs())
+        };
+        assert_eq!(seconds(" 120"), Some(120));
+        assert_eq!(seconds("Sun, 06 Nov 1994 08:51:37 GMT"), Some(120));
+        assert_eq!(seconds(&u64::MAX.to_string()), Some(86_400));
+        for useless in ["", "-1", "soon", "Sun, 06 Nov 1994 08:00:00 GMT"] {
+            assert_eq!(seconds(useless), None, "{useless}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_provider_that_is_unavailable_gets_the_pause_that_it_requests() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await;
+        let listener = listener.expect("a free port");
+        let url = format!("http://{}", listener.local_addr().expect("bound"));
+        let away = async || (StatusCode::SERVICE_UNAVAILABLE, [("retry-after", "300")]);
+        tokio::spawn(axum::serve(listener, Router::new().fallback(away)).into_future());
+        let (account, endpoint) = (100.0, 100.0);
+        let service = Service::new(&url, None, |_| None).expect("a client");
+        let service = service.within(Limits { account, endpoint });
+        let asked = service.ask::<Value>("open", service.get("/"), String::new());
+        assert!(matches!(asked.await, Err(Trouble::Later(_))));
+        let budget = service.budget().expect("it has limits");
+        assert!(budget.is_busy("open") && !budget.is_busy("refund"));
     }
 }

@@ -8,8 +8,10 @@ use ring::digest::{SHA256, digest};
 use serde_json::json;
 use url::Url;
 
-/// Half of what services take, so that clocks may differ.
+/// Half of the lifetime that services accept, so that clocks may differ.
 const GOOD_FOR_S: u64 = 12 * 60 * 60;
+/// How long one token is used. Apple asks senders not to refresh theirs more than once an hour.
+const REUSED_FOR_S: u64 = GOOD_FOR_S / 2;
 
 /// The sender's key. Subscriptions are bound to it: with another, all browsers have to subscribe anew.
 #[derive(Clone, Debug)]
@@ -33,13 +35,15 @@ impl PushKey {
         URL_SAFE_NO_PAD.encode(self.0.verifying_key().to_encoded_point(false))
     }
 
-    /// The header `Authorization`, good for twelve hours at all endpoints of this one's origin; nothing where it is
-    /// no web address. `contact` is how the service reaches the operator: `mailto:…` or `https://…`.
+    /// The `Authorization` header for all endpoints of this origin; `None` if the endpoint is not a URL. `contact` is how
+    /// the service reaches the operator: `mailto:…` or `https://…`.
+    ///
+    /// The expiry is rounded and signatures are deterministic (RFC 6979), so all nodes reuse one token without a cache.
     pub fn authorization(&self, endpoint: &str, contact: &str, now_s: u64) -> Option<String> {
         let origin = Url::parse(endpoint).ok()?.origin();
         let claims = json!({
             "aud": origin.is_tuple().then(|| origin.ascii_serialization())?,
-            "exp": now_s.checked_add(GOOD_FOR_S)?,
+            "exp": (now_s - now_s % REUSED_FOR_S).checked_add(GOOD_FOR_S)?,
             "sub": contact,
         });
         let header = URL_SAFE_NO_PAD.encode(r#"{"typ":"JWT","alg":"ES256"}"#);
@@ -65,6 +69,18 @@ mod tests {
     }
 
     #[test]
+    fn all_nodes_reuse_one_token_for_six_hours() {
+        let token = |endpoint: &str, now_s| {
+            let key = PushKey::from_seed(&[1; 32]);
+            key.authorization(endpoint, "mailto:a@tickets.example", now_s)
+        };
+        let first = token("https://push.example/a", 21_600);
+        assert_eq!(token("https://push.example/b", 43_199), first);
+        assert_ne!(token("https://push.example/a", 43_200), first);
+        assert_ne!(token("https://other.example/a", 21_600), first);
+    }
+
+    #[test]
     fn a_service_can_check_that_the_token_is_for_it_and_of_this_key() {
         let key = PushKey::from_seed(&[1; 32]);
         let contact = "mailto:house@tickets.example";
@@ -80,7 +96,7 @@ mod tests {
         assert_eq!(checker.verify(signed.as_bytes(), &bytes(signature)), Ok(()));
         let read = |part| serde_json::from_slice(&bytes(part)).expect("JSON");
         let parts: Vec<Value> = signed.split('.').map(read).collect();
-        let claims = json!({"aud": "https://push.example:8443", "exp": 44_200, "sub": contact});
+        let claims = json!({"aud": "https://push.example:8443", "exp": 43_200, "sub": contact});
         assert_eq!(parts, [json!({"typ": "JWT", "alg": "ES256"}), claims]);
 
         for endpoint in ["", "push.example/a", "data:text/plain,a"] {

@@ -33,6 +33,7 @@ use crate::sandbox::paragraphs;
 use crate::troubles::{self, MAIL, Troubles, Watched, Went};
 use push::Pushed;
 pub use push::Pushes;
+pub(crate) use push::unless_stale;
 use refusals::{Meaning, is_of_server, reason};
 pub use texts::{BUILT_IN, TextError};
 use texts::{Texts, Written};

@@ -16,6 +16,7 @@ use tokio::time::{Duration, timeout};
 use uuid::Uuid;
 
 use crate::trust;
+use crate::web::Retry;
 
 /// Phones that are told at a time, over one connection.
 const AT_A_TIME: usize = 64;
@@ -46,7 +47,7 @@ fn connect(push: &ApplePush) -> Result<Apple, String> {
 }
 
 /// Whether a phone was told, and is still there.
-async fn tell_one(apple: &Apple, push: &ApplePush, to: &str) -> Result<bool, String> {
+async fn tell_one(apple: &Apple, push: &ApplePush, to: &str) -> Result<bool, Retry> {
     // Nothing else may stand in the address.
     if !to.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         return Ok(false);
@@ -58,15 +59,18 @@ async fn tell_one(apple: &Apple, push: &ApplePush, to: &str) -> Result<bool, Str
     let answered = timeout(ANSWER_TIMEOUT, apple.request(request)).await;
     let answered = answered.map_err(|_| "Apple does not answer".to_owned())?;
     let answered = answered.map_err(|error| error.to_string())?;
-    let status = answered.status();
-    let body = Limited::new(answered.into_body(), ANSWER_BYTES_MAX).collect();
+    let (head, body) = answered.into_parts();
+    let body = Limited::new(body, ANSWER_BYTES_MAX).collect();
     let body = body.await.map(Collected::to_bytes).unwrap_or_default();
     let said: Value = serde_json::from_slice(&body).unwrap_or_default();
-    match (status, said["reason"].as_str().unwrap_or_default()) {
+    match (head.status, said["reason"].as_str().unwrap_or_default()) {
         // The pass is gone from the phone, or was never there.
         (StatusCode::GONE, _) | (_, "BadDeviceToken") => Ok(false),
         (status, _) if status.is_success() => Ok(true),
-        (status, reason) => Err(format!("Apple says {status} {reason}")),
+        (status, reason) => Err(Retry::by(
+            &head.headers,
+            format!("Apple says {status} {reason}"),
+        )),
     }
 }
 
@@ -74,7 +78,7 @@ async fn tell_one(apple: &Apple, push: &ApplePush, to: &str) -> Result<bool, Str
 pub(super) async fn tell(
     push: &ApplePush,
     devices: Vec<(Uuid, String)>,
-) -> Result<Vec<Uuid>, String> {
+) -> Result<Vec<Uuid>, Retry> {
     let apple = connect(push)?;
     let telling = devices.into_iter().map(|(device, to)| {
         let apple = &apple;

@@ -5,7 +5,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use tickets::GoogleClass;
 
-use crate::web::Service;
+use crate::web::{Retry, Service};
 
 /// What a service account's assertion is changed by (RFC 7523).
 const GRANT: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
@@ -19,8 +19,8 @@ fn reason(answer: &Value) -> Option<&str> {
     answer.pointer("/error/message")?.as_str()
 }
 
-/// Has Google know an event as it is.
-pub(super) async fn keep(class: &GoogleClass) -> Result<(), String> {
+/// Updates an event at Google, or creates it there.
+pub(super) async fn keep(class: &GoogleClass) -> Result<(), Retry> {
     let away = |error: std::io::Error| error.to_string();
     let tokens = Service::new(&class.token_url, None, reason).map_err(away)?;
     let form = form_urlencoded::Serializer::new(String::new())
@@ -30,9 +30,11 @@ pub(super) async fn keep(class: &GoogleClass) -> Result<(), String> {
     let asking = tokens
         .post("")
         .header("content-type", "application/x-www-form-urlencoded");
-    let (status, answer) = tokens.send(asking, form).await?;
-    let token: Token = serde_json::from_slice(&answer)
-        .map_err(|_| format!("Google gives the account no token: {status}"))?;
+    let response = tokens.send(asking, form).await?;
+    let token: Token = serde_json::from_slice(response.body()).map_err(|_| {
+        let why = format!("Google gives the account no token: {}", response.status());
+        Retry::by(response.headers(), why)
+    })?;
 
     let login = format!("Bearer {}", token.access_token);
     let wallet = Service::new(&class.api_url, Some(login), reason).map_err(away)?;
@@ -42,19 +44,19 @@ pub(super) async fn keep(class: &GoogleClass) -> Result<(), String> {
     let changing = wallet
         .patch(&format!("/eventTicketClass/{id}"))
         .header("content-type", json);
-    let (mut status, mut answer) = wallet.send(changing, body.clone()).await?;
-    if status == StatusCode::NOT_FOUND {
+    let mut response = wallet.send(changing, body.clone()).await?;
+    if response.status() == StatusCode::NOT_FOUND {
         let adding = wallet
             .post("/eventTicketClass")
             .header("content-type", json);
-        (status, answer) = wallet.send(adding, body).await?;
+        response = wallet.send(adding, body).await?;
     }
-    match status.is_success() {
-        true => Ok(()),
-        false => {
-            let answer: Value = serde_json::from_slice(&answer).unwrap_or_default();
-            let why = reason(&answer).unwrap_or_default();
-            Err(format!("Google does not take the event: {status} {why}"))
-        }
+    let status = response.status();
+    if status.is_success() {
+        return Ok(());
     }
+    let answer: Value = serde_json::from_slice(response.body()).unwrap_or_default();
+    let why = reason(&answer).unwrap_or_default();
+    let why = format!("Google does not take the event: {status} {why}");
+    Err(Retry::by(response.headers(), why))
 }

@@ -13,6 +13,8 @@ use processing_unit::EventId;
 use tickets::{ApplePush, GoogleClass};
 use uuid::Uuid;
 
+use crate::web::Retry;
+
 /// What phones are to know of an event.
 #[derive(Clone, Debug, Default)]
 pub struct SavedPasses {
@@ -55,7 +57,7 @@ impl Phones {
         }
     }
 
-    pub(crate) async fn tell(&self, event_id: EventId) -> Result<(), String> {
+    pub(crate) async fn tell(&self, event_id: EventId) -> Result<(), Retry> {
         let SavedPasses { google, apple } = (self.look)(event_id).await?;
         if let Some(class) = google {
             google::keep(&class).await?;
@@ -74,9 +76,9 @@ impl Phones {
 pub async fn introduce(class: GoogleClass) -> bool {
     match google::keep(&class).await {
         Ok(()) => true,
-        Err(error) => {
+        Err(retry) => {
             tracing::warn!(
-                error,
+                error = retry.reason,
                 "Google could not be told of an event; links to its wallet say all of it"
             );
             false
@@ -167,6 +169,7 @@ mod tests {
             };
             let answer = Response::builder()
                 .status(status)
+                .header("retry-after", 900)
                 .body(Full::<Bytes>::default());
             Ok::<_, Infallible>(answer.expect("an answer"))
         };
@@ -197,6 +200,8 @@ mod tests {
         gone.sort_unstable();
         assert_eq!(gone, [Uuid::from_u128(2), Uuid::from_u128(3)]);
         let wrong = apple::tell(&push, vec![device(1, "zz")]).await;
-        assert!(wrong.expect_err("not understood").contains("400"));
+        let wrong = wrong.expect_err("not understood");
+        assert!(wrong.reason.contains("400"));
+        assert_eq!(wrong.after.as_secs(), 900);
     }
 }

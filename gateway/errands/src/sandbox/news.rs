@@ -46,7 +46,7 @@ impl News {
                 .header("stripe-signature", self.signature(&body));
             let request = request.header("content-type", "application/json");
             let told = service.send(request, body.clone()).await;
-            if told.is_ok_and(|(status, _)| status.is_success()) {
+            if told.is_ok_and(|response| response.status().is_success()) {
                 return;
             }
             tokio::time::sleep(RETRY_PAUSE * 2_u32.pow(failures)).await;

@@ -45,44 +45,59 @@ fn units(currency: Currency) -> i64 {
     }
 }
 
-/// An amount that somebody is to pay.
-pub(super) fn to_charge(money: Money) -> Result<i64, String> {
-    let Money { minor, currency } = money;
-    let text = |minor| format!("{} {currency}", currency.format_amount(minor));
+fn text(minor: i64, currency: Currency) -> String {
+    format!("{} {currency}", currency.format_amount(minor))
+}
+
+fn rounded_up(Money { minor, currency }: Money) -> i64 {
     let step = step(currency);
-    if minor % step != 0 {
-        let below = minor - minor % step;
+    minor.saturating_add(step - 1) / step * step
+}
+
+/// Checks that a price can be charged exactly.
+pub(super) fn check_price(money: Money) -> Result<(), String> {
+    let Money { minor, currency } = money;
+    let above = rounded_up(money);
+    if above != minor {
         return Err(format!(
             "{} cannot be charged: {currency} is paid to the hundredth only, such as {} or {}",
-            text(minor),
-            text(below),
-            text(below + step)
+            text(minor, currency),
+            text(above - step(currency), currency),
+            text(above, currency)
         ));
     }
+    to_charge(money).map(drop)
+}
+
+/// The amount to charge for a total, which premiums, taxes and discounts can make finer than Stripe accepts.
+///
+/// It is rounded up: the grid books the exact total, and must not credit a wallet or a seller with money that never arrived.
+pub(super) fn to_charge(money: Money) -> Result<i64, String> {
+    let (minor, currency) = (rounded_up(money), money.currency);
     let least = LEAST.iter().find(|(code, _)| *code == currency.code());
     if let Some((_, least)) = least.filter(|(_, least)| minor < *least) {
         return Err(format!(
             "{} cannot be charged: it is less than {}",
-            text(minor),
-            text(*least)
+            text(minor, currency),
+            text(*least, currency)
         ));
     }
     Ok(minor * units(currency))
 }
 
-/// An amount that goes back: what is too fine is rounded up, though not above what is left of the payment.
-pub(super) fn to_send_back(money: Money, left: Option<i64>) -> i64 {
-    let Money { minor, currency } = money;
-    let step = step(currency);
-    let exact = minor * units(currency);
-    let rounded = (minor + step - 1) / step * step * units(currency);
+/// The amount to refund, rounded up. `left` is the rest of the payment after `earlier` refunds, which may have been rounded
+/// up too: the last refund is then smaller by that surplus.
+pub(super) fn to_send_back(money: Money, left: Option<i64>, earlier: i64) -> i64 {
+    let (exact, currency) = (money.minor * units(money.currency), money.currency);
+    let rounded = rounded_up(money) * units(currency);
+    let surplus_max = earlier * (step(currency) - 1);
     match left {
-        Some(left) if rounded > left && exact <= left => left,
+        Some(left) if left > 0 && rounded > left && exact <= left + surplus_max => left,
         _ => rounded,
     }
 }
 
-/// What Stripe says, as ours.
+/// Converts an amount from Stripe's units.
 pub(super) fn told(amount: i64, currency: Currency) -> Money {
     let minor = amount / units(currency);
     Money { minor, currency }
@@ -113,7 +128,7 @@ mod tests {
             assert_eq!(to_charge(money), Ok(amount));
             assert_eq!(told(amount, money.currency), money);
         }
-        let too_fine = to_charge(money("KWD", 5_255)).expect_err("refused");
+        let too_fine = check_price(money("KWD", 5_255)).expect_err("refused");
         assert!(
             too_fine.ends_with("such as 5.250 KWD or 5.260 KWD"),
             "{too_fine}"
@@ -125,10 +140,23 @@ mod tests {
     #[test]
     fn money_goes_back_in_the_buyers_favour_but_never_more_than_was_paid() {
         let half = money("KWD", 2_625);
-        assert_eq!(to_send_back(half, None), 2_630);
-        assert_eq!(to_send_back(half, Some(2_630)), 2_630);
-        assert_eq!(to_send_back(money("ISK", 5), Some(500)), 500);
+        assert_eq!(to_send_back(half, None, 0), 2_630);
+        assert_eq!(to_send_back(half, Some(2_630), 0), 2_630);
+        assert_eq!(to_send_back(money("ISK", 5), Some(500), 0), 500);
         // Too much stays too much: Stripe is to say so.
-        assert_eq!(to_send_back(half, Some(2_620)), 2_630);
+        assert_eq!(to_send_back(half, Some(2_620), 0), 2_630);
+        assert_eq!(to_send_back(money("EUR", 500), Some(499), 9), 500);
+    }
+
+    #[test]
+    fn a_total_in_dinars_is_rounded_up_and_can_be_refunded_whole_or_in_parts() {
+        let total = money("KWD", 61_875);
+        assert_eq!(to_charge(total), Ok(61_880));
+        assert_eq!(to_send_back(total, Some(61_880), 0), 61_880);
+        let mut left = to_charge(money("KWD", 3 * 1_111)).expect("charged");
+        for earlier in 0..3 {
+            left -= to_send_back(money("KWD", 1_111), Some(left), earlier);
+        }
+        assert_eq!(left, 0);
     }
 }

@@ -91,7 +91,7 @@ impl Stripe {
         let intent = session.payment_intent;
         let intent = intent.ok_or_else(|| Trouble::refused("nobody has paid"))?;
         let known = self.refunds_of(&intent).await?;
-        let (mut gone, mut own_failed) = (0, false);
+        let (mut gone, mut earlier, mut own_failed) = (0, 0, false);
         for refund in &known {
             let state = refund.state()?;
             let is_it = refund.refund_id() == Some(returning.refund_id);
@@ -104,12 +104,13 @@ impl Stripe {
                 return Ok(state.into());
             }
             gone += refund.amount;
+            earlier += 1;
         }
         if own_failed {
             return Ok(Back::Refused);
         }
         let left = session.amount_total.map(|total| total - gone);
-        let amount = amounts::to_send_back(returning.money, left);
+        let amount = amounts::to_send_back(returning.money, left, earlier);
         let fields = [
             ("payment_intent", intent),
             ("amount", amount.to_string()),

@@ -324,5 +324,5 @@ impl Stripe {
 
 /// Whether an amount can be charged; if not, what to choose instead.
 pub(crate) fn can_charge(money: Money) -> Result<(), String> {
-    amounts::to_charge(money).map(|_| ())
+    amounts::check_price(money)
 }

@@ -2,6 +2,8 @@
 //!
 //! <https://yookassa.ru/developers/payment-acceptance/receipts/54fz/parameters-values> has the codes.
 
+use std::collections::BTreeMap;
+
 use grid_config::ReceiptSettings;
 use processing_unit::Money;
 use processing_unit::payment::Item;
@@ -11,14 +13,14 @@ use super::Amount;
 
 /// The longest name of an item, in characters.
 const ITEM_CHARS_MAX: usize = 128;
-/// The most items of a receipt. What has more is one item.
-const ITEMS_MAX: usize = 100;
+/// The most items of a receipt that YooKassa issues itself. Third-party tills take 100.
+const ITEMS_MAX: usize = 80;
 
-/// What a payment was for, so that it adds up to what is paid: a wallet may pay a part, or only a part comes back.
+/// Splits a total among items in proportion to their prices: a wallet may pay a part, or only a part may be refunded.
 fn shares(items: &[Item], what: &str, total: Money) -> Vec<(String, Money)> {
     let prices = items.iter().map(|item| i128::from(item.money.minor.max(0)));
     let sum: i128 = prices.clone().sum();
-    if sum == 0 || items.len() > ITEMS_MAX {
+    if sum == 0 {
         return vec![(what.to_owned(), total)];
     }
     let (mut price_so_far, mut share_so_far) = (0, 0);
@@ -32,11 +34,30 @@ fn shares(items: &[Item], what: &str, total: Money) -> Vec<(String, Money)> {
     shares.filter(|(_, money)| money.minor > 0).collect()
 }
 
-fn lines(settings: &ReceiptSettings, shares: Vec<(String, Money)>, mode: &str) -> Vec<Value> {
-    let lines = shares.into_iter().map(|(what, money)| {
+/// At most [`ITEMS_MAX`] lines, each with a description, a quantity and a unit price. If the items are too many, there is a
+/// line for each price; if the prices are too many as well, one for the total.
+fn fitted((items, what, total): (&[Item], &str, Money)) -> Vec<(String, usize, Money)> {
+    let shares = shares(items, what, total);
+    if shares.len() <= ITEMS_MAX {
+        let shares = shares.into_iter();
+        return shares.map(|(what, money)| (what, 1, money)).collect();
+    }
+    let mut counts = BTreeMap::new();
+    for (_, money) in shares {
+        *counts.entry(money.minor).or_insert(0) += 1;
+    }
+    if counts.len() > ITEMS_MAX {
+        counts = BTreeMap::from([(total.minor, 1)]);
+    }
+    let line = |(minor, count)| (what.to_owned(), count, Money { minor, ..total });
+    counts.into_iter().map(line).collect()
+}
+
+fn lines(settings: &ReceiptSettings, sold: (&[Item], &str, Money), mode: &str) -> Vec<Value> {
+    let lines = fitted(sold).into_iter().map(|(what, quantity, money)| {
         json!({
             "description": what.chars().take(ITEM_CHARS_MAX).collect::<String>(),
-            "quantity": 1,
+            "quantity": quantity,
             "amount": Amount::from(money),
             "vat_code": settings.vat_code,
             "payment_subject": settings.payment_subject,
@@ -50,12 +71,11 @@ fn lines(settings: &ReceiptSettings, shares: Vec<(String, Money)>, mode: &str) -
 pub(super) fn receipt(
     settings: &ReceiptSettings,
     address: &str,
-    (items, what, total): (&[Item], &str, Money),
+    sold: (&[Item], &str, Money),
 ) -> Value {
-    let shares = shares(items, what, total);
     let mut receipt = json!({
         "customer": {"email": address},
-        "items": lines(settings, shares, &settings.payment_mode),
+        "items": lines(settings, sold, &settings.payment_mode),
     });
     if let Some(code) = settings.tax_system_code {
         receipt["tax_system_code"] = code.into();
@@ -69,12 +89,11 @@ pub(super) fn second(
     address: &str,
     (payment, items, total): (&str, &[Item], Money),
 ) -> Value {
-    let shares = shares(items, "Tickets", total);
     let mut receipt = json!({
         "type": "payment",
         "payment_id": payment,
         "customer": {"email": address},
-        "items": lines(settings, shares, "full_payment"),
+        "items": lines(settings, (items, "Tickets", total), "full_payment"),
         "settlements": [{"type": "prepayment", "amount": Amount::from(total)}],
         "send": true,
     });
@@ -93,6 +112,25 @@ mod tests {
     fn rubles(minor: i64) -> Money {
         let currency = Currency::from_code("RUB").expect("known");
         Money { minor, currency }
+    }
+
+    #[test]
+    fn more_than_80_items_are_grouped_by_price_and_still_add_up() {
+        let lines_of = |prices: &[i64], total| {
+            let item = |minor: &i64| Item {
+                what: "A seat".to_owned(),
+                money: rubles(*minor),
+            };
+            let items: Vec<_> = prices.iter().map(item).collect();
+            let lines = fitted((&items, "Jazz", rubles(total))).into_iter();
+            let lines = lines.map(|(_, count, money)| (count, money.minor));
+            lines.collect::<Vec<_>>()
+        };
+        assert_eq!(lines_of(&[500; 80], 40_000), [(1, 500); 80]);
+        assert_eq!(lines_of(&[500; 81], 40_500), [(81, 500)]);
+        assert_eq!(lines_of(&[500; 90], 9_001), [(89, 100), (1, 101)]);
+        let different: Vec<i64> = (1..=100).collect();
+        assert_eq!(lines_of(&different, 5_050), [(1, 5_050)]);
     }
 
     #[test]
