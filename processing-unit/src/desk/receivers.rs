@@ -1,4 +1,4 @@
-//! Another system, and what it is told: in order, one signal at a time.
+//! A webhook receiver and its queue of signals, which are delivered in order, one at a time.
 
 use std::collections::VecDeque;
 use std::fmt::Write as _;
@@ -9,13 +9,18 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::request::{DeskRequest, RequestStatus};
+use crate::RULES_ACCESS;
 use crate::moment::Moment;
 use crate::signal::{Signal, SignalOutcome};
 
-/// The newest signals of a receiver that are kept; older ones go, also those that wait.
+/// How many signals a receiver keeps. Older ones are dropped, even if they were not sent.
 pub const SIGNALS_KEPT_MAX: usize = 10_000;
-/// The longest reason that is kept of one that was not taken, in bytes.
+/// The stored length of the reason for a failed delivery.
 const REASON_BYTES_MAX: usize = 300;
+/// The HTTP status by which a receiver asks for no more webhooks (Standard Webhooks).
+const GONE: u16 = 410;
+/// Shown with the signal that disabled its receiver.
+const DISABLED: &str = "it answers 410 Gone, so later signals wait: send this one again, or save the receivers, to resume";
 
 /// What happened to a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -92,14 +97,14 @@ pub struct SignalNow {
     pub reason: Option<String>,
 }
 
-/// A signal with what is said by it.
+/// A signal with its request body.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct KeptSignal {
     pub(super) now: SignalNow,
     body: Arc<str>,
 }
 
-/// Another system, and what it was told.
+/// A receiver and its recent signals.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ReceiverState {
     pub(super) id: Uuid,
@@ -110,6 +115,9 @@ pub(super) struct ReceiverState {
     /// The one that is being sent. The next has to wait for it, also where it is too old to be kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     under_way: Option<u64>,
+    /// Set by a 410. Signals are still queued, but none is sent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_disabled: bool,
     /// The oldest first.
     pub(super) signals: VecDeque<KeptSignal>,
 }
@@ -122,11 +130,12 @@ impl ReceiverState {
             url,
             told: 0,
             under_way: None,
+            is_disabled: false,
             signals: VecDeque::new(),
         }
     }
 
-    /// Has everything that waits go elsewhere from here on, with what was under way.
+    /// Changes the URL. The signal that was under way is sent again, to the new URL.
     pub(super) fn move_to(&mut self, url: String) {
         self.url = url;
         self.under_way = None;
@@ -153,9 +162,9 @@ impl ReceiverState {
         self.signals.push_back(KeptSignal { now, body });
     }
 
-    /// The next one, unless one is under way.
+    /// The next signal to send, unless one is under way or the receiver is disabled.
     pub(super) fn next(&self) -> Option<Signal> {
-        if self.under_way.is_some() {
+        if self.under_way.is_some() || self.is_disabled {
             return None;
         }
         let mut signals = self.signals.iter();
@@ -174,12 +183,26 @@ impl ReceiverState {
         self.under_way = Some(number);
     }
 
-    /// Takes what came of one; `None` where an operator gave it up. Says whether it was the one under way.
-    pub(super) fn finish(&mut self, number: u64, outcome: Option<SignalOutcome>) -> bool {
+    /// Records a signal's outcome, which is `None` if an operator dropped the job. Returns whether it was the signal under way.
+    pub(super) fn finish(
+        &mut self,
+        number: u64,
+        mut outcome: Option<SignalOutcome>,
+        rules: u16,
+    ) -> bool {
         if self.under_way != Some(number) {
             return false;
         }
         self.under_way = None;
+        if rules >= RULES_ACCESS
+            && let Some(SignalOutcome::Refused {
+                status: Some(GONE),
+                reason,
+            }) = &mut outcome
+        {
+            self.is_disabled = true;
+            DISABLED.clone_into(reason);
+        }
         if let Some(KeptSignal { now, .. }) = self.signal(number) {
             (now.stage, now.status, now.reason) = match outcome {
                 Some(SignalOutcome::Taken { status }) => (SignalStage::Taken, Some(status), None),
@@ -193,19 +216,20 @@ impl ReceiverState {
         true
     }
 
-    /// Has one that was given up wait again.
+    /// Queues a failed signal again, and enables the receiver.
     pub(super) fn retry(&mut self, number: u64) -> Option<SignalNow> {
         let now = &mut self.signal(number)?.now;
         if now.stage != SignalStage::GivenUp {
             return None;
         }
         now.stage = SignalStage::Waiting;
-        Some(now.clone())
+        let now = now.clone();
+        self.is_disabled = false;
+        Some(now)
     }
 }
 
-/// What another system reads, in the shape that Standard Webhooks has. All of it is numbers and words of the grid's own, in
-/// which JSON has nothing to escape.
+/// The JSON body, in the shape of Standard Webhooks. It holds only IDs, numbers and fixed words, so nothing needs escaping.
 pub(super) fn body(kind: SignalKind, at: Moment, request: &DeskRequest) -> String {
     let DeskRequest {
         request_id,

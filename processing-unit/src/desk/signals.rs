@@ -1,4 +1,4 @@
-//! Other systems are told when a request is decided.
+//! Sends webhooks to other systems when a request is decided.
 //!
 //! ```text
 //!   solved, closed, cancelled, opened again ──► a signal for each receiver ──► an errand ──► taken ──► the next one
@@ -37,7 +37,7 @@ impl Work<'_, '_> {
         self.send_waiting();
     }
 
-    /// Has the next signal of each receiver sent that has none under way.
+    /// Creates an outbox job for the next signal of each idle receiver.
     pub(super) fn send_waiting(&mut self) {
         for receiver in &mut self.desk.receivers {
             let Some(next) = receiver.next() else {
@@ -55,21 +55,21 @@ impl Work<'_, '_> {
         }
     }
 
-    /// Takes what came of one; `None` where an operator gave it up.
+    /// Records a signal's outcome, which is `None` if an operator dropped the job.
     pub(super) fn finish_signal(&mut self, signal: &Signal, outcome: Option<SignalOutcome>) {
-        // What was sent to an address before is nothing to wait for any more.
+        // The outcome of a delivery to a former URL is ignored.
         let is_theirs = |receiver: &&mut Arc<ReceiverState>| {
             receiver.id == signal.receiver && receiver.url == signal.url
         };
         let Some(receiver) = self.desk.receivers.iter_mut().find(is_theirs) else {
             return;
         };
-        if Arc::make_mut(receiver).finish(signal.number, outcome) {
+        if Arc::make_mut(receiver).finish(signal.number, outcome, self.context.rules()) {
             self.send_waiting();
         }
     }
 
-    /// Says which systems are told. Only managers may: the house's servers call there.
+    /// Replaces the receivers, and enables all of them. Only managers may, because nodes connect to these URLs.
     pub(super) fn set_receivers(
         &mut self,
         by: Actor,
@@ -107,6 +107,9 @@ impl Work<'_, '_> {
             if receiver.url != url {
                 Arc::make_mut(&mut receiver).move_to(url);
             }
+            if receiver.is_disabled {
+                Arc::make_mut(&mut receiver).is_disabled = false;
+            }
             self.desk.receivers.push(receiver);
         }
         self.tell_settings(by.user);
@@ -116,7 +119,7 @@ impl Work<'_, '_> {
         Ok(Done::Receivers(DeskReceivers { receivers }))
     }
 
-    /// Has one told again that was given up, before all that wait.
+    /// Retries a failed signal, before the later ones that wait.
     pub(super) fn send_again(&mut self, by: Actor, order: SendAgain) -> Result<Done, Refusal> {
         if self.desk.rules.role(by) != Some(DeskRole::Lead) {
             return Err(Refusal::NotLead {});
