@@ -315,3 +315,34 @@ fn of_a_receiver_that_is_away_the_newest_signals_are_kept() {
     let stranger = house.ask(ann, AskSignals::default().into());
     assert_eq!(stranger, Answer::Desk(desk::Answer::Forbidden {}));
 }
+
+#[test]
+fn a_receiver_that_answers_410_gets_nothing_until_it_is_enabled_again() {
+    let (ann, eve) = (user(1), user(50));
+    let mut house = staffed(&[eve]);
+    let shop = [("shop", "https://shop.example/hook")];
+    let receiver = receivers(&mut house, &shop)[0];
+    let id = file(&mut house, ann, "Hello?");
+    let answer = |house: &mut House, outcome: &SignalOutcome| {
+        let (job, signal) = signals(house).pop().expect("one is under way");
+        finish(house, job, outcome);
+        signal.number
+    };
+    set_status(&mut house, eve, id, RequestStatus::Solved).expect("of the staff");
+    assert_eq!(answer(&mut house, &refused(Some(410))), 1);
+    let partition = house.layout.partition_of(DESK_ID);
+    *house.state(partition) = restored(house.state(partition));
+    set_status(&mut house, eve, id, RequestStatus::Closed).expect("of the staff");
+    assert_eq!(signals(&mut house), []);
+
+    let again = SendAgain {
+        desk_id: None,
+        receiver,
+        number: 1,
+    };
+    at_desk(&mut house, eve, again).expect("she leads");
+    assert_eq!(answer(&mut house, &refused(Some(410))), 1);
+    assert_eq!(signals(&mut house), []);
+    receivers(&mut house, &shop);
+    assert_eq!(answer(&mut house, &TAKEN), 2);
+}
