@@ -2194,18 +2194,20 @@ export type NewLot = {
 
 /** What `navigator.credentials.create` has given; bytes in base64url. */
 export type NewPasskey = {
-  /** Of `getPublicKeyAlgorithm()`: ES256, RS256 or EdDSA. */
-  algorithm: number;
-  /** Of `getAuthenticatorData()`. */
-  authenticator_data: string;
+  /** Ignored: the algorithm is read from the authenticator data. */
+  algorithm?: number | null;
+  /** Its `attestationObject`, with a key for ES256, EdDSA or RS256. */
+  attestation_object?: string | null;
+  /** The result of `getAuthenticatorData()`, instead of `attestation_object`. Some password managers lack that method. */
+  authenticator_data?: string | null;
   /** Its `clientDataJSON`. */
   client_data: string;
   /** Its `id`. */
   id: string;
   /** What its owner knows it by. */
   label?: string | null;
-  /** Of `getPublicKey()`. */
-  public_key: string;
+  /** Ignored: the key is read from the authenticator data. */
+  public_key?: string | null;
 };
 
 /** A waiting room. */

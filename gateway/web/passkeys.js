@@ -4,8 +4,8 @@ import { t } from "./language.js";
 import { base64Url, bytesOf } from "./openid.js";
 import { grid, Said } from "./page.js";
 
-/** EdDSA, ES256 and RS256, as COSE numbers them. */
-const ALGORITHMS = [-8, -7, -257];
+/** ES256, EdDSA and RS256, as COSE numbers them. An authenticator takes the first that it has, and browsers support ES256 best. */
+const ALGORITHMS = [-7, -8, -257];
 
 /** A passkey belongs to a site's name: browsers make none for an address in digits. */
 export const hasPasskeys = () => "PublicKeyCredential" in globalThis && !/^[\d.]+$|^\[/.test(location.hostname);
@@ -20,10 +20,11 @@ async function given(asked) {
     }
     return null;
   });
-  if (!(credential instanceof PublicKeyCredential)) {
+  // Password managers return objects of their own, which need not inherit from PublicKeyCredential.
+  if (credential?.type !== "public-key") {
     throw new Said(t("No passkey was used. Please try again, or choose another way."));
   }
-  return credential;
+  return /** @type {PublicKeyCredential} */ (credential);
 }
 
 /** A new passkey, as `change_account` takes it. @param {OwnAccount} account @param {string} name @param {string} label */
@@ -44,9 +45,8 @@ export async function makePasskey({ user, mail, passkeys }, name, label) {
     id: credential.id,
     label,
     client_data: base64Url(response.clientDataJSON),
-    authenticator_data: base64Url(response.getAuthenticatorData()),
-    public_key: base64Url(response.getPublicKey() ?? new Uint8Array()),
-    algorithm: response.getPublicKeyAlgorithm(),
+    // The response's getters are missing, or throw, in some browsers and password managers.
+    attestation_object: base64Url(response.attestationObject),
   };
 }
 

@@ -1,7 +1,9 @@
 //! Passkeys, by sections 7.1 and 7.2 of Web Authentication Level 3, without attestation.
 //!
 //! The caller checks that the challenge is its own, fresh and used once, and that the origin is one of its pages.
-//! Counters are not compared: passkeys that are shared between devices do not count.
+//! Signature counters are not compared, because passkeys that are synced between devices do not keep one.
+
+mod cose;
 
 use std::ops::RangeInclusive;
 
@@ -14,7 +16,9 @@ use serde::Deserialize;
 use spki::{ObjectIdentifier, SubjectPublicKeyInfoRef};
 use url::Url;
 
-// The numbers that COSE has for algorithms.
+pub use cose::authenticator_data;
+
+// COSE algorithm identifiers.
 pub(crate) const ES256: i32 = -7;
 const EDDSA: i32 = -8;
 const RS256: i32 = -257;
@@ -28,27 +32,27 @@ const MAY_BE_BACKED_UP: u8 = 0x08;
 const BACKED_UP: u8 = 0x10;
 pub(crate) const HAS_CREDENTIAL: u8 = 0x40;
 
-/// Of each part of an answer.
+/// The limit for each part of a response.
 const PART_BYTES_MAX: usize = 4096;
 const ID_BYTES: RangeInclusive<usize> = 1..=1023;
 /// 2,048 to 4,096 bits.
 const MODULUS_BYTES: RangeInclusive<usize> = 256..=512;
-/// The number of the authenticator's make, before the credential's id.
+/// The AAGUID, which names the authenticator's model and precedes the credential ID.
 pub(crate) const MAKE_BYTES: usize = 16;
 
-/// What a browser's answer was given to.
+/// The challenge and the page that a response belongs to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ceremony {
-    /// What the page was challenged with.
+    /// Decoded from base64url.
     pub challenge: Vec<u8>,
     /// The page's, such as `https://tickets.example`.
     pub origin: String,
 }
 
-/// Why an answer is not taken.
+/// Why a response is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PasskeyError {
-    /// A part is too large, cut off, or not what it should be.
+    /// A part is too large, truncated or invalid.
     #[error("the passkey's answer cannot be read: send its parts as the browser gave them")]
     Malformed,
     /// A registration was sent for a login, or the other way round.
@@ -60,7 +64,7 @@ pub enum PasskeyError {
     /// The passkey is of another host than the page.
     #[error("the passkey is of another site: ask for one of the page's own host")]
     OtherSite,
-    /// Nobody touched or unlocked the device.
+    /// User presence or user verification is missing.
     #[error("the passkey was not unlocked: ask for it with user verification")]
     Unverified,
     /// The key is damaged, weak, or of another algorithm.
@@ -73,8 +77,17 @@ pub enum PasskeyError {
     Signature,
 }
 
-/// Checks the answer of `navigator.credentials.create`. Without attestation nothing in it is signed, so the key is
-/// taken as the browser gives it out, and its copy in the authenticator data is not read.
+/// A new passkey's public key, in the form that [`verify`] takes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PublicKey {
+    /// A `SubjectPublicKeyInfo` in DER.
+    pub spki: Vec<u8>,
+    /// The COSE algorithm identifier.
+    pub algorithm: i32,
+}
+
+/// Checks the response of `navigator.credentials.create`, and reads the key from its authenticator data. The browser's
+/// `getPublicKey()` is of no use: WebKit implements it only for ES256, and several password managers not at all.
 ///
 /// # Errors
 /// See [`PasskeyError`].
@@ -82,17 +95,20 @@ pub fn register(
     client_data: &[u8],
     authenticator_data: &[u8],
     id: &[u8],
-    (public_key_spki, algorithm): (&[u8], i32),
-) -> Result<Ceremony, PasskeyError> {
+) -> Result<(Ceremony, PublicKey), PasskeyError> {
     let (ceremony, credential) = read("webauthn.create", client_data, authenticator_data)?;
-    if !ID_BYTES.contains(&id.len()) || credential.and_then(id_of) != Some(id) {
+    let (own_id, cose_key) = credential
+        .and_then(id_and_key)
+        .ok_or(PasskeyError::Malformed)?;
+    if !ID_BYTES.contains(&id.len()) || own_id != id {
         return Err(PasskeyError::Malformed);
     }
-    Key::read(public_key_spki, algorithm).ok_or(PasskeyError::Key)?;
-    Ok(ceremony)
+    let key = cose::public_key(cose_key).ok_or(PasskeyError::Key)?;
+    Key::read(&key.spki, key.algorithm).ok_or(PasskeyError::Key)?;
+    Ok((ceremony, key))
 }
 
-/// Checks the answer of `navigator.credentials.get` with the key that was registered.
+/// Checks the response of `navigator.credentials.get` with the key that was registered.
 ///
 /// # Errors
 /// See [`PasskeyError`].
@@ -121,7 +137,7 @@ struct ClientData {
     top_origin: Option<String>,
 }
 
-/// What both ceremonies check. Gives the data of a new credential too, where there is one.
+/// The checks common to registration and login. Also returns the attested credential data, if any.
 fn read<'a>(
     kind: &str,
     client_data: &[u8],
@@ -164,10 +180,11 @@ fn read<'a>(
     Ok((Ceremony { challenge, origin }, credential))
 }
 
-fn id_of(credential: &[u8]) -> Option<&[u8]> {
+/// Splits attested credential data into the credential ID and the COSE key, which extensions may follow.
+fn id_and_key(credential: &[u8]) -> Option<(&[u8], &[u8])> {
     let (length, rest) = credential.get(MAKE_BYTES..)?.split_first_chunk()?;
     let (id, key) = rest.split_at_checked(u16::from_be_bytes(*length).into())?;
-    (!key.is_empty()).then_some(id)
+    (!key.is_empty()).then_some((id, key))
 }
 
 enum Key<'a> {

@@ -96,6 +96,19 @@ impl Authenticator {
 impl Created {
     /// As pages send it, without the label.
     pub fn to_json(&self) -> Value {
+        let length = u8::try_from(self.authenticator_data.len()).expect("an ES256 key is short");
+        // The CBOR map {"fmt": "none", "attStmt": {}, "authData": …}.
+        let head = b"\xa3\x63fmt\x64none\x67attStmt\xa0\x68authData\x58";
+        let object = [&head[..], &[length], &self.authenticator_data].concat();
+        json!({
+            "id": URL_SAFE_NO_PAD.encode(&self.id),
+            "client_data": URL_SAFE_NO_PAD.encode(&self.client_data),
+            "attestation_object": URL_SAFE_NO_PAD.encode(object),
+        })
+    }
+
+    /// As clients send it that use the response's getters instead of its attestation object.
+    pub fn to_json_by_getters(&self) -> Value {
         json!({
             "id": URL_SAFE_NO_PAD.encode(&self.id),
             "client_data": URL_SAFE_NO_PAD.encode(&self.client_data),

@@ -43,12 +43,16 @@ pub(super) struct NewPasskey {
     label: Option<String>,
     /// Its `clientDataJSON`.
     client_data: String,
-    /// Of `getAuthenticatorData()`.
-    authenticator_data: String,
-    /// Of `getPublicKey()`.
-    public_key: String,
-    /// Of `getPublicKeyAlgorithm()`: ES256, RS256 or EdDSA.
-    algorithm: i32,
+    /// Its `attestationObject`, with a key for ES256, EdDSA or RS256.
+    attestation_object: Option<String>,
+    /// The result of `getAuthenticatorData()`, instead of `attestation_object`. Some password managers lack that method.
+    authenticator_data: Option<String>,
+    /// Ignored: the key is read from the authenticator data.
+    #[serde(rename = "public_key")]
+    _public_key: Option<String>,
+    /// Ignored: the algorithm is read from the authenticator data.
+    #[serde(rename = "algorithm")]
+    _algorithm: Option<i32>,
 }
 
 /// What `navigator.credentials.get` has given; bytes in base64url.
@@ -94,18 +98,21 @@ fn challenged_at(shared: &Shared, ceremony: &Ceremony) -> Option<Timestamp> {
 impl NewPasskey {
     pub(super) fn check(self, shared: &Shared) -> Result<Passkey, Failure> {
         let answered = || {
-            let (client, data) = (bytes(&self.client_data)?, bytes(&self.authenticator_data)?);
-            let (id, key) = (bytes(&self.id)?, bytes(&self.public_key)?);
-            let ceremony = passkey::register(&client, &data, &id, (&key, self.algorithm));
-            challenged_at(shared, &ceremony.ok()?)
+            let data = match &self.attestation_object {
+                Some(object) => passkey::authenticator_data(&bytes(object)?)?,
+                None => bytes(self.authenticator_data.as_deref()?)?,
+            };
+            let (client, id) = (bytes(&self.client_data)?, bytes(&self.id)?);
+            let (ceremony, key) = passkey::register(&client, &data, &id).ok()?;
+            Some((challenged_at(shared, &ceremony)?, key))
         };
         let rule = "add_passkey: one that verifies its user, made on a page of this house for a fresh challenge";
-        let answered_up_to = answered().ok_or_else(|| Failure::bad_request(rule))?;
+        let (answered_up_to, key) = answered().ok_or_else(|| Failure::bad_request(rule))?;
         Ok(Passkey {
             label: label(self.label.as_deref()),
             id: self.id,
-            public_key: self.public_key,
-            algorithm: self.algorithm,
+            public_key: URL_SAFE_NO_PAD.encode(key.spki),
+            algorithm: key.algorithm,
             since: answered_up_to,
             answered_up_to,
         })

@@ -1,3 +1,7 @@
+use coset::cbor::Value;
+use coset::iana::{Algorithm, EllipticCurve};
+use coset::{CborSerializable, CoseKeyBuilder};
+
 use super::*;
 use crate::testing::{Authenticator, Created};
 
@@ -6,8 +10,7 @@ const CHALLENGE: &[u8] = b"\xfb\xff a challenge";
 const FLAGS_AT: usize = 32;
 
 fn registered(made: &Created) -> Result<Ceremony, PasskeyError> {
-    let key = (&made.public_key[..], made.algorithm);
-    register(&made.client_data, &made.authenticator_data, &made.id, key)
+    register(&made.client_data, &made.authenticator_data, &made.id).map(|(ceremony, _)| ceremony)
 }
 
 fn ceremony() -> Ceremony {
@@ -151,11 +154,83 @@ fn each_algorithm_takes_its_own_keys_and_signatures_of_another_implementation() 
     }
 }
 
+/// The COSE form of a key in DER.
+fn cose_key(algorithm: i32, spki: &[u8]) -> Option<Vec<u8>> {
+    let info = SubjectPublicKeyInfoRef::try_from(spki).ok()?;
+    let key = info.subject_public_key.raw_bytes();
+    let parameters: Vec<(i32, Value)> = match algorithm {
+        ES256 => {
+            let (x, y) = key[1..].split_at(key.len() / 2);
+            vec![
+                (1, 2.into()),
+                (-1, 1.into()),
+                (-2, x.into()),
+                (-3, y.into()),
+            ]
+        }
+        EDDSA => {
+            let curve = if info.algorithm.oid == ED25519_OID {
+                6
+            } else {
+                4
+            };
+            vec![(1, 1.into()), (-1, curve.into()), (-2, key.into())]
+        }
+        _ => {
+            let key = pkcs1::RsaPublicKey::try_from(key).ok()?;
+            let (n, e) = (key.modulus.as_bytes(), key.public_exponent.as_bytes());
+            vec![(1, 3.into()), (-1, n.into()), (-2, e.into())]
+        }
+    };
+    let all = parameters.into_iter().chain([(3, algorithm.into())]);
+    let map = Value::Map(all.map(|(label, value)| (label.into(), value)).collect());
+    map.to_vec().ok()
+}
+
+/// Registers a passkey whose authenticator data ends with `tail` after the credential ID.
+fn registered_with(tail: &[u8]) -> Result<PublicKey, PasskeyError> {
+    let made = Authenticator::new().create(CHALLENGE, ORIGIN);
+    let head = &made.authenticator_data[..FLAGS_AT + 5 + MAKE_BYTES + 2 + made.id.len()];
+    register(&made.client_data, &[head, tail].concat(), &made.id).map(|(_, key)| key)
+}
+
+#[test]
+fn the_key_is_read_from_the_authenticator_data_with_or_without_extensions() {
+    for (algorithm, key, _) in samples().good {
+        let spki = bytes(&key);
+        let cose = cose_key(algorithm, &spki).expect("a key");
+        let expected = Ok(PublicKey { spki, algorithm });
+        assert_eq!(registered_with(&cose), expected);
+        // Chromium requests this extension from security keys.
+        let extended = [&cose[..], b"\xa1\x6bcredProtect\x02"].concat();
+        assert_eq!(registered_with(&extended), expected);
+    }
+}
+
+#[test]
+fn a_coordinate_may_lack_its_leading_zero() {
+    // The point with x = 5.
+    let compressed = [&[2][..], &[0; 31], &[5]].concat();
+    let key = p256::PublicKey::from_sec1_bytes(&compressed).expect("on the curve");
+    let y = crate::push::message::point(&key)[33..].to_vec();
+    let cose = CoseKeyBuilder::new_ec2_pub_key(EllipticCurve::P_256, vec![5], y);
+    let cose = cose.algorithm(Algorithm::ES256).build().to_vec();
+    let read = registered_with(&cose.expect("CBOR")).expect("registered");
+    assert_eq!(p256::PublicKey::from_public_key_der(&read.spki), Ok(key));
+}
+
 #[test]
 fn weak_and_damaged_keys_are_not_registered() {
-    let mut made = Authenticator::new().create(CHALLENGE, ORIGIN);
     for (algorithm, key, what) in samples().refused {
-        (made.public_key, made.algorithm) = (bytes(&key), algorithm);
-        assert_eq!(registered(&made), Err(PasskeyError::Key), "{what}");
+        let spki = bytes(&key);
+        assert!(Key::read(&spki, algorithm).is_none(), "{what}");
+        if let Some(cose) = cose_key(algorithm, &spki) {
+            assert_eq!(registered_with(&cose), Err(PasskeyError::Key), "{what}");
+        }
+    }
+    let endless = |kind: u8| [&[kind][..], &[0x7f; 8]].concat();
+    for cbor in [vec![0x81; 3_000], endless(0xbb), endless(0x5b), vec![0xa0]] {
+        assert_eq!(registered_with(&cbor), Err(PasskeyError::Key));
+        assert_eq!(authenticator_data(&cbor), None);
     }
 }

@@ -4,4 +4,5 @@ mod changing;
 mod entering;
 mod gifts;
 mod news;
+mod passkey_forms;
 pub(crate) mod post;
