@@ -1,4 +1,4 @@
-# What your ingress or load balancer leads clients to, WebSockets too.
+# The backend of your ingress or load balancer, which must pass WebSockets on and accept bodies of 25 MB.
 apiVersion: v1
 kind: Service
 metadata:

@@ -6,9 +6,13 @@ metadata:
 data:
   spacegrid.toml: |
     [gateway]
-    public_url = "https://tickets.example"    # where clients reach the gateways' service
+    public_url = "https://tickets.example"    # the ingress's address; pages at this origin may use the gateways
     metrics_token_file = "/secrets/metrics.token"
 
     [gateway.identity]
     mode = "token"
-    trusted_proxies = ["10.0.0.0/8"]          # the ingress: otherwise all clients are one address, with its limits
+    trusted_proxies = ["10.0.0.0/8"]          # the ingress; otherwise all clients share one address and its limits
+    # With these settings alone, users log in with a token from `grid token issue`. For the public, add an identity
+    # provider (docs/identity.md), or [mail] and these two. To take money, add [payments] (docs/payments.md).
+    # accounts = true
+    # guests_may_buy = true

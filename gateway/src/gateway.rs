@@ -165,7 +165,7 @@ impl Gateway {
         let keys = CommandKeys::new(&ticket_key).map_err(random)?;
         let grid = Arc::new(Grid::new(client, keys, settings.request_timeout_ms));
         let identity = (&ticket_key, is_loopback);
-        let identity = Identity::new(&mode, &settings.identity, identity, &grid)?;
+        let identity = Identity::new(&mode, &settings, identity, &grid)?;
         let metrics_token = settings.metrics_token_file.as_deref();
         let metrics_token = metrics_token.map(read_metrics_token).transpose()?;
         let house = Arc::new(house(&settings, &ticket_key)?);

@@ -56,6 +56,7 @@ fn kind_of(name: &str) -> &'static str {
         "js" => "text/javascript; charset=utf-8",
         "py" => "text/x-python; charset=utf-8",
         "json" => "application/json",
+        "webmanifest" => "application/manifest+json",
         "xml" => "application/xml",
         "svg" => "image/svg+xml",
         "png" => "image/png",

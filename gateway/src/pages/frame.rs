@@ -50,6 +50,19 @@ impl Frame {
         places.filter_map(|(name, text)| Some((name, escaped(text?))))
     }
 
+    /// The web app manifest. iOS offers push only to a site that was added to the home screen with `display: standalone`.
+    pub(super) fn manifest(&self, icon: &str) -> String {
+        let manifest = serde_json::json!({
+            "id": "/",
+            "name": self.house.name.trim(),
+            "start_url": "/",
+            "scope": "/",
+            "display": "standalone",
+            "icons": [{"src": icon, "sizes": "any"}],
+        });
+        manifest.to_string()
+    }
+
     /// Rules to follow those of the pages.
     pub(super) fn style(&self) -> String {
         let colours = [

@@ -53,7 +53,7 @@ fn content_security_policy(provider_origin: Option<&str>) -> HeaderValue {
     let (space, origin) = provider_origin.map_or(("", ""), |origin| (" ", origin));
     let policy = format!(
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
-         connect-src 'self'{space}{origin}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+         manifest-src 'self'; connect-src 'self'{space}{origin}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     );
     HeaderValue::from_str(&policy).expect("the settings allow plain origins only")
 }

@@ -89,6 +89,8 @@ impl Site {
             let address = files.add("", name, bytes.clone());
             places.extend([("icon", address.clone()), ("logo", address)]);
         }
+        let icon = places.get("icon").map_or("", String::as_str);
+        files.add("", "site.webmanifest", frame.manifest(icon).into());
         let others = folder.names();
         let others = others.filter(|name| name.ends_with(".css") && *name != STYLE);
         let sheets = [STYLE].into_iter().chain(others);

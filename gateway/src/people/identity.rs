@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use axum::http::{HeaderMap, Uri, header};
-use grid_config::{IdentitySettings, Network};
+use grid_config::{GatewaySettings, Network};
 use processing_unit::UserId;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -51,7 +51,9 @@ pub(crate) struct Identity {
     login: Login,
     guests_may_watch: bool,
     buyers_may_confirm: bool,
+    /// The origin of `public_url`, and the setting `allowed_origins`.
     allowed_origins: Vec<String>,
+    /// Whether pages on `localhost` and loopback addresses are allowed too.
     is_loopback: bool,
     proxies: Vec<Network>,
     audit: Audit,
@@ -64,10 +66,16 @@ impl Identity {
     /// [`KeysError`] when the settings name keys that cannot be used.
     pub(crate) fn new(
         mode: &Mode,
-        settings: &IdentitySettings,
+        gateway: &GatewaySettings,
         (ticket_key, is_loopback): (&[u8; 32], bool),
         grid: &Grid,
     ) -> Result<Self, KeysError> {
+        let settings = &gateway.identity;
+        let own_origin = gateway.public_url.as_deref().and_then(origin::of_url);
+        // A container listens on all addresses, although only its host reaches the published port.
+        let is_published_locally = own_origin
+            .as_deref()
+            .is_some_and(origin::is_loopback_origin);
         let guests = settings.guests_may_buy.then(|| GuestKey::of(ticket_key));
         let tokens = match mode {
             Mode::Trusted => None,
@@ -88,8 +96,11 @@ impl Identity {
             login: Login::new(mode, settings).with_own(settings, has_accounts, ticket_key),
             guests_may_watch: settings.guests_may_watch,
             buyers_may_confirm: settings.buyers_may_confirm,
-            allowed_origins: settings.allowed_origins.clone(),
-            is_loopback,
+            allowed_origins: own_origin
+                .into_iter()
+                .chain(settings.allowed_origins.clone())
+                .collect(),
+            is_loopback: is_loopback || is_published_locally,
             proxies: proxies.filter_map(|text| Network::parse(text)).collect(),
             audit: Audit::default(),
         })

@@ -1,10 +1,16 @@
-//! From which web page a request comes, as the browser says it.
+//! Checks the `Origin` header, by which a browser names the page that sends a request.
 //!
-//! Pages of this machine may use a gateway that listens on loopback. The page's own host name is not
-//! trusted even where it equals the `Host` header: a name can be made to resolve to this machine. Others
-//! may where they are listed, letter by letter.
+//! Allowed are the origin of `public_url`, the listed origins, and pages on this machine if the gateway is local. An origin
+//! is not trusted for being equal to the `Host` header, because any name can be made to resolve to this machine.
 
 use axum::http::{HeaderMap, header};
+use url::Url;
+
+/// The origin of a URL as browsers write it: in lower case, without a path or a default port.
+pub(super) fn of_url(url: &str) -> Option<String> {
+    let origin = Url::parse(url).ok()?.origin();
+    origin.is_tuple().then(|| origin.ascii_serialization())
+}
 
 /// Whether a request may come from the web page that it says it comes from. What is no browser says
 /// nothing.
@@ -27,7 +33,7 @@ pub(super) fn is_listed(origin: &str, listed: &[String], is_loopback: bool) -> b
             .any(|listed| listed.eq_ignore_ascii_case(origin))
 }
 
-fn is_loopback_origin(origin: &str) -> bool {
+pub(super) fn is_loopback_origin(origin: &str) -> bool {
     let Some(authority) = origin
         .strip_prefix("http://")
         .or_else(|| origin.strip_prefix("https://"))
@@ -87,6 +93,21 @@ mod tests {
         ] {
             assert!(!is_loopback_origin(origin), "{origin}");
         }
+    }
+
+    #[test]
+    fn a_url_has_the_origin_that_browsers_send() {
+        for (url, origin) in [
+            (
+                "https://Tickets.example:443/shop/",
+                "https://tickets.example",
+            ),
+            ("http://127.0.0.1:7700", "http://127.0.0.1:7700"),
+            ("http://[::1]:80", "http://[::1]"),
+        ] {
+            assert_eq!(of_url(url).as_deref(), Some(origin));
+        }
+        assert_eq!(of_url("data:text/html,a"), None);
     }
 
     #[test]

@@ -6,6 +6,7 @@ mod bad_input;
 mod bidding;
 mod closing;
 mod counter;
+mod deployed;
 mod described;
 mod fan_out;
 mod halls;

@@ -9,10 +9,10 @@ use uuid::Uuid;
 use crate::harness::{Grid, person, text};
 use crate::orders::{hold, host};
 
-const PASS_TYPE: &str = "pass.example.tickets";
+pub(crate) const PASS_TYPE: &str = "pass.example.tickets";
 
 /// A house with an account at Apple, whose certificate is its own.
-fn account(folder: &std::path::Path) -> ApplePassSettings {
+pub(crate) fn account(folder: &std::path::Path) -> ApplePassSettings {
     let key = include_str!("keys/rsa-one.pem");
     let pair = rcgen::KeyPair::from_pem(key).expect("a key");
     let certificate = rcgen::CertificateParams::new(Vec::new()).expect("plain");
@@ -32,7 +32,7 @@ fn account(folder: &std::path::Path) -> ApplePassSettings {
 }
 
 /// The description in a pass, which is not compressed.
-async fn described(response: reqwest::Response) -> Value {
+pub(crate) async fn described(response: reqwest::Response) -> Value {
     assert_eq!(response.status(), StatusCode::OK);
     let pass = response.bytes().await.expect("a package");
     let pass = String::from_utf8_lossy(&pass);

@@ -32,7 +32,7 @@ async fn assert_taken(grid: &Grid, token: &str, what: &str) {
     assert_eq!(status, StatusCode::OK, "{what}: {answer}");
 }
 
-fn own_token(key: &IdentityKey, roles: &[&str]) -> String {
+pub(crate) fn own_token(key: &IdentityKey, roles: &[&str]) -> String {
     let roles: Vec<String> = roles.iter().map(|role| (*role).to_owned()).collect();
     key.issue(&TokenOrder {
         user: person(7),

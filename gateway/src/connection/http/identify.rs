@@ -1,7 +1,6 @@
-//! Finds out who is asking before any handler runs, and whether they may.
+//! Authenticates and authorises a request before its handler runs.
 //!
-//! Addresses of operators have passed their guard by then: whoever holds the admin token may say in
-//! whose name it acts.
+//! Admin routes have passed their own guard by then. A caller with the admin token may name the user for whom it acts.
 
 use std::sync::Arc;
 
@@ -58,8 +57,8 @@ async fn identified(
         let operator = Caller::from_trusted(&request.headers, None, address);
         return Ok(Identified(operator));
     }
-    // What is shown there is no person's, and has a guard of its own.
-    if path == "/metrics" {
+    // These handlers check `Authorization` themselves: a metrics token, or Apple Wallet's scheme `ApplePass`.
+    if path == "/metrics" || path.starts_with("/passes/v1/") {
         return Ok(Identified(None));
     }
     // What has no handler is answered by the fallback, whoever asks.

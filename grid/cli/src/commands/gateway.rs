@@ -179,13 +179,10 @@ async fn run_until_end(
         // Nobody was served yet.
         _ = requests.next_stop() => return Ok(()),
     };
-    let public_url = settings.gateway.public_url.as_deref();
-    let public_url = public_url.map(|url| url.trim_end_matches('/').to_owned());
-    let url = args
-        .public_url
-        .clone()
-        .or(public_url)
-        .unwrap_or_else(|| format!("http://{}", gateway.address()));
+    let url = match &settings.gateway.public_url {
+        Some(url) => url.trim_end_matches('/').to_owned(),
+        None => format!("http://{}", gateway.address()),
+    };
     connection.announce(&url);
     requests.note_start();
     say_ready(context, &connection.client(), &url)?;
@@ -238,6 +235,9 @@ fn settings(args: &GatewayArgs) -> Result<Settings, Failure> {
         settings.node.tls_key_file = Some(key);
     }
     settings.node.tls_allow_plaintext |= args.allow_plaintext;
+    if let Some(url) = &args.public_url {
+        settings.gateway.public_url = Some(url.clone());
+    }
     if let Some(url) = &args.payments {
         settings.payments.provider_url = Some(url.clone());
     }
