@@ -56,6 +56,11 @@ pub(crate) fn chromium() -> Option<PathBuf> {
 
 impl Browser {
     pub(crate) fn start(program: &Path) -> Self {
+        Self::start_with(program, &[])
+    }
+
+    /// The same with further command line arguments.
+    pub(crate) fn start_with(program: &Path, arguments: &[String]) -> Self {
         let profile = tempfile::tempdir().expect("temporary directory");
         // Root, as in containers, cannot have the browser's own sandbox.
         let is_root = profile.path().metadata().expect("just made").uid() == 0;
@@ -79,6 +84,7 @@ impl Browser {
                 "--no-proxy-server",
                 "--remote-debugging-port=0",
             ])
+            .args(arguments)
             .arg(format!("--user-data-dir={}", profile.path().display()))
             .stdin(Stdio::null())
             .stdout(Stdio::null())

@@ -3,6 +3,7 @@
 
 mod bidding;
 mod buying;
+mod deployed;
 mod desk;
 mod guest;
 mod languages;

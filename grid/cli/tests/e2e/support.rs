@@ -1,5 +1,6 @@
 //! A grid of its own for a test, started by `grid up` and gone with the test.
 
+use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -139,6 +140,8 @@ pub(crate) struct Grid {
     pub(crate) ready: Value,
     data_dir: PathBuf,
     http: reqwest::Client,
+    /// The bearer tokens that requests of these users carry, in mode `token`.
+    pub(crate) tokens: BTreeMap<Uuid, String>,
 }
 
 /// A demo draws its pictures only for tests that say how many: the others have better use for the processor.
@@ -222,6 +225,7 @@ impl Grid {
             ready,
             data_dir: data_dir.to_owned(),
             http,
+            tokens: BTreeMap::new(),
         }
     }
 
@@ -368,6 +372,10 @@ impl Grid {
             .header("x-user-id", user.to_string())
             .header("content-type", "application/json")
             .body(body.to_string());
+        let request = match self.tokens.get(&user) {
+            Some(token) => request.bearer_auth(token),
+            None => request,
+        };
         let response = request.send().await.expect("a response");
         let status = response.status().as_u16();
         let text = response.text().await.expect("a body");

@@ -1,24 +1,20 @@
 //! Somebody without an account, far from the hall, whose name is written from right to left: from the seat to the door by way of
-//! the mail.
+//! the mail. The grid is [deployed](super::deployed) behind a proxy.
 
 use serde_json::json;
 
+use super::deployed::{SITE, deploy, logged_in};
 use super::login::{offer, token};
 use super::tickets::{MAIL, address_transfer, click, fill, go_to_pay, mail, press};
-use super::{
-    Browser, Grid, PHONE, Page, assert_usable, chromium, in_hours, says, shows, the_sale_is_shown,
-};
+use super::{Browser, Grid, PHONE, Page, assert_usable, in_hours, says, shows, the_sale_is_shown};
 use crate::browser::keep;
-use crate::pages::node_count;
 use crate::support::{text, wait_for};
 
 const NAME: &str = "نجيب محفوظ";
 
 /// Comes as somebody without an account.
-async fn guest(browser: &Browser, grid: &Grid) -> Page {
-    let mut page = browser
-        .page(&format!("{}/login", grid.gateway(0)), PHONE)
-        .await;
+async fn guest(browser: &Browser) -> Page {
+    let mut page = browser.page(&format!("{SITE}/login"), PHONE).await;
     page.live_in("Asia/Tokyo").await;
     page.until("!document.getElementById('guest-part').hidden")
         .await;
@@ -110,15 +106,8 @@ async fn give_away(phone: &mut Page, friend: &mut Page, sandbox: &str) {
 
 /// Opens the page of somebody at the door.
 async fn door(browser: &Browser, grid: &Grid, event: &str) -> Page {
-    let mut door = browser
-        .page(&format!("{}/login", grid.last_gateway()), PHONE)
-        .await;
-    click(&mut door, "#token-part:not([hidden]) summary").await;
-    fill(&mut door, "token", &token(grid, 70, "steward")).await;
-    click(&mut door, "#use-token").await;
-    door.until("location.pathname === '/'").await;
-    door.eval(&format!("location.assign('/door/{event}')"))
-        .await;
+    let path = format!("/door/{event}");
+    let mut door = logged_in(browser, &token(grid, 70, "steward"), &path, PHONE).await;
     door.until("document.getElementById('about')?.textContent")
         .await;
     door
@@ -172,16 +161,14 @@ async fn register(phone: &mut Page, sandbox: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_guest_who_closes_the_tab_at_the_bank_has_tickets_by_mail_and_both_are_let_in() {
-    let Some(program) = chromium() else {
+    let environment = [
+        ("SPACEGRID_GATEWAY__IDENTITY__GUESTS_MAY_BUY", "true"),
+        ("SPACEGRID_GATEWAY__IDENTITY__ACCOUNTS", "true"),
+    ];
+    let deployed = deploy(&["--no-database", "--demo"], &environment).await;
+    let Some((_deployment, grid, browser)) = deployed else {
         return;
     };
-    let folder = tempfile::tempdir().expect("temporary directory");
-    let config = folder.path().join("grid.toml");
-    let settings = "[gateway.identity]\nmode = \"token\"\nguests_may_buy = true\naccounts = true\n";
-    std::fs::write(&config, settings).expect("written");
-    let config = config.to_str().expect("a plain path");
-    let arguments = ["--no-database", "--demo", node_count(), "--config", config];
-    let grid = Grid::up_with(&folder.path().join("data"), &arguments);
     let made = offer(
         &grid,
         "/v1/events",
@@ -192,8 +179,7 @@ async fn a_guest_who_closes_the_tab_at_the_bank_has_tickets_by_mail_and_both_are
         }),
     );
     let event = text(&made.await["event_id"]).to_owned();
-    let browser = Browser::start(&program);
-    let buyer = guest(&browser, &grid).await;
+    let buyer = guest(&browser).await;
     let sandbox = buy_and_close(buyer, &format!("/event/{event}")).await;
 
     let ready = mail(&sandbox, "Your tickets for Oum Kalthoum").await;
@@ -213,7 +199,7 @@ async fn a_guest_who_closes_the_tab_at_the_bank_has_tickets_by_mail_and_both_are
     let mut phone = come_back(&browser, link).await;
     print(&mut phone).await;
 
-    let mut friend = guest(&browser, &grid).await;
+    let mut friend = guest(&browser).await;
     friend.eval("location.assign('/orders')").await;
     friend
         .until("document.getElementById('number')?.textContent")

@@ -1,16 +1,13 @@
 //! An organiser's evening: a hall from a chart of seats.io goes on sale, phones buy, a row is taken out under them, the counter sells,
-//! and the sale is closed.
+//! and the sale is closed. The grid is [deployed](super::deployed) behind a proxy.
 
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::languages::user_of;
+use super::deployed::{admit, deploy, logged_in};
 use super::tickets::{click, fill, go_to_pay, pay_there};
-use super::{
-    Browser, DESKTOP, Grid, PHONE, Page, assert_usable, chromium, in_hours, says, shows,
-    the_sale_is_shown,
-};
-use crate::support::{text, wait_for};
+use super::{DESKTOP, Grid, PHONE, Page, assert_usable, in_hours, says, shows, the_sale_is_shown};
+use crate::support::{person, text, wait_for};
 
 const CHART: &str = include_str!("../../../../../samples/club.seatsio.json");
 /// As people type them.
@@ -181,18 +178,14 @@ async fn the_counter_sells(host: &mut Page) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_event_is_made_from_a_chart_sold_cleared_of_a_row_and_closed() {
-    let Some(program) = chromium() else {
+    let Some((_deployment, mut grid, browser)) = deploy(&["--no-database", "--demo"], &[]).await
+    else {
         return;
     };
-    let folder = tempfile::tempdir().expect("temporary directory");
-    let arguments = ["--no-database", "--demo", "--nodes=1"];
-    let grid = Grid::up_with(&folder.path().join("data"), &arguments);
-    let browser = Browser::start(&program);
-    let at = |path: &str| format!("{}{path}", grid.gateway(0));
-    let mut host = browser.page(&at("/organiser/new"), DESKTOP).await;
-    let user = user_of(&mut host).await;
+    let token = admit(&mut grid, 99, "host");
+    let mut host = logged_in(&browser, &token, "/organiser/new", DESKTOP).await;
     let event = the_event_is_made(&mut host).await;
-    two_edit_at_once(&grid, &mut host, (user, &event)).await;
+    two_edit_at_once(&grid, &mut host, (person(99), &event)).await;
     click(&mut host, "#open-sale").await;
     agree(&mut host).await;
     sees(&mut host, "org-stage", "On sale").await;
@@ -203,10 +196,10 @@ async fn an_event_is_made_from_a_chart_sold_cleared_of_a_row_and_closed() {
     select_in_gallery(&mut host, "B", "7-14").await;
     click(&mut host, "#seats-hold-back").await;
     sees(&mut host, "office-said", "Places held back: 8").await;
-    let shop = at(&format!("/event/{event}"));
-    let mut ann = browser.page(&shop, PHONE).await;
+    let shop = format!("/event/{event}");
+    let mut ann = logged_in(&browser, &admit(&mut grid, 1, "bidder"), &shop, PHONE).await;
     let sandbox = buy(&mut ann, 2, "ann@example.com").await;
-    let mut ben = browser.page(&shop, PHONE).await;
+    let mut ben = logged_in(&browser, &admit(&mut grid, 2, "bidder"), &shop, PHONE).await;
     buy(&mut ben, 3, "ben@example.com").await;
 
     the_front_row_is_taken_out(&mut host).await;

@@ -1,11 +1,13 @@
-//! A sale with lots on phones: from finding a lot to its paid invoice and its seller's account.
+//! A sale with lots on phones: from finding a lot to its paid invoice and its seller's account. The grid is
+//! [deployed](super::deployed) behind a proxy.
 
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::languages::{open, user_of};
+use super::deployed::{SITE, admit, deploy, logged_in};
+use super::languages::open;
 use super::tickets::{click, fill, pay_there};
-use super::{Browser, DESKTOP, Grid, PHONE, Page, assert_usable, chromium, in_hours, says, shows};
+use super::{DESKTOP, Grid, PHONE, Page, assert_usable, in_hours, says, shows};
 use crate::support::{person, text, wait_for};
 
 const SIDE_PIXELS: u32 = 96;
@@ -111,7 +113,7 @@ async fn picture(grid: &Grid, colour: [u8; 4]) -> Value {
     let jpeg = pictures::jpeg(&pixels.collect::<Vec<u8>>(), SIDE_PIXELS, SIDE_PIXELS);
     let sending = reqwest::Client::new()
         .post(format!("{}/v1/pictures", grid.gateway(0)))
-        .header("x-user-id", person(99).to_string())
+        .bearer_auth(&grid.tokens[&person(99)])
         .body(jpeg.expect("a picture").bytes);
     let kept = sending.send().await.expect("an answer").error_for_status();
     let kept: Value = kept.expect("it is taken").json().await.expect("JSON");
@@ -213,26 +215,24 @@ async fn outbid_each_other(sale: &Sale<'_>, ann: &mut Page, ben: &mut Page) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lot_is_found_won_and_paid_and_its_seller_sees_the_money() {
-    let Some(program) = chromium() else {
+    let Some((_deployment, mut grid, browser)) = deploy(&["--demo"], &[]).await else {
         return;
     };
-    let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_with(&folder.path().join("data"), &["--demo", "--nodes=1"]);
-    let browser = Browser::start(&program);
-    let mut ann = browser.page(grid.gateway(0), PHONE).await;
-    let mut ben = browser.page(grid.gateway(0), PHONE).await;
-    let mut seller = browser.page(grid.gateway(0), PHONE).await;
+    admit(&mut grid, 99, "host");
+    let mut ann = logged_in(&browser, &admit(&mut grid, 1, "bidder"), "/", PHONE).await;
+    let mut ben = logged_in(&browser, &admit(&mut grid, 2, "bidder"), "/", PHONE).await;
+    let mut seller = logged_in(&browser, &admit(&mut grid, 3, "bidder"), "/", PHONE).await;
     let pictures = [
         picture(&grid, [181, 137, 45, 255]).await,
         picture(&grid, [46, 111, 149, 255]).await,
     ];
-    let first = json!({"pictures": pictures, "seller": user_of(&mut seller).await});
+    let first = json!({"pictures": pictures, "seller": person(3)});
     let sale = Sale::open(&grid, person(99), json!({"deposit": euros("50.00")}), first).await;
 
     find_and_watch(&mut ann).await;
     register(&mut ann, "Ann Lee").await;
     outbid_each_other(&sale, &mut ann, &mut ben).await;
-    let catalogue = format!("{}/catalogue/{}", grid.gateway(0), sale.id);
+    let catalogue = format!("{SITE}/catalogue/{}", sale.id);
     let mut desktop = browser.page(&catalogue, DESKTOP).await;
     desktop.until(&says("lots", "€320.00")).await;
     step(&mut desktop, "catalogue-desktop").await;
