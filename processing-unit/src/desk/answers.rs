@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::figures::figures;
 use super::index::DeskIndex;
 use super::questions::{
-    Answer, AskDesk, AskRequest, AskRequests, Asked, ChatMessage, DeskNow, DeskSignals,
+    Answer, AskDesk, AskRequest, AskRequests, Asked, ChatMessage, DeskNow, DeskSignals, DeskUsage,
     OwnRequestList, Question, ReceiverNow, RequestLine, RequestLines, RequestNow, StaffNow,
 };
 use super::receivers::ReceiverState;
@@ -33,6 +33,13 @@ impl DeskSpace {
             Question::Own { user } => {
                 let requests = self.own(*user);
                 return Answer::Own(OwnRequestList { requests });
+            }
+            Question::Usage { desk_id } => {
+                let (desk, index) = (self.desk(*desk_id), self.index(*desk_id));
+                return Answer::Usage(DeskUsage {
+                    requests: desk.map_or(0, |desk| desk.requests.len() as u64),
+                    open_text_bytes: index.map_or(0, |index| index.open_text_bytes),
+                });
             }
             Question::Staffed { asked, by } => (asked, *by),
         };

@@ -25,6 +25,8 @@ pub(super) struct DeskIndex {
     /// Those that have texts, by their clients.
     pub(super) with_texts: BTreeSet<(UserId, u32)>,
     pub(super) text_bytes: u64,
+    /// The part of `text_bytes` that cannot be evicted, because its requests are not over.
+    pub(super) open_text_bytes: u64,
 }
 
 /// The open requests that somebody has.
@@ -72,6 +74,9 @@ impl DeskIndex {
     pub(super) fn add(&mut self, kept: &Kept) {
         self.put(Way::In, kept);
         self.text_bytes += kept.text_size();
+        if !kept.request.status.is_over() {
+            self.open_text_bytes += kept.text_size();
+        }
         if kept.request.status.is_open() {
             self.held_mut(kept).load += u32::from(kept.request.weight);
         }
@@ -81,6 +86,9 @@ impl DeskIndex {
     pub(super) fn remove(&mut self, kept: &Kept) {
         self.put(Way::Out, kept);
         self.text_bytes -= kept.text_size();
+        if !kept.request.status.is_over() {
+            self.open_text_bytes -= kept.text_size();
+        }
         if kept.request.status.is_open() {
             let held = self.held_mut(kept);
             held.load -= u32::from(kept.request.weight);

@@ -26,6 +26,11 @@ pub enum Question {
         /// Who wants to know.
         by: Actor,
     },
+    /// How full a desk is. Gateways ask it from feature level 17 on, to keep room for customers and staff.
+    Usage {
+        /// The desk; one that does not exist is empty.
+        desk_id: Uuid,
+    },
 }
 
 /// What a desk is asked.
@@ -43,6 +48,7 @@ impl message::Question for Question {
     fn entity(&self, _: UserId) -> Uuid {
         let named = match self {
             Self::Own { user } => Some(user.0),
+            Self::Usage { desk_id } => Some(*desk_id),
             Self::Staffed { asked, .. } => match asked {
                 Asked::Request(asked) => asked.desk_id,
                 Asked::Desk(asked) => asked.desk_id,
@@ -170,6 +176,16 @@ pub enum Answer {
     Requests(RequestLines),
     Figures(DeskFigures),
     Forbidden {},
+    Usage(DeskUsage),
+}
+
+/// The part of a desk's limits that is used and cannot be evicted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeskUsage {
+    /// All requests ever filed.
+    pub requests: u64,
+    /// The texts of requests that are neither closed nor cancelled.
+    pub open_text_bytes: u64,
 }
 
 /// What a person has asked.
