@@ -21,6 +21,10 @@ pub struct EdgeSettings {
     pub address_connects_per_s: u64,
     /// HTTP requests of one address a second, with the messages of its guests. Default 1,000.
     pub address_requests_per_s: u64,
+    /// Logins, account changes and `whom` queries of one address at once; then one a second. Default 500.
+    pub address_logins_max: u32,
+    /// Codes that one address has sent at once; then one a second. Default 1,000.
+    pub address_codes_max: u32,
     /// WebSockets of one user at a time. Default 32.
     pub user_sockets_max: usize,
     /// Requests and messages of one user a second, over all connections. Default 200.
@@ -44,6 +48,8 @@ impl Default for EdgeSettings {
             address_connections_max: 2_000,
             address_connects_per_s: 500,
             address_requests_per_s: 1_000,
+            address_logins_max: 500,
+            address_codes_max: 1_000,
             user_sockets_max: 32,
             user_requests_per_s: 200,
             handshakes_max: 20_000,
@@ -75,6 +81,11 @@ impl EdgeSettings {
                 "gateway.edge.address_requests_per_s",
                 self.address_requests_per_s > 0,
             ),
+            (
+                "gateway.edge.address_logins_max",
+                self.address_logins_max > 0,
+            ),
+            ("gateway.edge.address_codes_max", self.address_codes_max > 0),
             ("gateway.edge.user_sockets_max", self.user_sockets_max > 0),
             (
                 "gateway.edge.user_requests_per_s",

@@ -17,6 +17,7 @@ mod mail;
 mod objectives;
 mod passes;
 mod payments;
+mod quotas;
 mod secret;
 mod settings;
 mod signals;
@@ -33,6 +34,7 @@ pub use mail::MailSettings;
 pub use objectives::{ObjectiveSettings, Percent};
 pub use passes::{ApplePassSettings, GooglePassSettings, PassSettings};
 pub use payments::{PaymentSettings, ReceiptSettings, StripeSettings, YooKassaSettings};
+pub use quotas::{QuotaLimits, QuotaSettings};
 pub use secret::SharedSecret;
 pub use settings::{
     ClusterSettings, GatewaySettings, NodeSettings, PARTITIONS_MAX, PumpSettings, Settings,

@@ -14,6 +14,7 @@ use crate::mail::MailSettings;
 use crate::objectives::ObjectiveSettings;
 use crate::passes::PassSettings;
 use crate::payments::PaymentSettings;
+use crate::quotas::QuotaSettings;
 use crate::secret::SharedSecret;
 use crate::signals::SignalSettings;
 use crate::wallets::WalletSettings;
@@ -239,8 +240,10 @@ pub struct GatewaySettings {
     /// Requests of all connections together that are under way; beyond it new ones get `overloaded`.
     /// Default 32,768.
     pub work_max: usize,
-    /// And the bytes of their bodies. Default 256 MiB.
+    /// And the bytes of their bodies, of an HTTP body the first 16 KiB. Default 256 MiB.
     pub work_bytes_max: usize,
+    /// Memory for receiving and parsing bodies of more than 16 KiB, and for decoding pictures. Default 1 GiB.
+    pub body_memory_bytes_max: usize,
     /// Subscriptions of one connection. Default 256.
     pub subscriptions_max: usize,
     /// A request is answered within this time, with `unavailable` if need be. Default 10,000 ms.
@@ -284,6 +287,8 @@ pub struct GatewaySettings {
     pub identity: IdentitySettings,
     /// What it bears from one address and one user.
     pub edge: EdgeSettings,
+    /// How much a caller can make the grid store, send or guess.
+    pub quotas: QuotaSettings,
     /// Its encrypted socket.
     pub tls: GatewayTlsSettings,
     /// What service is promised.
@@ -303,6 +308,7 @@ impl Default for GatewaySettings {
             requests_in_flight_max: 64,
             work_max: 32_768,
             work_bytes_max: 256 << 20,
+            body_memory_bytes_max: 1 << 30,
             subscriptions_max: 256,
             request_timeout_ms: 10_000,
             ping_interval_ms: 25_000,
@@ -318,6 +324,7 @@ impl Default for GatewaySettings {
             metrics_token_file: None,
             identity: IdentitySettings::default(),
             edge: EdgeSettings::default(),
+            quotas: QuotaSettings::default(),
             tls: GatewayTlsSettings::default(),
             objectives: ObjectiveSettings::default(),
             wallets: WalletSettings::default(),
@@ -441,6 +448,7 @@ impl Settings {
         let gateway = &self.gateway;
         let mistake = gateway.identity.mistake();
         let mistake = mistake.or_else(|| gateway.edge.mistake());
+        let mistake = mistake.or_else(|| gateway.quotas.mistake());
         let mistake = mistake.or_else(|| gateway.objectives.mistake());
         let mistake = mistake.or_else(|| gateway.address_mistake());
         let mistake = mistake.or_else(|| gateway.time_zone_mistake());
@@ -560,6 +568,10 @@ impl Settings {
             ),
             ("gateway.work_max", self.gateway.work_max > 0),
             ("gateway.work_bytes_max", self.gateway.work_bytes_max > 0),
+            (
+                "gateway.body_memory_bytes_max",
+                self.gateway.body_memory_bytes_max > 0,
+            ),
             ("pump.batch_changes_max", self.pump.batch_changes_max > 0),
             ("pump.connections_max", self.pump.connections_max > 0),
             ("pump.retry_min_ms", self.pump.retry_min_ms > 0),

@@ -18,6 +18,7 @@ use tokio::sync::Semaphore;
 use uuid::Uuid;
 
 use crate::admin::{AdminGate, AdminToken, KnowsErrands};
+use crate::body_budget::BodyBudget;
 use crate::calls::CALLS;
 use crate::connection::accept::Door;
 use crate::connection::tls::{Encryption, TlsError, TlsOptions};
@@ -28,6 +29,7 @@ use crate::grid::{CommandKeys, Grid};
 use crate::observe::{Metrics, MetricsText, PurchaseNote, Purchases, ServedRequests};
 use crate::people::{Hashing, Identity, KeysError, Mailboxes, Mode};
 use crate::pictures::{Showing, Taking};
+use crate::quotas::Quotas;
 use crate::shared::{Shared, time_zone};
 use crate::tasks::Tasks;
 use crate::tickets::google::{GoogleWallet, IntroducesEvents};
@@ -191,6 +193,8 @@ impl Gateway {
             lobby: Lobby::default(),
             connections: Connections::default(),
             admission: Admission::new(settings.work_max, settings.work_bytes_max),
+            body_budget: BodyBudget::new(settings.body_memory_bytes_max),
+            quotas: Quotas::new(u64::from_le_bytes(seed)),
             readiness: Readiness::default(),
             signer: TicketSigner::new(&ticket_key),
             mailboxes: Mailboxes::new(&ticket_key),

@@ -10,6 +10,7 @@ use processing_unit::Unit;
 use tickets::{House, TicketSigner};
 
 use crate::admin::{AdminGate, AdminToken, KnowsErrands};
+use crate::body_budget::BodyBudget;
 use crate::connection::{Admission, Connections, Readiness};
 use crate::edge::Edge;
 use crate::failure::Failure;
@@ -17,6 +18,7 @@ use crate::grid::Grid;
 use crate::observe::{Metrics, MetricsText, Purchases};
 use crate::people::{Hashing, Identity, Mailboxes, Naming};
 use crate::pictures::{Showing, Taking};
+use crate::quotas::Quotas;
 use crate::tasks::Tasks;
 use crate::tickets::google::GoogleWallet;
 use crate::tickets::payments::TakesPayments;
@@ -37,6 +39,8 @@ pub(crate) struct Shared {
     pub(crate) edge: Arc<Edge>,
     /// What the gateway as a whole takes in.
     pub(crate) admission: Arc<Admission>,
+    pub(crate) body_budget: BodyBudget,
+    pub(crate) quotas: Quotas,
     pub(crate) connections: Connections,
     pub(crate) readiness: Readiness,
     pub(crate) tasks: Tasks,

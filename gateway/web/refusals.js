@@ -45,6 +45,7 @@ const BY_CODE = {
   idempotency_conflict: NOT_NOW,
   membership_refused: NOT_NOW,
   wrong_gateway: OUR_FAULT,
+  quota_exceeded: t("You have reached a limit. Please try again later."),
   rate_limited: t("That was a lot at once. Please wait a moment."),
   overloaded: t("Many people are asking just now. Please try again in a moment."),
   unavailable: t("We cannot be reached just now. Please check your connection and try again."),

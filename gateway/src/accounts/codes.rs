@@ -1,4 +1,4 @@
-//! Codes and links by which people show that they read at an address.
+//! One-time codes and links that prove control of an email address or a phone number.
 
 use processing_unit::UserId;
 use processing_unit::handle::{Act, Code, LOGIN_CODE_MS, Shown};
@@ -10,7 +10,8 @@ use uuid::Uuid;
 use super::store;
 use crate::calls::Asked;
 use crate::failure::Failure;
-use crate::people::{AccountKeys, Name, Purpose, profile, random};
+use crate::people::{AccountKeys, Caller, Name, Purpose, profile, random};
+use crate::quotas;
 
 /// Has a code sent, to register, to log in, or to prove a new address or number. The answer does not tell whether there is an account.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -73,19 +74,44 @@ pub(super) async fn ask_code(asked: Asked<'_>, (): (), sent: AskCode) -> Result<
             let address = shared.settings.identity.address_of_phone(&number.text);
             let rule = "who: this house sends nothing to phones; use a mail address";
             let address = address.ok_or_else(|| Failure::bad_request(rule))?;
-            // Each costs the house money, so strangers have none sent to strangers.
+            if !shared.settings.quotas.allows_texts_to(&number.text) {
+                let rule = "who: no texts are sent to that country; use a mail address";
+                return Err(Failure::bad_request(rule));
+            }
+            // Texts cost money, so an anonymous caller cannot have one sent to an unknown number.
             (found.is_some() || is_new_to_account).then_some(address)
         }
         (_, Some((_, account))) => Some(account.mail.text.clone()),
         (Name::Mail(typed), None) => Some(typed.text.clone()),
         (Name::Login(_), None) => None,
     };
+    let owner = found.map(|(owner, _)| owner);
+    let device = known_device(keys, sent.device.as_deref(), owner);
+    // A device that has logged in before uses its owner's quotas, so that strangers cannot lock the owner out.
+    let payer = match owner.filter(|_| device.is_some()) {
+        Some(user) => Caller {
+            user,
+            is_guest: false,
+            ..caller
+        },
+        None => caller,
+    };
+    let recipient = match &name {
+        Name::Phone(number) => number.text.trim_start_matches('+'),
+        _ => to.as_deref().unwrap_or(&sent.who),
+    };
+    let counted_as = device.map_or_else(
+        || recipient.to_owned(),
+        |device| format!("{device}.{recipient}"),
+    );
+    // Charged even if nothing is sent: an exhausted quota must not reveal which numbers have an account.
+    let charge = match is_for_phone {
+        true => quotas::charge_text(shared, payer, &counted_as).await?,
+        false => quotas::charge_mail(shared, payer, &counted_as).await?,
+    };
     if let Some(to) = to {
-        let owner = found.map(|(owner, _)| owner);
-        let device = known_device(keys, sent.device.as_deref(), owner);
-        let counted_as = device.map_or_else(|| to.clone(), |device| format!("{device}.{to}"));
         let key = grid.command_key(caller.user, None)?;
-        profile::count_code(shared, (&caller, key), &counted_as).await?;
+        charge.settle(profile::count_for_recipient(shared, (&caller, key), &counted_as).await)?;
         let code = Code {
             to,
             is_for_phone,
@@ -98,6 +124,8 @@ pub(super) async fn ask_code(asked: Asked<'_>, (): (), sent: AskCode) -> Result<
             },
         };
         store::act(grid, name.handle(), Act::SendCode(code)).await?;
+    } else {
+        charge.refund();
     }
     let good_for_s = LOGIN_CODE_MS / 1_000;
     Ok(CodeSent { good_for_s })

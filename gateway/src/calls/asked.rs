@@ -31,6 +31,19 @@ pub(crate) struct Asked<'a> {
 }
 
 impl<'a> Asked<'a> {
+    /// The context for queries that the gateway makes about a caller before their call starts.
+    pub(crate) const fn internal(shared: &'a Shared, by: Asker<'a>) -> Self {
+        Self {
+            shared,
+            by,
+            name: "",
+            is_draining: false,
+            json: "{}",
+            fresh: Read::Linearizable,
+            coverage: Coverage::Complete,
+        }
+    }
+
     pub(crate) fn grid(&self) -> &'a Grid {
         &self.shared.grid
     }

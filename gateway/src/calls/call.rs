@@ -12,8 +12,10 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::asked::{Answer, Asked};
+use super::guard::Guard;
 use super::operation::Asker;
 use super::partial;
+use super::quota_column::quota_of;
 use super::sent::{Address, Parts, Sent, fields_of};
 use crate::failure::Failure;
 use crate::grid::Reflected;
@@ -24,6 +26,7 @@ use crate::protocol::page::Paging;
 use crate::protocol::schema::{self, Describe};
 use crate::protocol::shape::BODY_BYTES_MAX;
 use crate::protocol::slips::Purpose;
+use crate::quotas::{self, Quota};
 use crate::shared::Shared;
 
 /// Room for a usual answer, in bytes.
@@ -100,6 +103,10 @@ pub struct Call {
     pub(crate) price: Price,
     /// The longest JSON that comes with it.
     pub(crate) bytes_max: usize,
+    /// Who may send it a large body, where `action` needs no role.
+    pub(crate) guard: Option<Guard>,
+    /// `None` only for commands that need a role.
+    pub(crate) quota: Option<Quota>,
     /// Whether `PUT` does the same as its own method.
     pub(crate) takes_put: bool,
     /// Whether a message may have its fields beside `type`, and not in `data`.
@@ -158,6 +165,10 @@ impl Call {
         });
         Self {
             name,
+            quota: match method {
+                Method::GET => Some(Quota::Requests),
+                _ => quota_of(name),
+            },
             method,
             path,
             address: fields_of(path),
@@ -175,6 +186,7 @@ impl Call {
             class: CommandClass::New,
             price: Price::One,
             bytes_max: BODY_BYTES_MAX,
+            guard: None,
             takes_put: false,
             is_flat: false,
             is_positioned: A::IS_POSITIONED,
@@ -225,6 +237,11 @@ impl Call {
 
     pub(crate) const fn at_most(mut self, bytes: usize) -> Self {
         self.bytes_max = bytes;
+        self
+    }
+
+    pub(crate) const fn guarded(mut self, guard: Guard) -> Self {
+        self.guard = Some(guard);
         self
     }
 
@@ -310,6 +327,7 @@ impl Call {
             let text = format!("that is too long: at most {} bytes", self.bytes_max);
             return Err(Failure::new(ErrorCode::MessageTooLarge, text));
         }
+        let whole = sent;
         let split = match self.takes_partial {
             true => partial::split(sent)?,
             false => None,
@@ -327,7 +345,12 @@ impl Call {
             fresh,
             coverage,
         };
-        (self.begin)(self, asked, address, sent)
+        let work = (self.begin)(self, asked, address, sent)?;
+        if !self.is_command() || !quotas::apply_to(shared, &by.caller) {
+            return Ok(work);
+        }
+        let quota = self.quota.unwrap_or(Quota::Commands);
+        Ok(quotas::metered((shared, by.caller), (quota, whole), work))
     }
 
     pub(crate) fn read<S>(&self, sent: Sent<'_>) -> Result<(S, Vec<String>), Failure>

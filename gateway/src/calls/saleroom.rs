@@ -29,6 +29,7 @@ use super::declared::{
     Done, Usual, as_caller, ask, ask_all, ask_one, command, inquiry, order, question, said,
 };
 use super::domains::{answer, refused};
+use super::guard::Guard;
 use crate::failure::Failure;
 use crate::grid::scatter::{Partial, first};
 use crate::people::authorisation::Who::{Bidder, Known, Seller, Staff, Watcher};
@@ -46,8 +47,10 @@ pub(super) fn calls() -> Vec<Call> {
     let running = [
         order("create_sale", "/v1/saleroom/create", Seller, create).at_most(CATALOGUE_BYTES_MAX),
         command::<SetSale, SaleHead>("set_sale", "/v1/saleroom/set", Known)
+            .guarded(Guard::Sale)
             .at_most(CATALOGUE_BYTES_MAX),
         command::<SetLots, LotsSet>("set_lots", "/v1/saleroom/set-lots", Known)
+            .guarded(Guard::Sale)
             .at_most(CATALOGUE_BYTES_MAX),
         command::<PublishSale, SaleHead>("publish_sale", "/v1/saleroom/publish", Known),
         command::<CancelSale, SaleHead>("cancel_sale", "/v1/saleroom/cancel", Known),

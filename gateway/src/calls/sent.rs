@@ -58,14 +58,25 @@ impl<'a> Sent<'a> {
         slips::read(self.json(), purpose, &is_expected).map_err(Failure::bad_request)
     }
 
-    /// What a message says in place of an address, by the names of these fields.
-    pub(super) fn address(self, fields: &[String]) -> Result<Parts<'a>, Failure> {
+    /// One top-level text field, without building the others.
+    pub(crate) fn field(self, name: &str) -> Result<Option<Text<'a>>, Failure> {
+        let [field, _] = self.pick(&[name.to_owned()])?;
+        Ok(field)
+    }
+
+    fn pick(self, fields: &[String]) -> Result<Parts<'a>, Failure> {
         let mut parts = Parts::default();
         if !fields.is_empty() {
             let read = serde_json::Deserializer::from_str(self.json())
                 .deserialize_map(Picking(fields, &mut parts));
             read.map_err(|error| Failure::bad_request(shape::reason(&error)))?;
         }
+        Ok(parts)
+    }
+
+    /// What a message says in place of an address, by the names of these fields.
+    pub(super) fn address(self, fields: &[String]) -> Result<Parts<'a>, Failure> {
+        let parts = self.pick(fields)?;
         match fields.iter().zip(&parts).find(|(_, part)| part.is_none()) {
             Some((field, _)) => Err(Failure::bad_request(format!("`{field}` is missing"))),
             None => Ok(parts),

@@ -27,6 +27,7 @@ use super::call::{Call, Price};
 use super::declared::{Done, as_caller, ask, ask_all, ask_one, command, inquiry, order, said};
 use super::domains::{execute, refused};
 use super::dry_runs;
+use super::guard::Guard;
 use super::operation::minted_id;
 use crate::accounts::store;
 use crate::failure::Failure;
@@ -61,9 +62,11 @@ pub(super) fn calls() -> Vec<Call> {
         )
         .priced(Price::AllPartitions),
         command::<Box<EditEvent>, Show>("edit_event", "/v1/shows/edit", Known)
+            .guarded(Guard::Event(None))
             .at_most(EDIT_BYTES_MAX),
         // A hall may be as large as the settings allow.
         order("edit_hall", "/v1/shows/hall", Known, edit_hall)
+            .guarded(Guard::Event(Some(Right::Edit)))
             .at_most(usize::MAX)
             .priced(Price::AllPartitions),
         order("add_date", "/v1/shows/add-date", Seller, add_date),
@@ -184,7 +187,7 @@ async fn ask_about(
 }
 
 /// An event as the caller runs it, if they have this right, or any.
-async fn office(
+pub(super) async fn office(
     asked: Asked<'_>,
     event_id: EventId,
     right: Option<Right>,

@@ -28,6 +28,8 @@ use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::people::Caller;
 use crate::protocol::message;
+use crate::protocol::shape::BODY_BYTES_MAX;
+use crate::quotas::has_staff_role;
 use crate::shared::Shared;
 use crate::topics::{EndReason, Outlet};
 use crate::waiting::Queues;
@@ -38,6 +40,10 @@ const MESSAGES_BURST_MAX: u64 = 4_000;
 const MESSAGE_PAUSE: Duration = Duration::from_micros(500);
 /// A client that takes nothing for this long is a slow consumer.
 const WRITE_TIMEOUT_MS: u64 = 20_000;
+
+/// Without a staff role, a connection is not read while its long messages in flight have this many bytes. A gateway would
+/// otherwise hold 64 of the longest messages for each free guest.
+const LONG_BYTES_IN_FLIGHT_MAX: usize = 32 << 10;
 
 /// What one connection may send.
 const MESSAGES: RateLimit = RateLimit::burst(MESSAGES_BURST_MAX, MESSAGE_PAUSE);
@@ -52,6 +58,8 @@ pub(super) struct Session {
     pub(super) number: u64,
     pub(super) outlet: Arc<Outlet>,
     pub(super) in_flight: InFlight,
+    /// The bytes of long messages that were read since nothing was in flight.
+    long_bytes: usize,
     pub(super) queues: Queues,
     messages: Rate,
     opened: Instant,
@@ -96,7 +104,12 @@ pub(super) async fn run(
     (caller, quota): (Caller, Quota),
 ) {
     let (outlet, stream) = open(&shared, transport);
-    let socket = Socket::new(stream, read, shared.settings.message_bytes_max).await;
+    // A message is received before its call is known, so only a role can justify a longer one.
+    let message_bytes_max = match has_staff_role(&shared, caller) {
+        true => shared.settings.message_bytes_max,
+        false => shared.settings.message_bytes_max.min(BODY_BYTES_MAX),
+    };
+    let socket = Socket::new(stream, read, message_bytes_max).await;
     let number = shared.connections.open(Arc::clone(&outlet), caller);
     // Also where that came to be while the connection was made.
     if shared.identity.is_revoked(&caller) {
@@ -116,6 +129,7 @@ pub(super) async fn run(
         number,
         outlet,
         in_flight: InFlight::default(),
+        long_bytes: 0,
         queues: Queues::default(),
         messages: Rate::default(),
         opened: now,
@@ -265,6 +279,13 @@ impl Session {
         self.timer_due = due;
     }
 
+    fn has_room_for_long_messages(&mut self) -> bool {
+        if self.in_flight.len() == 0 {
+            self.long_bytes = 0;
+        }
+        self.long_bytes < LONG_BYTES_IN_FLIGHT_MAX || has_staff_role(&self.shared, self.caller)
+    }
+
     /// Takes in what the client sent, as far as there is room to work on it.
     fn poll_requests(&mut self, cx: &mut Context<'_>, is_dry: &mut bool) -> Result<bool, Ending> {
         let mut took = false;
@@ -273,6 +294,7 @@ impl Session {
         while self.socket.blocked.is_none()
             && self.in_flight.len() < room
             && self.socket.waiting() < room
+            && self.has_room_for_long_messages()
         {
             let heard = match self.socket.poll_next(cx, &mut frame) {
                 Poll::Pending => {
@@ -293,7 +315,12 @@ impl Session {
                 Heard::Message(message) => message,
             };
             match message {
-                Message::Text(text) => self.take_request(text.as_str()),
+                Message::Text(text) => {
+                    if text.len() > SHORT_FRAME_BYTES_MAX {
+                        self.long_bytes = self.long_bytes.saturating_add(text.len());
+                    }
+                    self.take_request(text.as_str());
+                }
                 Message::Binary(_) => {
                     let failure = Failure::bad_request("messages are JSON text, not binary");
                     self.refuse(RequestKind::Unreadable, None, failure);

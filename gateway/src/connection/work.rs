@@ -8,7 +8,8 @@ use tokio::time::Instant;
 use tracing::Instrument;
 
 use super::admission::WorkPermit;
-use crate::calls::{Asker, Work};
+use crate::body_budget::SMALL_BYTES_MAX;
+use crate::calls::{Asker, LargeRequest, Sent, Work};
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::people::Caller;
@@ -91,7 +92,7 @@ pub(crate) async fn batch(
     Done::Reply(message::answers(id.as_deref(), &answers))
 }
 
-async fn answer(shared: &Shared, caller: &Caller, envelope: &Envelope) -> Bytes {
+async fn answer(shared: &Arc<Shared>, caller: &Caller, envelope: &Envelope) -> Bytes {
     let started = Instant::now();
     let Envelope { id, key, request } = envelope;
     let kind = kind_of(request);
@@ -119,14 +120,26 @@ async fn answer(shared: &Shared, caller: &Caller, envelope: &Envelope) -> Bytes 
 }
 
 fn begin<'a>(
-    shared: &'a Shared,
+    shared: &'a Arc<Shared>,
     (caller, key): (&Caller, Option<&'a str>),
     called: &'a Called,
 ) -> Result<Work<'a>, Failure> {
     let (call, sent, caller) = (called.call, called.sent(), *caller);
     let address = call.address_in(sent)?;
     let by = Asker { caller, key };
-    call.begin((shared, by), (&address, sent), Read::Linearizable)
+    let json = sent.json().as_bytes();
+    // `begin` rejects a message that is too long for its call without parsing it.
+    if json.len() <= SMALL_BYTES_MAX || json.len() > call.bytes_max {
+        return call.begin((shared, by), (&address, sent), Read::Linearizable);
+    }
+    let form: fn(&str) -> Sent<'_> = match sent {
+        Sent::Message(_) => |json| Sent::Message(json),
+        _ => |json| Sent::Data(json),
+    };
+    Ok(Box::pin(async move {
+        let admitted = LargeRequest::admit((shared, by), (call, &address), (json, json.len()));
+        admitted.await?.run(json.to_vec(), form).await
+    }))
 }
 
 /// Looks at a fresh token.

@@ -51,10 +51,8 @@ const ADDRESS_REPLAY_PAUSE: Duration = Duration::from_secs(2);
 
 /// Logouts of one address: the grid remembers each user for as long as tokens live, and bounds how many it remembers.
 const LOGOUTS: RateLimit = RateLimit::burst(1_000, Duration::from_secs(60));
-/// Codes that one address has sent to mail addresses. A hall's wireless network is one.
-const CODES: RateLimit = RateLimit::burst(1_000, Duration::from_secs(1));
-/// Logins, changes of accounts, and questions whom an address reaches: each tells something to whoever guesses.
-const GUESSES: RateLimit = RateLimit::burst(500, Duration::from_secs(1));
+/// After their burst, an address gets one login and one code in this time.
+const LOGIN_PAUSE: Duration = Duration::from_secs(1);
 const ADDRESS_REPLAYS: RateLimit = RateLimit::burst(ADDRESS_REPLAYS_MAX, ADDRESS_REPLAY_PAUSE);
 
 /// What is too much.
@@ -155,6 +153,8 @@ pub(crate) struct Edge {
     address_connections_max: usize,
     address_connects: RateLimit,
     address_requests: RateLimit,
+    address_logins: RateLimit,
+    address_codes: RateLimit,
     user_sockets_max: usize,
     user_requests: RateLimit,
     pub(crate) handshakes: Arc<Handshakes>,
@@ -195,6 +195,8 @@ impl Edge {
             address_connections_max: edge.address_connections_max,
             address_connects: RateLimit::per_s(edge.address_connects_per_s),
             address_requests: RateLimit::per_s(edge.address_requests_per_s),
+            address_logins: RateLimit::burst(edge.address_logins_max.into(), LOGIN_PAUSE),
+            address_codes: RateLimit::burst(edge.address_codes_max.into(), LOGIN_PAUSE),
             user_sockets_max: edge.user_sockets_max,
             user_requests: RateLimit::per_s(edge.user_requests_per_s),
             handshakes: Handshakes::new(edge.handshakes_max),
@@ -210,7 +212,7 @@ impl Edge {
         u64::try_from(self.started.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 
-    fn is_exempt(&self, address: IpAddr) -> bool {
+    pub(crate) fn is_exempt(&self, address: IpAddr) -> bool {
         self.exempt.iter().any(|network| network.contains(address))
     }
 
@@ -289,6 +291,18 @@ impl Edge {
         taken.map_err(|wait_ms| self.refuse(Excess::UserRequests, wait_ms))
     }
 
+    /// Counts work that a request causes beyond its price against the request rate of its address.
+    ///
+    /// # Errors
+    /// `rate_limited`, with a time to wait.
+    pub(crate) fn extra_requests(&self, client: IpAddr, count: u64) -> Result<(), Failure> {
+        let peer = Peer {
+            address: client,
+            place: None,
+        };
+        self.request(&peer, client, count)
+    }
+
     /// Lets a user log out.
     ///
     /// # Errors
@@ -304,7 +318,12 @@ impl Edge {
     /// `rate_limited`, with a time to wait.
     pub(crate) fn code(&self, caller: &Caller) -> Result<(), Failure> {
         let excess = Excess::AddressCodes;
-        self.draw(caller.address, |account| &account.codes, CODES, excess)
+        self.draw(
+            caller.address,
+            |account| &account.codes,
+            self.address_codes,
+            excess,
+        )
     }
 
     /// Tries a code or a password, or asks who has an address.
@@ -313,7 +332,12 @@ impl Edge {
     /// `rate_limited`, with a time to wait.
     pub(crate) fn guess(&self, caller: &Caller) -> Result<(), Failure> {
         let excess = Excess::AddressGuesses;
-        self.draw(caller.address, |account| &account.guesses, GUESSES, excess)
+        self.draw(
+            caller.address,
+            |account| &account.guesses,
+            self.address_logins,
+            excess,
+        )
     }
 
     /// Has the log read for a client that comes back with an old cursor.

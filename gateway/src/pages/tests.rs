@@ -1,11 +1,10 @@
 //! What holds of all pages and files, and between the client and its descriptions.
 
-use processing_unit::domains::REFUSAL_CODES;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use super::*;
-use crate::protocol::code::ErrorCode;
+use crate::protocol::code::{ErrorCode, own_codes};
 
 static FOLDER: LazyLock<Folder> = LazyLock::new(Folder::built_in);
 static PAGES: LazyLock<Arc<Pages>> = LazyLock::new(|| pages_of(&HouseSettings::default()));
@@ -106,7 +105,7 @@ fn only_the_files_of_the_folder_are_served() {
 fn the_descriptions_and_the_client_know_every_code() {
     let codes = ErrorCode::ALL.map(|(_, name, _)| name);
     // Those of domains that are declared once come last, and are nothing that the client treats by itself.
-    let described_codes = [&codes[..], &REFUSAL_CODES].concat();
+    let described_codes = [&codes[..], &own_codes()].concat();
     for name in ["openapi.json", "asyncapi.json"] {
         let document: serde_json::Value = serde_json::from_str(named(name)).expect("JSON");
         let described = &document["components"]["schemas"]["Code"]["enum"];

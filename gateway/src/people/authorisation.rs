@@ -65,6 +65,11 @@ impl Who {
         self.roles() & (KNOWN | BUYER) != 0
     }
 
+    /// Whether guests and plain accounts are excluded.
+    pub(crate) const fn needs_staff_role(self) -> bool {
+        self.roles() & (GUEST | KNOWN | BIDDER | BUYER) == 0
+    }
+
     /// Why someone with the wrong roles may not.
     pub(crate) const fn refusal(self) -> &'static str {
         match self {

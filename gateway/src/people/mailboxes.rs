@@ -1,9 +1,9 @@
-//! Mail addresses under names that tell nobody else what they are: how much is written to whom is counted by them.
+//! Keyed hashes of email addresses, by which messages are counted per recipient without storing the address.
 
+use credentials::address::canonical_mail;
 use ring::hmac;
 use uuid::Uuid;
 
-/// Names mail addresses for those who may not know them.
 #[derive(Debug)]
 pub(crate) struct Mailboxes(hmac::Key);
 
@@ -14,11 +14,13 @@ impl Mailboxes {
         Self(hmac::Key::new(hmac::HMAC_SHA256, seed.as_ref()))
     }
 
-    /// The one where mails to an address arrive. Most servers take all letters as small ones, and deliver `ann+seats@` to `ann@`.
-    pub(super) fn of(&self, address: &str) -> Uuid {
-        let (local, domain) = address.rsplit_once('@').unwrap_or((address, ""));
+    /// The same for all spellings of a mailbox. Unlike accounts, it ignores a `+tag` at every domain: most servers deliver
+    /// `ann+seats@` to `ann@`.
+    pub(crate) fn of(&self, address: &str) -> Uuid {
+        let address = canonical_mail(address);
+        let (local, domain) = address.rsplit_once('@').unwrap_or((&address, ""));
         let local = local.split('+').next().unwrap_or(local);
-        let name = format!("{local}@{domain}").to_lowercase();
+        let name = format!("{local}@{domain}");
         let tag = hmac::sign(&self.0, name.as_bytes());
         let mut bytes = [0; 16];
         bytes.copy_from_slice(&tag.as_ref()[..16]);
@@ -34,9 +36,15 @@ mod tests {
     fn one_mailbox_has_one_name_and_only_the_grid_knows_it() {
         let grid = Mailboxes::new(&[7; 32]);
         let ann = grid.of("ann@example.com");
-        for same in ["Ann@Example.com", "ann+seats@example.com"] {
+        for same in [
+            "Ann@Example.com",
+            "ann+seats@example.com",
+            "ａnn@example.com.",
+        ] {
             assert_eq!(grid.of(same), ann, "{same}");
         }
+        assert_eq!(grid.of("a.n.n@googlemail.com"), grid.of("ann@gmail.com"));
+        assert_eq!(grid.of("a@münchen.de"), grid.of("a@xn--mnchen-3ya.de"));
         assert_ne!(grid.of("ben@example.com"), ann);
         assert_ne!(Mailboxes::new(&[8; 32]).of("ann@example.com"), ann);
     }

@@ -10,6 +10,7 @@ use super::caller::Caller;
 use crate::calls::{self, Asker};
 use crate::failure::Failure;
 use crate::grid::{CommandKey, Grid};
+use crate::quotas;
 use crate::shared::Shared;
 
 /// What somebody has said of themselves.
@@ -24,6 +25,16 @@ pub(crate) async fn of(grid: &Grid, user: UserId) -> Result<Person, Failure> {
 
 /// Counts a code that is about to go to an address.
 pub(crate) async fn count_code(
+    shared: &Shared,
+    (caller, key): (&Caller, CommandKey),
+    address: &str,
+) -> Result<(), Failure> {
+    let charge = quotas::charge_mail(shared, *caller, address).await?;
+    charge.settle(count_for_recipient(shared, (caller, key), address).await)
+}
+
+/// Counts a message in the grid, where the limit for its recipient holds across all gateways.
+pub(crate) async fn count_for_recipient(
     shared: &Shared,
     (caller, key): (&Caller, CommandKey),
     address: &str,

@@ -12,6 +12,7 @@ use serde_json::json;
 
 use crate::connection::http::{Known, Problem, created};
 use crate::failure::Failure;
+use crate::quotas::{self, Meter, Usage};
 use crate::shared::Shared;
 
 const HEADERS: [(HeaderName, &str); 3] = [
@@ -43,7 +44,9 @@ async fn add(
     known: Known,
     request: Request,
 ) -> Result<Response, Problem> {
-    let (id, prepared) = shared.taking.take(request).await?;
+    let charge = quotas::charge(&shared, known.caller, Usage::one(Meter::Pictures)).await?;
+    let taken = shared.taking.take(&shared.body_budget, request.into_body());
+    let (id, prepared) = charge.settle(taken.await)?;
     let answer = json!({
         "picture_id": pictures::written(id),
         "width": prepared.large.width,

@@ -4,14 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::{Body, HttpBody};
-use axum::extract::Request;
-use axum::http::header;
 use http_body_util::BodyExt;
 use pictures::{FILE_BYTES_MAX, Prepared, Unfit};
 use processing_unit::inquiry::PictureId;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
+use crate::body_budget::{BodyBudget, Lane};
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
@@ -23,8 +22,8 @@ const UNPACKED_MAX: usize = 1;
 const RETRY_AFTER_MS: u64 = 1_000;
 /// How long a file may take to arrive: 25 MB at 2 Mbit/s.
 const ARRIVAL_WAIT: Duration = Duration::from_secs(100);
-/// How long the rest of a refused file is read and thrown away.
-const REFUSED_READ_FOR: Duration = Duration::from_secs(10);
+/// The memory that decoding the largest picture takes.
+const DECODING_BYTES: usize = 600 << 20;
 
 /// See the module.
 #[derive(Debug)]
@@ -55,8 +54,8 @@ fn refusal(unfit: &Unfit) -> Failure {
     Failure::new(code, unfit.to_string())
 }
 
-async fn read(body: &mut Body) -> Result<Vec<u8>, Failure> {
-    let mut file = Vec::new();
+async fn read(mut body: Body, length: usize) -> Result<Vec<u8>, Failure> {
+    let mut file = Vec::with_capacity(length);
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|_| Failure::bad_request("the file could not be read"))?;
         let part = frame.into_data().unwrap_or_default();
@@ -68,39 +67,27 @@ async fn read(body: &mut Body) -> Result<Vec<u8>, Failure> {
     Ok(file)
 }
 
-/// A connection that is closed with bytes unread is reset, and its client never sees why it was refused.
-fn throw_away(mut body: Body) {
-    tokio::spawn(timeout(REFUSED_READ_FOR, async move {
-        while let Some(Ok(_)) = body.frame().await {}
-    }));
-}
-
 impl Taking {
-    /// The picture that a request's body is.
-    pub(super) async fn take(&self, request: Request) -> Result<(PictureId, Prepared), Failure> {
-        let waits_for_leave = request.headers().contains_key(header::EXPECT);
-        let mut body = request.into_body();
-        let place = match body.size_hint().lower() > FILE_BYTES_MAX as u64 {
-            true => Err(refusal(&Unfit::TooLong)),
-            false => self.files.try_acquire().map_err(|_| busy()),
-        };
-        let _place = match place {
-            Ok(place) => place,
-            Err(failure) => {
-                if !waits_for_leave {
-                    throw_away(body);
-                }
-                return Err(failure);
-            }
-        };
-        let file = timeout(ARRIVAL_WAIT, read(&mut body)).await;
-        let file = file.map_err(|_| Failure::bad_request("the file did not arrive in time"))?;
-        let file = file.inspect_err(|_| throw_away(body))?;
+    /// Reads and prepares the picture in a request's body.
+    pub(super) async fn take(
+        &self,
+        budget: &BodyBudget,
+        body: Body,
+    ) -> Result<(PictureId, Prepared), Failure> {
+        let length = body.size_hint().exact().unwrap_or(FILE_BYTES_MAX as u64);
+        if length > FILE_BYTES_MAX as u64 {
+            return Err(refusal(&Unfit::TooLong));
+        }
+        let _place = self.files.try_acquire().map_err(|_| busy())?;
+        let received = budget.to_receive(Lane::Staff, length as usize).await?;
+        let file = timeout(ARRIVAL_WAIT, read(body, length as usize)).await;
+        let file = file.map_err(|_| Failure::bad_request("the file did not arrive in time"))??;
         let turn = Arc::clone(&self.unpacking).acquire_owned().await;
         let turn = turn.map_err(|_| busy())?;
+        let decoding = budget.to_decode(DECODING_BYTES).await?;
         let prepared = tokio::task::spawn_blocking(move || {
             // The work goes on when its client has gone.
-            let _turn = turn;
+            let _held = (turn, received, decoding);
             pictures::prepare(&file).map(|prepared| (pictures::id_of(&file), prepared))
         });
         let gave_up = |_| Err(Unfit::Damaged("its decoder gave up".to_owned()));

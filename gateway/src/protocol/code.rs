@@ -1,5 +1,18 @@
 //! The stable error codes, the same over HTTP and WebSocket.
 
+/// Replaces `rate_limited` when a quota is used up. Client libraries treat it like a domain's code, and do not retry.
+pub(crate) const QUOTA_EXCEEDED: &str = "quota_exceeded";
+
+/// The codes that are not an [`ErrorCode`].
+#[cfg(test)]
+pub(crate) fn own_codes() -> Vec<&'static str> {
+    [
+        &[QUOTA_EXCEEDED][..],
+        &processing_unit::domains::REFUSAL_CODES,
+    ]
+    .concat()
+}
+
 /// What went wrong, as a client's program reads it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorCode {

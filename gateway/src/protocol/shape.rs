@@ -6,6 +6,8 @@
 //!
 //! What it deliberately does not do: validate. Whatever passes is still for the parser to refuse.
 
+use crate::failure::Failure;
+
 /// The longest HTTP body but that of a new event, in bytes.
 pub(crate) const BODY_BYTES_MAX: usize = 256 << 10;
 /// The deepest nesting; a venue has six levels.
@@ -55,6 +57,12 @@ pub(crate) fn check(json: &[u8]) -> Result<(), ShapeError> {
         digits = 0;
     }
     Ok(())
+}
+
+/// A body as text, if it is UTF-8 and passes [`check`].
+pub(crate) fn harmless(bytes: Vec<u8>) -> Result<String, Failure> {
+    check(&bytes).map_err(|error| Failure::bad_request(error.to_string()))?;
+    String::from_utf8(bytes).map_err(|_| Failure::bad_request("the body is no UTF-8"))
 }
 
 /// Goes on behind the quote that ends a string.

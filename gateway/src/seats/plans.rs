@@ -12,7 +12,7 @@ use sheets::columns::Columns;
 use sheets::{Mistake, table};
 use tokio::sync::Semaphore;
 
-use crate::calls::{Asked, Call, Price, Who, ask_all};
+use crate::calls::{Asked, Call, Guard, Price, Who, ask_all};
 use crate::convert::currency_from;
 use crate::failure::Failure;
 use crate::grid::scatter::Coverage;
@@ -37,7 +37,7 @@ static TURN: Semaphore = Semaphore::const_new(1);
 
 pub(crate) fn calls() -> Vec<Call> {
     let route = (Method::POST, "/v1/halls/read");
-    let read = Call::new("read_plan", route, Who::Known, read_plan);
+    let read = Call::new("read_plan", route, Who::Known, read_plan).guarded(Guard::Editor);
     vec![read.at_most(BODY_BYTES_MAX).priced(Price::AllPartitions)]
 }
 
@@ -88,7 +88,7 @@ async fn read_plan(asked: Asked<'_>, (): (), sent: ReadPlan) -> Result<Plan, Fai
 }
 
 /// An event's staff are so by that event, and not by their login.
-async fn check_allowed(asked: Asked<'_>) -> Result<(), Failure> {
+pub(crate) async fn check_allowed(asked: Asked<'_>) -> Result<(), Failure> {
     let selling = Action {
         name: asked.name,
         who: Who::Seller,

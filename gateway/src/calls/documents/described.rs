@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use processing_unit::domains::REFUSAL_CODES;
 use schemars::SchemaGenerator;
 use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 
 use crate::calls::watched::WATCHED;
 use crate::calls::{CALLS, partial};
+use crate::protocol::code::own_codes;
 use crate::protocol::schema::{Describe, describe};
 use crate::protocol::view::{
     AuctionEventData, AuctionView, EventSnapshotData, HoldExpiredData, PriceChangedData,
@@ -129,8 +129,8 @@ impl Described {
             }
         }
         let codes = schemas["Code"]["enum"].as_array_mut().expect("codes");
-        codes.retain(|code| !REFUSAL_CODES.iter().any(|own| code == own));
-        codes.extend(REFUSAL_CODES.map(Value::from));
+        codes.retain(|code| !own_codes().iter().any(|own| code == own));
+        codes.extend(own_codes().into_iter().map(Value::from));
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::fmt::Write as _;
 
-use processing_unit::domains::REFUSAL_CODES;
 use serde_json::{Value, json};
 
 use super::described::Described;
@@ -81,7 +80,7 @@ pub(super) fn types(described: &Described) -> String {
         let kind = typescript(schema);
         write!(text, "\nexport type {name} = {kind};\n").expect("in memory");
     }
-    let codes = REFUSAL_CODES.map(|code| format!("\"{code}\"")).join(" | ");
+    let codes = format!("\"{}\"", crate::protocol::code::own_codes().join("\" | \""));
     write!(
         text,
         "\n/** Why nothing was done. */\nexport type RefusalCode = {codes};\n"

@@ -11,13 +11,12 @@ use grid::Read;
 use uuid::Uuid;
 
 use super::answer::answered;
-use super::blocking::{QUICK_BODY_BYTES_MAX, off_the_workers};
 use super::extract::{Body, fresh, idempotency_key, identified};
 use super::problem::Problem;
-use crate::calls::{Asker, CALLS, Call, Parts, Price, Sent};
+use crate::calls::{Asker, CALLS, Call, LargeRequest, Parts, Price, Sent};
 use crate::failure::Failure;
 use crate::people::{Caller, PeerAddress};
-use crate::protocol::shape::BODY_BYTES_MAX;
+use crate::protocol::shape::harmless;
 use crate::protocol::text::Text;
 use crate::shared::Shared;
 
@@ -60,12 +59,11 @@ pub(super) fn price(call: Option<&Call>, uri: &Uri) -> u64 {
     price.of(Sent::Query(uri))
 }
 
-/// The longest body that is read. A call that takes less says so itself, with its own limit.
-pub(super) fn body_bytes_max(call: Option<&Call>) -> usize {
-    call.map_or(0, |call| call.bytes_max).max(BODY_BYTES_MAX)
-}
-
-async fn serve(shared: Arc<Shared>, call: &Call, request: Request) -> Result<Response, Problem> {
+async fn serve(
+    shared: Arc<Shared>,
+    call: &'static Call,
+    request: Request,
+) -> Result<Response, Problem> {
     let (mut parts, body) = request.into_parts();
     let nobody = || {
         let peer = parts.extensions.get::<PeerAddress>().copied();
@@ -88,16 +86,25 @@ async fn serve(shared: Arc<Shared>, call: &Call, request: Request) -> Result<Res
     let uri = parts.uri.clone();
     let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
     let unread = body.unread();
-    let json = match call.is_command() && call.takes_something() {
-        true => Some(body.text_within(body_bytes_max(Some(call))).await?),
-        false => None,
+    let by = Asker {
+        caller,
+        key: key.as_deref(),
     };
-    let sent = json.as_deref().map_or(Sent::Query(&uri), Sent::Body);
-    let key = key.as_deref();
-    let begin = || call.begin((&shared, Asker { caller, key }), (&address, sent), read);
-    let done = match sent.json().len() > QUICK_BODY_BYTES_MAX {
-        true => Box::pin(off_the_workers(async { begin()?.await })).await?,
-        false => begin()?.await?,
+    let begin = |sent| call.begin((&shared, by), (&address, sent), read);
+    let json;
+    let done = if call.is_command() && call.takes_something() {
+        let reader = body.start_reading(call.bytes_max).await?;
+        if let Some(start) = reader.if_large() {
+            let admitted = LargeRequest::admit((&shared, by), (call, &address), start);
+            let request = Box::pin(admitted).await?;
+            let body = reader.finish().await?;
+            Box::pin(request.run(body, |json| Sent::Body(json))).await?
+        } else {
+            json = harmless(reader.finish().await?)?;
+            begin(Sent::Body(&json))?.await?
+        }
+    } else {
+        begin(Sent::Query(&uri))?.await?
     };
     unread.note(done.unread);
     Ok(answered(call.status, done.json, done.reflected))

@@ -4,7 +4,6 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::to_bytes;
 use axum::extract::{FromRequest, FromRequestParts, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Uri};
@@ -15,13 +14,15 @@ use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
 use super::problem::Problem;
+use super::reader::BodyReader;
 use super::unread::Unread;
+use crate::body_budget::{Lane, parsing_bytes};
 use crate::calls::{Asker, Sent};
 use crate::failure::Failure;
 use crate::people::{Caller, Identified};
 use crate::protocol::code::ErrorCode;
 use crate::protocol::page::Paging;
-use crate::protocol::shape::{self, BODY_BYTES_MAX};
+use crate::protocol::shape::{BODY_BYTES_MAX, harmless};
 use crate::protocol::slips::{self, Purpose};
 use crate::shared::Shared;
 
@@ -131,9 +132,7 @@ pub(crate) fn partition(text: &str) -> Result<PartitionId, Failure> {
 pub(crate) struct Body {
     body: axum::body::Body,
     unread: Unread,
-    timeout: Duration,
-    /// The longest that the settings allow.
-    bytes_max: usize,
+    shared: Arc<Shared>,
 }
 
 impl FromRequest<Arc<Shared>> for Body {
@@ -144,8 +143,7 @@ impl FromRequest<Arc<Shared>> for Body {
         Ok(Self {
             body: request.into_body(),
             unread: unread.unwrap_or_default(),
-            timeout: Duration::from_millis(shared.settings.edge.body_timeout_ms),
-            bytes_max: shared.settings.body_bytes_max,
+            shared: Arc::clone(shared),
         })
     }
 }
@@ -155,50 +153,56 @@ impl Body {
         self.unread.clone()
     }
 
-    /// Reads the text of a JSON body of a harmless shape and of at most so many bytes, in bounded time.
-    pub(super) async fn text_within(self, limit: usize) -> Result<String, Failure> {
-        let reading = to_bytes(self.body, self.bytes_max.min(limit));
-        match tokio::time::timeout(self.timeout, reading).await {
-            Ok(Ok(bytes)) => harmless(bytes.into()),
-            Ok(Err(error)) if is_length_limit(&error) => Err(Failure::new(
-                ErrorCode::MessageTooLarge,
-                "the body is too large",
-            )),
-            Ok(Err(_)) => Err(Failure::bad_request("the body could not be read")),
-            Err(_) => Err(Failure::bad_request("the body did not arrive in time")),
-        }
+    /// Starts to read a body of at most `limit` bytes, or fewer if the settings say so.
+    pub(super) async fn start_reading(self, limit: usize) -> Result<BodyReader, Failure> {
+        let settings = &self.shared.settings;
+        let time = Duration::from_millis(settings.edge.body_timeout_ms);
+        BodyReader::start(self.body, limit.min(settings.body_bytes_max), time).await
     }
 
-    /// The same of the usual length.
+    /// Reads and parses the body of a route that is no call. A large one uses the public share of the body budget.
+    async fn parse<T: Send + 'static>(
+        self,
+        parse: fn(String) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let shared = Arc::clone(&self.shared);
+        let reader = self.start_reading(BODY_BYTES_MAX).await?;
+        let Some((_, length)) = reader.if_large() else {
+            return parse(harmless(reader.finish().await?)?);
+        };
+        let budget = &shared.body_budget;
+        let received = budget.to_receive(Lane::Public, length).await?;
+        let json = harmless(reader.finish().await?)?;
+        let parsed = budget.to_parse(Lane::Public, parsing_bytes(&json)).await?;
+        let parsing = tokio::task::spawn_blocking(move || {
+            let _reserved = (received, parsed);
+            parse(json)
+        });
+        let failed = |_| Failure::new(ErrorCode::Internal, "the body could not be parsed");
+        parsing.await.map_err(failed)?
+    }
+
+    /// Reads a JSON body as text.
     pub(crate) async fn text(self) -> Result<String, Failure> {
-        self.text_within(BODY_BYTES_MAX).await
+        self.parse(Ok).await
     }
 
-    /// Reads a JSON body.
-    pub(crate) async fn json<T: DeserializeOwned + JsonSchema>(self) -> Result<T, Failure> {
+    pub(crate) async fn json<T>(self) -> Result<T, Failure>
+    where
+        T: DeserializeOwned + JsonSchema + Send + 'static,
+    {
         let unread = self.unread();
-        let read = slips::read(&self.text().await?, Purpose::Act, &|_| false);
-        let (value, fields) = read.map_err(Failure::bad_request)?;
+        let read = |json: String| {
+            slips::read(&json, Purpose::Act, &|_| false).map_err(Failure::bad_request)
+        };
+        let (value, fields) = self.parse(read).await?;
         unread.note(fields);
         Ok(value)
     }
 }
 
-fn is_length_limit(error: &axum::Error) -> bool {
-    std::error::Error::source(error)
-        .is_some_and(|source| source.to_string().contains("length limit"))
-}
-
-/// A body as text, unless it is none, or has a shape that no parser should be given.
-pub(crate) fn harmless(bytes: Vec<u8>) -> Result<String, Failure> {
-    shape::check(&bytes).map_err(|error| Failure::bad_request(error.to_string()))?;
-    String::from_utf8(bytes).map_err(|_| Failure::bad_request("the body is no UTF-8"))
-}
-
 #[cfg(test)]
 mod tests {
-    use axum::body::Body;
-
     use super::*;
 
     fn read(query: &str) -> Result<Read, ErrorCode> {
@@ -229,14 +233,5 @@ mod tests {
         ] {
             assert_eq!(read(query), Err(ErrorCode::BadRequest), "{query}");
         }
-    }
-
-    #[tokio::test]
-    async fn a_body_over_the_limit_is_told_from_a_broken_one() {
-        let error = to_bytes(Body::from("12345"), 4)
-            .await
-            .expect_err("too long");
-        assert!(is_length_limit(&error));
-        assert!(to_bytes(Body::from("1234"), 4).await.is_ok());
     }
 }

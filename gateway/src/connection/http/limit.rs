@@ -9,6 +9,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
 use super::calls::{call_of, price};
+use super::discard;
 use super::problem::Problem;
 use crate::edge::Peer;
 use crate::failure::Failure;
@@ -42,6 +43,7 @@ pub(super) async fn limit(
     request: Request,
     next: Next,
 ) -> Response {
+    let request = discard::on_rejection(request);
     let mut response = match admit(&shared, &request) {
         Ok(()) => next.run(request).await,
         Err(failure) => Problem::from(failure).into_response(),

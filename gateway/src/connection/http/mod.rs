@@ -2,14 +2,15 @@
 //! or no client's has a handler in the room that it is about.
 
 mod answer;
-mod blocking;
 mod calls;
-pub(crate) mod extract;
+mod discard;
+mod extract;
 mod identify;
 mod limit;
 mod observe;
 mod probes;
 pub(crate) mod problem;
+mod reader;
 mod route;
 pub(crate) mod router;
 mod unread;

@@ -10,9 +10,10 @@ use axum::response::{IntoResponse, Response};
 use grid::{CommandClass, REQUEST_LOG};
 use tracing::Instrument;
 
-use super::calls::{body_bytes_max, call_of};
+use super::calls::call_of;
 use super::problem::Problem;
 use super::unread::Unread;
+use crate::body_budget::SMALL_BYTES_MAX;
 use crate::connection::admission::WorkPermit;
 use crate::failure::Failure;
 use crate::observe::RequestKind;
@@ -105,7 +106,8 @@ fn admit(shared: &Shared, request: &Request) -> Result<Option<WorkPermit>, Failu
         .get(header::CONTENT_LENGTH)
         .and_then(|value| value.to_str().ok()?.parse().ok());
     let has_body = request.headers().contains_key(header::TRANSFER_ENCODING);
-    let longest = body_bytes_max(call).min(shared.settings.body_bytes_max);
+    // The caller is not authorised yet, and announcing a length costs nothing. The body budget counts the rest later.
+    let longest = SMALL_BYTES_MAX;
     let bytes = match announced {
         Some(bytes) => longest.min(bytes),
         None if has_body => longest,

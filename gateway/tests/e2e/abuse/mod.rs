@@ -2,9 +2,12 @@
 //! that the harness's own is not limited with them.
 
 mod answers;
+mod bodies;
 mod handshakes;
 mod limits;
 mod messages;
+mod public;
+mod quotas;
 mod requests;
 mod table;
 mod trusted;

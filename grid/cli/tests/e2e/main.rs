@@ -29,6 +29,7 @@ mod files;
 mod forgetting;
 #[path = "../../src/supervise/free_ports.rs"]
 mod free_ports;
+mod guest_flood;
 mod identity;
 mod link;
 mod load_program;

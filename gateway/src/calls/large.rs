@@ -1,0 +1,135 @@
+//! The path of a large body, over HTTP or a WebSocket: authorise by its start, reserve memory, and only then read, parse and
+//! run it on a thread that serves no other request.
+
+use std::sync::Arc;
+
+use grid::Read;
+use tokio::runtime::Handle;
+use tokio::task::spawn_blocking;
+use tokio_util::sync::CancellationToken;
+use tracing::{Instrument as _, Span};
+
+use super::asked::Asked;
+use super::call::{Answered, Call};
+use super::guard::Guard;
+use super::operation::Asker;
+use super::sent::{Parts, Sent};
+use crate::body_budget::{Lane, Reservation, parsing_bytes};
+use crate::failure::Failure;
+use crate::people::Caller;
+use crate::protocol::code::ErrorCode;
+use crate::protocol::shape;
+use crate::protocol::text::Text;
+use crate::quotas;
+use crate::shared::Shared;
+
+/// A seating plan is one base64 string, whose shape says nothing about the memory of the document inside.
+const PLAN_BYTES_PER_BYTE: usize = 32;
+
+/// A request whose large body may be read.
+#[derive(Debug)]
+pub(crate) struct LargeRequest {
+    shared: Arc<Shared>,
+    call: &'static Call,
+    caller: Caller,
+    key: Option<String>,
+    address: [Option<String>; 2],
+    /// The guard, if the start of the body did not name the entity.
+    unchecked: Option<Guard>,
+    lane: Lane,
+    _received: Reservation,
+}
+
+impl LargeRequest {
+    /// Authorises a request by the `start` of its body, and reserves memory for a body of `length` bytes.
+    pub(crate) async fn admit(
+        (shared, by): (&Arc<Shared>, Asker<'_>),
+        (call, address): (&'static Call, &Parts<'_>),
+        (start, length): (&[u8], usize),
+    ) -> Result<Self, Failure> {
+        let entity = call.guard.and_then(|guard| guard.entity_in(start));
+        if let Some(guard) = call.guard {
+            guard.check(asked(shared, by, call), entity).await?;
+        }
+        let is_authorised = call.guard.is_some()
+            || call.who().needs_staff_role()
+            || quotas::has_staff_role(shared, by.caller);
+        let lane = match is_authorised {
+            true => Lane::Staff,
+            false => Lane::Public,
+        };
+        Ok(Self {
+            _received: shared.body_budget.to_receive(lane, length).await?,
+            shared: Arc::clone(shared),
+            call,
+            caller: by.caller,
+            key: by.key.map(str::to_owned),
+            address: address.clone().map(|part| part.map(Text::into_string)),
+            unchecked: call.guard.filter(|_| entity.is_none()),
+            lane,
+        })
+    }
+
+    /// Parses the whole body and runs the call. `form` says where in a request the JSON came from.
+    pub(crate) async fn run(
+        self,
+        body: Vec<u8>,
+        form: fn(&str) -> Sent<'_>,
+    ) -> Result<Answered, Failure> {
+        let scan = spawn_blocking(move || {
+            let json = shape::harmless(body)?;
+            let entity = self
+                .unchecked
+                .and_then(|guard| guard.entity_in(json.as_bytes()));
+            let bytes = match self.call.guard {
+                Some(Guard::Editor) => parsing_bytes(&json).max(json.len() * PLAN_BYTES_PER_BYTE),
+                _ => parsing_bytes(&json),
+            };
+            Ok::<_, Failure>((json, entity, bytes, self))
+        });
+        let (json, entity, bytes, this) = scan.await.map_err(|_| stopped())??;
+        if let Some(guard) = this.unchecked.filter(|_| entity.is_some()) {
+            let asked = asked(&this.shared, this.asker(), this.call);
+            guard.check(asked, entity).await?;
+        }
+        let parsed = this.shared.body_budget.to_parse(this.lane, bytes).await?;
+        // The handler converts and encodes the body between its awaits, so all of it runs on that thread. Like any other
+        // request, it ends at its next await when the client goes away.
+        let client_left = CancellationToken::new();
+        let _on_drop = client_left.clone().drop_guard();
+        let span = Span::current();
+        let work = spawn_blocking(move || {
+            let _parsed = parsed;
+            let work = this.work(form(&json)).instrument(span);
+            Handle::current().block_on(client_left.run_until_cancelled(work))
+        });
+        work.await.ok().flatten().ok_or_else(stopped)?
+    }
+
+    async fn work(&self, sent: Sent<'_>) -> Result<Answered, Failure> {
+        let address = self.address.each_ref();
+        let address = address.map(|part| part.as_deref().map(|part| Text(part.into())));
+        let by = (&*self.shared, self.asker());
+        let work = self.call.begin(by, (&address, sent), Read::Linearizable);
+        work?.await
+    }
+
+    fn asker(&self) -> Asker<'_> {
+        Asker {
+            caller: self.caller,
+            key: self.key.as_deref(),
+        }
+    }
+}
+
+fn asked<'a>(shared: &'a Shared, by: Asker<'a>, call: &Call) -> Asked<'a> {
+    Asked {
+        name: call.name,
+        ..Asked::internal(shared, by)
+    }
+}
+
+fn stopped() -> Failure {
+    let text = "the request was interrupted: send it again with the same key";
+    Failure::new(ErrorCode::Unavailable, text)
+}

@@ -1,0 +1,166 @@
+//! The token buckets of one quota, in bounded memory.
+//!
+//! A bucket is stored as the time at which it is full again, so a full bucket needs no entry.
+
+use grid_core::FixedHashMap;
+use parking_lot::Mutex;
+
+/// Buckets of one quota in one scope; about 1 MB. Beyond it the least used ones are dropped, so that a flood of new
+/// guests or addresses does not reset an exhausted bucket.
+const BUCKETS_MAX: usize = 50_000;
+
+/// The subject that a bucket counts for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Scope {
+    Account,
+    Recipient,
+    Address,
+    Total,
+}
+
+impl Scope {
+    /// The label `by` of the metric.
+    pub(super) const fn label(self) -> &'static str {
+        match self {
+            Self::Account => "user",
+            Self::Recipient => "recipient",
+            Self::Address => "address",
+            Self::Total => "total",
+        }
+    }
+}
+
+/// An amount to take from one bucket.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Draw {
+    pub(super) scope: Scope,
+    pub(super) key: u64,
+    /// The time in which the bucket regains the amount.
+    refill_ns: u64,
+}
+
+impl Draw {
+    /// `None` if `limit` is 0, which means no limit. An amount above the limit takes the whole bucket.
+    pub(super) fn new(
+        (scope, key): (Scope, u64),
+        amount: u64,
+        (limit, period_ns): (u64, u64),
+    ) -> Option<Self> {
+        let whole = u128::from(period_ns) * u128::from(amount.min(limit));
+        let refill_ns = whole.checked_div(limit.into())? as u64;
+        Some(Self {
+            scope,
+            key,
+            refill_ns,
+        })
+    }
+}
+
+/// A bucket that lacks the amount.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Exhausted {
+    pub(super) scope: Scope,
+    pub(super) retry_after_ms: u64,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Counters {
+    full_at_ns: Mutex<[FixedHashMap<u64, u64>; 4]>,
+}
+
+impl Counters {
+    /// Takes from all buckets or from none, so that a rejected caller does not drain the shared ones.
+    pub(super) fn take(
+        &self,
+        draws: &[Draw],
+        period_ns: u64,
+        now_ns: u64,
+    ) -> Result<(), Exhausted> {
+        let mut scopes = self.full_at_ns.lock();
+        for draw in draws {
+            let full_at_ns = scopes[draw.scope as usize].get(&draw.key);
+            let used_ns = full_at_ns.map_or(0, |at| at.saturating_sub(now_ns));
+            if let lacking_ns @ 1.. = (used_ns + draw.refill_ns).saturating_sub(period_ns) {
+                return Err(Exhausted {
+                    scope: draw.scope,
+                    retry_after_ms: lacking_ns.div_ceil(1_000_000),
+                });
+            }
+        }
+        for draw in draws {
+            let buckets = &mut scopes[draw.scope as usize];
+            if buckets.len() >= BUCKETS_MAX {
+                drop_least_used(buckets, now_ns);
+            }
+            let full_at_ns = buckets.entry(draw.key).or_default();
+            *full_at_ns = now_ns.max(*full_at_ns) + draw.refill_ns;
+        }
+        Ok(())
+    }
+
+    pub(super) fn refund(&self, draws: &[Draw]) {
+        let mut scopes = self.full_at_ns.lock();
+        for draw in draws {
+            if let Some(full_at_ns) = scopes[draw.scope as usize].get_mut(&draw.key) {
+                *full_at_ns = full_at_ns.saturating_sub(draw.refill_ns);
+            }
+        }
+    }
+}
+
+/// Drops all full buckets, and at least a quarter of the table so that sweeps are rare.
+fn drop_least_used(buckets: &mut FixedHashMap<u64, u64>, now_ns: u64) {
+    let mut times: Vec<u64> = buckets.values().copied().collect();
+    let (_, quartile, _) = times.select_nth_unstable(BUCKETS_MAX / 4);
+    let cutoff_ns = now_ns.max(*quartile);
+    buckets.retain(|_, full_at_ns| *full_at_ns > cutoff_ns);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PERIOD_NS: u64 = 60_000_000_000;
+
+    fn draw(scope: Scope, key: u64, limit: u64) -> Draw {
+        Draw::new((scope, key), 1, (limit, PERIOD_NS)).expect("a limit")
+    }
+
+    fn drain(counters: &Counters, draws: &[Draw], now_ns: u64) -> usize {
+        let taken = std::iter::from_fn(|| counters.take(draws, PERIOD_NS, now_ns).ok());
+        taken.take(1_000).count()
+    }
+
+    #[test]
+    fn a_limit_can_be_used_at_once_and_refills_evenly() {
+        let (counters, draws) = (Counters::default(), [draw(Scope::Account, 1, 6)]);
+        assert_eq!(drain(&counters, &draws, 0), 6);
+        let exhausted = counters.take(&draws, PERIOD_NS, 0).expect_err("empty");
+        assert_eq!(exhausted.retry_after_ms, 10_000);
+        assert_eq!(drain(&counters, &draws, PERIOD_NS / 2), 3);
+        counters.refund(&draws);
+        assert_eq!(drain(&counters, &draws, PERIOD_NS / 2), 1);
+        assert_eq!(drain(&counters, &draws, 9 * PERIOD_NS), 6);
+        assert!(Draw::new((Scope::Total, 0), 1, (0, PERIOD_NS)).is_none());
+    }
+
+    #[test]
+    fn a_rejected_caller_takes_nothing_from_shared_buckets() {
+        let counters = Counters::default();
+        let of = |user| [draw(Scope::Total, 0, 5), draw(Scope::Account, user, 2)];
+        let taken = [1, 1, 1, 2, 3, 4].map(|user| drain(&counters, &of(user), 0));
+        assert_eq!(taken, [2, 0, 0, 2, 1, 0]);
+    }
+
+    #[test]
+    fn a_flood_of_new_keys_neither_fills_memory_nor_resets_an_exhausted_bucket() {
+        let (counters, guesser) = (Counters::default(), [draw(Scope::Account, 0, 10)]);
+        assert_eq!(drain(&counters, &guesser, 0), 10);
+        for key in 1..2 * BUCKETS_MAX as u64 {
+            let taken = counters.take(&[draw(Scope::Account, key, 10)], PERIOD_NS, key);
+            taken.expect("a new bucket");
+        }
+        assert!(counters.full_at_ns.lock()[0].len() <= BUCKETS_MAX);
+        assert_eq!(drain(&counters, &guesser, 1_000_000), 0);
+    }
+}

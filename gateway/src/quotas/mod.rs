@@ -1,0 +1,320 @@
+//! Quotas on what a caller can make the grid store, send or guess. The edge limits requests per second; quotas limit their
+//! lasting effects per hour or day.
+//!
+//! Each use is counted for the account, the network address, the whole gateway and, for a message, the recipient. The address
+//! and gateway buckets exist once per [`Class`] of caller. Guests cost nothing, so they can only exhaust the room of other
+//! guests.
+//!
+//! A use is charged before the work starts, so that concurrent requests cannot overdraw, and is refunded if nothing came of
+//! it. Counts are in each gateway's memory: a flood that is rejected must not cost a log entry.
+
+mod counters;
+mod desk_room;
+mod messages;
+mod metered;
+mod standing;
+
+use std::net::IpAddr;
+use std::time::Instant;
+
+use grid_config::{DefaultRole, QuotaLimits, QuotaSettings};
+use smallvec::SmallVec;
+use uuid::Uuid;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use crate::body_budget::SMALL_BYTES_MAX;
+use crate::failure::Failure;
+use crate::people::{Caller, Role};
+use crate::protocol::code::{ErrorCode, QUOTA_EXCEEDED};
+use crate::shared::Shared;
+use counters::{Counters, Draw, Exhausted, Scope};
+pub(crate) use messages::{charge_mail, charge_text};
+pub(crate) use metered::{Quota, metered};
+pub(crate) use standing::standing;
+use standing::{Standing, Standings};
+
+/// A counted resource; see the setting of the same name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Meter {
+    Commands,
+    CommandBytes,
+    Records,
+    Payments,
+    Transfers,
+    DeskRequests,
+    DeskBytes,
+    Mails,
+    Texts,
+    WrongCodes,
+    Pictures,
+    Drafts,
+}
+
+impl Meter {
+    const COUNT: usize = Self::Drafts as usize + 1;
+
+    /// The setting's name and value.
+    const fn setting(self, settings: &QuotaSettings) -> (&'static str, QuotaLimits) {
+        match self {
+            Self::Commands => ("commands", settings.commands),
+            Self::CommandBytes => ("command_bytes", settings.command_bytes),
+            Self::Records => ("records", settings.records),
+            Self::Payments => ("payments", settings.payments),
+            Self::Transfers => ("transfers", settings.transfers),
+            Self::DeskRequests => ("desk_requests", settings.desk_requests),
+            Self::DeskBytes => ("desk_bytes", settings.desk_bytes),
+            Self::Mails => ("mails", settings.mails),
+            Self::Texts => ("texts", settings.texts),
+            Self::WrongCodes => ("wrong_codes", settings.wrong_codes),
+            Self::Pictures => ("pictures", settings.pictures),
+            Self::Drafts => ("drafts", settings.drafts),
+        }
+    }
+
+    /// Whether staff skip it, because their work needs more of it than any buyer does.
+    const fn is_free_for_staff(self) -> bool {
+        matches!(
+            self,
+            Self::Commands | Self::CommandBytes | Self::Mails | Self::Transfers
+        )
+    }
+}
+
+/// Callers that share the buckets of an address and of the gateway.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Class {
+    /// Anonymous, or buying without an account.
+    Guest,
+    Account,
+    Customer,
+    Staff,
+}
+
+/// Whether everybody with a login is a host. Running an event then proves nothing about a caller.
+fn is_hosting_open(shared: &Shared) -> bool {
+    let roles = &shared.settings.identity.default_roles;
+    roles.contains(&DefaultRole::Host)
+}
+
+impl Class {
+    fn by_token(shared: &Shared, caller: Caller) -> Self {
+        let has = |role| caller.roles.has(role);
+        let is_host = has(Role::Host) && !is_hosting_open(shared);
+        if caller.is_manager || is_host || has(Role::Cashier) || has(Role::Steward) {
+            Self::Staff
+        } else if caller.is_guest || has(Role::Holder) || (has(Role::Buyer) && !has(Role::Bidder)) {
+            Self::Guest
+        } else {
+            Self::Account
+        }
+    }
+
+    fn by_standing(shared: &Shared, standing: Standing) -> Self {
+        if standing.is_desk_staff || (standing.is_organiser && !is_hosting_open(shared)) {
+            Self::Staff
+        } else if standing.has_paid {
+            Self::Customer
+        } else {
+            Self::Guest
+        }
+    }
+}
+
+/// Whether the caller has a role that the operator granted, or is trusted anyway.
+pub(crate) fn has_staff_role(shared: &Shared, caller: Caller) -> bool {
+    shared.identity.is_trusted() || Class::by_token(shared, caller) == Class::Staff
+}
+
+/// Whether quotas apply to the caller at all.
+pub(crate) fn apply_to(shared: &Shared, caller: &Caller) -> bool {
+    !shared.identity.is_trusted() && !caller.is_manager && !shared.edge.is_exempt(caller.address)
+}
+
+/// One use of a resource.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Usage {
+    meter: Meter,
+    amount: u64,
+    /// The keyed hash of a message's canonical recipient.
+    recipient: Option<Uuid>,
+}
+
+impl Usage {
+    pub(crate) const fn one(meter: Meter) -> Self {
+        Self::of(meter, 1)
+    }
+
+    const fn of(meter: Meter, amount: usize) -> Self {
+        Self {
+            meter,
+            amount: amount as u64,
+            recipient: None,
+        }
+    }
+}
+
+/// A use that was counted. Dropping it keeps the count, so a client gains nothing by disconnecting.
+#[derive(Debug, Default)]
+pub(crate) struct Charge<'a>(Option<(&'a Counters, SmallVec<[Draw; 4]>)>);
+
+impl Charge<'_> {
+    pub(crate) fn refund(&self) {
+        if let Some((counters, draws)) = &self.0 {
+            counters.refund(draws);
+        }
+    }
+
+    /// Refunds the use if the work was rejected. After `unavailable` the work may have been done.
+    pub(crate) fn settle<T>(&self, result: Result<T, Failure>) -> Result<T, Failure> {
+        if matches!(&result, Err(failure) if failure.code != ErrorCode::Unavailable) {
+            self.refund();
+        }
+        result
+    }
+}
+
+/// The counts of one gateway.
+#[derive(Debug)]
+pub(crate) struct Quotas {
+    counters: [Counters; Meter::COUNT],
+    standings: Standings,
+    /// Random, so that callers cannot choose colliding keys.
+    seed: u64,
+    started: Instant,
+}
+
+impl Quotas {
+    pub(crate) fn new(seed: u64) -> Self {
+        Self {
+            counters: Default::default(),
+            standings: Standings::default(),
+            seed,
+            started: Instant::now(),
+        }
+    }
+
+    fn take(
+        &self,
+        settings: &QuotaSettings,
+        (caller, class): (Caller, Class),
+        usage: Usage,
+    ) -> Result<Charge<'_>, Exhausted> {
+        if usage.amount == 0 || (class == Class::Staff && usage.meter.is_free_for_staff()) {
+            return Ok(Charge::default());
+        }
+        let (_, limits) = usage.meter.setting(settings);
+        let period_ns = limits.period_s * 1_000_000_000;
+        let draw = |scope, id: u128, salt: u64, limit| {
+            let key = xxh3_64_with_seed(&id.to_le_bytes(), self.seed ^ salt);
+            Draw::new((scope, key), usage.amount, (limit, period_ns))
+        };
+        let per_recipient = match usage.meter {
+            Meter::Texts => settings.texts_per_recipient,
+            _ => settings.mails_per_recipient,
+        };
+        let (account, network) = (caller.user.0.as_u128(), network_of(caller.address));
+        let recipient = usage.recipient.map(|recipient| recipient.as_u128());
+        let draws = [
+            draw(Scope::Account, account, 0, limits.account).filter(|_| !caller.is_guest),
+            recipient.and_then(|recipient| draw(Scope::Recipient, recipient, 0, per_recipient)),
+            draw(Scope::Address, network, class as u64, limits.address),
+            draw(Scope::Total, 0, class as u64, limits.total),
+        ];
+        let draws: SmallVec<_> = draws.into_iter().flatten().collect();
+        let counters = &self.counters[usage.meter as usize];
+        counters.take(&draws, period_ns, self.started.elapsed().as_nanos() as u64)?;
+        Ok(Charge(Some((counters, draws))))
+    }
+}
+
+/// An IPv4 address, or the /56 of an IPv6 address: many providers give one household all 256 of its /64 networks.
+fn network_of(address: IpAddr) -> u128 {
+    match address.to_canonical() {
+        IpAddr::V4(address) => address.to_ipv6_mapped().to_bits(),
+        IpAddr::V6(address) => address.to_bits() >> 72 << 72,
+    }
+}
+
+/// Counts a use. The caller's status in the grid is normally looked up only when the class of their token has no room.
+///
+/// # Errors
+/// `quota_exceeded`, with a time to wait.
+pub(crate) async fn charge(
+    shared: &Shared,
+    caller: Caller,
+    usage: Usage,
+) -> Result<Charge<'_>, Failure> {
+    if !apply_to(shared, &caller) {
+        return Ok(Charge::default());
+    }
+    let mut class = Class::by_token(shared, caller);
+    // One hall from an event's staff would empty the buckets that they share with plain accounts.
+    if class < Class::Staff
+        && usage.meter.is_free_for_staff()
+        && usage.amount > SMALL_BYTES_MAX as u64
+    {
+        let standing = Box::pin(standing(shared, caller, None)).await?;
+        class = class.max(Class::by_standing(shared, standing));
+    }
+    let settings = &shared.settings.quotas;
+    let exhausted = match shared.quotas.take(settings, (caller, class), usage) {
+        Ok(charge) => return Ok(charge),
+        Err(exhausted) => exhausted,
+    };
+    let is_shared = matches!(exhausted.scope, Scope::Address | Scope::Total);
+    if class < Class::Staff && (is_shared || usage.meter.is_free_for_staff()) {
+        let standing = Box::pin(standing(shared, caller, None)).await?;
+        let better = Class::by_standing(shared, standing);
+        if better > class {
+            return charge_as(shared, (caller, better), usage);
+        }
+    }
+    Err(rejection(settings, usage.meter, exhausted))
+}
+
+fn charge_as(shared: &Shared, who: (Caller, Class), usage: Usage) -> Result<Charge<'_>, Failure> {
+    let settings = &shared.settings.quotas;
+    let taken = shared.quotas.take(settings, who, usage);
+    taken.map_err(|exhausted| rejection(settings, usage.meter, exhausted))
+}
+
+fn rejection(settings: &QuotaSettings, meter: Meter, exhausted: Exhausted) -> Failure {
+    let (name, _) = meter.setting(settings);
+    let whose = match exhausted.scope {
+        Scope::Account => "your account",
+        Scope::Recipient => "this recipient",
+        Scope::Address => "your network address",
+        Scope::Total => "this gateway",
+    };
+    let wait_s = exhausted.retry_after_ms.div_ceil(1_000);
+    let text = format!("the quota `{name}` of {whose} is used up: try again in {wait_s} s");
+    let labels = (exhausted.scope.label(), name);
+    exceeded(labels, text, exhausted.retry_after_ms)
+}
+
+/// Has its own code, because clients retry `rate_limited` automatically and this wait may be hours.
+fn exceeded(
+    (by, what): (&'static str, &'static str),
+    text: String,
+    retry_after_ms: u64,
+) -> Failure {
+    metrics::counter!("gateway_limited_total", "by" => by, "what" => what).increment(1);
+    Failure {
+        own_code: Some(QUOTA_EXCEEDED),
+        ..Failure::later(ErrorCode::RateLimited, text, retry_after_ms)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_household_is_one_network() {
+        let network = |text: &str| network_of(text.parse().expect("an address"));
+        assert_eq!(network("2001:db8:0:1::1"), network("2001:db8:0:ff::2"));
+        assert_ne!(network("2001:db8:0:1::1"), network("2001:db8:0:100::1"));
+        assert_eq!(network("192.0.2.1"), network("::ffff:192.0.2.1"));
+        assert_ne!(network("192.0.2.1"), network("192.0.2.2"));
+    }
+}

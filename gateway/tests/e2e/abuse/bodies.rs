@@ -1,0 +1,155 @@
+//! Large bodies are read only for callers with a right to their entity, and within a memory budget.
+
+use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+use super::public::{CAFE, HERE, Visitor, code, event_of, public_grid};
+use crate::accounts::post::once;
+use crate::harness::{in_hours, patiently, person, text};
+use crate::provider::bearer;
+
+const HALL: &str = "/v1/shows/hall";
+
+/// Announces a body of `length` bytes and sends `start`.
+async fn send_start(by: &Visitor<'_>, path: &str, length: usize, start: &str) -> TcpStream {
+    let mut stream = TcpStream::connect(by.grid.address()).await.expect("open");
+    let request = format!(
+        "POST {path} HTTP/1.1\r\nhost: localhost\r\nauthorization: {}\r\ncontent-length: {length}\r\n\r\n{start}",
+        bearer(&by.token)
+    );
+    let sent = patiently("sending", stream.write_all(request.as_bytes())).await;
+    sent.expect("the gateway takes all that is sent");
+    stream
+}
+
+async fn status(mut stream: TcpStream) -> String {
+    let mut line = [0; 12];
+    let read = patiently("a response", stream.read_exact(&mut line)).await;
+    read.expect("a response");
+    String::from_utf8_lossy(&line[9..]).into_owned()
+}
+
+/// A new section whose JSON has about 25 bytes a row.
+fn section(name: &str, rows: u32) -> Value {
+    let rows: Vec<_> = (0..rows)
+        .map(|row| json!({"name": row.to_string(), "seats": 1}))
+        .collect();
+    json!([{"name": name, "price": "1.00", "rows": rows}])
+}
+
+#[tokio::test]
+async fn a_large_body_is_rejected_by_its_start_unless_the_caller_may_edit_that_entity() {
+    let grid = public_grid(|_| ()).await;
+    let [host, rival] = [1, 2].map(|n| Visitor::with_role(&grid, (person(n), "host"), CAFE));
+    let (event, guest) = tokio::join!(event_of(&host), Visitor::guest(&grid, CAFE));
+    let issuer = json!({"name": "Hall & Sons", "address": "Quay 1"});
+    let terms =
+        json!({"title": "Sale", "currency": "EUR", "first_end": in_hours(2), "issuer": issuer});
+    let sale = text(&host.done("create_sale", json!({ "terms": terms })).await["sale_id"]);
+    let padding = " ".repeat(20 << 10);
+    let of_event = format!(r#"{{"event_id":"{event}",{padding}"#);
+    let of_sale = format!(r#"{{"sale_id":"{sale}",{padding}"#);
+    let unnamed = format!(r#"{{"add":[{padding}"#);
+    // The rest of each body is never sent, so a gateway that waited for it would answer 400.
+    for (by, path, length, start) in [
+        (&guest, HALL, 16_000_000, &of_event),
+        (&rival, HALL, 16_000_000, &of_event),
+        (&guest, HALL, 16_000_000, &unnamed),
+        (&guest, "/v1/halls/read", 16_000_000, &unnamed),
+        (&guest, "/v1/events", 16_000_000, &unnamed),
+        (&rival, "/v1/shows/edit", 200_000, &of_event),
+    ] {
+        assert_eq!(
+            status(send_start(by, path, length, start).await).await,
+            "403",
+            "{path}"
+        );
+    }
+    // A draft is hidden from other users.
+    for path in ["/v1/saleroom/set", "/v1/saleroom/set-lots"] {
+        assert_eq!(
+            status(send_start(&rival, path, 200_000, &of_sale).await).await,
+            "404"
+        );
+    }
+    // A client that sends everything before it reads still gets the response.
+    let whole = of_event.clone() + &" ".repeat(15_000_000);
+    assert_eq!(
+        status(send_start(&guest, HALL, whole.len(), &whole).await).await,
+        "403"
+    );
+
+    // These bodies are invalid, which only parsing would show.
+    let invalid = json!({"add": [padding], "event_id": event});
+    assert_eq!(
+        rival.code_of("edit_hall", invalid.clone()).await,
+        "forbidden"
+    );
+    let headers = [("authorization", &*bearer(&guest.token))];
+    let mut socket = grid.try_connect("", &headers).await.expect("a socket");
+    socket
+        .refused(json!({"type": "edit_hall", "data": invalid}), "forbidden")
+        .await;
+
+    // Staff without a role may name the event last, as clients that sort their keys do.
+    let staff = json!([{"user": person(3), "may": ["edit"]}]);
+    host.done("edit_event", json!({"event_id": event, "staff": staff}))
+        .await;
+    let editor = Visitor::with_role(&grid, (person(3), "bidder"), CAFE);
+    let body = format!(r#"{{"add":{},"event_id":"{event}"}}"#, section("C", 2_000));
+    let edited = editor.post_text(HALL, body).await;
+    assert_eq!(code(&edited), "", "{edited}");
+    let headers = [("authorization", &*bearer(&editor.token))];
+    socket = grid.try_connect("", &headers).await.expect("a socket");
+    let data = json!({"add": section("D", 2_000), "event_id": event});
+    socket
+        .data(json!({"type": "edit_hall", "data": data}))
+        .await;
+    let lots =
+        r#""lots":[{"label":"1","title":"Clock","start":{"amount":"1.00","currency":"EUR"}}]}"#;
+    let set = host
+        .post_text("/v1/saleroom/set-lots", of_sale + lots)
+        .await;
+    assert_eq!(code(&set), "", "{set}");
+    drop(socket);
+    grid.stop().await;
+}
+
+#[tokio::test]
+async fn strangers_who_stall_large_bodies_block_neither_staff_nor_small_requests() {
+    let grid = public_grid(|settings| {
+        settings.body_memory_bytes_max = 16 << 20;
+        settings.work_bytes_max = 200_000;
+    })
+    .await;
+    let host = Visitor::with_role(&grid, (person(1), "host"), HERE);
+    let (event, guest) = tokio::join!(event_of(&host), Visitor::guest(&grid, HERE));
+    let holds = format!("/v1/events/{event}/holds");
+    let padded = json!({"quantity": 0, "comment": "x".repeat(20 << 10)});
+    assert_eq!(code(&guest.post(&holds, &padded).await), "bad_request");
+
+    // The public share is 256 KiB.
+    let stalled = once("the public share is taken", async || {
+        let stalled = send_start(&guest, &holds, 256 << 10, &" ".repeat(20 << 10)).await;
+        (code(&guest.post(&holds, &padded).await) == "overloaded").then_some(stalled)
+    })
+    .await;
+    guest.buy(&event).await;
+    host.done(
+        "edit_hall",
+        json!({"event_id": event, "add": section("C", 2_000)}),
+    )
+    .await;
+    let too_many_objects = json!({"event_id": event, "add": section("D", 20_000)});
+    assert_eq!(
+        host.code_of("edit_hall", too_many_objects).await,
+        "message_too_large"
+    );
+    drop(stalled);
+    once("the public share is free", async || {
+        (code(&guest.post(&holds, &padded).await) == "bad_request").then_some(())
+    })
+    .await;
+    grid.stop().await;
+}
