@@ -48,7 +48,8 @@ impl User {
             let response = response.expect("a response");
             let status = response.status();
             let answer: Value = response.json().await.expect("JSON");
-            assert!(status.is_success() || status == 503, "{path}: {answer}");
+            let is_busy = status == 503 || answer["code"] == "rate_limited";
+            assert!(status.is_success() || is_busy, "{path}: {answer}");
             status.is_success().then_some(answer)
         })
         .await
