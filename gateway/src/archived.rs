@@ -86,7 +86,7 @@ async fn sold(asked: Asked<'_>, (): (), ask: AskAuctions) -> Result<Page<Auction
     };
     let listed = list(asked, listing).await?.into_iter();
     let views = listed.filter_map(|Named(listed)| match listed {
-        Listed::Auction(auction) => Some(auctions::auction(*auction, asked.by.viewer())),
+        Listed::Auction(auction) => Some(auctions::auction(*auction, asked.by.hosting_viewer())),
         Listed::Event(..) => None,
     });
     let limit = ask.limit.get();

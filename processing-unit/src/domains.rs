@@ -22,6 +22,7 @@ use crate::ended::{EndedSpace, Waiting};
 use crate::follow::FollowSpace;
 use crate::gift::GiftSpace;
 use crate::handle::HandleSpace;
+use crate::host::HostSpace;
 use crate::ids::UserId;
 use crate::mailbox::MailboxSpace;
 use crate::messages::Context;
@@ -31,6 +32,7 @@ use crate::passes::PassSpace;
 use crate::person::PersonSpace;
 use crate::rates::RatesSpace;
 use crate::reputation::ReputationSpace;
+use crate::rules::RULES_ACCESS;
 use crate::saleroom::SaleroomSpace;
 use crate::sales::Sales;
 use crate::show::ShowSpace;
@@ -128,8 +130,10 @@ macro_rules! states {
             pub(crate) fn apply(
                 &mut self,
                 context: Context,
-                Issued { by, command }: Issued,
+                Issued { mut by, command }: Issued,
             ) -> Result<Done, Refusal> {
+                // Replicas of older builds do not see the field, and must decide alike.
+                by.lacks_host_role &= context.rules() >= RULES_ACCESS;
                 match command {
                     $(Command::$Name(command) => {
                         let done = self.$field.$apply(context, by, command $(, &mut self.$apply_with)*);

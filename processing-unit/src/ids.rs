@@ -1,4 +1,4 @@
-//! Typed ids: a bid's id cannot be passed where an auction's is wanted. And who acts.
+//! Typed ids: a bid's id cannot be passed where an auction's is wanted. Also the actor of a command.
 
 use std::fmt;
 
@@ -6,21 +6,59 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// Who acts, and with which rights.
+/// The user who sends a command or a query, and the roles that the gateway vouches for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Actor {
     /// The person.
     pub user: UserId,
     /// Whether they may act for any host (roles manager and admin).
     pub is_manager: bool,
+    /// The user has neither the role host nor manager, and so has no rights over the events and sales that they host.
+    ///
+    /// Auctions and waiting rooms store an actor by position and leave this field out: their calls need the role anyway.
+    /// Messages that are stored by name keep it, with `with_roles`.
+    #[serde(skip)]
+    pub lacks_host_role: bool,
 }
 
 impl Actor {
-    /// Somebody who is not known.
-    pub const NOBODY: Self = Self {
-        user: UserId(Uuid::nil()),
-        is_manager: false,
-    };
+    /// An anonymous caller.
+    pub const NOBODY: Self = Self::new(UserId(Uuid::nil()), false);
+
+    /// An actor who has the rights of a host over their own events and sales.
+    #[must_use]
+    pub const fn new(user: UserId, is_manager: bool) -> Self {
+        Self {
+            user,
+            is_manager,
+            lacks_host_role: false,
+        }
+    }
+}
+
+/// Encodes an [`Actor`] with all its fields, inside a message that is stored by name. Older builds ignore the added field.
+pub(crate) mod with_roles {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use super::{Actor, UserId};
+    use crate::named::is_default;
+
+    #[derive(Serialize, Deserialize)]
+    #[serde(remote = "Actor")]
+    struct AllFields {
+        user: UserId,
+        is_manager: bool,
+        #[serde(default, skip_serializing_if = "is_default")]
+        lacks_host_role: bool,
+    }
+
+    pub(crate) fn serialize<S: Serializer>(actor: &Actor, to: S) -> Result<S::Ok, S::Error> {
+        AllFields::serialize(actor, to)
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Actor, D::Error> {
+        AllFields::deserialize(from)
+    }
 }
 
 macro_rules! id {

@@ -3,7 +3,7 @@
 //! One folder a domain: [`auction`] (timed English auctions), [`box_office`] (reserved seats) and
 //! [`waiting_room`] (who may hold seats, and when), then those of the table in `domain/table.rs`: [`wallet`], [`rates`],
 //! [`order`], [`person`], [`mailbox`], [`passes`], [`desk`], [`ended`], [`handle`], [`gift`], [`follow`],
-//! [`saleroom`], [`reputation`], [`show`] and [`budget`]. The [`Unit`] composes them into the one [`grid_core::Space`] that a partition holds.
+//! [`saleroom`], [`reputation`], [`show`], [`budget`] and [`host`]. The [`Unit`] composes them into the one [`grid_core::Space`] that a partition holds.
 //!
 //! ```text
 //!   rules, ids, money ◄── a domain's messages ◄── messages (of all) ◄── a domain's space ◄── domains ◄── unit
@@ -46,6 +46,7 @@ pub mod ended;
 pub mod follow;
 pub mod gift;
 pub mod handle;
+pub mod host;
 pub mod mailbox;
 pub mod order;
 pub mod passes;

@@ -22,6 +22,7 @@ use crate::ended::messages as ended;
 use crate::follow::messages as follow;
 use crate::gift::messages as gift;
 use crate::handle::messages as handle;
+use crate::host::messages as host;
 use crate::ids::{Actor, EventId, UserId};
 use crate::mailbox::messages as mailbox;
 use crate::moment::Moment;
@@ -319,6 +320,7 @@ impl Record {
 #[serde(deny_unknown_fields)]
 pub struct Issued {
     /// Who.
+    #[serde(with = "crate::ids::with_roles")]
     pub by: Actor,
     /// What.
     #[serde(rename = "order")]

@@ -4,6 +4,7 @@ use uuid::Uuid;
 
 use crate::domain::message::Command as _;
 use crate::ended::{Away, EndedSpace};
+use crate::host::HostedKind;
 use crate::ids::{EventId, ItemId, UserId};
 use crate::messages::{self, Question};
 use crate::{auction, box_office, order, saleroom, waiting_room};
@@ -61,6 +62,8 @@ impl EndedSpace {
         match command {
             messages::Command::Tickets(command) => self.away(command.event_id().0),
             messages::Command::Show(command) => self.away(command.entity(UserId(Uuid::nil()))),
+            // The invoice of an archived auction is a sale with the same ID, and stays in memory.
+            messages::Command::Host(set) if set.kind != HostedKind::Sale => self.away(set.id),
             messages::Command::Saleroom(saleroom::Command::InvoiceAuction(asked)) => {
                 self.away(asked.auction_id.0)
             }

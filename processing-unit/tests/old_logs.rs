@@ -88,10 +88,7 @@ fn history() -> Vec<Command> {
         Auction::WithdrawBid {
             auction_id: ids[0],
             bid_id: BidId(Uuid::from_u128(1)),
-            by: Actor {
-                user: HOST,
-                is_manager: true,
-            },
+            by: Actor::new(HOST, true),
         },
         // Meanwhile the auctions end.
         create_item(30),

@@ -124,10 +124,7 @@ fn sales_and_waiting_rooms_of_the_first_release_are_the_same_bytes() {
     let (host, event_id) = (HOST, EVENT);
     let event = Box::new(event());
     old.sale(box_office::Command::CreateEvent { host, event });
-    let by = Actor {
-        user: HOST,
-        is_manager: false,
-    };
+    let by = Actor::new(HOST, false);
     let room = NewRoom {
         event_id,
         opens_at: None,

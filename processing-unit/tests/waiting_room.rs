@@ -403,10 +403,7 @@ impl Driver {
 }
 
 fn host() -> Actor {
-    Actor {
-        user: HOST,
-        is_manager: false,
-    }
+    Actor::new(HOST, false)
 }
 
 fn restored(state: &PartitionState<Unit>) -> PartitionState<Unit> {

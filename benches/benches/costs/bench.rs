@@ -51,10 +51,7 @@ pub(crate) const fn user(number: u128) -> UserId {
 }
 
 pub(crate) const fn actor(number: u128) -> Actor {
-    Actor {
-        user: user(number),
-        is_manager: number == HOST,
-    }
+    Actor::new(user(number), number == HOST)
 }
 
 pub(crate) fn euros(whole: u128) -> Value {

@@ -44,6 +44,22 @@ pub(super) struct RowSets {
     /// How things stand in domains that are declared once.
     pub(super) records: BTreeMap<RecordKey, RecordRow>,
     pub(super) postings: Vec<PostingRow>,
+    /// By the table and the ID of the row.
+    pub(super) host_updates: BTreeMap<(HostedTable, Uuid), HostUpdate>,
+}
+
+/// The tables that have a column for the host. Sales and artists have theirs in `records`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum HostedTable {
+    Events,
+    Auctions,
+    Items,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct HostUpdate {
+    pub(super) host: Uuid,
+    pub(super) version: i64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,6 +2,7 @@
 
 mod catching_up;
 mod ended;
+mod hosts;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -78,10 +78,7 @@ async fn bid(client: &GridClient<Unit>, key: u128, command: auction::Command) ->
 
 /// Two auctions, one of them over, with three bids each, the last withdrawn.
 async fn auctions(client: &GridClient<Unit>) {
-    let by = Actor {
-        user: UserId(Uuid::from_u128(1)),
-        is_manager: true,
-    };
+    let by = Actor::new(UserId(Uuid::from_u128(1)), true);
     for number in 0..2_u128 {
         let item_id = ItemId(Uuid::from_u128(0xa0 + number));
         let auction_id = AuctionId(Slot::of(item_id.0).mint(number));
@@ -132,10 +129,7 @@ async fn auctions(client: &GridClient<Unit>) {
         let withdraw = auction::Command::WithdrawBid {
             auction_id,
             bid_id: last.expect("placed"),
-            by: Actor {
-                user: bidder(3),
-                is_manager: false,
-            },
+            by: Actor::new(bidder(3), false),
         };
         bid(client, key(4), withdraw).await;
         if number == 1 {

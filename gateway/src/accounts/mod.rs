@@ -14,6 +14,7 @@
 mod changing;
 pub(crate) mod codes;
 mod entering;
+pub(crate) mod managers;
 pub(crate) mod moving_in;
 mod passkeys;
 mod passwords;

@@ -9,7 +9,7 @@ use processing_unit::person::{AccountCommand, Refusal, StaffRole};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::store;
+use super::{managers, store};
 use crate::calls::Asked;
 use crate::failure::Failure;
 use crate::grid::Grid;
@@ -79,6 +79,11 @@ pub(super) async fn set_roles(
 ) -> Result<StaffMember, Failure> {
     let (grid, identity) = (asked.grid(), &asked.shared.identity);
     let user = store::user_named(asked.shared, &sent.who).await?;
+    let before = store::known(grid, user).await?;
+    let ends_as_manager = sent.roles.contains(&StaffRole::Manager);
+    if !ends_as_manager {
+        managers::check_not_last(asked, user, &before).await?;
+    }
     // Listed first and unlisted last, so that nobody has roles whom the list does not show.
     let has_roles = !sent.roles.is_empty();
     if has_roles {
@@ -87,6 +92,13 @@ pub(super) async fn set_roles(
     let (roles, by) = (sent.roles, asked.by.user());
     store::order(grid, user, AccountCommand::SetRoles { roles, by }).await?;
     identity.revoke_all(grid, user, 0).await?;
+    // Two managers may have removed each other's role at the same time. Accounts are in different partitions, so the later check
+    // finds that out and undoes its own change.
+    if !ends_as_manager && let Err(failure) = managers::check_not_last(asked, user, &before).await {
+        let roles = before.roles;
+        store::order(grid, user, AccountCommand::SetRoles { roles, by }).await?;
+        return Err(failure);
+    }
     if !has_roles {
         store::act(grid, STAFF_ID, Act::Unlist(user)).await?;
     }

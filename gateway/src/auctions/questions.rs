@@ -87,7 +87,7 @@ async fn list(
     let found = scatter::gather(asked.partitions(), limit, ask, id).await?;
     Ok(found.map(|found| {
         let found = scatter::first(found, limit, id).into_iter();
-        let views = found.map(|auction| views::auction(auction, asked.by.viewer()));
+        let views = found.map(|auction| views::auction(auction, asked.by.hosting_viewer()));
         Page::of(views.collect(), limit, |auction| auction.auction_id)
     }))
 }
@@ -97,7 +97,10 @@ async fn show(asked: Asked<'_>, id: Uuid, (): ()) -> Result<At<AuctionView>, Fai
         .grid()
         .auction(AuctionId(id), asked.read_of(id)?)
         .await?;
-    Ok(At(views::auction(auction, asked.by.viewer()), reflected))
+    Ok(At(
+        views::auction(auction, asked.by.hosting_viewer()),
+        reflected,
+    ))
 }
 
 async fn bids(asked: Asked<'_>, id: Uuid, list: Paging) -> Result<At<Page<BidView>>, Failure> {

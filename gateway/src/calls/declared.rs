@@ -200,6 +200,15 @@ pub(super) async fn ask_one(
     check_allowed(&answer).map(|()| answer)
 }
 
+/// [`ask_one`] for the partition that has an entity.
+pub(super) async fn ask_about(
+    asked: Asked<'_>,
+    entity: Uuid,
+    question: Question,
+) -> Result<Answer, Failure> {
+    ask_one(asked, asked.grid().layout.partition_of(entity), question).await
+}
+
 /// The rows that `pick` takes of every partition's answer.
 pub(crate) async fn ask_all<T>(
     asked: Asked<'_>,

@@ -17,10 +17,7 @@ use crate::seats::box_office_refusal;
 
 /// Somebody who acts for themselves, without the rights of a manager.
 pub(crate) const fn on_own_behalf(user: UserId) -> Actor {
-    Actor {
-        user,
-        is_manager: false,
-    }
+    Actor::new(user, false)
 }
 
 /// Asks a domain that is declared once.

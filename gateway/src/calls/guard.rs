@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use super::asked::Asked;
 use super::declared::ask_one;
-use super::shows::office;
+use super::ownership::office;
 use crate::failure::Failure;
 use crate::people::Role;
 use crate::protocol::code::ErrorCode;

@@ -20,6 +20,8 @@ mod guard;
 mod large;
 mod offered;
 mod operation;
+mod order_search;
+mod ownership;
 mod partial;
 mod prepared;
 mod quota_column;
@@ -39,6 +41,7 @@ pub(crate) use guard::Guard;
 pub(crate) use large::LargeRequest;
 pub(crate) use offered::{check as check_offered, not_offered};
 pub(crate) use operation::{Asker, Operation, minted};
+pub(crate) use ownership::check_references;
 pub(crate) use sent::{Parts, Sent};
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use shows::{ChangeHall, SetArtist};

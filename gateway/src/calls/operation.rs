@@ -32,6 +32,11 @@ impl Asker<'_> {
         (!self.caller.is_guest).then_some(self.caller.user)
     }
 
+    /// The viewer of an auction: its host sees the reserve price only while they have the role.
+    pub(crate) fn hosting_viewer(&self) -> Option<UserId> {
+        self.viewer().filter(|_| self.caller.may_host())
+    }
+
     pub(crate) fn key(&self, grid: &Grid) -> Result<CommandKey, Failure> {
         grid.command_key(self.caller.user, self.key)
     }

@@ -3,20 +3,21 @@
 use std::collections::BTreeSet;
 
 use grid::Read;
+use processing_unit::desk::{self, AskRequest, DeskRequest, RefundRequest};
 use processing_unit::domains::{self, Answer, Command, Question};
 use processing_unit::order::{self, Admission, LetIn, MoveEvent, SaleRules, SetTimeZone};
 use processing_unit::person::{self, ForgetPerson, PersonSaved, Subject};
 use processing_unit::wallet::{self, Quoted};
-use processing_unit::{Money, RULES_TICKETS, TicketId, rates};
+use processing_unit::{Money, RULES_ACCESS, RULES_TICKETS, TicketId, rates};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tickets::{NotRead, TicketSigner, read_scanned};
 
 use super::asked::Asked;
-use super::declared::{Done, Told, as_caller, execute, said};
+use super::declared::{Done, Told, as_caller, ask_about, execute, said};
 use super::domains::{answer, refused};
 use super::offered;
-use crate::accounts::{sessions, store};
+use crate::accounts::{managers, sessions, store};
 use crate::failure::Failure;
 use crate::people::{Role, SetPush, profile};
 use crate::seats::zones;
@@ -94,10 +95,41 @@ pub(super) async fn forget_person(
     if let Some(account) = account.as_ref().filter(|_| is_own_wish) {
         sessions::fresh_session(&caller, account)?;
     }
+    if let Some(account) = &account
+        && (user == caller.user || caller.is_manager)
+    {
+        managers::check_not_last(asked, user, account).await?;
+    }
     let command = sent.into();
     let done = as_caller(asked, &said(&command), command).await?;
     sessions::end_tokens(asked.shared, account.as_deref(), None).await?;
     Ok(done)
+}
+
+/// Adds the user IDs under which the request's client bought as a guest, so that those orders count as theirs.
+pub(super) async fn refund_request(
+    asked: Asked<'_>,
+    (): (),
+    mut refund: RefundRequest,
+) -> Done<DeskRequest> {
+    refund.client_moved_in.clear();
+    let said = said(&refund.clone().into());
+    if asked.grid().client.rules() >= RULES_ACCESS {
+        let query = Question::from(AskRequest {
+            desk_id: refund.desk_id,
+            request_id: refund.request_id,
+            after: None,
+        });
+        let found = ask_about(asked, query.entity(asked.by.user()), query).await?;
+        // The desk rejects the command of a caller who gets no such answer.
+        if let Answer::Desk(desk::Answer::Request(Some(found))) = found
+            && let Some(request) = found.desk
+            && let Some(account) = store::account(asked.grid(), request.client).await?
+        {
+            refund.client_moved_in = account.moved_in;
+        }
+    }
+    as_caller(asked, &said, refund.into()).await
 }
 
 /// With the session that it ends with.

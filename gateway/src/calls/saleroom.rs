@@ -26,10 +26,12 @@ use serde::{Deserialize, Serialize};
 use super::asked::Asked;
 use super::call::{Call, Price};
 use super::declared::{
-    Done, Usual, as_caller, ask, ask_all, ask_one, command, inquiry, order, question, said,
+    Done, Usual, as_caller, ask, ask_about, ask_all, ask_one, command, inquiry, order, question,
+    said,
 };
 use super::domains::{answer, refused};
 use super::guard::Guard;
+use crate::accounts::managers;
 use crate::failure::Failure;
 use crate::grid::scatter::{Partial, first};
 use crate::people::authorisation::Who::{Bidder, Known, Seller, Staff, Watcher};
@@ -56,8 +58,7 @@ pub(super) fn calls() -> Vec<Call> {
         command::<CancelSale, SaleHead>("cancel_sale", "/v1/saleroom/cancel", Known),
         command::<RunLot, LotNow>("run_lot", "/v1/saleroom/run-lot", Known),
         command::<SetLimit, Paddle>("set_limit", "/v1/saleroom/set-limit", Known),
-        inquiry::<AskPaddles, SalePaddles>("sale_paddles", "/v1/saleroom/paddles", Known)
-            .priced(Price::AllPartitions),
+        ask("sale_paddles", "/v1/saleroom/paddles", Known, paddles).priced(Price::AllPartitions),
         inquiry::<AskInvoices, SaleInvoices>("sale_invoices", "/v1/saleroom/invoices", Known)
             .priced(Price::AllPartitions),
         inquiry::<AskSaleAccount, SaleAccount>("sale_account", "/v1/saleroom/account", Known)
@@ -153,6 +154,20 @@ async fn register(asked: Asked<'_>, (): (), sent: RegisterToBid) -> Done<Paddle>
         })
     };
     as_caller(asked, &said(&with(Default::default())), with(has.counts)).await
+}
+
+/// A sale knows which bidders acted as managers. This adds the accounts that have got the role since their last command.
+async fn paddles(asked: Asked<'_>, (): (), which: AskPaddles) -> Result<SalePaddles, Failure> {
+    let answer = ask_about(asked, which.sale_id, which.into()).await?;
+    let domains::Answer::Saleroom(Answer::Paddles(mut page)) = answer else {
+        return Err(Failure::unexpected("paddles were asked for"));
+    };
+    let is_bidder = |user| page.paddles.iter().any(|line| line.paddle.user == user);
+    let managers = managers::among(asked.grid(), is_bidder).await?;
+    for line in &mut page.paddles {
+        line.is_manager |= managers.contains(&line.paddle.user);
+    }
+    Ok(page)
 }
 
 fn wanting(wanted: Wanted) -> Question {

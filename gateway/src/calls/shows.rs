@@ -1,34 +1,36 @@
 //! The calls by which events are run and shown: their lines, and those that take a function.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use grid::Read;
-use grid_core::{PartitionId, Timestamp};
+use grid_core::Timestamp;
 use processing_unit::box_office::{self, NewEvent, Wish};
-use processing_unit::domains::{self, Command, Question};
+use processing_unit::domains::{self, Command};
 use processing_unit::order::{
     self, AskRules, ChoosePrices, CounterOrder, CounterSale, HoldPrices, MoveTicket, Order,
     PassedOn, SendTickets, SetPayments, SetReturns, SetTimeZone,
 };
-use processing_unit::person::{self, BuyerName};
+use processing_unit::person::BuyerName;
 use processing_unit::show::{
     AboutArtist, AboutEvent, Answer, Artist, AskArtist, AskArtists, AskEventFigures, AskHoldPrices,
     AskOffice, AskShow, AskShows, AskTicketInvoice, Displaced, EditEvent, EditHall, EventFigures,
     EventOffice, HallEdit, HallEffect, InvoiceOrder, KeepArtist, LINES_MAX, PaidBy, Right,
-    SeatChange, SeatGroup, Show, ShowLine, ShowTerms, TicketInvoice, Wanted,
+    SeatChange, SeatGroup, Show, ShowLine, ShowTerms, TicketInvoice,
 };
-use processing_unit::{EventId, HoldId, Moment, UserId, show};
+use processing_unit::{EventId, Moment, UserId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::asked::Asked;
 use super::call::{Call, Price};
-use super::declared::{Done, as_caller, ask, ask_all, ask_one, command, inquiry, order, said};
+use super::declared::{Done, as_caller, ask, ask_about, ask_all, command, inquiry, order, said};
 use super::domains::{execute, refused};
 use super::dry_runs;
 use super::guard::Guard;
 use super::operation::minted_id;
+use super::order_search::{find_orders, names};
+use super::ownership::{edit_event, office};
 use crate::accounts::store;
 use crate::failure::Failure;
 use crate::grid::scatter::{Partial, first};
@@ -39,10 +41,6 @@ use crate::seats::{hall, till};
 
 /// The longest edit of an event, in bytes.
 const EDIT_BYTES_MAX: usize = 256 << 10;
-/// The longest text that orders are searched by, in bytes.
-const SEARCH_BYTES_MAX: usize = 200;
-/// People whose names one question to a partition looks at.
-const NAMES_AT_A_TIME: usize = 2_000;
 
 /// Whoever is of an event's staff is so by that event, not by their login.
 pub(super) fn calls() -> Vec<Call> {
@@ -61,7 +59,7 @@ pub(super) fn calls() -> Vec<Call> {
             find_staff,
         )
         .priced(Price::AllPartitions),
-        command::<Box<EditEvent>, Show>("edit_event", "/v1/shows/edit", Known)
+        order("edit_event", "/v1/shows/edit", Known, edit_event)
             .guarded(Guard::Event(None))
             .at_most(EDIT_BYTES_MAX),
         // A hall may be as large as the settings allow.
@@ -176,33 +174,6 @@ async fn set_artist(
         about,
     });
     as_caller(asked, &said(&command), command).await
-}
-
-async fn ask_about(
-    asked: Asked<'_>,
-    entity: Uuid,
-    question: Question,
-) -> Result<domains::Answer, Failure> {
-    ask_one(asked, asked.grid().layout.partition_of(entity), question).await
-}
-
-/// An event as the caller runs it, if they have this right, or any.
-pub(super) async fn office(
-    asked: Asked<'_>,
-    event_id: EventId,
-    right: Option<Right>,
-) -> Result<EventOffice, Failure> {
-    match ask_about(asked, event_id.0, AskOffice { event_id }.into()).await? {
-        domains::Answer::Show(Answer::Office(office))
-            if right.is_none_or(|right| office.may.contains(&right)) =>
-        {
-            Ok(*office)
-        }
-        domains::Answer::Show(Answer::Office(_)) => {
-            Err(refused(show::Refusal::Forbidden {}.into()))
-        }
-        _ => Err(Failure::unexpected("an event's office was asked for")),
-    }
 }
 
 /// An event as those see it who run it.
@@ -506,100 +477,4 @@ async fn sell_at_counter(asked: Asked<'_>, (): (), sent: SellAtCounter) -> Done<
     }
     let command = Command::from(order);
     as_caller(asked, &said(&command), command).await
-}
-
-/// Asks for at most 50 orders of an event, the newest first.
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct FindOrders {
-    /// Which event.
-    event_id: EventId,
-    /// Words of a name or a mail address, a seat, or the beginning of an order's number.
-    #[serde(default)]
-    q: String,
-    /// The last order of the page before.
-    before: Option<HoldId>,
-}
-
-/// Orders that were looked for.
-#[derive(Debug, Serialize, JsonSchema)]
-struct FoundOrders {
-    orders: Vec<Order>,
-    /// Their buyers, and who has their tickets, for those who may know.
-    people: Vec<BuyerName>,
-}
-
-async fn find_orders(
-    asked: Asked<'_>,
-    (): (),
-    FindOrders {
-        event_id,
-        q: text,
-        before,
-    }: FindOrders,
-) -> Result<Partial<FoundOrders>, Failure> {
-    if text.len() > SEARCH_BYTES_MAX {
-        return Err(Failure::bad_request(format!(
-            "q: at most {SEARCH_BYTES_MAX} bytes"
-        )));
-    }
-    let wanting = |wanted| ask_about(asked, event_id.0, show::Question::from(wanted).into());
-    let mut buyers = Vec::new();
-    if !text.trim().is_empty()
-        && let domains::Answer::Show(Answer::Buyers(all)) =
-            wanting(Wanted::Buyers { event_id }).await?
-    {
-        buyers.extend(all);
-    }
-    let matching = names(asked, buyers, &text).await?;
-    let people = matching.list.iter().map(|named| named.user).collect();
-    let domains::Answer::Show(Answer::Orders(orders, may_know)) = wanting(Wanted::Orders {
-        event_id,
-        text,
-        people,
-        before,
-    })
-    .await?
-    else {
-        return Err(Failure::unexpected("orders were asked for"));
-    };
-    let theirs: BTreeSet<UserId> = orders
-        .iter()
-        .filter(|_| may_know)
-        .flat_map(Order::people)
-        .collect();
-    let people = names(asked, theirs, "").await?.after(&matching);
-    Ok(people.map(|people| FoundOrders { orders, people }))
-}
-
-/// Those of some people whose name or address has the words of a text.
-async fn names(
-    asked: Asked<'_>,
-    people: impl IntoIterator<Item = UserId>,
-    text: &str,
-) -> Result<Partial<Vec<BuyerName>>, Failure> {
-    let mut by_partition: BTreeMap<PartitionId, Vec<UserId>> = BTreeMap::new();
-    for user in people {
-        by_partition
-            .entry(asked.grid().layout.partition_of(user.0))
-            .or_default()
-            .push(user);
-    }
-    let asking = by_partition
-        .into_iter()
-        .map(|(partition, people)| async move {
-            let mut found = Vec::new();
-            for among in people.chunks(NAMES_AT_A_TIME) {
-                let question = person::Question::Names {
-                    among: among.to_vec(),
-                    text: text.to_owned(),
-                };
-                match ask_one(asked, partition, question.into()).await? {
-                    domains::Answer::Person(person::Answer::Names(names)) => found.extend(names),
-                    _ => return Err(Failure::unexpected("names were asked for")),
-                }
-            }
-            Ok(found)
-        });
-    asked.coverage.concat(asking).await
 }

@@ -7,7 +7,7 @@ use processing_unit::{UserId, desk, order, person, rates, wallet};
 
 use super::call::Call;
 use super::declared::{Usual, command, inquiry, order, question};
-use super::{prepared, saleroom, shows};
+use super::{ownership, prepared, saleroom, shows};
 use crate::people::authorisation::Who;
 use crate::{accounts, archived, auctions, gifts, seats, waiting};
 
@@ -32,6 +32,7 @@ pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
         shows::calls(),
         seats::plans::calls(),
         budgets(),
+        hosts(),
     ];
     let mut calls: Vec<Call> = tables.into_iter().flatten().collect();
     for (number, call) in calls.iter_mut().enumerate() {
@@ -53,6 +54,15 @@ fn budgets() -> Vec<Call> {
         "set_budget",
         "/v1/budgets",
         Who::Staff,
+    )]
+}
+
+fn hosts() -> Vec<Call> {
+    vec![order(
+        "set_host",
+        "/v1/hosts/set",
+        Who::Staff,
+        ownership::set_host,
     )]
 }
 
@@ -91,9 +101,9 @@ impl Usual for rates::Rates {
 /// Whoever runs an event, or is of its staff, is so by that event, not by their login.
 fn orders() -> Vec<Call> {
     use processing_unit::order::{
-        Admission, AskOrders, AskRules, CancelEvent, Checkout, EventOrders, GiveBack, GivenBack,
-        LeaveSeats, LookAgain, Order, OwnOrders, PassOn, PassedOn, RetryRefunds, SaleRules,
-        SeatsLeft, SetPayments, SetReturns, SettleRefund, UndoLetIn,
+        AskOrders, AskRules, CancelEvent, Checkout, EventOrders, GiveBack, GivenBack, LeaveSeats,
+        LookAgain, Order, OwnOrders, PassOn, PassedOn, RetryRefunds, SaleRules, SeatsLeft,
+        SetPayments, SetReturns, SettleRefund,
     };
 
     vec![
@@ -105,8 +115,13 @@ fn orders() -> Vec<Call> {
         command::<GiveBack, GivenBack>("give_back", "/v1/orders/give-back", Who::Known),
         command::<PassOn, PassedOn>("pass_on", "/v1/tickets/pass-on", Who::Known),
         order("let_in", "/v1/tickets/let-in", Who::Known, prepared::let_in).draining(),
-        command::<UndoLetIn, Admission>("undo_let_in", "/v1/tickets/undo-let-in", Who::Known)
-            .draining(),
+        order(
+            "undo_let_in",
+            "/v1/tickets/undo-let-in",
+            Who::Known,
+            ownership::undo_let_in,
+        )
+        .draining(),
         inquiry::<AskRules, SaleRules>("sale_rules", "/v1/sales/rules", Who::Anybody),
         command::<SetReturns, SaleRules>("set_returns", "/v1/sales/returns", Who::Known),
         command::<CancelEvent, SaleRules>("cancel_event", "/v1/sales/cancel", Who::Known),
@@ -180,9 +195,8 @@ fn desks() -> Vec<Call> {
     use processing_unit::desk::{
         AskDesk, AskFigures, AskRequest, AskRequests, AskSignals, Assign, BePresent, CancelRequest,
         ChatStands, DeskFigures, DeskNow, DeskReceivers, DeskRequest, DeskSettings, DeskSignals,
-        FileRequest, MarkRead, OwnRequest, OwnRequestList, Presence, RefundRequest, RequestLines,
-        RequestNow, SendAgain, SetDesk, SetReceivers, SetStatus, SignalNow, WriteMessage,
-        WriteNote,
+        FileRequest, MarkRead, OwnRequest, OwnRequestList, Presence, RequestLines, RequestNow,
+        SendAgain, SetDesk, SetReceivers, SetStatus, SignalNow, WriteMessage, WriteNote,
     };
 
     vec![
@@ -195,7 +209,12 @@ fn desks() -> Vec<Call> {
         command::<WriteNote, ChatStands>("write_note", "/v1/requests/note", Who::Known),
         command::<SetStatus, DeskRequest>("set_status", "/v1/requests/status", Who::Known),
         command::<Assign, DeskRequest>("assign", "/v1/requests/assign", Who::Known),
-        command::<RefundRequest, DeskRequest>("refund_request", "/v1/requests/refund", Who::Known),
+        order(
+            "refund_request",
+            "/v1/requests/refund",
+            Who::Known,
+            prepared::refund_request,
+        ),
         inquiry::<AskDesk, DeskNow>("desk", "/v1/desk", Who::Known),
         inquiry::<AskRequests, RequestLines>("desk_requests", "/v1/desk/requests", Who::Known),
         inquiry::<AskFigures, DeskFigures>("desk_figures", "/v1/desk/figures", Who::Known),

@@ -101,11 +101,17 @@ impl Caller {
         }
     }
 
-    /// As the domain knows who acts.
+    /// Whether the caller's roles give them rights over the events, auctions and sales that they host.
+    pub(crate) fn may_host(self) -> bool {
+        self.is_manager || self.roles.has(Role::Host)
+    }
+
+    /// The caller as the domains know them.
     pub(crate) fn actor(self) -> Actor {
         Actor {
             user: self.user,
             is_manager: self.is_manager,
+            lacks_host_role: !self.may_host(),
         }
     }
 }

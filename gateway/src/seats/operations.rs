@@ -116,6 +116,9 @@ async fn create_event(
     };
     let edit = first_edit(event_id, &mut body);
     let event = new_event(event_id, body)?;
+    if let Some(about) = edit.as_ref().and_then(|edit| edit.about.as_ref()) {
+        calls::check_references(asked, about, None).await?;
+    }
     let created = create(asked, event, edit).await?;
     let event_id = EventId(event_id);
     if zone.is_some() {

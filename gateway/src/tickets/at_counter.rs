@@ -70,6 +70,7 @@ async fn printable(
         event_id,
         text: order_id.to_string(),
         people: BTreeSet::new(),
+        customers: BTreeSet::new(),
         before: None,
     };
     let show::Answer::Orders(orders, _) = ask(grid, by, wanted).await? else {

@@ -127,10 +127,7 @@ impl Hub {
             subscriber.is_manager,
             Arc::clone(&subscriber.outlet),
         );
-        let by = Actor {
-            user: subscriber.user(),
-            is_manager: subscriber.is_manager,
-        };
+        let by = Actor::new(subscriber.user(), subscriber.is_manager);
         // Whoever has missed something may have lost the right to know it meanwhile.
         let stands = calls::as_it_stands(&self.grid, by, (watched, topic.id()), registered);
         let (data, position) = match watched.who {

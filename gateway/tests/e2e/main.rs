@@ -14,6 +14,7 @@ mod harness;
 mod http;
 mod merging;
 mod orders;
+mod ownership;
 mod partial_lists;
 mod paying;
 mod payment_news;

@@ -21,6 +21,7 @@ pub(crate) mod messages;
 mod bidder_index;
 mod bidding;
 mod details;
+mod host;
 mod increment;
 mod index;
 mod invariants;

@@ -9,7 +9,7 @@ use super::messages::{NewEvent, SeatUse};
 use super::seat::Occupancy;
 use super::space::BoxOfficeSpace;
 use super::state::Event;
-use crate::ids::{Actor, EventId};
+use crate::ids::{Actor, EventId, UserId};
 use crate::money::Money;
 use crate::show::file::ShowFile;
 use crate::show::model::{Right, Rights};
@@ -18,12 +18,21 @@ use crate::show::views::{
 };
 
 impl BoxOfficeSpace {
-    /// What somebody may do for an event; `None` where there is none.
+    pub(crate) fn host_of(&self, event_id: EventId) -> Option<UserId> {
+        self.event(event_id).map(|(event, _)| event.head.host)
+    }
+
+    pub(crate) fn set_host(&mut self, event_id: EventId, host: UserId) {
+        if let Some(writer) = self.writer(event_id) {
+            writer.event.head.host = host;
+        }
+    }
+
+    /// The caller's rights in an event; `None` if there is no such event.
     pub(crate) fn rights(&self, event_id: EventId, by: Actor) -> Option<Rights> {
         self.event(event_id).map(|(event, _)| event.rights(by))
     }
 
-    /// Whether somebody has a right.
     pub(crate) fn may(&self, event_id: EventId, by: Actor, right: Right) -> bool {
         self.rights(event_id, by)
             .is_some_and(|rights| rights.contains(&right))
@@ -66,7 +75,7 @@ impl BoxOfficeSpace {
         event.head.extras.as_ref().map(|_| event.card(index))
     }
 
-    /// The events whose files fit, with what somebody may know of them.
+    /// The events that pass a filter, with the fields that the caller may see.
     pub(crate) fn lines(
         &self,
         by: Actor,
@@ -181,8 +190,13 @@ impl BoxOfficeSpace {
 
 impl Event {
     fn rights(&self, by: Actor) -> Rights {
-        if by.is_manager || by.user == self.head.host {
+        let is_host = by.user == self.head.host;
+        if by.is_manager || (is_host && !by.lacks_host_role) {
             return Right::ALL.into();
+        }
+        // A host must not keep rights by naming themselves as staff before they lose the role.
+        if is_host {
+            return Rights::new();
         }
         let member = self
             .file()

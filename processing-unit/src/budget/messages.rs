@@ -60,4 +60,7 @@ refusals! {
     /// The caller is not a manager.
     #[error("only managers may set budgets")]
     Forbidden {} => shared "forbidden",
+    /// The caller is a manager who bids in the sale.
+    #[error("you have a paddle in this sale: ask another manager")]
+    CallerBids {} => shared "forbidden",
 }

@@ -9,6 +9,8 @@ use super::messages::{BUDGET_BYTES_DEFAULT, BUDGET_BYTES_MAX, EntityBudget, Refu
 use crate::domain::Domain;
 use crate::ids::Actor;
 use crate::messages::Context;
+use crate::rules::RULES_ACCESS;
+use crate::saleroom::SaleroomSpace;
 use crate::slots::{Entities, SlotsView, ids_in, restore_slot, take_entity};
 
 /// The budgets that differ from the default, each in its entity's slot.
@@ -20,12 +22,18 @@ pub struct BudgetSpace {
 impl BudgetSpace {
     pub(crate) fn set(
         &mut self,
-        _: Context,
+        context: Context,
         by: Actor,
         SetBudget { entity, bytes }: SetBudget,
+        saleroom: &mut SaleroomSpace,
     ) -> Result<EntityBudget, Refusal> {
         if !by.is_manager {
             return Err(Refusal::Forbidden {});
+        }
+        // A small budget would reject all further bids, so for a sale this is a staff command.
+        let checks_conflicts = context.rules() >= RULES_ACCESS;
+        if checks_conflicts && saleroom.has_paddle(entity, by.user) {
+            return Err(Refusal::CallerBids {});
         }
         let slot = Slot::of(entity);
         match bytes {
@@ -34,6 +42,9 @@ impl BudgetSpace {
                 self.slots.get_mut(slot).insert(entity, Arc::new(bytes));
             }
             Some(_) => return Err(Refusal::OutOfRange {}),
+        }
+        if checks_conflicts {
+            saleroom.record_manager(entity, by.user);
         }
         Ok(EntityBudget {
             entity,

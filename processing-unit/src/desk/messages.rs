@@ -176,6 +176,10 @@ pub struct RefundRequest {
     /// Whether the money goes into the buyer's wallet, and not to where it was paid from.
     #[serde(default, skip_serializing_if = "is_false")]
     pub to_wallet: bool,
+    /// Earlier user IDs of the client's account. The gateway overwrites this field, and fills it since feature level 17.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(skip)]
+    pub client_moved_in: Vec<UserId>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde wants it so")]

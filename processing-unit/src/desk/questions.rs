@@ -73,7 +73,7 @@ macro_rules! asked {
             type As = Question;
 
             fn wrapped(self) -> Question {
-                let nobody = Actor { user: UserId(Uuid::nil()), is_manager: false };
+                let nobody = Actor::new(UserId(Uuid::nil()), false);
                 Question::Staffed { asked: Asked::$Name(self), by: nobody }
             }
         })*

@@ -12,7 +12,7 @@ use crate::ids::Actor;
 use crate::messages::write;
 use crate::order::asked::{AskedRefund, RefundNews, RefundOutcome, RequestRefund};
 use crate::order::messages::{ForRequest, RefundDetail, RefundStage};
-use crate::rules::RULES_BUDGETS;
+use crate::rules::{RULES_ACCESS, RULES_BUDGETS};
 
 impl Work<'_, '_> {
     /// Asks an event to give money back.
@@ -27,6 +27,11 @@ impl Work<'_, '_> {
                 "request_id: at most {REFUNDS_MAX} orders go back for one request"
             )));
         }
+        let mut client_ids = Vec::new();
+        if self.context.rules() >= RULES_ACCESS {
+            client_ids.push(kept.request.client);
+            client_ids.extend(order.client_moved_in);
+        }
         let asked = AskedRefund {
             request: ForRequest {
                 desk_id: self.desk_id,
@@ -37,6 +42,7 @@ impl Work<'_, '_> {
             order_id: order.order_id,
             tickets: order.tickets,
             to_wallet: order.to_wallet,
+            client_ids,
         };
         write(self.context, (self.desk_id, order.event_id.0), asked);
         Ok(Done::Request(Box::new(kept.request)))

@@ -120,7 +120,11 @@ macro_rules! domains {
                 due next_deadline => fire_next(sales, orders),
             }
             budgets: BudgetSpace = Budget {
-                command budget::SetBudget => set() -> budget::EntityBudget | budget::Refusal,
+                command budget::SetBudget => set(saleroom) -> budget::EntityBudget | budget::Refusal,
+            }
+            hosts: HostSpace = Host {
+                command host::SetHost => set(auctions, sales, saleroom, shows) -> host::HostSet | host::Refusal,
+                fact host::HostChanged,
             }
         }
     };

@@ -9,7 +9,7 @@ use super::model::{ForRequest, RefundDetail, RefundStage};
 use crate::domain::message;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::money::Money;
-use crate::rules::RULES_DESK;
+use crate::rules::{RULES_ACCESS, RULES_DESK};
 
 /// What a desk writes to an event: that money is to go back.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +28,9 @@ pub struct AskedRefund {
     pub tickets: Option<Vec<TicketId>>,
     /// Whether it goes into the buyer's wallet.
     pub to_wallet: bool,
+    /// The user IDs of the request's client, one of which must be the order's buyer. Empty before feature level 17.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub client_ids: Vec<UserId>,
 }
 
 /// What an event writes to the desk.
@@ -87,7 +90,10 @@ pub(super) const fn rank(stage: RefundStage, detail: Option<RefundDetail>) -> u8
 
 impl message::Notice for AskedRefund {
     fn since(&self) -> u16 {
-        RULES_DESK
+        match self.client_ids.is_empty() {
+            true => RULES_DESK,
+            false => RULES_ACCESS,
+        }
     }
 }
 

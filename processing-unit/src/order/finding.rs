@@ -1,4 +1,4 @@
-//! Orders as the house looks for them, and the little that it does to one.
+//! The staff's search for orders, resending tickets, and the invoice number of an order.
 
 use std::collections::BTreeSet;
 
@@ -14,13 +14,24 @@ use crate::person::messages::MailKind;
 use crate::show::messages::ORDERS_FOUND_MAX;
 
 impl Order {
-    /// Its buyer, and who has tickets of it.
+    /// Its buyer and the holders of its tickets.
     pub fn people(&self) -> impl Iterator<Item = UserId> {
         let holders = self
             .tickets
             .iter()
             .filter_map(|ticket| Some(ticket.passed_to?.user));
         std::iter::once(self.buyer).chain(holders)
+    }
+
+    /// The users whose contact details the event's staff may see: a buyer who bought it themselves, and holders who accepted a
+    /// ticket. Staff can name any user as the buyer of a counter sale or the recipient of a transfer, so neither counts.
+    pub fn customers(&self) -> impl Iterator<Item = UserId> {
+        let has_bought = matches!(self.stage, Stage::Paid | Stage::TooLate | Stage::Promised)
+            && self.counter.is_none_or(|counter| counter.by == self.buyer);
+        let holders = self.tickets.iter().filter_map(|ticket| ticket.passed_to);
+        let accepted = holders.filter(|holder| holder.is_accepted);
+        let buyer = has_bought.then_some(self.buyer);
+        buyer.into_iter().chain(accepted.map(|holder| holder.user))
     }
 }
 
@@ -58,7 +69,7 @@ impl OrderSpace {
     pub(crate) fn find(
         &self,
         event_id: EventId,
-        (text, people): (&str, &BTreeSet<UserId>),
+        (text, people, customers): (&str, &BTreeSet<UserId>, &BTreeSet<UserId>),
         (sees_all, before): (bool, Option<HoldId>),
     ) -> Vec<Order> {
         let (words, number) = (loosely(text), text.trim().to_lowercase());
@@ -68,6 +79,7 @@ impl OrderSpace {
                 .all(|byte| byte.is_ascii_hexdigit() || byte == b'-');
         let fits = |order: &&Order| {
             order.people().any(|person| people.contains(&person))
+                || order.customers().any(|user| customers.contains(&user))
                 || may_be_number && order.order_id.to_string().starts_with(&number)
                 || order
                     .seats

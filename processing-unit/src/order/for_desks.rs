@@ -65,6 +65,11 @@ impl OrderSpace {
                 "nobody gives their own money back".to_owned(),
             ));
         }
+        if !asked.client_ids.is_empty() && !asked.client_ids.contains(&order.buyer) {
+            return Err(Refusal::Invalid(
+                "the client of this request did not buy this order".to_owned(),
+            ));
+        }
         let (order_id, nothing) = (order.order_id, order.total.with(0));
         let wanted = GiveBack {
             event_id,

@@ -25,7 +25,7 @@ impl OrderSpace {
             to: asked.to,
         };
         let owner = (UserId(letter.from), false);
-        let state = match self.pass_on(context, sales, owner, &wanted) {
+        let state = match self.pass_on(context, sales, owner, (&wanted, true)) {
             Ok(_) => GiftState::Accepted,
             Err(Refusal::Busy {}) => GiftState::Offered,
             Err(_) => GiftState::Failed,

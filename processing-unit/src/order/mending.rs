@@ -74,6 +74,7 @@ fn note_holder(order: &mut Order, sale: &SaleOfPayment, number: usize) -> bool {
     if ticket.ticket_id != *ticket_id {
         ticket.ticket_id = *ticket_id;
         ticket.passed_to = Some(PassedTo {
+            is_accepted: false,
             user: sale.buyer,
             hold_id: sale.hold_id,
         });

@@ -233,6 +233,9 @@ pub struct PassedTo {
     pub user: UserId,
     /// Under which hold the box office has it.
     pub hold_id: HoldId,
+    /// Whether the holder accepted it as a gift; `pass_on` transfers a ticket without their consent.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_accepted: bool,
 }
 
 /// The request at a desk that something is for.

@@ -36,6 +36,7 @@ pub enum Question {
         /// Which of them.
         asked: AskOrders,
         /// Who wants to know.
+        #[serde(with = "crate::ids::with_roles")]
         by: Actor,
     },
     /// What the box office does not know of some events.
@@ -59,6 +60,7 @@ pub enum Question {
         /// The time, which decides price phases and codes.
         now: Moment,
         /// The caller.
+        #[serde(with = "crate::ids::with_roles")]
         by: Actor,
     },
 }

@@ -6,7 +6,7 @@ use super::space::{OrderSpace, follows_money, invalid};
 use crate::box_office::TicketEnd;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::{Context, write};
-use crate::rules::RULES_TICKETS;
+use crate::rules::{RULES_ACCESS, RULES_TICKETS};
 use crate::sales::Sales;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -187,13 +187,13 @@ impl OrderSpace {
         }
     }
 
-    /// Gives a ticket to somebody else.
+    /// Transfers a ticket. `is_accepted`: the recipient has accepted it as a gift.
     pub(super) fn pass_on(
         &mut self,
         context: Context,
         sales: &mut Sales,
         (by, runs_it): (UserId, bool),
-        wanted: &PassOn,
+        (wanted, is_accepted): (&PassOn, bool),
     ) -> Result<Done, Refusal> {
         let PassOn {
             event_id,
@@ -219,8 +219,13 @@ impl OrderSpace {
             return Err(Refusal::Busy {});
         }
         let (hold_id, ticket) = sales.box_office.pass_on(context, event_id, &good, to)?;
-        let new = (hold_id, ticket.ticket_id);
-        self.follow(context, (event_id, *ticket_id), (good.hold_id, new), to);
+        let passed_to = PassedTo {
+            user: to,
+            hold_id,
+            is_accepted: is_accepted && context.rules() >= RULES_ACCESS,
+        };
+        let new = (ticket.ticket_id, passed_to);
+        self.follow(context, (event_id, *ticket_id), good.hold_id, new);
         let came = TicketCame {
             user: to,
             from: good.buyer,
@@ -241,8 +246,8 @@ impl OrderSpace {
         &mut self,
         context: Context,
         (event_id, old): (EventId, TicketId),
-        (old_hold, (hold_id, new)): (HoldId, (HoldId, TicketId)),
-        to: UserId,
+        old_hold: HoldId,
+        (new, passed_to): (TicketId, PassedTo),
     ) {
         let order = match follows_money(context) {
             true => self.order_of(event_id, old),
@@ -260,7 +265,6 @@ impl OrderSpace {
             .passed_to
             .is_none_or(|holder| holder.user == order.buyer);
         // Also where it comes back to the buyer: the box office has it under another hold than the others.
-        let passed_to = PassedTo { user: to, hold_id };
         ticket.ticket_id = new;
         ticket.passed_to = Some(passed_to);
         if context.rules() >= RULES_TICKETS {
@@ -268,7 +272,7 @@ impl OrderSpace {
                 ticket_id: new,
                 to: passed_to,
             };
-            match to == order.buyer {
+            match passed_to.user == order.buyer {
                 true => ticket.given = None,
                 false if is_buyers => ticket.given = Some(given),
                 false => {}

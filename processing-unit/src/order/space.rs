@@ -135,7 +135,9 @@ impl OrderSpace {
             OrderCommand::GiveBack(order) => {
                 self.give_back(context, sales, (by, runs_it), (&order, None))
             }
-            OrderCommand::PassOn(order) => self.pass_on(context, sales, (by, runs_it), &order),
+            OrderCommand::PassOn(order) => {
+                self.pass_on(context, sales, (by, runs_it), (&order, false))
+            }
             OrderCommand::LetIn(order) => self.let_in(context, sales, by, order),
             OrderCommand::UndoLetIn(order) => self.undo_let_in(context, (by, runs_it), order),
             OrderCommand::SetReturns(order) => self.set_returns(context, order),

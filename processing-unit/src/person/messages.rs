@@ -234,6 +234,9 @@ refusals! {
         /// `short`, `long` or `common`.
         why: String,
     } => "weak_password",
+    /// No account would have the role manager afterwards.
+    #[error("this is the last manager: give the role manager to another account first")]
+    LastManager {} => "last_manager",
     /// Too much is on its way; nothing was done.
     #[error("too much is under way just now: try again in a moment")]
     Busy {} => shared "overloaded",
@@ -502,6 +505,16 @@ pub struct BuyerName {
     /// Where their mails go.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mail: Option<String>,
+}
+
+impl BuyerName {
+    /// Whether each word of a lower-case text is in the name or the email address.
+    #[must_use]
+    pub fn has_words(&self, text: &str) -> bool {
+        let [name, mail] = [&self.name, &self.mail].map(|part| part.as_deref().unwrap_or_default());
+        let all = format!("{name} {mail}").to_lowercase();
+        text.split_whitespace().all(|word| all.contains(word))
+    }
 }
 
 impl message::Question for Question {

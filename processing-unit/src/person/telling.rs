@@ -120,20 +120,12 @@ impl PersonSpace {
         let text = text.to_lowercase();
         let named = |user: &UserId| {
             let kept = self.person(*user)?;
-            let (name, mail) = (kept.name.clone(), kept.address().cloned());
-            let all = format!(
-                "{} {}",
-                name.as_deref().unwrap_or_default(),
-                mail.as_deref().unwrap_or_default()
-            )
-            .to_lowercase();
-            text.split_whitespace()
-                .all(|word| all.contains(word))
-                .then_some(BuyerName {
-                    user: *user,
-                    name,
-                    mail,
-                })
+            let person = BuyerName {
+                user: *user,
+                name: kept.name.clone(),
+                mail: kept.address().cloned(),
+            };
+            person.has_words(&text).then_some(person)
         };
         among.iter().filter_map(named).collect()
     }

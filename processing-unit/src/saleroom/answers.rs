@@ -45,11 +45,12 @@ impl PageRoom {
 
 impl Sale {
     pub(super) fn answer(&self, by: Actor, wanted: &Wanted) -> Result<Answer, Refusal> {
+        let by = self.without_conflict(by);
         Ok(match wanted {
             Wanted::Catalogue(asked) => Answer::Catalogue(Box::new(self.catalogue(by, asked))),
             Wanted::Lot(asked) => Answer::Lot(Box::new(self.lot_page(by, asked.lot)?)),
             Wanted::Cost(asked) => Answer::Cost(self.cost(by.user, asked)?),
-            Wanted::Own(_) => Answer::Own(Box::new(self.own(by.user, &mut PageRoom::default()))),
+            Wanted::Own(_) => Answer::Own(Box::new(self.own(by, &mut PageRoom::default()))),
             Wanted::Invoice(asked) => {
                 let kept = self.invoice_for(by, asked.number)?;
                 Answer::Invoice(Box::new(self.invoice_page(by.user, kept)))
@@ -211,7 +212,8 @@ impl Sale {
         self.charges.get(&payment_id?)?.url.clone()
     }
 
-    pub(super) fn own(&self, user: UserId, room: &mut PageRoom) -> OwnSale {
+    pub(super) fn own(&self, by: Actor, room: &mut PageRoom) -> OwnSale {
+        let user = by.user;
         let paddle = self.paddles.get(&user).copied();
         let bidder = paddle.map(|paddle| self.bidder(paddle));
         let bid_on = bidder
@@ -251,7 +253,7 @@ impl Sale {
         let (earlier, invoices) = invoices.split_at(invoices.len() - newest.count());
         room.take(&lots);
         OwnSale {
-            sale: self.head(self.is_run_by(user)),
+            sale: self.head(self.is_run_by(user) && self.is_staff(by)),
             paddle: paddle.map(|paddle| self.paddle(paddle)),
             billing: bidder.and_then(|bidder| bidder.billing.clone()),
             used: bidder.map(|bidder| self.money(bidder.used)),
@@ -300,6 +302,7 @@ impl Sale {
             paddle: self.paddle(paddle),
             billing: self.bidder(paddle).billing.clone(),
             used: self.money(self.bidder(paddle).used),
+            is_manager: self.bidder(paddle).is_manager,
         };
         SalePaddles {
             total: self.paddles.len() as u32,

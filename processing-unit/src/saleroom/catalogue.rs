@@ -178,15 +178,13 @@ impl Sale {
             return false;
         }
         let (seller, bytes_before) = (self.seller(known), lot_bytes(&known.about));
+        let new_seller = about.seller.or(known.default_seller).unwrap_or(self.host);
         self.content_bytes = self.content_bytes - bytes_before + lot_bytes(&about);
         match self.sellers.get_mut(&seller) {
             Some(lots) if *lots > 1 => *lots -= 1,
             _ => drop(self.sellers.remove(&seller)),
         }
-        *self
-            .sellers
-            .entry(about.seller.unwrap_or(self.host))
-            .or_default() += 1;
+        *self.sellers.entry(new_seller).or_default() += 1;
         let lot = self.lot_mut(number);
         (lot.words, lot.about) = (of_lot(&about).into(), Arc::new(about));
         self.list(context, number, LotEvent::Changed);
@@ -230,6 +228,7 @@ impl Sale {
             offered: None,
             second_offers: 0,
             settlement: None,
+            default_seller: None,
         }));
         if self.stage == SaleStage::Open {
             self.plan_end(number, ends_at, now);

@@ -253,7 +253,7 @@ impl Sale {
         let gift = line.promoter.map_or(0, |gift| gift.minor);
         self.pay_out(
             context,
-            self.host,
+            self.bidder(PROMOTER).user,
             (Movement::SaleRefunded, gift),
             &line.label,
         );

@@ -37,8 +37,11 @@ impl Sale {
         if self.is_run_by(user) {
             return Err(Refusal::OwnLot {});
         }
-        check_room(context)?;
         let known = self.paddles.get(&user).copied();
+        if known.is_none() && self.staff_history.contains(&user) {
+            return Err(Refusal::WasStaff {});
+        }
+        check_room(context)?;
         let is_trusted = self
             .terms
             .least_reputation

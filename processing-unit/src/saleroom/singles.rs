@@ -11,6 +11,7 @@ use crate::auction::{self, AuctionSpace, AuctionView, Outcome};
 use crate::ids::{Actor, AuctionId};
 use crate::messages::Context;
 use crate::money::Money;
+use crate::rules::RULES_ACCESS;
 
 fn auction(auctions: &AuctionSpace, auction_id: AuctionId) -> Option<Box<AuctionView>> {
     match auctions
@@ -38,6 +39,11 @@ pub(super) fn sale_of(
     let Some(Outcome::Sold { winner, amount, .. }) = auction.outcome else {
         return invalid("auction_id", "an auction that has ended, and is sold");
     };
+    if winner == by.user && context.rules() >= RULES_ACCESS {
+        return Err(Refusal::Forbidden(
+            "you won this auction: its host or another manager writes the invoice".to_owned(),
+        ));
+    }
     let (title, currency) = (
         auction.terms.title.replace(char::is_control, " "),
         auction.terms.currency,

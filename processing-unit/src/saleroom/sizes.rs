@@ -11,6 +11,7 @@ const LOT_BYTES: u64 = 1_024;
 const BIDDER_BYTES: u64 = 128;
 /// One paddle's bid for one lot.
 const OFFER_BYTES: u64 = 40;
+const USER_BYTES: u64 = 16;
 const WATCH_BYTES: u64 = 40;
 const CHARGE_BYTES: u64 = 256;
 /// An invoice without its lines and its billing address.
@@ -44,6 +45,7 @@ impl Sale {
             + times(self.offers as usize, OFFER_BYTES)
             + times(self.watches.len(), WATCH_BYTES)
             + times(self.charges.len(), CHARGE_BYTES)
+            + times(self.staff_history.len(), USER_BYTES)
     }
 
     /// Recounts `content_bytes`, after a restore and for the invariants.

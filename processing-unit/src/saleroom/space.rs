@@ -43,7 +43,7 @@ fn no_sale() -> Refusal {
 }
 
 impl SaleroomSpace {
-    fn sale(&self, sale_id: Uuid) -> Option<&Sale> {
+    pub(super) fn sale(&self, sale_id: Uuid) -> Option<&Sale> {
         self.slots
             .get(Slot::of(sale_id))?
             .get(&sale_id)
@@ -62,7 +62,11 @@ impl SaleroomSpace {
     }
 
     /// Changes a sale, if it is there.
-    fn change<T>(&mut self, sale_id: Uuid, change: impl FnOnce(&mut Sale) -> T) -> Option<T> {
+    pub(super) fn change<T>(
+        &mut self,
+        sale_id: Uuid,
+        change: impl FnOnce(&mut Sale) -> T,
+    ) -> Option<T> {
         let before = self.sale(sale_id)?.next_turn();
         let Named(sale) = Arc::make_mut(self.slots.get_mut(Slot::of(sale_id)).get_mut(&sale_id)?);
         let changed = change(sale);
@@ -113,7 +117,9 @@ impl SaleroomSpace {
             }
             command => {
                 self.seen_by(by, sale_id)?;
-                let done = self.change(sale_id, |sale| sale.apply(context, by, command));
+                let done = self.change(sale_id, |sale| {
+                    sale.apply_without_conflict(context, by, command)
+                });
                 done.ok_or_else(no_sale)?
             }
         }
@@ -191,7 +197,7 @@ impl SaleroomSpace {
                 let mut room = PageRoom::default();
                 let sales = sales.into_iter().take(SALES_TOLD_MAX);
                 let sales =
-                    sales.map_while(|sale| room.has_some().then(|| sale.own(by.user, &mut room)));
+                    sales.map_while(|sale| room.has_some().then(|| sale.own(*by, &mut room)));
                 Ok(Answer::OwnSales(OwnSales {
                     sales: sales.collect(),
                 }))
@@ -214,7 +220,7 @@ impl SaleroomSpace {
         let fits = |sale: &&Sale| {
             sale.is_over() == asked.ended
                 && match asked.own {
-                    true => sale.is_staff(by) && sale.is_seen_by(by),
+                    true => sale.is_staff(sale.without_conflict(by)) && sale.is_seen_by(by),
                     false => sale.stage != SaleStage::Draft && !sale.is_single,
                 }
         };
@@ -236,12 +242,15 @@ impl Sale {
         self.stage != SaleStage::Draft || (self.is_staff(by) && !self.is_cancelled)
     }
 
-    fn apply(&mut self, context: Context, by: Actor, command: Command) -> Result<Done, Refusal> {
+    pub(super) fn apply(
+        &mut self,
+        context: Context,
+        by: Actor,
+        command: Command,
+    ) -> Result<Done, Refusal> {
         use Command::{Cancel, Credit, Note, Publish, RunLot, SetLimit, SetLots, SetSale};
 
-        if let SetSale(_) | SetLots(_) | Publish(_) | Cancel(_) | RunLot(_) | SetLimit(_)
-        | Credit(_) | Note(_) = command
-        {
+        if command.is_for_staff() {
             self.check_staff(by)?;
         }
         let head = |sale: &Self| Done::Sale(Box::new(sale.head(true)));

@@ -55,6 +55,9 @@ pub(super) struct Sale {
     pub(super) forfeited: i64,
     /// What is to be looked at, and when. But for a lot's end, a turn may find nothing to do.
     pub(super) turns: BTreeSet<(Timestamp, Turn)>,
+    /// Former hosts and the senders of accepted staff commands, who get no paddle. Since feature level 17.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) staff_history: BTreeSet<UserId>,
     /// The running logical size of lots, billing addresses, invoices and draws. A restore recounts it.
     #[serde(skip)]
     pub(super) content_bytes: u64,
@@ -108,6 +111,9 @@ pub(super) struct Lot {
     pub(super) second_offers: u32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) settlement: Option<Settlement>,
+    /// The former host who listed it without naming a seller, and who still gets its proceeds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) default_seller: Option<UserId>,
 }
 
 /// Who has a lot, for how much.
@@ -155,6 +161,9 @@ pub(super) struct Bidder {
     pub(super) is_reckoned: bool,
     /// What its lapsed invoices were about.
     pub(super) defaulted: i64,
+    /// Whether the bidder has sent a command here with the role manager. Since feature level 17.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) is_manager: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -295,6 +304,7 @@ impl Bidder {
             invoices: Vec::new(),
             is_reckoned: false,
             defaulted: 0,
+            is_manager: false,
         }
     }
 
@@ -332,6 +342,7 @@ impl Sale {
             escrow: 0,
             forfeited: 0,
             turns: BTreeSet::new(),
+            staff_history: BTreeSet::new(),
             content_bytes: 0,
         }
     }
@@ -346,7 +357,9 @@ impl Sale {
     }
 
     pub(super) fn is_staff(&self, by: Actor) -> bool {
-        by.is_manager || self.is_run_by(by.user)
+        // A host must not keep rights by naming themselves as staff before they lose the role.
+        let is_former_host = by.user == self.host && by.lacks_host_role;
+        by.is_manager || (self.is_run_by(by.user) && !is_former_host)
     }
 
     pub(super) fn check_staff(&self, by: Actor) -> Result<(), Refusal> {
@@ -363,7 +376,7 @@ impl Sale {
     }
 
     pub(super) fn seller(&self, lot: &Lot) -> UserId {
-        lot.about.seller.unwrap_or(self.host)
+        lot.about.seller.or(lot.default_seller).unwrap_or(self.host)
     }
 
     /// The lot of a number that came from outside.

@@ -33,6 +33,7 @@ pub(super) fn office(
             .collect(),
         may,
         is_clearing,
+        host: events.host_of(event_id),
     })))
 }
 

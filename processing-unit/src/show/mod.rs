@@ -19,6 +19,7 @@ mod checks;
 pub(crate) mod commands;
 mod editing;
 pub(crate) mod file;
+mod host;
 mod invoices;
 pub(crate) mod messages;
 pub(crate) mod model;
@@ -27,5 +28,6 @@ mod space;
 pub(crate) mod views;
 
 pub use crate::billing::{Party, Percent};
+pub(crate) use host::set_event_host;
 pub use messages::*;
 pub use space::ShowSpace;

@@ -132,7 +132,15 @@ wanted! {
     Buyers { event_id: EventId },
     /// The newest orders that these people have, or whose number begins with a text, or that have a seat with it in its label.
     /// With `before`, those older than that one. Whoever may only sell at the counter finds the counter's.
-    Orders { event_id: EventId, text: String, people: BTreeSet<UserId>, before: Option<HoldId> },
+    Orders {
+        event_id: EventId,
+        text: String,
+        people: BTreeSet<UserId>,
+        /// Users who match by their email address. They count only in orders where the staff may see it.
+        #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+        customers: BTreeSet<UserId>,
+        before: Option<HoldId>,
+    },
     /// The dry run of an edit of a hall. Since feature level 16.
     HallPreview { edit: Box<EditHall> },
 }
@@ -141,6 +149,7 @@ wanted! {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Question {
     wanted: Wanted,
+    #[serde(with = "crate::ids::with_roles")]
     by: Actor,
 }
 

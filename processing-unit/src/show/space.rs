@@ -13,7 +13,8 @@ use super::{answers, checks, invoices};
 use crate::box_office::SeatIndex;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
-use crate::ids::{Actor, EventId};
+use crate::host::messages as host;
+use crate::ids::{Actor, EventId, UserId};
 use crate::messages::{Context, Record};
 use crate::order::{OrderSpace, PAUSE_MS};
 use crate::sales::Sales;
@@ -157,6 +158,28 @@ impl ShowSpace {
         Ok(artist)
     }
 
+    /// Returns the previous owner.
+    pub(crate) fn set_artist_owner(
+        &mut self,
+        context: Context,
+        artist_id: Uuid,
+        owner: UserId,
+    ) -> Result<UserId, host::Refusal> {
+        let known = self.artist(artist_id).ok_or(host::Refusal::NotFound {})?;
+        let previous = known.owner;
+        if previous != owner {
+            let artist = Box::new(Artist {
+                owner,
+                version: known.version + 1,
+                ..known.clone()
+            });
+            self.kept
+                .put(artist_key(artist_id), Kept::Artist(artist.clone()));
+            context.emit(Fact::Artist(artist));
+        }
+        Ok(previous)
+    }
+
     /// When the next people are moved, or refunded.
     pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
         self.kept.next_deadline()
@@ -272,6 +295,7 @@ impl ShowSpace {
                 event_id,
                 text,
                 people,
+                customers,
                 before,
             } => {
                 let sees_all = [Right::Orders, Right::Refunds]
@@ -281,7 +305,7 @@ impl ShowSpace {
                     check_right(events, *event_id, by, Right::Counter)?;
                 }
                 Answer::Orders(
-                    orders.find(*event_id, (text, people), (sees_all, *before)),
+                    orders.find(*event_id, (text, people, customers), (sees_all, *before)),
                     events.may(*event_id, by, Right::Orders),
                 )
             }

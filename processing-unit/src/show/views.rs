@@ -187,6 +187,9 @@ pub struct EventOffice {
     pub deeds: Vec<EventDeed>,
     /// Whether people are still being moved from seats that were taken out, or refunded.
     pub is_clearing: bool,
+    /// The event's host. Nodes of older builds leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host: Option<crate::ids::UserId>,
 }
 
 /// How much a code is used.

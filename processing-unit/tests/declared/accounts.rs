@@ -202,10 +202,7 @@ fn a_change_needs_a_fresh_login_and_its_mails_outlast_the_leader() {
 
 #[test]
 fn a_grid_in_the_middle_of_its_upgrade_takes_none_of_it() {
-    let by = processing_unit::auction::Actor {
-        user: user(1),
-        is_manager: false,
-    };
+    let by = processing_unit::auction::Actor::new(user(1), false);
     let muted = |subject| person::SetPerson {
         muted: Some([subject].into()),
         ..person::SetPerson::default()

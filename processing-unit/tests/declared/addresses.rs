@@ -160,10 +160,7 @@ fn links_end_with_a_new_address_by_order_and_by_forgetting() {
     let end = person::Command::EndLinks(EndLinks { user: ann });
     assert_eq!(person_order(&mut house, ben, end.clone()), Err("forbidden"));
     person_order(&mut house, ann, end.clone()).expect("her own");
-    let manager = Actor {
-        user: ben,
-        is_manager: true,
-    };
+    let manager = Actor::new(ben, true);
     house
         .order_as(manager, Command::Person(end))
         .expect("a manager");

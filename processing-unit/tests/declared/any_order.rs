@@ -180,7 +180,7 @@ proptest! {
                 Step::PassOn(which, to) => if let Some((buyer, order_id)) = nth(&holds, which) {
                     let order = known.iter().find(|order| order.order_id == order_id);
                     if let Some(ticket) = order.and_then(|order| order.tickets.first()) {
-                        let by = Actor { user: buyer, is_manager: true };
+                        let by = Actor::new(buyer, true);
                         let wanted = PassOn {
                             event_id: EVENT,
                             ticket_id: ticket.ticket_id,

@@ -26,10 +26,7 @@ use crate::{ended, gifts};
 const FULL: Refusal = Refusal::Budget(budget::Refusal::EntityFull {});
 
 fn set_budget(house: &mut House, entity: Uuid, bytes: Option<u64>) -> Result<(), Refusal> {
-    let manager = Actor {
-        user: user(900),
-        is_manager: true,
-    };
+    let manager = Actor::new(user(900), true);
     house
         .order_as(manager, SetBudget { entity, bytes }.into())
         .map(drop)
@@ -201,10 +198,7 @@ fn the_followers_of_a_cancelled_auction_are_woken_over_several_turns_and_all_lea
             .expect("followed");
     }
     assert!(size_of(&mut house, auction_id.0).0 > alone + 2_500 * 32);
-    let by = Actor {
-        user: host(),
-        is_manager: false,
-    };
+    let by = Actor::new(host(), false);
     ended::run(
         &mut house,
         auction_id.0,
@@ -423,10 +417,7 @@ fn dry_runs_are_queries_with_the_answers_and_rejections_of_the_commands() {
         let question = Question::from(show::Question::from(Wanted::HallPreview {
             edit: Box::new(edit),
         }));
-        let query = Query::Domain(Named(question.asked_by(Actor {
-            user: by,
-            is_manager: false,
-        })));
+        let query = Query::Domain(Named(question.asked_by(Actor::new(by, false))));
         let space = theatre
             .0
             .state(theatre.0.layout.partition_of(EVENT.0))

@@ -20,10 +20,7 @@ pub(crate) const MINUTE_MS: u64 = 60_000;
 const DAY_MS: u64 = 24 * 60 * MINUTE_MS;
 
 pub(crate) fn manager() -> Actor {
-    Actor {
-        user: user(900),
-        is_manager: true,
-    }
+    Actor::new(user(900), true)
 }
 
 /// A house whose desk has some people, the first of whom leads it.
@@ -336,10 +333,7 @@ fn texts_are_nowhere_but_at_the_desk_and_go_with_whoever_is_forgotten() {
     let (ann, eve) = (user(1), user(50));
     let mut house = staffed(&[eve]);
     let partition = house.layout.partition_of(DESK_ID);
-    let by = |user| Actor {
-        user,
-        is_manager: false,
-    };
+    let by = |user| Actor::new(user, false);
     let id = file(&mut house, ann, "Marzipan one");
     let message = |text: &str| WriteMessage {
         desk_id: None,

@@ -32,6 +32,7 @@ pub(crate) fn refund_of(request_id: Uuid, order: &Order) -> RefundRequest {
         order_id: Some(order.order_id),
         tickets: None,
         to_wallet: false,
+        client_moved_in: Vec::new(),
     }
 }
 

@@ -232,7 +232,7 @@ fn a_refund_is_tried_out_on_the_pack_and_its_buyer_hears_of_it_alone() {
             to_wallet: false,
         });
         let is_manager = false;
-        let by = auction::Actor { user, is_manager };
+        let by = auction::Actor::new(user, is_manager);
         Command::Domain(Named(domains::Issued { by, command }))
     };
     let reply = run(&mut house, EVENT.0, by(host()));

@@ -125,13 +125,7 @@ impl House {
 
     pub(crate) fn order(&mut self, by: UserId, order: Command) -> Result<Done, Refusal> {
         let is_manager = false;
-        self.order_as(
-            Actor {
-                user: by,
-                is_manager,
-            },
-            order,
-        )
+        self.order_as(Actor::new(by, is_manager), order)
     }
 
     pub(crate) fn order_as(&mut self, by: Actor, order: Command) -> Result<Done, Refusal> {
@@ -146,10 +140,7 @@ impl House {
 
     pub(crate) fn ask(&mut self, by: UserId, question: domains::Question) -> domains::Answer {
         let is_manager = false;
-        let by = Actor {
-            user: by,
-            is_manager,
-        };
+        let by = Actor::new(by, is_manager);
         self.ask_as(by, question)
     }
 

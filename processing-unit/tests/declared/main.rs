@@ -1,5 +1,6 @@
 //! The domains that are declared once, in several partitions, with what leaders would do between them.
 
+mod access;
 mod accounts;
 mod addresses;
 mod any_order;

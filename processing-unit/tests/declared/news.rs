@@ -156,10 +156,7 @@ fn of_much_news_some_leaves_the_page_and_a_won_lot_always_does() {
     );
     let auction_id = lot(&mut house, 10, &[ann]);
     bid(&mut house, auction_id, &[ann]);
-    let by = Actor {
-        user: host(),
-        is_manager: false,
-    };
+    let by = Actor::new(host(), false);
     run(
         &mut house,
         auction_id,

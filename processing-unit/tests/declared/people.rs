@@ -194,10 +194,7 @@ fn whoever_is_forgotten_is_in_no_state_fact_or_letter() {
     let (ann, ben) = (user(1), user(2));
     let mut facts = Vec::new();
     let partition = house.layout.partition_of(ann.0);
-    let by = Actor {
-        user: ann,
-        is_manager: false,
-    };
+    let by = Actor::new(ann, false);
     let orders: [Command; 4] = [
         SetPerson {
             name: Some("Ann Lee".to_owned()),
@@ -246,10 +243,7 @@ fn whoever_is_forgotten_is_in_no_state_fact_or_letter() {
     let other = ForgetPerson { user: Some(ann) };
     let refused = house.order(ben, other.into()).expect_err("a stranger");
     assert_eq!(refused.code(), "forbidden");
-    let manager = Actor {
-        user: ben,
-        is_manager: true,
-    };
+    let manager = Actor::new(ben, true);
     house.order_as(manager, other.into()).expect("a manager");
 }
 

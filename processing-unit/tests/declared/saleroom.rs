@@ -23,10 +23,7 @@ const DAY_MS: u64 = 24 * HOUR_MS;
 
 fn actor(number: u128) -> Actor {
     let is_manager = number == MANAGER;
-    Actor {
-        user: user(number),
-        is_manager,
-    }
+    Actor::new(user(number), is_manager)
 }
 
 /// What a value says, without the variants around it.

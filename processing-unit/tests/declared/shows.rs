@@ -270,10 +270,7 @@ fn the_settlement_and_invoices_follow_the_money() {
         fee: Some(money(200)),
         commission: Percent(1_000),
     };
-    let manager = Actor {
-        user: user(5),
-        is_manager: true,
-    };
+    let manager = Actor::new(user(5), true);
     hall.0
         .order_as(
             manager,

@@ -313,7 +313,7 @@ impl Life {
             _ => self.buyer_order(),
         };
         let is_manager = self.dice.roll(16) == 0;
-        let by = Actor { user, is_manager };
+        let by = Actor::new(user, is_manager);
         if order.since() > self.house.rules {
             return;
         }
@@ -479,10 +479,7 @@ impl Life {
             Question::Unread,
         ];
         for question in questions {
-            let by = Actor {
-                user: host(),
-                is_manager: true,
-            };
+            let by = Actor::new(host(), true);
             for partition in self.house.layout.iter() {
                 let query = processing_unit::Query::Domain(Named(question.clone().asked_by(by)));
                 let answer = self.house.state(partition).space().query(&query);

@@ -41,10 +41,7 @@ pub(crate) fn let_in(
         at: None,
     };
     // Whoever has the role is let do so everywhere.
-    let steward = Actor {
-        user: by,
-        is_manager: true,
-    };
+    let steward = Actor::new(by, true);
     match house.order_as(steward, scanned.into()) {
         Ok(Done::Tickets(order::Done::Admission(admission))) => Ok(admission),
         Err(Refusal::Tickets(refusal)) => Err(refusal),

@@ -119,10 +119,7 @@ fn only_managers_send_what_is_anothers() {
     let order = Command::Wallet(wallet::Command::Transfer(order));
     let refused = house.order(ben, order.clone());
     assert_eq!(refused, Err(Refusal::Wallet(wallet::Refusal::Forbidden {})));
-    let by = Actor {
-        user: ben,
-        is_manager: true,
-    };
+    let by = Actor::new(ben, true);
     let partition = house.layout.partition_of(order.entity(ben));
     let command = processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
     house.apply(partition, Some(command), vec![]);
@@ -252,10 +249,7 @@ fn each_domain_alone_in_a_slot_is_restored() {
 #[test]
 fn under_older_rules_there_are_no_such_commands() {
     let mut state: PartitionState<Unit> = PartitionState::new(PartitionId(0));
-    let by = Actor {
-        user: user(1),
-        is_manager: false,
-    };
+    let by = Actor::new(user(1), false);
     let order = Command::Wallet(wallet::Command::Withdraw(Withdraw { money: money(1) }));
     let command = processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
     let body = codec::encode(&command).expect("plain");

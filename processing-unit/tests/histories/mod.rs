@@ -95,7 +95,7 @@ fn actors() -> impl Strategy<Value = Actor> {
         prop_oneof![3 => Just(user(0)), 1 => users()],
         prop::bool::weighted(0.1),
     )
-        .prop_map(|(user, is_manager)| Actor { user, is_manager })
+        .prop_map(|(user, is_manager)| Actor::new(user, is_manager))
 }
 
 fn auction_ids() -> impl Strategy<Value = AuctionId> {
@@ -350,10 +350,7 @@ impl Minted {
             }
             Draft::Withdraw { bid: number, by } => {
                 let (auction_id, bid_id, owner) = bid(*number)?;
-                let by = Actor {
-                    user: choose(*by, owner),
-                    is_manager: false,
-                };
+                let by = Actor::new(choose(*by, owner), false);
                 Command::Auction(auction::Command::WithdrawBid {
                     auction_id,
                     bid_id,

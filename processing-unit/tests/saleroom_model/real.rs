@@ -32,10 +32,7 @@ pub(crate) struct Real<'a> {
 }
 
 fn actor(who: u32) -> Actor {
-    Actor {
-        user: UserId(Uuid::from_u128(u128::from(who) + 1)),
-        is_manager: false,
-    }
+    Actor::new(UserId(Uuid::from_u128(u128::from(who) + 1)), false)
 }
 
 const fn moment(ms: u64) -> Moment {

@@ -184,10 +184,7 @@ fn read_actor(args: &mut Arguments<'_>, names: &mut Names) -> Result<Actor, Box<
     let user = manager
         .or_else(|| args.key("by"))
         .ok_or("by= or manager= is missing")?;
-    Ok(Actor {
-        user: names.id(user),
-        is_manager: manager.is_some(),
-    })
+    Ok(Actor::new(names.id(user), manager.is_some()))
 }
 
 fn read_auction_command(

@@ -63,10 +63,7 @@ enum Trouble {
 
 /// Has the grid carry out a command about what has ended.
 async fn order(shared: &Shared, command: ended::Command) -> Result<ended::Done, Trouble> {
-    let by = Actor {
-        user: UserId(Uuid::nil()),
-        is_manager: true,
-    };
+    let by = Actor::new(UserId(Uuid::nil()), true);
     let command = domains::Command::from(command);
     let partition = shared.client.layout().partition_of(command.entity(by.user));
     let request = grid::CommandRequest {

@@ -1,9 +1,10 @@
 //! Domains that are declared once: their records, and postings.
 
 use processing_unit::domains::{Fact, Record};
+use processing_unit::host::{HostChanged, HostedKind};
 use processing_unit::wallet::{self, Posted};
 
-use super::super::rows::{PostingRow, RecordRow, RowSets};
+use super::super::rows::{HostUpdate, HostedTable, PostingRow, RecordRow, RowSets};
 use super::{PlacedChange, digits, int, json, millis, text, version};
 
 pub(super) fn plan_domains(rows: &mut RowSets, placed: &PlacedChange<'_>, fact: &Fact) {
@@ -12,6 +13,22 @@ pub(super) fn plan_domains(rows: &mut RowSets, placed: &PlacedChange<'_>, fact: 
     }
     if let Fact::Wallet(wallet::Fact::Posted(posted)) = fact {
         rows.postings.push(posting(placed, posted));
+    }
+    if let Fact::Host(changed) = fact {
+        plan_host(rows, changed, version(placed));
+    }
+}
+
+fn plan_host(rows: &mut RowSets, changed: &HostChanged, version: i64) {
+    let table = match changed.kind {
+        HostedKind::Event => HostedTable::Events,
+        HostedKind::Auction => HostedTable::Auctions,
+        HostedKind::Sale | HostedKind::Artist => return,
+    };
+    let item = changed.item_id.map(|id| (HostedTable::Items, id.0));
+    for row in std::iter::once((table, changed.id)).chain(item) {
+        let host = changed.host.0;
+        rows.host_updates.insert(row, HostUpdate { host, version });
     }
 }
 

@@ -9,6 +9,7 @@ mod box_office;
 mod columns;
 mod copied;
 mod domains;
+mod hosts;
 
 use sqlx::PgConnection;
 use uuid::Uuid;
@@ -84,8 +85,12 @@ pub(super) async fn apply(
         + sets.hold_updates.len()
         + sets.hold_changes.len()
         + sets.event_updates.len()
+        + sets.host_updates.len()
         + sets.ticket_ends.len();
     let mut updated = ended;
+    for statement in hosts::updates(sets) {
+        updated += execute(connection, statement).await?;
+    }
     updated += execute(connection, auction::auction_updates(sets)).await?;
     updated += execute(connection, auction::bid_withdrawals(sets)).await?;
     updated += execute(connection, box_office::seat_updates(sets)).await?;

@@ -24,6 +24,7 @@ pub(super) fn has_address(address: &str) -> bool {
         "/v1/shows",
         "/v1/artist",
         "/v1/halls/",
+        "/v1/hosts/",
         "/v1/tickets/move",
         "/v1/tickets/send",
         "/v1/orders/prices",
@@ -149,6 +150,9 @@ impl Story<'_> {
                 .ask(Method::GET, ORDERS_PAGE, &ids, by(who), status)
                 .await;
         }
+        let transfer = json!({"kind": "event", "id": event, "who": person(3)});
+        let ways = (&mut self.walk, &mut self.talk);
+        both_ways(ways, (person(9), "manager"), "set_host", transfer).await;
     }
 }
 

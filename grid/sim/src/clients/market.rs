@@ -69,10 +69,7 @@ pub(super) struct Market {
 }
 
 fn issued(user: UserId, command: domains::Command) -> Command {
-    let by = Actor {
-        user,
-        is_manager: user == HOST,
-    };
+    let by = Actor::new(user, user == HOST);
     Command::Domain(Named(domains::Issued { by, command }))
 }
 

@@ -56,10 +56,7 @@ fn own_order(random: &mut Random, user: UserId) -> Command {
         }
         .into(),
     };
-    let by = Actor {
-        user,
-        is_manager: false,
-    };
+    let by = Actor::new(user, false);
     Command::Domain(Named(domains::Issued { by, command: order }))
 }
 
@@ -105,10 +102,7 @@ fn order(
             bank_days: random.between(0, 1) as u8,
         }),
     };
-    let by = Actor {
-        user,
-        is_manager: true,
-    };
+    let by = Actor::new(user, true);
     let order = domains::Command::Tickets(order);
     Command::Domain(Named(domains::Issued { by, command: order }))
 }
@@ -222,10 +216,7 @@ impl Shows {
 
     fn edit_hall(&self, random: &mut Random) -> Command {
         let edit = halls::edit(random, self.edited(), currency());
-        let by = Actor {
-            user: HOST,
-            is_manager: false,
-        };
+        let by = Actor::new(HOST, false);
         let command = show::Command::EditHall(edit).into();
         Command::Domain(Named(domains::Issued { by, command }))
     }

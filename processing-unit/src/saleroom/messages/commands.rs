@@ -297,6 +297,25 @@ commands! {
     }
 }
 
+impl Command {
+    /// Whether only the sale's staff may send it. They may also withdraw other bidders' bids and correct their invoices.
+    pub(crate) const fn is_for_staff(&self) -> bool {
+        use Command::{Cancel, Credit, Note, Publish, RunLot, SetLimit, SetLots, SetSale};
+
+        matches!(
+            self,
+            SetSale(_)
+                | SetLots(_)
+                | Publish(_)
+                | Cancel(_)
+                | RunLot(_)
+                | SetLimit(_)
+                | Credit(_)
+                | Note(_)
+        )
+    }
+}
+
 impl message::Command for Command {
     fn entity(&self, _: UserId) -> Uuid {
         match self {
@@ -427,6 +446,9 @@ refusals! {
     /// Hosts, staff and sellers do not bid for what they sell.
     #[error("you cannot bid for what you sell")]
     OwnLot {} => "own_lot",
+    /// The caller has sent a staff command in this sale, or was its host.
+    #[error("you have acted as staff in this sale, so you cannot bid in it")]
+    WasStaff {} => shared "own_lot",
     /// Somebody was faster, or it is below the start.
     #[error("the bid is too low")]
     BelowAsk {

@@ -47,6 +47,7 @@ wanted! {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Question {
     /// Who.
+    #[serde(with = "crate::ids::with_roles")]
     pub by: Actor,
     /// What.
     pub wanted: Wanted,
@@ -429,6 +430,9 @@ pub struct PaddleLine {
     pub billing: Option<Party>,
     /// What they lead and have won.
     pub used: Money,
+    /// Whether the bidder is a manager, or was one when they registered or bid. A manager may have read reserves before registering.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_manager: bool,
 }
 
 /// Asks for the invoices and credit notes of a sale that one runs.

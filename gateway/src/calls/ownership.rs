@@ -1,0 +1,177 @@
+//! Ownership checks that span partitions, and the transfer of an entity to another host.
+//!
+//! A domain checks the caller against the entity that a command is about. An ID in the command that refers to an entity of another
+//! partition is checked here, before the command is sent.
+
+use processing_unit::domains::{self, Command};
+use processing_unit::host::{self, HostSet, HostedKind};
+use processing_unit::order::{Admission, UndoLetIn};
+use processing_unit::person::StaffRole;
+use processing_unit::show::{
+    self, AboutEvent, Answer, AskArtist, AskOffice, AskShows, EditEvent, EventOffice, Right, Show,
+    ShowLine,
+};
+use processing_unit::{EventId, UserId};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use uuid::Uuid;
+
+use super::asked::Asked;
+use super::declared::{Done, as_caller, ask_about, ask_all, said};
+use super::domains::refused;
+use crate::accounts::store;
+use crate::failure::Failure;
+use crate::people::Role;
+use crate::protocol::code::ErrorCode;
+
+/// An event as its staff see it, if the caller has the given right; with `None`, any right.
+pub(super) async fn office(
+    asked: Asked<'_>,
+    event_id: EventId,
+    right: Option<Right>,
+) -> Result<EventOffice, Failure> {
+    match ask_about(asked, event_id.0, AskOffice { event_id }.into()).await? {
+        domains::Answer::Show(Answer::Office(office))
+            if right.is_none_or(|right| office.may.contains(&right)) =>
+        {
+            Ok(*office)
+        }
+        domains::Answer::Show(Answer::Office(_)) => Err(no_right()),
+        _ => Err(Failure::unexpected("an event's office was asked for")),
+    }
+}
+
+fn no_right() -> Failure {
+    refused(show::Refusal::Forbidden {}.into())
+}
+
+pub(super) async fn edit_event(asked: Asked<'_>, (): (), edit: Box<EditEvent>) -> Done<Show> {
+    if let Some(about) = &edit.about
+        && about.artist_id.or(about.series_id).is_some()
+    {
+        let current = office(asked, edit.event_id, Some(Right::Edit)).await?;
+        check_references(asked, about, Some(&current)).await?;
+    }
+    let command = Command::from(edit);
+    as_caller(asked, &said(&command), command).await
+}
+
+/// Keeps an event off another host's artist page and out of their series. `current` is the event before an edit: references that
+/// it has already stay valid, for example after a change of host.
+pub(crate) async fn check_references(
+    asked: Asked<'_>,
+    about: &AboutEvent,
+    current: Option<&EventOffice>,
+) -> Result<(), Failure> {
+    let before = current.map(|office| &office.show.about);
+    if let Some(artist_id) = about.artist_id
+        && before.is_none_or(|before| before.artist_id != about.artist_id)
+    {
+        check_artist(asked, artist_id, current.and_then(|office| office.host)).await?;
+    }
+    if let Some(series_id) = about.series_id
+        && before.is_none_or(|before| before.series_id != about.series_id)
+        && !asked.by.caller.is_manager
+    {
+        check_series(asked, series_id).await?;
+    }
+    Ok(())
+}
+
+async fn check_artist(
+    asked: Asked<'_>,
+    artist_id: Uuid,
+    event_host: Option<UserId>,
+) -> Result<(), Failure> {
+    let owner = match ask_about(asked, artist_id, AskArtist { artist_id }.into()).await {
+        Ok(domains::Answer::Show(Answer::Artist(artist))) => artist.owner,
+        Ok(_) => return Err(Failure::unexpected("an artist was asked for")),
+        Err(failure) if failure.code == ErrorCode::NotFound => {
+            let text = "about.artist_id: there is no such artist";
+            return Err(Failure::bad_request(text));
+        }
+        Err(failure) => return Err(failure),
+    };
+    let caller = asked.by.caller;
+    if caller.is_manager || owner == caller.user || Some(owner) == event_host {
+        return Ok(());
+    }
+    let text = "about.artist_id: this artist is another host's; create your own, or ask a manager";
+    Err(Failure::new(ErrorCode::Forbidden, text))
+}
+
+/// A series is no entity of its own: its ID is that of its first date, or one that a client chose. So the caller must be able to
+/// edit one of its dates, unless it has none.
+async fn check_series(asked: Asked<'_>, series_id: Uuid) -> Result<(), Failure> {
+    let is_event = match office(asked, EventId(series_id), Some(Right::Edit)).await {
+        Ok(_) => return Ok(()),
+        Err(failure) if failure.code == ErrorCode::Forbidden => true,
+        Err(failure) if failure.code == ErrorCode::NotFound => false,
+        Err(failure) => return Err(failure),
+    };
+    let dates = async |mine| -> Result<Vec<ShowLine>, Failure> {
+        let query = AskShows {
+            series_id: Some(series_id),
+            mine,
+            limit: (!mine).then_some(1),
+            ..AskShows::default()
+        };
+        let all = ask_all(asked, query.into(), |answer| match answer {
+            domains::Answer::Show(Answer::Shows(lines)) => Some(lines),
+            _ => None,
+        });
+        Ok(all.await?.list)
+    };
+    let own = dates(true).await?;
+    let may_edit_one = own.iter().any(|date| date.may.contains(&Right::Edit));
+    if may_edit_one || (!is_event && dates(false).await?.is_empty()) {
+        return Ok(());
+    }
+    let text = "about.series_id: this series is another host's; leave it out, or ask a manager";
+    Err(Failure::new(ErrorCode::Forbidden, text))
+}
+
+/// The domain lets users undo their own check-ins, and does not know whether they still work at the doors.
+pub(super) async fn undo_let_in(asked: Asked<'_>, (): (), sent: UndoLetIn) -> Done<Admission> {
+    let caller = asked.by.caller;
+    if !caller.is_manager && !caller.roles.has(Role::Steward) {
+        let rights = office(asked, sent.event_id, None).await?.may;
+        if !rights.contains(&Right::Doors) && !rights.contains(&Right::Orders) {
+            return Err(no_right());
+        }
+    }
+    let command = Command::from(sent);
+    as_caller(asked, &said(&command), command).await
+}
+
+/// Transfer an event, an auction, a sale or an artist to another host.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SetHost {
+    /// The entity's kind.
+    kind: HostedKind,
+    /// The entity's ID.
+    id: Uuid,
+    /// The new host's user ID, or their account's email address, login name or phone number.
+    who: String,
+}
+
+pub(super) async fn set_host(asked: Asked<'_>, (): (), sent: SetHost) -> Done<HostSet> {
+    let SetHost { kind, id, who } = sent;
+    // Users of an identity provider have no account here, and only their tokens have their roles.
+    let host = match Uuid::try_parse(who.trim()) {
+        Ok(user) => UserId(user),
+        Err(_) => store::user_named(asked.shared, &who).await?,
+    };
+    if !asked.shared.identity.is_trusted()
+        && let Some(account) = store::account(asked.grid(), host).await?
+        && account.linked.is_empty()
+        && !account.roles.contains(&StaffRole::Host)
+        && !account.roles.contains(&StaffRole::Manager)
+    {
+        let text = "who: give this account the role host first";
+        return Err(Failure::bad_request(text));
+    }
+    let command = Command::from(host::SetHost { kind, id, host });
+    as_caller(asked, &said(&command), command).await
+}
