@@ -54,7 +54,7 @@ export function paddleListing(office) {
     keyOf: (line) => line.paddle.paddle,
     wordsOf: nameOf,
     partsOf: (line) => [
-      make("h3", {}, nameOf(line)),
+      make("h3", {}, nameOf(line), ...(line.is_manager ? [" ", make("span", { class: "badge" }, t("Manager"))] : [])),
       about(line),
       deeds(nameOf(line), [office.sale().stage === "open" && [t("Change the limit"), () => office.run(() => askLimit(office, listing.fresh(line)))]]),
     ],

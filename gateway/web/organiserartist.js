@@ -75,7 +75,8 @@ export async function askArtist(artist, called = "") {
 /** Who performs, as tickets say it, and the artist whose page the event is on. */
 export class ArtistChoice {
   /** @param {string} called @param {string | undefined} artistId */
-  constructor(called, artistId) {
+  constructor(called, artistId, host = "") {
+    this.host = host;
     this.artistId = artistId;
     /** @type {Artist[]} */
     this.artists = [];
@@ -107,10 +108,12 @@ export class ArtistChoice {
   }
 
   async draw() {
-    const options = this.artists.map(({ artist_id: id, about }) => make("option", { value: id, selected: id === this.artistId }, about.name));
+    const own = await ownOf(this.artists);
+    const allowed = this.artists.filter((one) => own.includes(one) || one.owner === this.host || one.artist_id === this.artistId);
+    const options = allowed.map(({ artist_id: id, about }) => make("option", { value: id, selected: id === this.artistId }, about.name));
     this.page.input.replaceChildren(make("option", { value: "" }, t("Not set")), ...options);
     show(this.add, await isHost());
-    show(this.edit, (await ownOf(this.artists)).some((one) => one.artist_id === this.artistId));
+    show(this.edit, own.some((one) => one.artist_id === this.artistId));
   }
 
   /** A name that somebody typed stays. @param {Artist | undefined} artist */

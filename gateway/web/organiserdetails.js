@@ -75,7 +75,7 @@ function saleFields({ zone }, names, values) {
 function fields(event, names, values) {
   const { zone } = event;
   const name = textField("name", names.name[0], values.name);
-  const artist = new ArtistChoice(values.artist, values.artist_id);
+  const artist = new ArtistChoice(values.artist, values.artist_id, event.office.host);
   const description = textField("description", names.description[0], values.description, { max: TEXT_LETTERS_MAX, rows: 5 });
   const pictures = new LotPictures(values.pictures ?? []);
   const doors = timeField("doors", names.doors_at[0], values.doors_at, { zone });

@@ -79,6 +79,7 @@ const BY_CODE = {
   login_needed: t("Please log in again to confirm that it is you."),
   gift_ended: t("This transfer is no longer on offer."),
   entity_full: t("This has reached its size limit and takes nothing new. Please tell the organiser."),
+  last_manager: t("This is the last manager. Give that role to another account first."),
   too_many_gifts: t("Many of your transfers are waiting to be accepted. Withdraw one, or wait."),
   sale_not_open: t("This sale has not begun yet, or is over."),
   sale_full: t("This sale has no room for more. Please ask us."),

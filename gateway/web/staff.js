@@ -1,6 +1,7 @@
 /** Where managers give roles to people with an account, and take them. */
 /** @import { StaffMember as Member } from "./calls.js" */
 import { filled, Mistake, onSubmit } from "./forms.js";
+import { transfer } from "./hosttransfer.js";
 import { actAs, isKnown } from "./identity.js";
 import { t } from "./language.js";
 import { at, codeOf, failureText, grid, make, say, sayForNow, show, startPage } from "./page.js";
@@ -57,6 +58,7 @@ async function start() {
     known && tick(known);
   });
   onSubmit(at("roles-form"), at("said"), save);
+  onSubmit(at("host-form"), at("host-said"), transfer);
   if (await isKnown()) {
     await look();
   }
