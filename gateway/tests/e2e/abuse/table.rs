@@ -15,7 +15,7 @@ const FOLDERS: [&str; 9] = [
     "../processing-unit/tests/declared",
 ];
 /// Rows of the list of abuse. Those of logins and sessions have the numbers of ASVS.
-const ITEMS: usize = 42;
+const ITEMS: usize = 48;
 
 #[test]
 fn every_row_of_the_table_names_tests_that_exist() {
