@@ -6,7 +6,6 @@ use std::task::{Context, Poll};
 use std::time::Instant;
 
 use async_recursion::async_recursion as boxed;
-use bytes::Bytes;
 use futures_util::FutureExt as _;
 use grid_config::WalSync;
 use grid_core::{CodecError, Cursor, IdempotencyKey, Outcome, PartitionId, Space, codec};
@@ -17,6 +16,7 @@ use crate::error::{COMMAND_BYTES_MAX, GridError};
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, remaining, whole_ms};
 use crate::proposer::admission::CommandClass;
+use crate::proposer::command::EncodedCommand;
 use crate::replica::member::OutcomeReceiver;
 use crate::service::wire::{ErasedOutcome, ExecuteReply, ExecuteRequest, SERVICE_EXECUTE};
 use crate::transport::{Lane, PendingReply, TransportError};
@@ -56,21 +56,6 @@ enum Attempt {
     /// The command may have been applied.
     Unknown,
     Failed(GridError),
-}
-
-/// A [`CommandRequest`] that is ready to send, with the command encoded as the log stores it.
-#[derive(Clone, Debug)]
-pub struct EncodedCommand {
-    /// The destination partition.
-    pub partition: PartitionId,
-    /// See [`CommandRequest::key`].
-    pub key: IdempotencyKey,
-    /// See [`CommandRequest::fingerprint`].
-    pub fingerprint: u64,
-    /// The command's priority in admission control, under overload.
-    pub class: CommandClass,
-    /// The command, as [`SpaceClient::encode_command`] encodes it.
-    pub body: Bytes,
 }
 
 impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
@@ -228,7 +213,7 @@ impl Router {
         let node = leader.ok_or(Attempt::Elsewhere(None))?;
         if node == self.grid_view.node {
             let member = self.replica(partition).ok_or(Attempt::Elsewhere(None))?;
-            let deciding = member.begin(key, fingerprint, class, body.clone(), deadline);
+            let deciding = member.begin(command.clone(), deadline);
             return Ok((PendingAttempt::Here(deciding), deadline));
         }
         let now = monotonic_now();

@@ -30,7 +30,8 @@ use crate::node_id::NodeId;
 use crate::platform::remaining;
 use crate::replica::member::{CommitReceiver, Member};
 
-pub use commands::{CommandRequest, EncodedCommand, Executed};
+pub use crate::proposer::command::EncodedCommand;
+pub use commands::{CommandRequest, Executed};
 pub use reads::{Answered, LogError, LoggedEntry, Read};
 pub use relay::OpenJobs;
 

@@ -15,6 +15,7 @@ use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::{monotonic_now, remaining, whole_ms};
 use crate::proposer::admission::CommandClass;
+use crate::proposer::command::EncodedCommand;
 use crate::raft::ProposalError;
 use crate::replica::member::Member;
 use crate::transport::TransportError;
@@ -56,8 +57,14 @@ pub(super) async fn execute_here(
     let (Ok(key), Ok(body)) = (crate::platform::random::u64(), codec::encode(command)) else {
         return MetaReply::NotLeader(None);
     };
-    let (key, body) = (IdempotencyKey(u128::from(key)), Bytes::from(body));
-    let executing = meta.execute(key, 0, CommandClass::Draining, body, deadline);
+    let command = EncodedCommand {
+        partition: META,
+        key: IdempotencyKey(u128::from(key)),
+        fingerprint: 0,
+        class: CommandClass::Draining,
+        body: Bytes::from(body),
+    };
+    let executing = meta.execute(command, deadline);
     let decided = executing
         .await
         .map(|decided| decided.read(|bytes| MapSpace::wire_codec().decode_outcome(bytes)));

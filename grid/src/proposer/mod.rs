@@ -11,6 +11,7 @@
 pub(crate) mod admission;
 pub(crate) mod backlog;
 mod batching;
+pub(crate) mod command;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};

@@ -14,6 +14,7 @@ use super::wire::{
 use crate::feed::{ReplayPace, Slice, pieces};
 use crate::node::components::Components;
 use crate::platform;
+use crate::proposer::command::EncodedCommand;
 use crate::raft::ProposalError;
 use crate::replica::member::ReplicaAnswer;
 use crate::transport::{PAYLOAD_BYTES_MAX, Replier, StreamReceiver, StreamSender};
@@ -28,16 +29,17 @@ pub(super) fn execute(components: &Arc<Components>, payload: &Bytes, reply: Repl
     let Some(member) = components.held.get(request.partition) else {
         return reply_with(reply, &ExecuteReply::UnknownPartition);
     };
-    let body = payload.slice_ref(request.body);
+    let command = EncodedCommand {
+        partition: request.partition,
+        key: request.key,
+        fingerprint: request.fingerprint,
+        class: request.class,
+        body: payload.slice_ref(request.body),
+    };
     let deadline = platform::monotonic_now() + Duration::from_millis(request.remaining_ms);
-    member.submit(
-        request.key,
-        request.fingerprint,
-        request.class,
-        body,
-        deadline,
-        move |decision| reply_encoded(reply, encode_decision(decision)),
-    );
+    member.submit(command, deadline, move |decision| {
+        reply_encoded(reply, encode_decision(decision))
+    });
 }
 
 /// Accepts a batch of cross-partition messages.

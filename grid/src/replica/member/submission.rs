@@ -3,9 +3,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bytes::Bytes;
+use grid_core::Delivery;
 use grid_core::relay::messages::MessageBatch;
-use grid_core::{Delivery, IdempotencyKey};
 use tokio::sync::{mpsc, oneshot};
 
 use super::Member;
@@ -13,6 +12,7 @@ use crate::clock::GridClock;
 use crate::platform::monotonic_now;
 use crate::proposer::admission::{Admission, CommandClass};
 use crate::proposer::backlog::BacklogDecision;
+use crate::proposer::command::EncodedCommand;
 use crate::proposer::{CommitCallback, Decision, Submission, overloaded};
 use crate::raft::ProposalError;
 use crate::service::wire::{BatchAck, ErasedOutcome};
@@ -33,22 +33,19 @@ impl Member {
     /// is never called if the group stops first.
     pub(crate) fn submit(
         &self,
-        key: IdempotencyKey,
-        fingerprint: u64,
-        class: CommandClass,
-        body: Bytes,
+        command: EncodedCommand,
         deadline: Instant,
         decided: impl FnOnce(Decision<'_>) + Send + 'static,
     ) {
-        let now = monotonic_now();
-        let delay = match self.admit(class, body.len(), now) {
+        let (class, now) = (command.class, monotonic_now());
+        let delay = match self.admit(class, command.body.len(), now) {
             Ok(delay) => delay,
             Err(error) => return decided(Err(error)),
         };
         let submission = Submission::Command {
-            key,
-            fingerprint,
-            body,
+            key: command.key,
+            fingerprint: command.fingerprint,
+            body: command.body,
             deadline,
             queued: now + delay,
             decided: Box::new(decided),
@@ -129,16 +126,9 @@ impl Member {
     }
 
     /// Submits a command without awaiting its outcome. If the group stops meanwhile, the receiver closes without a value.
-    pub(crate) fn begin(
-        &self,
-        key: IdempotencyKey,
-        fingerprint: u64,
-        class: CommandClass,
-        body: Bytes,
-        deadline: Instant,
-    ) -> OutcomeReceiver {
+    pub(crate) fn begin(&self, command: EncodedCommand, deadline: Instant) -> OutcomeReceiver {
         let (sender, decision) = oneshot::channel();
-        self.submit(key, fingerprint, class, body, deadline, move |decided| {
+        self.submit(command, deadline, move |decided| {
             // The caller may have stopped waiting. The decision is final regardless.
             let _ = sender.send(decided.map(ErasedOutcome::here));
         });
@@ -148,13 +138,10 @@ impl Member {
     /// Submits a command and awaits its outcome until `deadline`.
     pub(crate) async fn execute(
         &self,
-        key: IdempotencyKey,
-        fingerprint: u64,
-        class: CommandClass,
-        body: Bytes,
+        command: EncodedCommand,
         deadline: Instant,
     ) -> Result<ErasedOutcome, ProposalError> {
-        let decision = self.begin(key, fingerprint, class, body, deadline);
+        let decision = self.begin(command, deadline);
         match tokio::time::timeout_at(deadline.into(), decision).await {
             Ok(Ok(decided)) => decided,
             // The group stopped while the command was pending, or the deadline passed.
