@@ -310,3 +310,10 @@ fn tests_that_the_documents_name_exist() {
         );
     }
 }
+
+/// The gateway cannot depend on `web`, so each has its own rule for which files are pages.
+#[test]
+fn the_embedded_pages_are_those_that_the_gateway_reads_from_their_folder() {
+    let read = gateway::WebFiles::read(&root().join("web")).expect("the pages");
+    assert_eq!(gateway::WebFiles::embedded(web::FILES), read);
+}
