@@ -102,8 +102,12 @@ pub(crate) enum Command {
     /// Write the email templates to a directory for editing (see `mail.texts_dir`)
     Texts(email_templates::TextsArgs),
     /// List, retry or drop outbox jobs: external side effects such as payments and emails
-    #[command(subcommand, alias = "errands")]
+    #[command(subcommand)]
     Outbox(outbox::OutboxCommand),
+    /// Older name of `outbox`
+    // Not a clap alias: scripts that were written for earlier releases look for this command in `--help`.
+    #[command(subcommand, mut_subcommands = outbox::with_released_value_names)]
+    Errands(outbox::OutboxCommand),
     /// List the SQL reports, or run one
     Report(report::ReportArgs),
     /// Replay the history of an auction, event or sale step by step
@@ -194,10 +198,26 @@ mod tests {
     }
 
     #[test]
+    fn help_lists_released_names() {
+        for (line, released) in [
+            ("grid --help", "\n  errands "),
+            ("grid errands retry --help", "<ERRAND>"),
+            ("grid errands drop --help", "<ERRAND>"),
+            ("grid verify --help", "  --patience <"),
+            ("grid pump resync --help", "  --patience <"),
+            ("grid node drain --help", "  --patience <"),
+        ] {
+            let help = Cli::try_parse_from(line.split(' ')).map(drop);
+            let help = help.expect_err(line).to_string();
+            assert!(help.contains(released), "{help}");
+        }
+    }
+
+    #[test]
     fn released_names_parse_to_the_same_commands() {
         let parse = |line: &str| {
             let cli = Cli::try_parse_from(line.split(' '));
-            format!("{:?}", cli.expect(line).command)
+            format!("{:?}", cli.expect(line).command).replace("Errands", "Outbox")
         };
         for (released, current) in [
             ("errands list", "outbox list"),

@@ -46,7 +46,9 @@ async fn dispatch(context: Context, command: Command) -> anyhow::Result<()> {
         Command::Call(args) => tools::call::run(&context, args).await,
         Command::Person(command) => accounts::person::run(&context, command).await,
         Command::Texts(args) => accounts::email_templates::run(&context, &args),
-        Command::Outbox(command) => operations::outbox::run(&context, command).await,
+        Command::Outbox(command) | Command::Errands(command) => {
+            operations::outbox::run(&context, command).await
+        }
         Command::Report(args) => sql::report::run(&context, args).await,
         Command::Replay(args) => sql::replay::run(&context, args).await,
         Command::DatabaseQueries => sql::queries::run(&context).await,

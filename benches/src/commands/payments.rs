@@ -63,7 +63,7 @@ pub(crate) struct PaymentsArgs {
     people: PeopleArgs,
     /// Whether the provider sends webhooks to the grid. With `off`, --foreign, --disputes and --failed have no effect,
     /// because the grid would only detect those cases the next day
-    #[arg(long, alias = "news", value_enum, default_value_t = Switch::On)]
+    #[arg(long = "news", visible_alias = "webhooks", value_enum, default_value_t = Switch::On)]
     webhooks: Switch,
     /// The provider's rate limit in requests per second; excess requests get status 429 [default: no limit]
     #[arg(long, value_name = "N", default_value_t = 0, hide_default_value = true)]

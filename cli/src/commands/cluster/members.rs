@@ -81,7 +81,7 @@ struct ChangeArgs {
     #[arg(long)]
     no_wait: bool,
     /// Stop waiting after this many seconds without progress; the change continues
-    #[arg(long, alias = "patience", value_name = "SECONDS", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long = "patience", visible_alias = "timeout", value_name = "SECONDS", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..))]
     timeout: u64,
 }
 

@@ -52,6 +52,14 @@ pub(crate) enum OutboxCommand {
     Release,
 }
 
+/// Under `grid errands`, the help calls a job's ID by its released name.
+pub(crate) fn with_released_value_names(command: clap::Command) -> clap::Command {
+    command.mut_args(|argument| match argument.get_id() == "job" {
+        true => argument.value_name("ERRAND"),
+        false => argument,
+    })
+}
+
 #[derive(Debug, Deserialize, Serialize)]
 struct Job {
     partition: u32,

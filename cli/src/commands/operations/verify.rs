@@ -22,7 +22,12 @@ const RETRY_PAUSE: Duration = Duration::from_millis(300);
 #[derive(Debug, Args)]
 pub(crate) struct VerifyArgs {
     /// Maximum time to wait for the replicas and the database to catch up, in seconds
-    #[arg(long, alias = "patience", value_name = "SECONDS", default_value_t = 60)]
+    #[arg(
+        long = "patience",
+        visible_alias = "timeout",
+        value_name = "SECONDS",
+        default_value_t = 60
+    )]
     timeout: u64,
     /// Database URL [default: DATABASE_URL, or the running grid's database]
     #[arg(long, value_name = "URL", conflicts_with = "no_database")]

@@ -52,7 +52,12 @@ pub(crate) struct ResyncArgs {
     #[arg(long)]
     repair: bool,
     /// Maximum duration of each wait for the database to catch up with the grid, in seconds
-    #[arg(long, alias = "patience", value_name = "SECONDS", default_value_t = 60)]
+    #[arg(
+        long = "patience",
+        visible_alias = "timeout",
+        value_name = "SECONDS",
+        default_value_t = 60
+    )]
     timeout: u64,
     #[command(flatten)]
     database: DatabaseArgs,
