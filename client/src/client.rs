@@ -22,7 +22,7 @@ use crate::gateways::Gateways;
 use crate::message::{Incoming, Request, Topic, read};
 use crate::socket::{Socket, SocketError};
 use crate::subscription::Subscription;
-use crate::update::{Bid, Event, Hold, QueuePlace, Ticket, Update};
+use crate::update::{Bid, Event, Hold, Place, Ticket, Update};
 
 /// How long a request is retried, unless the caller sets another deadline.
 const DEADLINE_DEFAULT: Duration = Duration::from_secs(30);
@@ -293,8 +293,7 @@ impl Client {
                 }
             };
             if let Topic::Queue(_) = topic {
-                let place: QueuePlace =
-                    serde_json::from_str(&reply).map_err(|_| Error::Nonsense)?;
+                let place: Place = serde_json::from_str(&reply).map_err(|_| Error::Nonsense)?;
                 if let Some(subscription) = self.subscription(topic) {
                     subscription.on_response(Some(id), None);
                 }

@@ -42,7 +42,6 @@
 mod backoff;
 mod client;
 mod code;
-mod deprecated;
 mod error;
 mod gateways;
 mod message;
@@ -52,14 +51,12 @@ mod update;
 
 pub use client::{Client, PartialList};
 pub use code::Code;
-#[expect(deprecated, reason = "released names stay exported")]
-pub use deprecated::{Place, Sale};
 pub use error::Error;
 pub use gateways::{BadAddress, Gateways};
 pub use message::{Incoming, Request, Topic, read};
 pub use socket::{SUBPROTOCOL, Socket, SocketError};
 pub use update::{
-    Auction, Bid, Event, Hold, Money, OnSale, Outcome, QueuePlace, SectionCounts, SectionSnapshot,
+    Auction, Bid, Event, Hold, Money, Outcome, Place, Sale, SectionCounts, SectionSnapshot,
     Snapshot, Ticket, Update,
 };
 pub use uuid::Uuid;

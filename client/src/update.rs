@@ -63,7 +63,7 @@ pub struct Auction {
 /// The current state of an event's seats.
 #[derive(Clone, Debug, Deserialize)]
 #[expect(missing_docs, reason = "plain names")]
-pub struct OnSale {
+pub struct Sale {
     pub name: String,
     pub sections: Vec<SectionSnapshot>,
 }
@@ -93,7 +93,7 @@ pub struct SectionCounts {
 /// The user's place in a waiting room.
 #[derive(Clone, Debug, Deserialize)]
 #[expect(missing_docs, reason = "plain names")]
-pub struct QueuePlace {
+pub struct Place {
     /// `gathering`, `sealed`, `waiting`, `paused` or `admitted`; or one of the final states `sold_out`, `bought`,
     /// `expired`, `left` and `given_back`.
     pub state: String,
@@ -124,7 +124,7 @@ pub struct Outcome {
 #[expect(missing_docs, reason = "plain names")]
 pub enum Snapshot {
     Auction(Box<Auction>),
-    Sale(OnSale),
+    Sale(Sale),
 }
 
 /// A snapshot or change that a gateway sends to subscribers. `docs/reference/protocol.md` describes each type.
@@ -178,7 +178,7 @@ pub enum Event {
         hold_id: Uuid,
         seats: Vec<String>,
     },
-    QueuePosition(QueuePlace),
+    QueuePosition(Place),
     /// The user was admitted from the waiting room. The pass allows holds until it expires.
     Admitted {
         pass: String,
@@ -188,7 +188,7 @@ pub enum Event {
 
 impl Event {
     /// Converts the response to a join request into the equivalent event.
-    pub(crate) fn from_place(place: QueuePlace) -> Self {
+    pub(crate) fn from_place(place: Place) -> Self {
         match (&place.pass, &place.expires_at) {
             (Some(pass), Some(expires_at)) => Self::Admitted {
                 pass: pass.clone(),

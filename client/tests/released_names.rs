@@ -1,7 +1,5 @@
 //! Programs that use the released names of this crate still compile.
 
-#![expect(deprecated, reason = "the test is about the old names")]
-
 #[expect(unused_imports, reason = "importing each name is the check")]
 use spacegrid_client::{
     Auction, BadAddress, Bid, Client, Code, Error, Gateways, Hold, Incoming, Money, Outcome,
@@ -11,7 +9,7 @@ use spacegrid_client::{
 use spacegrid_client::{Event, Place, Sale, Snapshot};
 
 #[test]
-fn renamed_types_match_under_their_released_names() {
+fn events_match_by_their_released_type_names() {
     let event = |json| serde_json::from_str::<Event>(json).expect("an event");
     assert!(matches!(
         event(r#"{"type":"queue_position","data":{"state":"waiting","position":3}}"#),
