@@ -46,23 +46,23 @@ fn an_ignored_disk_error_is_found() {
 
 #[test]
 fn a_reply_before_its_commit_is_found() {
-    find("reply-before-commit", 0);
+    find("reply-before-commit", 1);
 }
 
 #[test]
 fn a_lost_disk_taken_for_the_old_one_is_found() {
-    find("same-disk", 0);
+    find("same-disk", 4);
 }
 
 /// A node that once was the only voter reads that membership in the log it receives, and elects itself.
 #[test]
 fn a_vote_before_the_log_is_complete_is_found() {
-    find("early-voter", 0);
+    find("early-voter", 5);
 }
 
 #[test]
 fn an_old_copy_of_a_disk_taken_for_the_newest_is_found() {
-    find("old-disk", 0);
+    find("old-disk", 12);
 }
 
 #[test]
@@ -72,12 +72,12 @@ fn a_dropped_dedup_record_is_found() {
 
 #[test]
 fn a_lease_that_never_ends_is_found() {
-    is_found_by("linearizable", "endless-lease", 74);
+    is_found_by("linearizable", "endless-lease", 76);
 }
 
 #[test]
 fn a_leader_that_believes_its_own_clock_is_found() {
-    is_found_by("time_is_kept", "believe-own-clock", 0);
+    is_found_by("time_is_kept", "believe-own-clock", 4);
 }
 
 #[test]
