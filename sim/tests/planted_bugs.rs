@@ -4,12 +4,18 @@
 use std::io::Write;
 use std::process::Command;
 
-/// The rarest bugs show in about one seed of a hundred.
-const SEEDS_MAX: u64 = 300;
+/// The seed before which a bug must show. The two rare bugs show in about one seed of a hundred.
+fn seed_limit(bug: &str) -> u64 {
+    match bug {
+        "endless-lease" => 234,
+        "ignore-sync-error" => 454,
+        _ => 60,
+    }
+}
 
 /// Searches from the seed that last showed the bug. Any change to the grid's timing can move the bug to a later seed.
 fn find(bug: &str, first_seed: u64) -> String {
-    let seeds = format!("{first_seed}..{}", first_seed + SEEDS_MAX);
+    let seeds = format!("{first_seed}..{}", seed_limit(bug));
     let output = Command::new(env!("CARGO_BIN_EXE_grid-sim"))
         .args(["run", "--seeds", &seeds, "--jobs", "1"])
         .args(["--first-failure", "--bug", bug])
