@@ -1,10 +1,10 @@
-//! How long to wait before trying again.
+//! Exponential backoff with jitter.
 
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
-/// Waits that double up to a bound, each shortened by up to half at random, so that partition writers that failed
-/// together do not come back together.
+/// Delays that double up to a maximum. Each is shortened by up to half at random, so that partition writers that failed together
+/// do not retry together.
 #[derive(Debug)]
 pub(super) struct Backoff {
     min_ms: u64,

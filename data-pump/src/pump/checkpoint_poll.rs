@@ -14,15 +14,15 @@ use super::transaction::WritePosition;
 use crate::columns::{log_index, partition_number};
 use crate::database::within;
 
-/// How often.
+/// The interval between two checks.
 pub(super) const LOOK_INTERVAL: Duration = Duration::from_secs(5);
-/// How long one may take. What it reads is one row.
+/// The timeout for one check, which reads a single row.
 pub(super) const LOOK_WAIT: Duration = Duration::from_secs(20);
 
-/// Looks once.
+/// Checks the checkpoint once.
 ///
 /// # Errors
-/// As a write at the same place would fail.
+/// The error that a write at the same position would return.
 pub(super) async fn look(shared: &Shared, place: &WritePosition) -> Result<(), WriterFailure> {
     let mut lease = acquire(shared).await?;
     match within(LOOK_WAIT, is_unmoved(&mut lease, place)).await {
@@ -30,7 +30,7 @@ pub(super) async fn look(shared: &Shared, place: &WritePosition) -> Result<(), W
             lease.release().await;
             match is_unmoved {
                 true => Ok(()),
-                // A pause or an order is found on opening anew.
+                // The writer detects a pause or a refill request when it reopens.
                 false => Err(WriteError::CheckpointMoved {
                     partition: place.partition,
                 }
@@ -44,7 +44,7 @@ pub(super) async fn look(shared: &Shared, place: &WritePosition) -> Result<(), W
     }
 }
 
-/// Whether the place is as this pump left it, not paused, and not to be filled.
+/// Whether the checkpoint is unchanged since this writer's last write, with no pause and no refill request.
 pub(super) async fn is_unmoved(
     connection: &mut PgConnection,
     place: &WritePosition,

@@ -1,9 +1,9 @@
-//! A database belongs to one grid.
+//! Ensures that a database belongs to only one grid.
 //!
-//! A partition's first pump makes its row of `pump_checkpoint`, but not beside those of another grid: nobody could tell
-//! their sales apart, and the partitions that both have would be written for one of them only. That happens when two
-//! grids are given the same address, or when a node outlives its grid and a new one has its database there.
-//! A restore gives the whole database to another grid at once (see `archive::takeover`).
+//! A partition's first writer inserts its row in `pump_checkpoint`, unless the table has rows of another grid. The data of two
+//! grids would be indistinguishable, and a partition number that both use would be written for only one of them. Two grids can
+//! reach one database if they are configured with the same address, or if a node outlives its grid and a new grid's database
+//! reuses the address. A restore transfers the whole database to another grid atomically (see `archive::takeover`).
 
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
@@ -11,10 +11,10 @@ use uuid::Uuid;
 use super::error::WriteError;
 use crate::columns::partition_number;
 
-/// The advisory lock under which rows are made, any number that nobody else uses.
+/// The advisory lock that serialises inserts of checkpoint rows. The key is arbitrary, but must be unique.
 const CLAIMS_LOCK: i64 = 0x5370_6163_6567_7264;
 
-/// Makes a partition's row, unless it is there or the database is another grid's.
+/// Inserts a partition's checkpoint row, unless it exists or the database belongs to another grid.
 pub(super) async fn claim(
     connection: &mut PgConnection,
     grid_id: Uuid,
@@ -37,7 +37,7 @@ pub(super) async fn claim(
     transaction.commit().await
 }
 
-/// Refuses a grid whose database is another's.
+/// Fails if the database belongs to another grid.
 ///
 /// # Errors
 /// [`WriteError::ForeignGrid`]; [`WriteError::Database`].

@@ -1,9 +1,9 @@
-//! The database's clock, for a grid that may not believe its own.
+//! Reports the database's time to the grid, as a reference for when the grid suspects its own clock.
 //!
-//! It is asked all the time while there is such a doubt, and counts only where it is another clock: a database on
-//! the nodes' machine jumps with them. That is known for certain where its user may read the server's files, and by
-//! its address otherwise: a container beside the nodes' is then taken for another machine, unless the settings say
-//! better.
+//! The pump polls frequently while the grid's clock is suspect. A reading counts only if the database runs on another machine,
+//! because a database on the nodes' machine sees the same clock jumps. If the database user may read server files, the boot ID
+//! identifies the machine. Otherwise the pump compares IP addresses, and mistakes a container on the same host for another
+//! machine. The setting `heed_database_clock` turns reporting off for that case.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -14,14 +14,14 @@ use sqlx::PgConnection;
 
 use super::shared::{Shared, acquire};
 
-/// How often the database is asked while the grid is in doubt...
+/// The polling interval while the grid's clock is suspect.
 const DOUBT_INTERVAL: Duration = Duration::from_secs(1);
-/// ... and otherwise.
+/// The polling interval at other times.
 const USUAL_INTERVAL: Duration = Duration::from_secs(60);
-/// How long the database may take to tell the time.
+/// The timeout for reading the database's time.
 const ANSWER_WAIT: Duration = Duration::from_secs(5);
 
-/// What the database says of its clock.
+/// The database's time, with the local instants of the query and its response.
 #[derive(Debug)]
 struct ClockReading {
     time: Timestamp,
@@ -30,17 +30,17 @@ struct ClockReading {
     place: ServerLocation,
 }
 
-/// Where it runs.
+/// Identifies the machine that runs the database server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct ServerLocation {
-    /// As [`grid::NodeClient::machine`], where the database's user may know.
+    /// The boot ID, as in [`grid::NodeClient::machine`], if the database user may read it.
     machine: Option<u128>,
-    /// Its own address and that of the connection's other end; `None` over a Unix socket.
+    /// The server's and the client's address; `None` over a Unix socket.
     addresses: Option<(IpAddr, IpAddr)>,
 }
 
 impl ServerLocation {
-    /// Whether that is another machine than `own`.
+    /// Whether the server runs on a machine other than `own`.
     fn is_elsewhere(self, own: Option<u128>) -> bool {
         match (self.machine, own) {
             (Some(machine), Some(own)) => machine != own,
@@ -51,9 +51,9 @@ impl ServerLocation {
     }
 }
 
-/// Tells the grid the database's time, until the pump stops.
+/// Reports the database's time to the grid until the pump stops.
 pub(super) async fn report_time(shared: Arc<Shared>) {
-    // A private one lies in the data directory.
+    // A private database is in the data directory, so it shares this node's clock.
     let is_private = shared.steps_back || shared.connections.is_single();
     if is_private || !shared.settings.heed_database_clock {
         return;
@@ -72,7 +72,7 @@ pub(super) async fn report_time(shared: Arc<Shared>) {
     }
 }
 
-/// Whether the database answered.
+/// Returns whether the database responded.
 async fn report_once(shared: &Shared) -> bool {
     let Ok(mut lease) = acquire(shared).await else {
         return false;
@@ -125,9 +125,9 @@ async fn read_clock(connection: &mut PgConnection) -> Result<ClockReading, sqlx:
     })
 }
 
-/// The number of the present start of the server's machine; `None` on systems without one.
+/// The boot ID of the server's machine; `None` on systems without one.
 async fn machine(connection: &mut PgConnection) -> Option<u128> {
-    // With a length, since the kernel's files say that they have none.
+    // The length is explicit because files in `/proc` report a size of zero.
     let id: Result<Option<String>, _> =
         sqlx::query_scalar("SELECT pg_read_file('/proc/sys/kernel/random/boot_id', 0, 36, true)")
             .fetch_one(connection)

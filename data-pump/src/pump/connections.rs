@@ -1,12 +1,11 @@
-//! SQL connections for the partition writers: a few, or one in turns.
+//! The partition writers' connection pool: a few connections, or a single one used in turns.
 //!
-//! A connection is given back only by whoever knows that it is fit for the next writer. Any other end of a lease
-//! closes it, also that of a task that was given up: a session that still works, or holds a lock, is nobody's
-//! any more, and its place is free at once.
+//! A connection returns to the pool only through an explicit release, when the caller knows that it is reusable. A lease that
+//! ends in any other way, including task cancellation, closes the connection. A session that is still busy or holds a lock is
+//! therefore never reused, and its pool slot is free at once.
 //!
-//! A database that answers one connection at a time must be left now and then, or nobody else gets
-//! in. So the writers pass one connection on for a round and then close it; a report that waits to
-//! connect is served before the next round.
+//! A single-connection database serves other clients only while the pump is disconnected. The writers therefore share one
+//! connection for a round and then close it. A report that is waiting to connect is served before the next round.
 
 use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -18,37 +17,37 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::database::{Address, silence, within};
 
-/// How the pump's sessions are called in the database.
+/// The `application_name` of the pump's sessions.
 pub(super) const PUMP_APPLICATION: &str = "spacegrid-pump";
-/// How long a writer waits for one of the connections to be free.
+/// How long a writer waits for a free connection.
 pub(super) const ACQUIRE_WAIT: Duration = Duration::from_secs(10);
-/// How long one transaction may take before its connection is given up.
+/// The timeout for one transaction, after which its connection is discarded.
 pub(super) const WRITE_WAIT: Duration = Duration::from_secs(90);
-/// How long a new session may take to be set up.
+/// The timeout for configuring a new session.
 const SESSION_WAIT: Duration = Duration::from_secs(10);
-/// How long an unused connection is kept,
+/// How long an idle connection is kept.
 const IDLE_MAX: Duration = Duration::from_secs(300);
-/// and how long any: an address may come to mean another server.
+/// The maximum age of a connection, because the address may later resolve to another server.
 const LIFETIME_MAX: Duration = Duration::from_secs(1_800);
-/// How long a server may take to hear that a connection ends.
+/// The timeout for closing a connection gracefully.
 const GOODBYE_WAIT: Duration = Duration::from_secs(2);
-/// The longest that the writers keep the only connection among themselves.
+/// The longest that the writers keep a single-connection database to themselves.
 const ROUND_MAX: Duration = Duration::from_millis(250);
 
-/// What every connection of the pump is set to. The updates join a small array with a large table:
-/// only by the table's key is that cheap, whatever the statistics of a young table say. The timeouts
-/// free the checkpoint row when a pump hangs.
+/// Session settings for all pump connections. The updates join a small array with a large table. That is cheap only through the
+/// table's key, so other plans are disabled, regardless of a new table's statistics. The timeouts release the lock on the
+/// checkpoint row if a pump hangs.
 pub(super) const SESSION: &str = "SET jit = off; SET enable_hashjoin = off; SET enable_mergejoin = off; \
      SET enable_seqscan = off; SET statement_timeout = '60s'; \
      SET idle_in_transaction_session_timeout = '60s'";
 
-/// Where the writers get their connections.
+/// The connection pool.
 #[derive(Debug)]
 pub(super) struct Connections {
     address: Address,
-    /// Whether the database answers one connection at a time.
+    /// Whether the database serves only one connection at a time.
     is_single: bool,
-    /// One for each connection that may be open.
+    /// One permit for each connection that may be open.
     places: Semaphore,
     idle: Mutex<Vec<OpenConnection>>,
     waiting: AtomicUsize,
@@ -61,10 +60,10 @@ struct OpenConnection {
     used_at: Instant,
 }
 
-/// A connection in a writer's hands.
+/// A connection checked out of the pool.
 #[derive(Debug)]
 pub(super) struct Lease<'a> {
-    // Dropped in this order: the connection is closed before its place is another's.
+    // Drop order matters: the connection must close before its permit is released.
     open: OpenConnection,
     place: SemaphorePermit<'a>,
     owner: &'a Connections,
@@ -95,11 +94,11 @@ impl Connections {
         self.is_single
     }
 
-    /// A connection to a server that takes writes, as soon as one is free.
+    /// Returns a connection to a writable server as soon as one is free.
     pub(super) async fn acquire(&self) -> Result<Lease<'_>, sqlx::Error> {
         let turn = WaiterGuard::new(&self.waiting);
         let place = match self.is_single {
-            // Everybody comes in turn, and nobody stays long.
+            // No timeout is needed: waiters are served in order, and leases are short.
             true => self.places.acquire().await,
             false => tokio::time::timeout(ACQUIRE_WAIT, self.places.acquire())
                 .await
@@ -119,11 +118,11 @@ impl Connections {
     }
 
     fn idle(&self) -> MutexGuard<'_, Vec<OpenConnection>> {
-        // A list of connections is right whoever panicked.
+        // A panic cannot leave the list inconsistent, so poisoning is ignored.
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The connection that was used last; those that were not for too long are closed.
+    /// Takes the most recently used idle connection, after closing the expired ones.
     fn take_idle(&self) -> Option<OpenConnection> {
         let mut idle = self.idle();
         idle.retain(|open| {
@@ -142,7 +141,7 @@ impl Connections {
         })
     }
 
-    /// Refuses an address behind which sessions are shared.
+    /// Fails if the address leads to a connection pooler that shares sessions.
     pub(super) async fn refuse_pooler(&self, lease: &mut Lease<'_>) -> Result<(), sqlx::Error> {
         match self.is_single {
             true => Ok(()),
@@ -150,12 +149,12 @@ impl Connections {
         }
     }
 
-    /// Waits until the server has vanished without a word, or has no session of that process number.
+    /// Waits until the server has become unreachable or no longer has a session with this process ID.
     pub(super) async fn silence(&self, session: i32) -> sqlx::Error {
         silence(&self.address, Some(session)).await
     }
 
-    /// Gives out nothing more, and closes what is not in use.
+    /// Closes the pool and its idle connections. Later calls to `acquire` fail.
     pub(super) async fn close(&self) {
         self.places.close();
         let idle = std::mem::take(&mut *self.idle());
@@ -165,7 +164,7 @@ impl Connections {
     }
 }
 
-/// Counts one who waits, also when it stops waiting.
+/// Counts a waiting task until it is dropped, which includes cancellation.
 struct WaiterGuard<'a>(&'a AtomicUsize);
 
 impl<'a> WaiterGuard<'a> {
@@ -182,7 +181,7 @@ impl Drop for WaiterGuard<'_> {
 }
 
 impl Lease<'_> {
-    /// Gives a connection back that is fit for the next writer.
+    /// Releases a connection that the next writer can reuse.
     pub(super) async fn release(self) {
         let Self {
             mut open,
@@ -203,8 +202,8 @@ impl Lease<'_> {
         drop(place);
     }
 
-    /// Closes a connection that failed, and those that nobody uses: what befell one of them has befallen the
-    /// others, as when their server is no longer the one that takes writes.
+    /// Closes a failed connection and all idle ones. They probably share the cause, such as a failover that left their server
+    /// read-only.
     pub(super) fn discard(self) {
         self.owner.idle().clear();
     }

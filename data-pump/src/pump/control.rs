@@ -1,9 +1,9 @@
-//! What operators do to the pump, over a database connection of their own: look, pause, resume.
+//! Operator commands for the pump, over a separate database connection: status, pause and resume.
 //!
-//! A pause is a mark in the row that every write of a partition moves. So it holds for the whole grid
-//! and for whoever leads next, and when [`PumpOperator::pause`] has returned, no pump commits anything
-//! more until the partition is resumed. What a database does not hold it cannot mark: a partition that
-//! no pump has opened yet is not paused, and a database restored from a backup has that time's pauses.
+//! A pause is a flag in the checkpoint row, which every write of the partition updates. It therefore applies to the whole grid,
+//! including future leaders. Once [`PumpOperator::pause`] has returned, no pump commits until the partition is resumed. Only
+//! existing rows can be flagged, so a partition that no pump has opened yet is not paused. A database restored from a backup has
+//! the pauses that were set at the time of the backup.
 
 use std::time::Duration;
 
@@ -15,44 +15,44 @@ use super::connections::{PUMP_APPLICATION, SESSION};
 use crate::columns::partition_number;
 use crate::database::{Address, explain};
 
-/// Between two looks whether sessions have ended.
+/// The interval between checks that the sessions have ended.
 const END_LOOK_PAUSE: Duration = Duration::from_millis(20);
 
-/// The newest column that operators ask for.
+/// Checks for the newest column that operator commands use.
 const HAS_SCHEMA: &str = "SELECT EXISTS (SELECT FROM pg_attribute
      WHERE attrelid = to_regclass('pump_checkpoint') AND attname = 'refill_asked_at')";
 
-/// Why an operator's order was not carried out.
+/// Why an operator command failed.
 #[derive(Debug, thiserror::Error)]
 pub enum OperatorError {
-    /// The database is away or refuses. Retry, or read what it says.
+    /// The database is unavailable or rejected the statement. Retry, or see the error message.
     #[error("{}", explain(.0))]
     Database(#[from] sqlx::Error),
-    /// The database has no tables of this build's pump. Start a node of this build first.
+    /// The database lacks this build's pump tables. Start a node of this build first.
     #[error("the database has no tables of this build's pump yet; a node of this build makes them")]
     NoSchema,
     /// No such change is dead-lettered.
     #[error("no such change is parked; `grid pump dlq list` shows those there are")]
     NotDeadLettered,
-    /// Changes of it are missing, so its rows cannot be made anew from them. Nothing has changed. Fill the
-    /// partition's tables from the grid's memory.
+    /// Some of the entity's changes are missing, so its rows cannot be rebuilt. Nothing was modified. Refill the partition's
+    /// tables from the grid's memory instead.
     #[error(
         "not all its changes are in the database (dropped for their age, or from before its tables were filled), \
          so its rows cannot be made anew from them; nothing was changed"
     )]
     Incomplete,
-    /// A change in the database cannot be read back: it was edited, or is of a newer build.
+    /// A stored change cannot be decoded: it was edited, or a newer build wrote it.
     #[error("the change {place} cannot be read back: {source}")]
     Unreadable {
         /// `partition:log_index:seq`.
         place: String,
-        /// Why.
+        /// The JSON decoding error.
         source: serde_json::Error,
     },
 }
 
 impl OperatorError {
-    /// Whether the same order may succeed later without anybody's help.
+    /// Whether a retry may succeed without operator action.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::Database(_))
@@ -60,7 +60,7 @@ impl OperatorError {
 }
 
 read_by_name! {
-    /// A partition's pump, by what the database says.
+    /// A partition's pump status, as recorded in the database.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
     #[expect(
         missing_docs,
@@ -74,30 +74,30 @@ read_by_name! {
         pub epoch: i64,
         #[serde(rename = "parked_changes")]
         pub dead_lettered_changes: i64,
-        /// Entities whose later changes dead-letter too.
+        /// The number of entities whose later changes are dead-lettered too.
         #[serde(rename = "parked_entities")]
         pub dead_lettered_entities: i64,
         pub paused_at_ms: Option<i64>,
         pub paused_by: Option<String>,
         pub pause_reason: Option<String>,
-        /// When somebody ordered its tables to be filled from the grid's memory; `None` once they are.
+        /// When a refill from the grid's memory was requested; `None` if no refill is pending.
         pub refill_asked_at_ms: Option<i64>,
-        /// Of `refill_total` auctions, bids and seats, so many are in place.
+        /// How many of the `refill_total` auctions, bids and seats have been written.
         pub refill_done: i64,
         pub refill_total: i64,
-        /// Up to this log index changes may be missing, because tables were filled after a gap; 0 if none are.
+        /// Changes up to this log index may be missing, because a refill skipped a gap; 0 if there was no gap.
         pub filled_index: i64,
     }
 }
 
-/// An operator's connection.
+/// A database connection for operator commands.
 #[derive(Debug)]
 pub struct PumpOperator {
     pub(super) connection: PgConnection,
 }
 
 impl PumpOperator {
-    /// Connects.
+    /// Connects to the database and checks that it has the pump's tables.
     ///
     /// # Errors
     /// See [`OperatorError`].
@@ -106,7 +106,7 @@ impl PumpOperator {
         let address = Address::parse(database_url)?;
         let mut connection = address.connect("spacegrid-operator").await?;
         connection.execute(SESSION).await?;
-        // A database that answers one connection at a time has a socket file.
+        // A single-connection database uses a Unix socket, so it skips this check.
         if address.is_remote() {
             address.refuse_pooler(&mut connection).await?;
         }
@@ -119,7 +119,7 @@ impl PumpOperator {
         Ok(Self { connection })
     }
 
-    /// Lets others at a database that answers one connection at a time.
+    /// Closes the connection, so that other clients can use a single-connection database.
     #[boxed]
     pub async fn close(self) {
         if let Err(error) = self.connection.close().await {
@@ -127,10 +127,10 @@ impl PumpOperator {
         }
     }
 
-    /// Every partition that a pump has opened.
+    /// Returns the status of every partition that a pump has opened.
     ///
     /// # Errors
-    /// [`OperatorError::Database`]; so for all that follow.
+    /// [`OperatorError::Database`] if a statement fails.
     #[boxed]
     pub async fn partitions(&mut self) -> Result<Vec<PartitionControl>, OperatorError> {
         let rows = sqlx::query_as(
@@ -149,8 +149,8 @@ impl PumpOperator {
         Ok(rows)
     }
 
-    /// Ends the database connections of every pump and returns when they are gone; new ones are not kept
-    /// off. For measurements of a database that goes away.
+    /// Terminates the database sessions of all pumps and waits until they are gone. Pumps can reconnect afterwards. Used to
+    /// simulate a database outage in measurements.
     ///
     /// # Errors
     /// See [`Self::partitions`].
@@ -170,8 +170,7 @@ impl PumpOperator {
         }
     }
 
-    /// Pauses a partition's pump, or all. Returns the partitions that are paused because of this; what
-    /// was paused already stays as it was.
+    /// Pauses the pump of one partition, or of all. Returns the newly paused partitions. An existing pause is left unchanged.
     ///
     /// # Errors
     /// See [`Self::partitions`].
@@ -196,7 +195,7 @@ impl PumpOperator {
         Ok(paused)
     }
 
-    /// Lets a partition's pump go on, or all. Returns the partitions that were paused.
+    /// Resumes the pump of one partition, or of all. Returns the partitions that were paused.
     ///
     /// # Errors
     /// See [`Self::partitions`].
@@ -214,8 +213,8 @@ impl PumpOperator {
         Ok(resumed)
     }
 
-    /// Orders the tables of partitions to be filled from the grid's memory; their pumps write nothing else until
-    /// that is done. Returns the partitions that were not under way already.
+    /// Requests a refill of the partitions' tables from the grid's memory. Their pumps write nothing else until it completes.
+    /// Returns the partitions that had no refill pending.
     ///
     /// # Errors
     /// See [`Self::partitions`].

@@ -1,11 +1,10 @@
-//! Dead-lettering: which entities have a change in `dead_letter`, and the putting there of more.
+//! Tracks which entities have changes in `dead_letter`, and adds changes to that table.
 //!
-//! An entity's changes are written in their order or not at all: once one is dead-lettered, those that follow
-//! are dead-lettered behind it. Everything happens inside the writer's transaction, with the checkpoint.
+//! An entity's changes are written in order or not at all: once one is dead-lettered, all later ones are too. Dead-lettering is
+//! part of the writer's transaction, so it commits with the checkpoint.
 //!
-//! Invariants: a change is in `changes` or dead-lettered (or was dropped), never both, never neither; the
-//! checkpoint's `parked` is the number of the partition's rows in `dead_letter`; there are never more
-//! than the bound.
+//! Invariants: a change is either in `changes` or dead-lettered (or was dropped), never both. The checkpoint's `parked` column
+//! equals the partition's row count in `dead_letter`. That count never exceeds the limit.
 
 use std::collections::BTreeSet;
 
@@ -19,11 +18,11 @@ use crate::projections::planner::{PlacedChange, change_row, entity};
 use crate::projections::rows::WriteOutcome;
 use crate::projections::statements::Applied;
 
-/// Why a change is set aside.
+/// Why a change is dead-lettered.
 pub(super) struct DeadLetterCause<'a> {
-    /// As in the table's comment.
+    /// `rejected`, `behind` or `seat_sold_twice`; see the table's SQL comment.
     pub(super) reason: &'static str,
-    /// What the database said.
+    /// The database's error code, if any.
     pub(super) sqlstate: Option<&'a str>,
     pub(super) error: &'a str,
 }
@@ -39,7 +38,7 @@ pub(super) struct DeadLettering {
 }
 
 impl DeadLettering {
-    /// Reads which of these changes' entities are dead-lettered; asks nothing where nothing is.
+    /// Reads which entities of these changes are dead-lettered. Skips the query if the partition has no dead letters.
     pub(super) async fn open(
         transaction: &mut PgTransaction<'_>,
         partition: u32,
@@ -71,7 +70,7 @@ impl DeadLettering {
         })
     }
 
-    /// What may be written, and what must wait behind a dead-lettered change, both in order.
+    /// Splits changes into writable ones and those blocked by a dead-lettered change. Both lists keep log order.
     pub(super) fn split<'a>(
         &self,
         changes: &[PlacedChange<'a>],
@@ -85,7 +84,7 @@ impl DeadLettering {
             .partition(|placed| !self.entities.contains(&entity(placed.change)))
     }
 
-    /// Sets a change aside that the database refused, and its entity with it.
+    /// Dead-letters a change that the database rejected, and blocks its entity's later changes.
     pub(super) async fn reject(
         &mut self,
         connection: &mut PgConnection,
@@ -103,7 +102,7 @@ impl DeadLettering {
         Ok(())
     }
 
-    /// Sets changes aside whose entity is dead-lettered.
+    /// Dead-letters changes whose entity is already blocked.
     pub(super) async fn follow(
         &mut self,
         connection: &mut PgConnection,
@@ -120,7 +119,7 @@ impl DeadLettering {
         Ok(())
     }
 
-    /// Records what was written, and tickets for seats that had one.
+    /// Adds the row counts to `written`, and dead-letters changes that sold a seat that already had a ticket.
     pub(super) async fn note(
         &mut self,
         connection: &mut PgConnection,
@@ -208,7 +207,7 @@ impl DeadLettering {
         Ok(())
     }
 
-    /// Brings the checkpoint's count up to date, and tells how many were added and how many there are.
+    /// Updates the checkpoint's dead-letter count. Returns the number added and the new total.
     pub(super) async fn close(
         self,
         connection: &mut PgConnection,

@@ -1,8 +1,8 @@
-//! What operators do about dead-lettered changes: list, show, retry, drop.
+//! Operator commands for dead-lettered changes: list, show, retry and drop.
 //!
-//! Every order takes the partition's checkpoint row first, as each write of the pump does: while it is
-//! carried out, the pump of that partition waits, so no change of the entity can pass the dead-lettered ones.
-//! An entity is retried in its log's order, and stops at the first change that is refused again.
+//! A retry or drop first locks the partition's checkpoint row, as each pump write does. The partition's pump waits meanwhile, so
+//! no new change of the entity can overtake the dead-lettered ones. A retry writes an entity's changes in log order, and stops at
+//! the first one that is rejected again.
 
 use std::fmt;
 use std::str::FromStr;
@@ -23,17 +23,17 @@ use crate::projections::planner::{PlacedChange, plan};
 use crate::projections::rows::WriteOutcome;
 use crate::projections::statements::{self, Route};
 
-/// Changes that one transaction of a retry writes; the pump of the partition waits for it.
+/// The most changes in one retry transaction. The partition's pump is blocked while it runs.
 const RETRY_CHANGES_MAX: i64 = 500;
 
-/// Where a change is in its partition's log: `partition:log_index:seq`.
+/// A change's position in its partition's log, written as `partition:log_index:seq`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ChangePlace {
-    /// The partition.
+    /// The partition whose log has the change.
     pub partition: u32,
     /// The log index of its entry.
     pub log_index: u64,
-    /// Its place among the entry's changes.
+    /// Its position among the entry's changes.
     pub seq: u32,
 }
 
@@ -74,7 +74,7 @@ read_by_name! {
         pub partition: i32,
         pub log_index: i64,
         pub seq: i32,
-        /// When it happened in the grid.
+        /// When the change occurred in the grid.
         pub at_ms: i64,
         pub kind: String,
         pub entity: Uuid,
@@ -82,7 +82,7 @@ read_by_name! {
         pub reason: String,
         pub sqlstate: Option<String>,
         pub error: String,
-        /// How often it was refused.
+        /// How many times the database rejected it.
         pub attempts: i32,
         #[serde(rename = "parked_at_ms")]
         pub dead_lettered_at_ms: i64,
@@ -92,12 +92,12 @@ read_by_name! {
     }
 }
 
-/// Which dead-lettered changes are meant.
+/// Selects dead-lettered changes. The default selects all.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct DeadLetterFilter {
-    /// Of one partition.
+    /// Only changes of this partition.
     pub partition: Option<u32>,
-    /// Of one entity.
+    /// Only changes of this entity.
     pub entity: Option<Uuid>,
 }
 
@@ -105,42 +105,42 @@ read_by_name! {
     /// An entity with dead-lettered changes.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
     pub struct DeadLetteredEntity {
-        /// Its partition.
+        /// The partition that owns the entity.
         pub partition: i32,
-        /// Its id.
+        /// The entity's ID.
         pub entity: Uuid,
         /// How many of its changes are dead-lettered.
         pub changes: i64,
     }
 }
 
-/// What a retry of an entity came to.
+/// The result of retrying an entity's dead-lettered changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct RetryOutcome {
-    /// The partition.
+    /// The partition that owns the entity.
     pub partition: i32,
-    /// The entity.
+    /// The entity's ID.
     pub entity: Uuid,
-    /// Changes that are in their tables now.
+    /// The number of changes that the retry wrote.
     pub written: u64,
-    /// Changes that are still dead-lettered.
+    /// The number of changes that are still dead-lettered.
     pub left: u64,
-    /// Where it stopped, and why; `None` when nothing is left.
+    /// The change that stopped the retry; `None` if all changes were written.
     pub refused: Option<RejectedChange>,
 }
 
-/// A change that was refused again.
+/// A change that was rejected again during a retry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct RejectedChange {
-    /// Its place.
+    /// Its log position, as `partition:log_index:seq`.
     pub place: String,
-    /// The database's code, if it sent one.
+    /// The SQLSTATE code, if the database sent one.
     pub sqlstate: Option<String>,
-    /// What it said.
+    /// The error message.
     pub error: String,
 }
 
-/// A row of the queue, read back.
+/// A decoded row of `dead_letter`.
 struct DeadLetterRow {
     log_index: u64,
     seq: u32,
@@ -161,14 +161,14 @@ impl DeadLetterRow {
 
 /// How one transaction of a retry ended.
 enum Step {
-    /// So many were written, and there may be more.
+    /// This many changes were written, and more may remain.
     Wrote(u64),
-    /// So many were written before one was refused.
+    /// This many changes were written before one was rejected.
     Stopped(u64, RejectedChange),
 }
 
 impl PumpOperator {
-    /// Dead-lettered changes in log order, at most `limit`.
+    /// Returns up to `limit` dead-lettered changes, in log order.
     ///
     /// # Errors
     /// [`OperatorError::Database`].
@@ -195,7 +195,7 @@ impl PumpOperator {
         Ok(rows)
     }
 
-    /// One dead-lettered change.
+    /// Returns the dead-lettered change at a log position.
     ///
     /// # Errors
     /// See [`OperatorError`].
@@ -219,7 +219,7 @@ impl PumpOperator {
         found.ok_or(OperatorError::NotDeadLettered)
     }
 
-    /// The entities that are dead-lettered, which a retry can bring back.
+    /// Returns the entities that are blocked by dead-lettered changes and can be retried.
     ///
     /// # Errors
     /// [`OperatorError::Database`].
@@ -241,11 +241,11 @@ impl PumpOperator {
         Ok(rows)
     }
 
-    /// Writes an entity's dead-lettered changes in their order, until all are written or one is refused again.
+    /// Writes an entity's dead-lettered changes in order, until all are written or one is rejected again.
     ///
     /// # Errors
-    /// [`OperatorError::Database`] when the database fails or its schema does not fit; what was written
-    /// before stays written.
+    /// [`OperatorError::Database`] if the database fails or its schema does not match. Transactions that the retry has already
+    /// committed remain.
     #[boxed]
     pub async fn retry(
         &mut self,
@@ -299,7 +299,8 @@ impl PumpOperator {
         Ok(step)
     }
 
-    /// Gives dead-lettered changes up: they move to `dead_letter_dropped` with who and why. Returns how many.
+    /// Drops dead-lettered changes: moves them to `dead_letter_dropped`, with the operator's name and reason. Returns their
+    /// count.
     ///
     /// # Errors
     /// See [`OperatorError`].
@@ -358,16 +359,16 @@ impl PumpOperator {
     }
 }
 
-/// What is given up.
+/// Selects the dead-lettered changes to drop.
 #[derive(Clone, Copy, Debug)]
 pub enum Dropped {
-    /// One change.
+    /// The change at this log position.
     Change(ChangePlace),
     /// All dead-lettered changes of an entity.
     Entity(Uuid),
 }
 
-/// Takes the partition's checkpoint row, so that its pump waits. Returns how many changes are dead-lettered.
+/// Locks the partition's checkpoint row, which blocks its pump. Returns the number of dead-lettered changes.
 async fn lock(transaction: &mut PgTransaction<'_>, partition: i32) -> Result<u64, sqlx::Error> {
     let dead_lettered: Option<i64> =
         sqlx::query_scalar("SELECT parked FROM pump_checkpoint WHERE partition = $1 FOR UPDATE")
@@ -416,7 +417,7 @@ async fn read_dead_letters(
     Ok(queued.collect())
 }
 
-/// Takes changes out of the queue and writes them, or does neither and says why.
+/// Atomically removes changes from `dead_letter` and writes them. The inner error is the database's rejection.
 async fn write(
     transaction: &mut PgTransaction<'_>,
     partition: i32,
@@ -438,7 +439,7 @@ async fn write(
     .await?;
     match statements::apply(&mut attempt, partition, &plan(changes), Route::Tolerant).await {
         Ok(applied) => {
-            // A seat sold twice is noted as it would have been in its turn.
+            // Record a seat sold twice, as the original write would have done.
             let mut dead_lettering =
                 DeadLettering::open(&mut attempt, number, dead_lettered, u64::MAX, &[]).await?;
             let noted = dead_lettering
@@ -447,7 +448,7 @@ async fn write(
             match noted {
                 Ok(()) => {}
                 Err(WriteError::Database(error)) => return Err(error.into()),
-                // The bound is none here, and nothing else is asked of the checkpoint.
+                // Unreachable in practice: the limit is `u64::MAX`, and `note` does not check the checkpoint.
                 Err(other) => return Err(sqlx::Error::Protocol(other.to_string()).into()),
             }
             attempt.commit().await?;
@@ -461,7 +462,7 @@ async fn write(
     }
 }
 
-/// Writes letters until one is refused, whose refusal is noted.
+/// Writes dead-lettered changes one at a time. Stops at the first rejection and records it.
 async fn one_by_one(
     transaction: &mut PgTransaction<'_>,
     partition: i32,

@@ -1,4 +1,4 @@
-//! Why a partition writer writes no more: what its rows met, what it met otherwise, or nothing bad at all.
+//! The reasons why a partition writer's session ends: write errors, other failures, and normal endings.
 
 use std::time::Duration;
 
@@ -11,87 +11,84 @@ use crate::schema::SchemaError;
 /// Why a partition's rows could not be written.
 #[derive(Debug, thiserror::Error)]
 pub enum WriteError {
-    /// The database is away, overloaded or refused. Open anew after a pause.
+    /// The database is unavailable, overloaded or rejected the request. Reopen after a backoff.
     #[error("the database failed: {}", explain(.0))]
     Database(#[from] sqlx::Error),
-    /// No connection was to be had: the database is away, or busy with others. Open anew after a
-    /// pause.
+    /// No connection became available: the database is down, or busy with other clients. Reopen after a backoff.
     #[error("no database connection within {} s: it is away or overloaded", .wait.as_secs())]
     NoConnection {
-        /// How long was waited.
+        /// How long the writer waited.
         wait: Duration,
     },
-    /// The checkpoint is not where it was left: another pump wrote, or the database was restored.
-    /// Open anew.
+    /// The checkpoint changed since this writer's last write: another pump wrote, or the database was restored. Reopen.
     #[error("the checkpoint of partition {partition} has moved")]
     CheckpointMoved {
-        /// The partition.
+        /// The affected partition.
         partition: u32,
     },
     /// A newer leader's pump owns the partition. Wait until this node leads again.
     #[error("partition {partition} is written by the leader of term {epoch}")]
     Deposed {
-        /// The partition.
+        /// The affected partition.
         partition: u32,
         /// The owner's term.
         epoch: i64,
     },
-    /// The database holds another grid's data. Somebody must choose another database.
+    /// The database holds another grid's data. An operator must configure another database.
     #[error("the database belongs to grid {found}, this is grid {expected}")]
     ForeignGrid {
-        /// Whose it is.
+        /// The ID of the grid that owns the database.
         found: Uuid,
-        /// Who asked.
+        /// The ID of this grid.
         expected: Uuid,
     },
-    /// Tables, columns or rights are not as the pump made them, so that every change would be refused.
-    /// Nothing is dead-lettered. Put the schema right; the pump goes on by itself.
+    /// Tables, columns or privileges differ from the pump's schema, so every change would be rejected. Nothing is dead-lettered.
+    /// The pump resumes automatically once the schema is fixed.
     #[error(
         "the tables are not as the pump made them: {source} (SQLSTATE {sqlstate}); nothing was set \
          aside, and the pump goes on by itself once that is put right"
     )]
     Schema {
-        /// The database's code.
+        /// The SQLSTATE code.
         sqlstate: String,
-        /// What it said.
+        /// The database's error.
         source: sqlx::Error,
     },
-    /// As many changes are dead-lettered as may be. Put right what they met and retry or drop them; the pump
-    /// goes on by itself.
+    /// The dead-letter limit is reached. Fix the cause, then retry or drop the changes. The pump then resumes automatically.
     #[error(
         "{max} changes of partition {partition} are parked, which is the most (pump.parked_changes_max); \
          the last was refused with: {error}; see `grid pump dlq list`"
     )]
     TooManyDeadLetters {
-        /// The partition.
+        /// The affected partition.
         partition: u32,
-        /// The bound.
+        /// The limit, from `pump.parked_changes_max`.
         max: u64,
-        /// What would have been dead-lettered next met this.
+        /// The error of the change that would have exceeded the limit.
         error: String,
     },
-    /// The database refuses rows that say what the grid's memory says. Put right what they met; filling
-    /// goes on by itself.
+    /// The database rejected rows during a refill from the grid's memory. The refill resumes automatically once the cause is
+    /// fixed.
     #[error(
         "the database refuses what the grid's memory says: {source} (SQLSTATE {sqlstate}); filling its tables \
          goes on by itself once that is put right"
     )]
     FillRefused {
-        /// The database's code.
+        /// The SQLSTATE code.
         sqlstate: String,
-        /// What it said.
+        /// The database's error.
         source: sqlx::Error,
     },
-    /// Somebody has paused the partition's pump. Wait until it is resumed.
+    /// An operator has paused the partition's pump. Wait until it is resumed.
     #[error("the pump of partition {partition} is paused")]
     Paused {
-        /// The partition.
+        /// The paused partition.
         partition: u32,
     },
 }
 
 impl WriteError {
-    /// Whether opening anew later may succeed without anybody's help.
+    /// Whether reopening later may succeed without operator action.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         !matches!(
@@ -103,7 +100,7 @@ impl WriteError {
         )
     }
 
-    /// An error of a statement that writes rows.
+    /// Classifies the error of a statement that writes rows.
     pub(super) fn of(error: sqlx::Error) -> Self {
         match judge(&error) {
             Verdict::Stop => Self::Schema {

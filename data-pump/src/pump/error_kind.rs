@@ -1,4 +1,4 @@
-//! What kind of trouble a partition writer has, for whoever must say what to do about it.
+//! Classifies a partition writer's errors, so that status output can recommend an action.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,26 +6,27 @@ use super::error::{WriteError, WriterFailure};
 use crate::database::AccessError;
 use crate::schema::SchemaError;
 
-/// A writer's trouble, as far as it decides what to do.
+/// The category of a writer's error, which determines the remedy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum WriterErrorKind {
-    /// Nothing answers at the database's address, or it is starting or stopping. Start it.
+    /// The database is unreachable, or is starting or stopping. Start it.
     DatabaseUnreachable,
-    /// The database answers and refuses: access, rights, schema, version. The text says which.
+    /// The database is reachable but rejects the pump because of authentication, privileges, schema or version. See the error
+    /// message.
     DatabaseRefuses,
     /// The database holds another grid's data. Choose another database.
     ForeignDatabase,
-    /// The log no longer reaches back to where the database is. Its tables must be filled from memory.
+    /// The log has been truncated past the database's checkpoint. The tables must be refilled from memory.
     ResyncNeeded,
-    /// The database has more than the grid: it is of a later time than the grid's data.
+    /// The database's checkpoint is ahead of the grid's log: the database is newer than the grid's data.
     DatabaseAhead,
-    /// The tables are not as the pump made them, so that nothing can be written. Put them right.
+    /// The tables differ from the pump's schema, so nothing can be written. Fix the schema.
     SchemaChanged,
-    /// As many changes are dead-lettered as may be. Retry or drop them.
+    /// The dead-letter limit is reached. Retry or drop dead-lettered changes.
     #[serde(rename = "too_many_parked")]
     TooManyDeadLetters,
-    /// It passes by itself: another pump, a change of leadership, a deadlock.
+    /// A transient error, such as a concurrent pump, a leader change or a deadlock.
     Passing,
 }
 
@@ -35,12 +36,12 @@ fn of_sqlx(error: &sqlx::Error) -> WriterErrorKind {
     }
     match error {
         sqlx::Error::Database(error) => {
-            // Class 08: connections; 57P: being shut down or started.
+            // Class 08: connection errors. 57P: the server is shutting down or starting.
             let code = error.code().unwrap_or_default();
             if code.starts_with("08") || code.starts_with("57P") {
                 WriterErrorKind::DatabaseUnreachable
             } else if code.starts_with("40") || code.starts_with("55") || code == "57014" {
-                // Deadlocks, locks, a statement that was cancelled or took too long.
+                // Deadlocks, lock errors, and cancelled or timed-out statements.
                 WriterErrorKind::Passing
             } else {
                 WriterErrorKind::DatabaseRefuses
@@ -53,7 +54,7 @@ fn of_sqlx(error: &sqlx::Error) -> WriterErrorKind {
     }
 }
 
-/// What keeps a writer out of a database that answers, if that is why it stopped.
+/// Returns the access error, if the writer failed because a reachable database denied access.
 pub(super) fn access_error(error: &WriterFailure) -> Option<AccessError> {
     match error {
         WriterFailure::Write(WriteError::Database(error))

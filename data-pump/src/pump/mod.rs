@@ -76,40 +76,40 @@ pub(crate) use transaction::WritePosition;
 
 /// How long a shutdown waits for the writers' last transactions.
 const SHUTDOWN_WAIT: Duration = Duration::from_secs(5);
-/// And then for the mark of a clean end.
+/// How long a shutdown then waits to record the clean shutdown in the database.
 const MARK_WAIT: Duration = Duration::from_secs(2);
 /// How often the lag is published.
 const LAG_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What a pump needs.
+/// The configuration for [`Pump::start`].
 #[derive(Debug)]
 pub struct PumpOptions {
     /// The grid to read.
     pub client: GridClient<Unit>,
-    /// Its id; a database that holds another grid's data is not touched.
+    /// The grid's ID. The pump does not write to a database that holds another grid's data.
     pub grid_id: Uuid,
-    /// Where to write. It need not answer yet.
+    /// The URL of the target database, which need not be reachable yet.
     pub database_url: String,
-    /// Whether the database answers one connection at a time.
+    /// Whether the database serves only one connection at a time.
     pub single_connection: bool,
-    /// Whether the database shares this machine with the nodes, so that writers step back while clients
-    /// wait (see [`pacing`]).
+    /// Whether the database shares this machine with the nodes. If so, writers throttle themselves while client latency is high
+    /// (see [`pacing`]).
     pub steps_back: bool,
-    /// Batches, waits and connections.
+    /// Batch sizes, intervals and connection limits.
     pub settings: PumpSettings,
-    /// What seals the archive. All nodes of a grid have the same.
+    /// The archive's encryption key. All nodes of a grid use the same key.
     pub archive_key: ArchiveKey,
-    /// The grid's key for the audit trail. Without it facts are chained, and no root is signed.
+    /// The grid's signing key for the audit trail. Without it, changes are still hash-chained, but no root is signed.
     pub audit_key: Option<AuditKey>,
 }
 
-/// Why there is no pump.
+/// Why the pump could not start.
 #[derive(Debug, thiserror::Error)]
 pub enum PumpError {
-    /// The URL cannot be read. Correct it.
+    /// The database URL cannot be parsed. Correct it.
     #[error("the database URL is wrong: {0}")]
     Url(#[source] sqlx::Error),
-    /// The system has no thread to give. Try again when it has.
+    /// The operating system could not create the pump's thread. Retry later.
     #[error("the pump has no thread: {0}")]
     Thread(#[source] std::io::Error),
 }
@@ -133,8 +133,8 @@ struct Statuses {
 }
 
 impl Pump {
-    /// Starts a writer for every partition. It returns at once: schema and connections are the writers'
-    /// affair, and they wait for a database that is away.
+    /// Starts a writer for every partition and returns immediately. The writers connect and create the schema in the background,
+    /// and wait if the database is unavailable.
     ///
     /// # Errors
     /// [`PumpError`].
@@ -201,9 +201,8 @@ impl Pump {
         })
     }
 
-    /// Keeps how this node's gateway serves its clients, for the report `slo_by_day`. `read` gives the sums since the
-    /// gateway's start, always of the same kinds in the same order and with the same bounds. To be called
-    /// once.
+    /// Starts recording the request statistics of this node's gateway, for the report `slo_by_day`. `read` returns the totals
+    /// since the gateway started, always with the same kinds, order and bucket bounds. Call this only once.
     pub fn keep_served(
         &mut self,
         objectives: ObjectiveSettings,
@@ -214,8 +213,8 @@ impl Pump {
         self.writers.spawn_on(keeping, self.thread.handle());
     }
 
-    /// Keeps what this node's gateway notes of purchases, which waits in a folder of its own while the database is away.
-    /// `take` gives what has been noted since the last time. To be called once.
+    /// Starts writing the purchase log of this node's gateway. Records are spooled in `folder` while the database is unavailable.
+    /// `take` returns the records since its previous call. Call this only once.
     pub fn keep_purchases(
         &mut self,
         folder: PathBuf,
@@ -226,26 +225,25 @@ impl Pump {
         self.writers.spawn_on(keeping, self.thread.handle());
     }
 
-    /// How every writer stands, by partition.
+    /// Returns the status of every writer, in partition order.
     #[must_use]
     pub fn status(&self) -> Vec<WriterStatus> {
         self.statuses.read()
     }
 
-    /// A handle that outlives the borrow of the pump, for whoever serves its status.
+    /// Returns a function that reads the writers' status without borrowing the pump.
     pub fn status_reader(&self) -> impl Fn() -> Vec<WriterStatus> + Clone + Send + Sync + 'static {
         let statuses = self.statuses.clone();
         move || statuses.read()
     }
 
-    /// Lets the writers write what is left, as far as they can in a few seconds, and closes the connections.
+    /// Gives the writers a few seconds to flush pending changes, then closes the connections.
     #[boxed]
     pub async fn shutdown(self) {
         self.drain().await.close().await;
     }
 
-    /// Lets the writers write what is left, as far as they can in a few seconds. Hand what comes back to
-    /// [`Drained::mark`] once the node has ended.
+    /// Gives the writers a few seconds to flush pending changes. Call [`Drained::mark`] on the result once the node has stopped.
     #[boxed]
     pub async fn drain(mut self) -> Drained {
         self.reporter.abort();
@@ -263,18 +261,18 @@ impl Pump {
     }
 }
 
-/// A pump whose writers have ended.
+/// A pump whose writers have stopped.
 #[derive(Debug)]
 pub struct Drained {
     shared: Arc<Shared>,
     connections: Arc<Connections>,
-    /// Serves the connections until they are closed.
+    /// Drives the connections' I/O until they are closed.
     thread: PumpThread,
 }
 
 impl Drained {
-    /// Marks in the database which partitions have everything there that their grid ever accepted, and
-    /// closes the connections. To be called when the node has ended, so that it accepts nothing any more.
+    /// Marks the partitions for which the database has every change that the grid accepted, then closes the connections. Call
+    /// this after the node has stopped, so that it cannot accept more commands.
     #[boxed]
     pub async fn mark(self) {
         let marking =
@@ -301,7 +299,7 @@ impl Statuses {
             let mut status = writer.borrow().clone();
             let applied = self.client.applied_index(status.partition);
             if let (true, Some(applied)) = (status.active, applied) {
-                // A writer that has not seen the database yet goes by what the grid was told of it.
+                // Until the writer has read its checkpoint, use the position last reported to the grid.
                 let told = || self.client.pumped_index(status.partition).unwrap_or(0);
                 let checkpoint = status.checkpoint_index.unwrap_or_else(told);
                 status.behind_entries = Some(applied.saturating_sub(checkpoint));
@@ -334,7 +332,7 @@ async fn publish_lag(statuses: Statuses) {
             }
             metrics::gauge!("pump_lag_seconds", "partition" => partition.clone())
                 .set(status.behind_ms as f64 / 1_000.0);
-            // What another node leads now is that node's to tell.
+            // These are zero for a partition that another node leads. That node reports the real values.
             metrics::gauge!("pump_parked_changes", "partition" => partition.clone())
                 .set(status.dead_lettered_in_all as f64);
             metrics::gauge!("pump_paused", "partition" => partition)

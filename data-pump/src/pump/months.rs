@@ -1,16 +1,15 @@
-//! Months of `changes`: made ahead of time, dropped when they are old enough.
+//! Creates the monthly tables of `changes` in advance, and drops them after the retention period.
 //!
-//! Every node whose pump writes looks now and then; an advisory lock lets one at a time. A month is
-//! dropped with its part of the audit trail in one transaction, which leaves a signed cut behind. Tables
-//! that somebody reads at the moment are not waited for: the next look tries again.
+//! Every node with a working pump runs this maintenance periodically, and an advisory lock admits one at a time. One transaction
+//! drops a month with its part of the audit trail, and records a signed cut. If a reader is using a table, the run gives up and
+//! the next one retries.
 //!
-//! The first months are made with the schema, before the first row: rows that no month takes wait in
-//! `changes_default`, and moving them later costs the more the longer it takes to get at the table.
+//! The first months are created with the schema, before any row is written. Rows without a monthly table go to `changes_default`,
+//! and moving them later gets more expensive the longer it takes to lock that table.
 //!
-//! Only `changes` is divided: it grows with everything that happens. `bids` and `tickets` are as many as
-//! there are bids and seats, and their keys, which make a second ticket for a seat impossible, do not hold
-//! the time; they are kept. What is too old in `served_requests` and `purchases` goes
-//! at the same time.
+//! Only `changes` is partitioned by month, because it grows with all activity. `bids` and `tickets` have one row per bid or seat,
+//! and are kept. Their keys, which rule out a second ticket for a seat, do not include the time. The same run deletes expired
+//! rows from `served_requests` and `purchases`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,36 +20,36 @@ use super::shared::{Shared, acquire};
 use crate::audit::AuditKey;
 use crate::audit::cut::{CutError, cut_before};
 
-/// How often a node looks.
+/// The interval between maintenance runs.
 const LOOK_INTERVAL: Duration = Duration::from_secs(3_600);
-/// How soon it looks again when the schema is not there yet, or something was in the way.
+/// The delay after a run that failed or found no schema yet.
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
-/// How long one look may take; finding out where a month ends reads it through.
+/// The timeout for one run. Finding the end of a month scans its whole table.
 const LOOK_WAIT: Duration = Duration::from_secs(600);
-/// The advisory lock, any number that nobody else uses.
+/// The advisory lock's key. It is arbitrary, but must be unique.
 const MONTHS_LOCK: i64 = 0x5370_6163_654d_6f6e;
-/// Months beyond the present one that there are tables for.
+/// The number of future months that have tables.
 const MONTHS_AHEAD: i32 = 2;
-/// How long a table is waited for, so that nobody waits long behind the waiting. A vacuum that is under way gives
-/// way after a second.
+/// The lock timeout is short, so that other sessions do not queue for long behind a pending lock. A running autovacuum yields
+/// after one second.
 const SESSION: &str = "SET LOCAL lock_timeout = '3s'; SET LOCAL statement_timeout = '600s'; \
      SET LOCAL enable_seqscan = on; SET LOCAL enable_hashjoin = on";
 const DAY_MS: i64 = 86_400_000;
-/// What deletes how requests were served, and who tried to buy, from before so many days.
+/// Statements that delete request statistics and purchase records older than `$1` days.
 pub(super) const SERVED: &str =
     "DELETE FROM served_requests WHERE hour < now() - $1 * interval '1 day'";
 const PURCHASES: &str = "DELETE FROM purchases WHERE at < now() - $1 * interval '1 day'";
 
-/// What one look did.
+/// The result of one maintenance run.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct MonthChanges {
-    /// Tables that were made.
+    /// The number of tables created.
     pub(super) made: u64,
-    /// Tables that were dropped, by name.
+    /// The names of the dropped tables.
     pub(super) dropped: Vec<String>,
 }
 
-/// Looks now and then, until the pump stops.
+/// Runs maintenance periodically until the pump stops.
 pub(super) async fn keep_months(shared: Arc<Shared>) {
     let mut stop = shared.stop.clone();
     loop {
@@ -65,7 +64,7 @@ pub(super) async fn keep_months(shared: Arc<Shared>) {
     }
 }
 
-/// Deletes what is older than so many days, by one of the statements above; 0 for never.
+/// Deletes rows older than `retention_days` with one of the statements above. Zero keeps all rows.
 pub(super) async fn delete_old(
     connection: &mut PgConnection,
     statement: &'static str,
@@ -81,7 +80,7 @@ pub(super) async fn delete_old(
     Ok(())
 }
 
-/// Looks once; `false` if it must be tried again soon.
+/// Runs maintenance once. Returns false if it must be retried soon.
 async fn look(shared: &Shared) -> bool {
     if !shared.has_schema() {
         return false;
@@ -121,8 +120,8 @@ async fn look(shared: &Shared) -> bool {
     }
 }
 
-/// Makes the first months, unless facts wait for them already: moving those may take longer than a partition writer has to
-/// begin, and is left to the next look.
+/// Creates the first monthly tables, unless `changes_default` already has rows. Moving those could exceed a partition writer's
+/// startup timeout, so it is left to the next maintenance run.
 pub(super) async fn make_first_months(connection: &mut PgConnection) -> Result<(), sqlx::Error> {
     let do_facts_wait: bool = sqlx::query_scalar("SELECT EXISTS (SELECT FROM changes_default)")
         .fetch_one(&mut *connection)
@@ -133,8 +132,7 @@ pub(super) async fn make_first_months(connection: &mut PgConnection) -> Result<(
     Ok(())
 }
 
-/// Makes the tables of the present month and those that come, where nobody else is making them. Returns how
-/// many it made.
+/// Creates the tables for the current and upcoming months, unless another node holds the lock. Returns the number created.
 async fn make_months(connection: &mut PgConnection) -> Result<u64, sqlx::Error> {
     let mut transaction = connection.begin().await?;
     sqlx::raw_sql(SESSION).execute(&mut *transaction).await?;
@@ -152,7 +150,7 @@ async fn make_months(connection: &mut PgConnection) -> Result<u64, sqlx::Error> 
     Ok(u64::try_from(made).unwrap_or(0))
 }
 
-/// Makes the months that come and drops those that are over by so many days; 0 for never.
+/// Creates the upcoming months, and drops those that ended at least `retention_days` ago. Zero keeps all months.
 pub(super) async fn look_once(
     connection: &mut PgConnection,
     retention_days: u32,
@@ -182,7 +180,7 @@ pub(super) async fn look_once(
     };
     cut_before(&mut transaction, *dropped_before_ms, key).await?;
     for (name, _) in &old {
-        // The name is out of the database's own list of its tables.
+        // Safe to interpolate: the name comes from the database's catalog.
         let sql = format!("DROP TABLE \"{}\"", name.replace('"', "\"\""));
         sqlx::query(AssertSqlSafe(sql))
             .execute(&mut *transaction)

@@ -1,62 +1,61 @@
-//! How a partition writer steps back for the sale where the database shares the machine with the nodes.
+//! Throttles partition writers in favour of client requests when the database shares a machine with the nodes.
 //!
-//! While writes of clients wait, a writer rests after each transaction for a multiple of what the
-//! transaction took and for as many such times as writers of the node have something to write: all of them
-//! together then keep the database busy for the same part of the time as one writer would. It reads ahead
-//! meanwhile, so that it stays within the feed's recent changes. How long it rests depends on how far it is
-//! behind:
+//! While client write latency is high, a writer rests after each transaction. The rest is a multiple of the transaction's
+//! duration, times the number of the node's writers with pending changes. Together they then load the database as much as a
+//! single writer would. A resting writer reads ahead, so that it stays within the feed's recent changes. The length of the rest
+//! depends on the writer's lag:
 //!
 //! ```text
 //!   0 ──────────── BEHIND_MAX ─────────── BACKLOG_MIN ───────────────── BACKLOG_MAX ──────────►
-//!     rests often,             full speed:              a backlog: rests       full speed
-//!     to write little          level again at once      less and less
+//!     frequent rests,          full speed:              backlog: rests get     full speed
+//!     small writes             catches up at once       shorter and shorter
 //! ```
 //!
-//! A machine that has no more to give ([`SATURATED_COMMAND_DELAY`]) knows no full speed before the
-//! backlog: there the writer goes on resting, since whatever it took would be taken from buyers.
+//! On a saturated machine ([`SATURATED_COMMAND_DELAY`]) there is no full-speed phase before the backlog. The writer keeps
+//! resting, because any CPU time that it used would be taken from buyers.
 //!
-//! A backlog is large, and would keep a processor busy for minutes. So there a writer rests while anybody buys,
-//! not only while they wait, and writes short transactions: as long as something runs, at whatever
-//! priority, schedulers see no idle processor, and leave nodes queueing behind each other at another one.
+//! A backlog would keep a CPU busy for minutes. A writer with a backlog therefore uses short transactions and rests whenever
+//! clients are active, even at low latency. While any process runs on a CPU, at any priority, the scheduler does not see that CPU
+//! as idle, and leaves the nodes queued on another one.
 //!
-//! Reports are thus about half a second old while a sale runs. After ten times the load, or a database that was
-//! away, they are late for longer, and nobody who buys has to wait for that. Niceness alone does not do it:
-//! schedulers let a process that has begun its slice end it, and a database runs in the gaps between syncs.
-//! Nor does a rest after every few hundred rows: each wait costs a turn at the processor, and the writers fall
-//! behind. Nor one of two processors for the database: with the machine full somebody waits, and the clients
-//! are on it too.
+//! Reports therefore lag by about half a second during an on-sale. After a tenfold load or a database outage they lag for longer,
+//! but buyers are not delayed.
+//!
+//! Three alternatives are not enough. With niceness alone, the scheduler lets a process finish its time slice, and the database
+//! runs in the gaps between syncs. With a rest every few hundred rows, each wait costs a turn on the CPU, and the writers fall
+//! behind. With the database pinned to one of two CPUs, some process still waits on a fully loaded machine, which also runs the
+//! clients.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-/// Clients count as waiting when entries take this long from proposal to applied.
+/// Client latency counts as high when entries take this long from proposal to apply.
 const BUSY_COMMIT_DELAY: Duration = Duration::from_millis(5);
-/// The machine has no more to give when entries take this long, ...
+/// The machine counts as saturated when entries take this long.
 const SATURATED_COMMIT_DELAY: Duration = Duration::from_millis(12);
-/// ... or the commands of this node's clients, which other nodes may carry out.
+/// The machine also counts as saturated when commands of this node's clients take this long. Other nodes may execute them.
 const SATURATED_COMMAND_DELAY: Duration = Duration::from_millis(25);
-/// Somebody buys when entries take this long, ...
+/// Clients count as active when entries take this long. An idle grid is faster.
 const ACTIVE_COMMIT_DELAY: Duration = Duration::from_micros(1_500);
-/// ... or commands: a grid that has nothing else to do is faster.
+/// Clients also count as active when commands take this long.
 const ACTIVE_COMMAND_DELAY: Duration = Duration::from_millis(3);
-/// A rest is this many times as long as the transaction before it, and that for each writer.
+/// A rest lasts this many times the preceding transaction's duration, per writer with pending changes.
 const REST_FACTOR: u32 = 9;
-/// The most changes that a node's writers hold together, unwritten, before they read no more ahead; about
-/// 200 bytes each.
+/// A node's writers stop reading ahead when they buffer this many changes in total. A change takes about 200 bytes.
 pub(super) const HELD_CHANGES_MAX: usize = 250_000;
-/// A writer rests no longer than until its oldest change, written then, will have waited so long.
+/// A rest ends early enough for the oldest pending change to be written within this lag.
 const BEHIND_MAX: Duration = Duration::from_millis(450);
-/// A writer that is so far behind has a backlog...
+/// The lag from which a writer has a backlog.
 const BACKLOG_MIN: Duration = Duration::from_secs(5);
-/// ... which it works off in transactions of about so many changes, ...
+/// The approximate number of changes per transaction during a backlog.
 const BACKLOG_CHANGES_MAX: usize = 2_000;
-/// ... with rests at first this many times as long as each of them, and that for each writer...
+/// Replaces `REST_FACTOR` during a backlog. It decreases linearly with the lag, to zero at `BACKLOG_MAX`.
 const BACKLOG_REST_FACTOR: u32 = 4;
-/// ... and with none at all when it is so far behind: the log is kept until it is written, and disks end.
+/// The lag from which a writer never rests: the log is retained until it is written, and would fill the disk.
 const BACKLOG_MAX: Duration = Duration::from_secs(600);
 
-/// What the writers of a node have read and not written.
+/// Counts the changes that a node's writers have read but not yet written.
 #[derive(Debug, Default)]
 pub(super) struct NodeBacklog {
     changes: AtomicUsize,
@@ -64,7 +63,7 @@ pub(super) struct NodeBacklog {
     writers: AtomicUsize,
 }
 
-/// One writer's part of it, from its first transaction until all is written; gone with it.
+/// One writer's share of the [`NodeBacklog`], from its first transaction until all is written. Dropping it removes the share.
 #[derive(Debug)]
 pub(super) struct WriterBacklog {
     all: Arc<NodeBacklog>,
@@ -77,7 +76,7 @@ impl WriterBacklog {
         Self { all, here: 0 }
     }
 
-    /// Says how many changes this writer holds now and returns how many all writers hold.
+    /// Sets the number of changes that this writer buffers, and returns the total of all writers.
     pub(super) fn set(&mut self, here: usize) -> usize {
         self.all.changes.fetch_add(here, Ordering::Relaxed);
         let before = self.all.changes.fetch_sub(self.here, Ordering::Relaxed);
@@ -86,7 +85,7 @@ impl WriterBacklog {
         all
     }
 
-    /// How many writers have something to write, this one among them.
+    /// The number of writers with pending changes, including this one.
     pub(super) fn writers(&self) -> usize {
         self.all.writers.load(Ordering::Relaxed)
     }
@@ -99,34 +98,34 @@ impl Drop for WriterBacklog {
     }
 }
 
-/// What a writer knows when a transaction has been written.
+/// The measurements after a transaction that determine the next rest.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PacingInput {
     pub(super) waits: Waits,
-    /// What the transaction took.
+    /// The transaction's duration.
     pub(super) took: Duration,
-    /// Writers of the node that have something to write.
+    /// The number of the node's writers with pending changes.
     pub(super) writers: usize,
-    /// The age of the oldest change that is not written.
+    /// The age of the oldest unwritten change.
     pub(super) behind: Duration,
 }
 
-/// Whether a writer that is so far behind works a backlog off.
+/// Whether this lag counts as a backlog.
 fn is_backlog(behind: Duration) -> bool {
     (BACKLOG_MIN..BACKLOG_MAX).contains(&behind)
 }
 
-/// How long clients wait.
+/// The latencies that clients currently see.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Waits {
-    /// What entries of the writer's partition take from proposal to applied.
+    /// The time from proposal to apply for entries of the writer's partition.
     pub(super) entries: Duration,
-    /// What commands of the node's clients take.
+    /// The command latency of this node's clients.
     pub(super) commands: Duration,
 }
 
 impl Waits {
-    /// Whether the database takes from the sale what the machine has left.
+    /// Whether latency is high enough that the database competes with clients for the machine.
     fn are_felt(self) -> bool {
         self.entries >= BUSY_COMMIT_DELAY || self.are_long()
     }
@@ -139,7 +138,7 @@ impl Waits {
         self.entries >= ACTIVE_COMMIT_DELAY || self.commands >= ACTIVE_COMMAND_DELAY
     }
 
-    /// Whether a writer that is so far behind has a reason to rest.
+    /// Whether a writer with this lag should rest.
     pub(super) fn are_reason_to_rest(self, behind: Duration) -> bool {
         match is_backlog(behind) {
             true => self.indicate_clients(),
@@ -147,8 +146,7 @@ impl Waits {
         }
     }
 
-    /// How many changes a transaction of a writer that is so far behind has, at most, where others may have
-    /// `usual`.
+    /// The most changes per transaction for a writer with this lag. `usual` is the limit without throttling.
     pub(super) fn transaction_changes(self, behind: Duration, usual: usize) -> usize {
         match is_backlog(behind) && self.indicate_clients() {
             true => usual.min(BACKLOG_CHANGES_MAX),
@@ -158,7 +156,7 @@ impl Waits {
 }
 
 impl PacingInput {
-    /// How long to rest now; zero for not at all.
+    /// How long to rest now; zero for no rest.
     pub(super) fn rest(&self) -> Duration {
         if !self.waits.are_reason_to_rest(self.behind) {
             return Duration::ZERO;
@@ -173,7 +171,7 @@ impl PacingInput {
         if self.waits.are_long() && self.behind < BACKLOG_MIN {
             return rest;
         }
-        // What follows takes about as long to write as what was written.
+        // Assume that the next transaction takes about as long as the last one.
         rest.min(BEHIND_MAX.saturating_sub(self.behind + self.took))
     }
 }

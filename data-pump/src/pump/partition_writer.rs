@@ -1,14 +1,14 @@
 //! A partition writer: the task that writes one partition while this node leads it.
 //!
 //! ```text
-//!   wait until we lead ──► open: read the database's place ──► follow the feed from there ──► write …
+//!   wait until we lead ──► open: read the checkpoint ────────► follow the feed from there ──► write …
 //!         ▲                          ▲                                                       │
-//!         └── no longer leader ──────┴──────────── pause ◄──── anything else than a clean commit
+//!         └── no longer leader ──────┴────────── backoff ◄──── anything other than a clean commit
 //! ```
 //!
-//! There is one way to open and every failure takes it: what was read and not committed is dropped
-//! and read again from the feed. A writer reads on only while it gathers a transaction's worth or rests
-//! (see `pacing`, which bounds what all writers hold), so a database that is away is felt by nobody.
+//! Every failure takes the same recovery path: the writer discards uncommitted changes, reopens, and reads them again from the
+//! feed. A writer reads ahead only while it collects a batch, writes or rests (`pacing` bounds the total that writers buffer). A
+//! database outage therefore does not affect clients.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -41,23 +41,23 @@ use crate::schema::SchemaError;
 
 /// The checkpoint moves over entries without changes at most this often.
 const IDLE_CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
-/// How long the schema may take to be in place before a writer says that it waits for it.
+/// How long a writer waits for the schema before it reports the wait in its status.
 const SCHEMA_PATIENCE: Duration = Duration::from_secs(5);
-/// The longest that changes wait for more of them because other writers write too.
+/// The upper limit when the batching delay is scaled by the number of active writers.
 const GATHER_WAIT_MAX: Duration = Duration::from_millis(250);
-/// How often a writer that rests looks whether clients still wait.
+/// How often a resting writer checks whether client latency is still high.
 const REST_LOOK_INTERVAL: Duration = Duration::from_millis(100);
-/// The least wait for more changes where all writers share one connection, which is opened for a round.
+/// The minimum batching delay for a single-connection database, where each round opens a new connection.
 const SINGLE_FLUSH_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The task of one partition.
+/// The task that writes one partition's changes.
 pub(super) struct PartitionWriter {
     pub(super) shared: Arc<Shared>,
     pub(super) partition: PartitionId,
     pub(super) status: watch::Sender<WriterStatus>,
     metrics: WriterMetrics,
     pub(super) report: Report,
-    /// Where this writer left the database, while it leads.
+    /// The last checkpoint that this writer read or committed; `None` while it does not lead.
     pub(super) confirmed_index: Option<u64>,
 }
 
@@ -102,7 +102,7 @@ impl PartitionWriter {
         let settings = &self.shared.settings;
         let mut backoff = Backoff::new(settings.retry_min_ms, settings.retry_max_ms);
         loop {
-            // Also where an error ended the last session, which a new leader's first write does.
+            // Also resign after a session that ended with an error, as it does when a new leader first writes.
             if !leadership.borrow().is_local {
                 self.resign();
             }
@@ -135,7 +135,7 @@ impl PartitionWriter {
                     backoff.reset();
                     continue;
                 }
-                // It opens anew and finds the pause there.
+                // The next session finds the pause in the checkpoint row.
                 Err(WriterFailure::Write(WriteError::Paused { .. })) => continue,
                 Err(error) => {
                     self.fail(
@@ -158,14 +158,14 @@ impl PartitionWriter {
         }
     }
 
-    /// Another leader writes, or will.
+    /// Resets the writer's status after this node has lost leadership.
     fn resign(&mut self) {
         self.status
             .send_modify(|status| *status = status.resigned());
         self.confirmed_index = None;
     }
 
-    /// Opens at the database's place and writes until something ends it.
+    /// Opens at the database's checkpoint and writes until the session ends or fails.
     async fn session(
         &mut self,
         term: u64,
@@ -174,7 +174,7 @@ impl PartitionWriter {
     ) -> Result<End, WriterFailure> {
         let mut place = tokio::select! {
             _ = stop.wait_for(|stop| *stop) => return Ok(End::Stopped),
-            // Opening may wait for hours until the tables are there.
+            // Opening may wait hours for a schema migration.
             led = leadership.wait_for(|now| !now.is_local || now.term != term) => {
                 return Ok(if led.is_ok() { End::NotLeader } else { End::Stopped });
             }
@@ -210,7 +210,7 @@ impl PartitionWriter {
                     is_root_due = true;
                     false
                 }
-                // What was read ahead while the writer rested goes first.
+                // First write the changes that were read ahead during a rest.
                 () = std::future::ready(()), if pending.changes > 0 => false,
                 slice = reader.next() => {
                     pending.add(slice?);
@@ -245,7 +245,7 @@ impl PartitionWriter {
         }
     }
 
-    /// Writes what is left, and notes where the writer stood when nothing was.
+    /// Writes all remaining changes at shutdown, then records the final position.
     async fn drain(
         &mut self,
         mut place: WritePosition,
@@ -268,8 +268,8 @@ impl PartitionWriter {
         Ok(End::Stopped)
     }
 
-    /// Counts how the database stands against where it was last known to be: where this writer left it,
-    /// or as far as the grid was told.
+    /// Compares the checkpoint with its last known value and counts the outcome. That value is this writer's last commit, or the
+    /// position last reported to the grid.
     fn compare_fence(&mut self, index: u64) {
         let client = &self.shared.client;
         let told = client.pumped_index(self.partition).unwrap_or(0);
@@ -279,7 +279,7 @@ impl PartitionWriter {
         self.status.send_modify(|status| {
             status.checkpoint_index = Some(index);
             if is_all {
-                // What failed to be confirmed was written all the same.
+                // The last commit succeeded, even if its acknowledgement was lost.
                 status.oldest_unwritten_at_ms = None;
             }
             status.opened(is_all);
@@ -297,7 +297,7 @@ impl PartitionWriter {
         }
     }
 
-    /// The one way to begin: schema, connection, the database's place.
+    /// Starts every session: waits for the schema, acquires a connection and claims the checkpoint.
     async fn open(&self, term: u64) -> Result<WritePosition, WriterFailure> {
         self.await_schema().await?;
         let shared = &self.shared;
@@ -310,7 +310,7 @@ impl PartitionWriter {
         opened
     }
 
-    /// Waits until the tables are there, and says so where that takes long.
+    /// Waits until the schema exists, and reports a long wait in the status.
     async fn await_schema(&self) -> Result<(), SchemaError> {
         let mut making = std::pin::pin!(self.shared.make_schema());
         loop {
@@ -336,7 +336,7 @@ impl PartitionWriter {
         Ok(place)
     }
 
-    /// Waits a little for more changes, so that a transaction is worth its sync.
+    /// Waits briefly for more changes, to amortise the commit's fsync.
     async fn gather(
         &self,
         pending: &mut Pending,
@@ -349,8 +349,7 @@ impl PartitionWriter {
             }
         });
         let settings = &self.shared.settings;
-        // A sync costs the machine the same for one row as for a thousand, so the writers of a node
-        // together commit about once an interval.
+        // An fsync costs the same for one row as for a thousand, so a node's writers together commit about once per interval.
         let writers = self.shared.active_writers.load(Ordering::Relaxed).max(1);
         let interval = Duration::from_millis(settings.flush_interval_ms);
         let mut wait = interval.saturating_mul(u32::try_from(writers).unwrap_or(u32::MAX));
@@ -358,7 +357,7 @@ impl PartitionWriter {
         if self.shared.connections.is_single() {
             wait = wait.max(SINGLE_FLUSH_INTERVAL);
         }
-        // What was read while the writer rested or wrote has waited already.
+        // Changes read during a rest or a write have already used part of the delay.
         let waited = pending.oldest_at_ms().map_or(Duration::ZERO, age);
         let deadline = Instant::now() + wait.saturating_sub(waited);
         while pending.changes < settings.batch_changes_max {
@@ -371,8 +370,8 @@ impl PartitionWriter {
         Ok(())
     }
 
-    /// Writes what is pending, whole entries a transaction. Between transactions other writers have
-    /// their turn. Returns what was read meanwhile.
+    /// Writes the pending changes, never splitting an entry across transactions. Other writers can take the connection between
+    /// transactions. Returns the changes that were read ahead meanwhile.
     pub(super) async fn flush(
         &mut self,
         place: &mut WritePosition,
@@ -490,8 +489,7 @@ impl PartitionWriter {
     }
 }
 
-/// Leaves the database alone for a while and reads ahead, about so many changes. Ends early where `is_over`
-/// says that there is no reason any more.
+/// Rests for `time` and reads ahead up to about `ahead_max` changes. Ends early when `is_over` returns true.
 async fn rest(
     time: Duration,
     reader: &mut Reader,
@@ -522,7 +520,7 @@ pub(super) fn wall_clock_ms() -> u64 {
     now.map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX))
 }
 
-/// Gives a connection back after a write, or gives it up where the write failed or took too long.
+/// Releases the connection after a successful write, and discards it after an error or a timeout.
 pub(super) async fn settle<T>(
     lease: Lease<'_>,
     written: Result<Result<T, WriteError>, Elapsed>,

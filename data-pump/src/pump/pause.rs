@@ -1,7 +1,7 @@
-//! A paused partition writer: it leaves the database alone, but for a look whether it may go on.
+//! A paused partition writer, which only polls the database to see whether it was resumed.
 //!
-//! The pause itself is in the database (see `control`), and every write meets it; this only spares the
-//! writer the trying.
+//! The pause is stored in the database (see `control`), and every write checks it. This module only saves the writer from
+//! attempting writes that would fail.
 
 use std::time::Duration;
 
@@ -16,10 +16,10 @@ use super::status::WriterStatus;
 use super::transaction::is_paused;
 use crate::database::within;
 
-/// How often a paused writer looks whether it may go on.
+/// How often a paused writer checks whether it was resumed.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Waits until somebody resumes the partition, or this node no longer leads it.
+/// Waits until an operator resumes the partition, this node loses leadership, or the pump stops.
 pub(super) async fn wait_while_paused(
     shared: &Shared,
     partition: PartitionId,

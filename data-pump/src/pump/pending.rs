@@ -1,4 +1,4 @@
-//! What a partition writer has read and not yet written, and how it is cut into transactions.
+//! Buffers the changes that a partition writer has read but not written, and splits them into transactions.
 
 use grid::FeedSlice;
 use grid_core::{ChangeBatch, StateHash};
@@ -6,10 +6,10 @@ use processing_unit::Change;
 
 use crate::projections::planner::{PlacedChange, placed};
 
-/// What was read and is not yet written: usually one slice, several small ones at most.
+/// Unwritten changes: usually one feed slice, at most several small ones.
 pub(super) struct Pending {
     slices: Vec<FeedSlice<Change>>,
-    /// How many changes there are.
+    /// The number of changes in all slices.
     pub(super) changes: usize,
     /// Every entry up to this index was read.
     pub(super) upto_index: u64,
@@ -33,7 +33,7 @@ impl Pending {
         }
     }
 
-    /// Forgets what is beyond an index.
+    /// Discards the entries after `upto_index`.
     pub(super) fn cut(&mut self, upto_index: u64) {
         let slices = std::mem::take(&mut self.slices);
         self.upto_index = self.upto_index.min(upto_index);
@@ -52,7 +52,7 @@ impl Pending {
         Some(first.at.as_millis())
     }
 
-    /// What is pending beyond `applied_index`, in runs of whole entries.
+    /// The pending entries after `applied_index`, in runs of whole entries.
     pub(super) fn runs(&self, applied_index: u64, changes_max: usize) -> Runs<'_> {
         let entries = self
             .slices
@@ -71,7 +71,7 @@ impl Pending {
     }
 }
 
-/// Cuts pending entries into transactions; an entry is never cut, even one beyond the bound.
+/// Splits pending entries into runs, one per transaction. An entry is never split, even if it exceeds `changes_max`.
 pub(super) struct Runs<'a> {
     entries: Vec<&'a ChangeBatch<Change>>,
     next: usize,
@@ -81,19 +81,19 @@ pub(super) struct Runs<'a> {
 }
 
 impl<'a> Runs<'a> {
-    /// When the first entry that no run has had was stamped.
+    /// The timestamp of the first entry that has not been returned yet.
     pub(super) fn oldest_at_ms(&self) -> Option<u64> {
         Some(self.entries.get(self.next)?.at.as_millis())
     }
 
-    /// The running state hash after the last entry that a run has had, with that entry's index.
+    /// The index and running state hash of the last entry returned.
     pub(super) fn last_hash(&self) -> Option<(u64, StateHash)> {
         let last = self.entries.get(self.next.checked_sub(1)?)?;
         Some((last.index, last.hash))
     }
 
-    /// The next run with the index that the checkpoint moves to: its last entry's, or for the last
-    /// run that of everything read.
+    /// Returns the next run and its new checkpoint index. That is the index of the run's last entry or, for the final run, the
+    /// last index read.
     pub(super) fn next_run(&mut self) -> Option<(Vec<PlacedChange<'a>>, u64)> {
         if self.is_done {
             return None;

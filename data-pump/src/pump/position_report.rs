@@ -12,36 +12,36 @@ use grid_core::PartitionId;
 use processing_unit::Unit;
 use tokio::task::JoinHandle;
 
-/// The grid is told at most this often,
+/// The minimum interval between reports.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
-/// or when this many entries are new.
+/// This many unreported entries trigger a report before the interval has passed.
 const REPORT_ENTRIES: u64 = 5_000;
-/// Where nothing changes it is told this often.
+/// The interval between reports for a partition without changes.
 const QUIET_INTERVAL: Duration = Duration::from_secs(12 * 3_600);
-/// How long telling may take; the next time says it anew.
+/// The timeout for one report. The next report replaces a failed one.
 const REPORT_WAIT: Duration = Duration::from_secs(5);
 
-/// How far the database is, as the grid was told.
+/// Tracks the database position that has been reported to the grid.
 #[derive(Default)]
 pub(super) struct Report {
     /// The last written index that has changes.
     pub(super) reportable_index: u64,
     told: Arc<AtomicU64>,
     at: Option<Instant>,
-    /// Since when nothing was told, by the clock on the wall: log gets old by that one.
+    /// The start of the current period without reports. It uses the wall clock, as log retention does.
     last: Option<SystemTime>,
     under_way: Option<JoinHandle<()>>,
     is_over: bool,
 }
 
 impl Report {
-    /// How many entries the grid does not know of.
+    /// The number of written entries that have not been reported.
     pub(super) fn unreported(&self) -> u64 {
         self.reportable_index
             .saturating_sub(self.told.load(Ordering::Relaxed))
     }
 
-    /// Makes what has no changes worth telling, if nothing was told for long.
+    /// Makes entries without changes reportable if no report was sent for `QUIET_INTERVAL`.
     pub(super) fn look(&mut self, written_index: u64) {
         let now = SystemTime::now();
         let last = *self.last.get_or_insert(now);
@@ -53,7 +53,7 @@ impl Report {
         }
     }
 
-    /// Tells what is new, if it is time to.
+    /// Sends a report in the background if one is due.
     pub(super) fn send(&mut self, client: &GridClient<Unit>, partition: PartitionId) {
         let unreported = self.unreported();
         let is_due = unreported >= REPORT_ENTRIES
@@ -83,11 +83,11 @@ impl Report {
         }));
     }
 
-    /// Tells nothing more: it would make entries, after which nothing would be drained.
+    /// Stops reporting. Each report appends a log entry, so the writer could otherwise never finish draining.
     pub(super) async fn close(&mut self) {
         self.is_over = true;
         if let Some(telling) = self.under_way.take() {
-            // How it ended matters to nobody any more.
+            // The outcome does not matter during shutdown.
             let _ = telling.await;
         }
     }

@@ -1,14 +1,13 @@
-//! Who bought, gave back or passed on what, from which network address, and what came of it, refusals too.
+//! The purchase log: records each purchase, return and transfer with its user, IP address and outcome, including rejections.
 //!
 //! ```text
-//!   gateway ─► a file of its own ─► this node's pump, or any node's ─► the table `purchases`
+//!   gateway ─► its spool file ─► this node's pump, or any node's ─► the table `purchases`
 //! ```
 //!
-//! It is no part of the log: an address is worth keeping for a year and not for ever. Records wait in files, so that neither a
-//! database that is away nor a process that is killed loses them, but for those of the last second.
+//! The records bypass the Raft log, because IP addresses should be kept for a year and not for ever. They are spooled to files,
+//! so a database outage loses none, and a killed process loses only the last second.
 //!
-//! Invariant: a file has a number of its own and each of its lines another, by which the table has a record once, however
-//! often it is written.
+//! Invariant: the file's ID and the line number identify a record, so repeated writes store it only once.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufRead, BufReader, Write};
@@ -28,40 +27,40 @@ use super::partition_writer::settle;
 use super::service_stats::DatabaseRoute;
 use super::shared::{Shared, acquire};
 
-/// How often records are written down.
+/// How often records are appended to the spool file and sent.
 const PERIOD: Duration = Duration::from_secs(1);
-/// How long the end of a process waits for the last of them.
+/// How long a shutdown waits for the last records to be written.
 const LAST_WAIT: Duration = Duration::from_secs(2);
-/// Records that one transaction, or one message to a node, has at most.
+/// The most records in one transaction or one message to a node.
 const RECORDS_MAX: usize = 1_000;
 /// The longest names of an operation and an outcome, in bytes.
 const NAME_BYTES_MAX: usize = 64;
-/// The files that wait for a database take no more than this, in bytes; later records are lost, and said to be.
+/// The size limit of all spool files, in bytes. Beyond it, new records are dropped and an error is logged.
 const WAITING_BYTES_MAX: u64 = 4 << 30;
-/// While earlier files wait for the database, another one is begun only after so many bytes.
+/// While older files are still unsent, the current file is rotated only at this size.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 /// The file that is being written.
 const PRESENT: &str = "present.jsonl";
 
-/// A record.
+/// One record of the purchase log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Purchase {
-    /// When, in milliseconds since the Unix epoch.
+    /// The time of the request, in milliseconds since the Unix epoch.
     pub at_ms: i64,
-    /// What was wanted, such as `check_out`.
+    /// The requested operation, such as `check_out`.
     pub operation: String,
-    /// Who.
+    /// The caller's user ID.
     pub person: Uuid,
-    /// From where.
+    /// The caller's IP address.
     pub address: IpAddr,
-    /// Of which event.
+    /// The event that the request was for.
     pub event_id: Uuid,
-    /// Which hold, order or ticket.
+    /// The ID of the hold, order or ticket.
     pub subject: Uuid,
-    /// `ok`, or the code of the refusal.
+    /// `ok`, or the rejection's error code.
     pub outcome: String,
-    /// How often, where it was refused.
+    /// The number of identical rejections that this record counts; 1 for a success.
     #[serde(default = "once", skip_serializing_if = "is_once")]
     pub times: u32,
 }
@@ -85,7 +84,7 @@ impl Purchase {
     }
 }
 
-/// Some records of a file.
+/// A batch of consecutive records from one spool file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Records {
@@ -95,20 +94,20 @@ pub(super) struct Records {
 }
 
 impl Records {
-    /// Whether they can have come from a gateway.
+    /// Whether the batch is within the limits that a real gateway observes.
     pub(super) fn are_plausible(&self) -> bool {
         self.purchases.len() <= RECORDS_MAX && self.purchases.iter().all(Purchase::is_plausible)
     }
 }
 
-/// The files in which records wait.
+/// The folder of spool files, which hold records until they are in the database.
 #[derive(Clone, Debug)]
 struct SpoolFolder {
     folder: PathBuf,
 }
 
 impl SpoolFolder {
-    /// Adds records to the present file. Returns how many had no room.
+    /// Appends records to the current file. Returns the number dropped because the spool is full.
     fn add(&self, purchases: &[Purchase]) -> io::Result<usize> {
         if purchases.is_empty() {
             return Ok(0);
@@ -133,7 +132,7 @@ impl SpoolFolder {
         files.map(|file| Ok(file?.metadata()?.len())).sum()
     }
 
-    /// The files that nothing is added to any more, the present one among them from now on, unless others wait already.
+    /// Rotates the current file and returns all closed files. If closed files exist already, rotates only at `FILE_BYTES_MAX`.
     fn close(&self) -> io::Result<Vec<(Uuid, PathBuf)>> {
         let mut closed = self.closed()?;
         let present = self.folder.join(PRESENT);
@@ -165,7 +164,7 @@ impl SpoolFolder {
     }
 }
 
-/// The records of a closed file, from a line on. The last line may be half a one, where a process was killed.
+/// Reads a batch from a closed file, starting at `first_line`. A killed process may have left the last line incomplete.
 fn read(path: &Path, file: Uuid, first_line: u32) -> io::Result<Records> {
     let lines = BufReader::new(File::open(path)?).lines();
     let lines = lines.skip(first_line as usize).take(RECORDS_MAX);
@@ -183,7 +182,7 @@ fn read(path: &Path, file: Uuid, first_line: u32) -> io::Result<Records> {
     })
 }
 
-/// Works until `stop`, and then writes what is left. `take` gives what has been noted since the last time.
+/// Spools and sends records until `stop`, then flushes the rest. `take` returns the records since its previous call.
 pub(super) async fn keep_purchases(
     way: DatabaseRoute,
     mut stop: watch::Receiver<bool>,
@@ -215,7 +214,7 @@ pub(super) async fn keep_purchases(
     }
 }
 
-/// Brings the closed files to the database, as far as that goes, and removes them.
+/// Sends the closed files to the database and deletes each one that is complete. Stops at the first failed write.
 async fn send(way: &DatabaseRoute, waiting: &SpoolFolder) -> io::Result<()> {
     for (file, path) in waiting.close()? {
         let mut line = 0;
@@ -235,7 +234,7 @@ async fn send(way: &DatabaseRoute, waiting: &SpoolFolder) -> io::Result<()> {
 }
 
 impl DatabaseRoute {
-    /// Returns whether all of them are in the database.
+    /// Returns whether all records were written.
     async fn write_purchases(&self, records: &Records) -> bool {
         match self {
             Self::Pump(shared) => {

@@ -1,7 +1,7 @@
-//! A reader of the feed that may be interrupted: a read that was begun goes on at the next call.
+//! A cancellation-safe feed reader: an interrupted read continues at the next call.
 //!
-//! A read may replay much log, or be half through an exchange with a peer. A partition writer that looks at its
-//! clock in between must not make it start over, or it might never end.
+//! A read may replay a long stretch of log, or be in the middle of an exchange with a peer. If the partition writer's timers
+//! restarted it, it might never finish.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -13,7 +13,7 @@ use super::pending::Pending;
 
 type Slice = Result<FeedSlice<Change>, FeedError>;
 
-/// One read at a time; the next is begun when it is asked for.
+/// Holds one read at a time. The next read starts only when it is polled.
 pub(super) struct Reader {
     read: Pin<Box<dyn Future<Output = (Feed<Unit>, Slice)> + Send>>,
 }
@@ -25,7 +25,7 @@ impl Reader {
         }
     }
 
-    /// The next slice. Dropping the call loses nothing.
+    /// Returns the next slice. Cancellation-safe.
     pub(super) async fn next(&mut self) -> Slice {
         let (feed, slice) = (&mut self.read).await;
         self.read = Box::pin(read(feed));
@@ -38,8 +38,8 @@ async fn read(mut feed: Feed<Unit>) -> (Feed<Unit>, Slice) {
     (feed, slice)
 }
 
-/// Does `work` and reads ahead meanwhile, about so many changes. A read that fails does not end the
-/// work, and is told beside what that came to.
+/// Runs `work` while reading ahead up to about `changes_max` changes. A read error does not cancel the work, and is returned with
+/// its result.
 pub(super) async fn read_while<T>(
     work: impl Future<Output = T>,
     reader: &mut Reader,

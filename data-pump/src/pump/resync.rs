@@ -1,11 +1,9 @@
-//! Making an entity's rows anew from its changes, which are all in the database.
+//! Rebuilds an entity's rows from its changes in the database.
 //!
-//! `changes` says everything that happened; the other tables only say what came of it. So rows that were
-//! edited, lost or written wrongly are mended without asking the grid: they are deleted and planned
-//! again, change by change, in one transaction that holds the partition's checkpoint. The pump of that
-//! partition waits meanwhile, and goes on from the place at which the rows then stand; readers see the
-//! old rows or the new ones. What the changes themselves lack cannot be mended here, but from the grid's memory
-//! (see `refill`).
+//! `changes` holds the full history, and the other tables are derived from it. Rows that were edited, lost or written incorrectly
+//! can therefore be fixed without the grid. One transaction locks the partition's checkpoint, deletes the rows and replays the
+//! changes. The partition's pump waits meanwhile, then continues from the same position. Readers see either the old rows or the
+//! new ones. If changes are missing, only a refill from the grid's memory helps (see `refill`).
 
 use async_recursion::async_recursion as boxed;
 use grid_core::Timestamp;
@@ -18,12 +16,12 @@ use super::control::{OperatorError, PumpOperator};
 use crate::projections::planner::{PlacedChange, plan};
 use crate::projections::statements::{self, Route};
 
-/// Changes that are planned together.
+/// The most changes that are planned in one batch.
 const BATCH_CHANGES_MAX: i64 = 2_000;
-/// How long one statement may take; a large log is read through once.
+/// The statement timeout, long enough for one full scan of a large `changes` table.
 const STATEMENT_TIMEOUT: &str = "SET LOCAL statement_timeout = '600s'";
 
-/// What is made anew.
+/// The kind of entity to rebuild.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum EntityKind {
@@ -31,7 +29,7 @@ pub enum EntityKind {
     Event,
     /// An auction with its bids.
     Auction,
-    /// An item.
+    /// An item, without its auctions.
     Item,
 }
 
@@ -45,20 +43,21 @@ impl std::fmt::Display for EntityKind {
     }
 }
 
-/// What making an entity anew came to.
+/// The result of rebuilding an entity's rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct ResyncOutcome {
-    /// Changes that were planned again.
+    /// The number of changes replayed.
     pub changes: u64,
-    /// Rows that were written.
+    /// The number of rows written.
     pub rows: u64,
 }
 
 impl PumpOperator {
-    /// Makes an entity's rows anew from its changes.
+    /// Rebuilds an entity's rows from its changes.
     ///
     /// # Errors
-    /// [`OperatorError::Database`], [`OperatorError::Incomplete`]; then nothing has changed.
+    /// [`OperatorError::Database`], [`OperatorError::Incomplete`] or [`OperatorError::Unreadable`]. The transaction is then
+    /// rolled back.
     #[boxed]
     pub async fn remake(
         &mut self,
@@ -102,8 +101,8 @@ impl PumpOperator {
     }
 }
 
-/// Whether changes of an entity are missing: months of them were dropped for their age, or it is older than a gap
-/// after which tables were filled from memory.
+/// Whether some of an entity's changes are missing: retention dropped their months, or the entity predates a gap left by a
+/// refill.
 async fn is_cut(
     transaction: &mut PgTransaction<'_>,
     kind: EntityKind,
@@ -142,7 +141,7 @@ fn deletions(kind: EntityKind) -> &'static [&'static str] {
     }
 }
 
-/// Plans an entity's changes again, in the order of their log.
+/// Replays an entity's changes in log order.
 async fn replay(
     transaction: &mut PgTransaction<'_>,
     partition: i32,
@@ -192,7 +191,7 @@ async fn replay(
             })
             .collect();
         let mut sets = plan(&placed);
-        // They are there, and are what is gone by.
+        // The `changes` rows are the replay's input, so they are not written again.
         sets.changes.clear();
         let applied = statements::apply(transaction, partition, &sets, Route::Tolerant).await?;
         remade.changes += placed.len() as u64;

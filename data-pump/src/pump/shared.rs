@@ -1,4 +1,4 @@
-//! What all partition writers of a pump share: the grid and the database, who has made the schema, what they hold.
+//! The state that all partition writers of a pump share: grid client, connection pool, schema status and backlog counters.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -19,29 +19,29 @@ use crate::audit::AuditKey;
 use crate::database::within;
 use crate::schema::{self, SchemaError};
 
-/// See the module.
+/// One instance per pump, used by all its tasks.
 #[derive(Debug)]
 pub(super) struct Shared {
     pub(super) client: GridClient<Unit>,
     pub(super) grid_id: Uuid,
     pub(super) connections: Arc<Connections>,
-    /// Whether tables and views are in place; held while they are made, which may take hours.
+    /// Whether tables and views exist. The lock is held during a migration, which may take hours.
     pub(super) is_schema_ready: Mutex<bool>,
-    /// Whether the server works on them just now.
+    /// Whether a migration is currently running.
     pub(super) makes_schema: AtomicBool,
-    /// Whether writers rest while clients wait.
+    /// Whether writers throttle themselves while client latency is high.
     pub(super) steps_back: bool,
-    /// What writers hold while they rest.
+    /// Counts the changes that writers buffer while they rest.
     pub(super) held: Arc<NodeBacklog>,
     pub(super) settings: PumpSettings,
-    /// Where writers stood that had written everything when they ended.
+    /// The final positions of the writers that flushed everything at shutdown.
     pub(super) drained: Arc<DrainedPlaces>,
-    /// Under which the log is archived.
+    /// Encrypts the archived log.
     pub(super) seal: Seal,
-    /// With which roots over the audit trail are signed.
+    /// Signs the audit trail's roots.
     pub(super) audit_key: Option<AuditKey>,
     pub(super) stop: watch::Receiver<bool>,
-    /// Writers of partitions that this node leads.
+    /// The number of writers whose partition this node leads.
     pub(super) active_writers: AtomicUsize,
 }
 
@@ -55,9 +55,8 @@ impl Shared {
         }
     }
 
-    /// Makes tables and views, unless that was done. It takes as long as it takes while the server answers: an
-    /// index over years of changes is not made in a minute. Whoever has no time for that may stop waiting; the work
-    /// goes on. No connection may be held meanwhile.
+    /// Creates or migrates tables and views, once. There is no timeout while the server responds, because indexing years of
+    /// changes is slow. The migration continues if the caller is cancelled. The caller must not hold a connection.
     pub(super) async fn make_schema(self: &Arc<Self>) -> Result<(), SchemaError> {
         if self.has_schema() {
             return Ok(());
@@ -85,7 +84,7 @@ impl Shared {
         self.makes_schema.store(false, Ordering::Relaxed);
         match made {
             Ok(()) => lease.release().await,
-            // Its session may hold the migrations' lock.
+            // The session may still hold the migration lock.
             Err(error) => {
                 lease.discard();
                 return Err(error);
@@ -105,20 +104,20 @@ impl Shared {
         Ok(())
     }
 
-    /// Whether tables and views are in place, as far as is known without waiting.
+    /// Whether tables and views are known to exist. Does not block.
     pub(super) fn has_schema(&self) -> bool {
         self.is_schema_ready.try_lock().is_ok_and(|ready| *ready)
     }
 
-    /// Has the schema looked at again: perhaps it is another database than before, under the same address.
+    /// Forces a new schema check, because the address may now lead to a different database.
     pub(super) fn forget_schema(&self) {
-        // Whoever holds it is looking.
+        // If the lock is held, a check is already running.
         if let Ok(mut is_ready) = self.is_schema_ready.try_lock() {
             *is_ready = false;
         }
     }
 
-    /// What a transaction archives.
+    /// The log archiving step of a transaction. It does nothing if archiving is off.
     pub(super) fn passage(&self, hash: Option<(u64, StateHash)>) -> Passage<'_> {
         if self.settings.archive {
             Passage::new(&self.client, &self.seal, hash)
@@ -128,7 +127,7 @@ impl Shared {
     }
 }
 
-/// A connection for one transaction.
+/// Acquires a connection for one transaction.
 pub(super) async fn acquire(shared: &Shared) -> Result<Lease<'_>, WriteError> {
     match shared.connections.acquire().await {
         Ok(lease) => Ok(lease),

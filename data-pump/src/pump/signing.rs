@@ -1,7 +1,7 @@
-//! When a partition writer signs: a while after the last root, if there are facts since.
+//! Schedules the signing of audit trail roots: one interval after the last root, if there are new changes.
 //!
-//! Signing fails without consequence for the writing: facts and blocks are in the database, and the next
-//! interval signs them. What would be signed and is not what was written is told in the writer's status.
+//! A signing failure does not affect writes. The changes and blocks are in the database, and the next interval signs them. If the
+//! stored data differs from the data that was written, the writer reports that in its status.
 
 use std::time::{Duration, Instant};
 
@@ -14,18 +14,18 @@ use super::transaction::WritePosition;
 use crate::audit::{SignError, Signing};
 use crate::columns::partition_number;
 
-/// What a session knows of its roots.
+/// The signing state of one writer session.
 pub(super) struct RootSchedule {
     interval: Duration,
     next_at: Instant,
-    /// Facts that are signed; unknown when a session begins.
+    /// The number of signed changes; unknown at the start of a session.
     signed_leaves: Option<i64>,
-    /// Whether the last attempt failed; the next one then waits for its time, however much is new.
+    /// Whether the last attempt failed. If so, the next one waits for the full interval, regardless of the number of new changes.
     has_failed: bool,
 }
 
 impl RootSchedule {
-    /// Nothing is signed at once: a leader that only just began would sign alone what little there is.
+    /// The first root is due after one interval, so that a new leader does not sign a root for only a few changes.
     pub(super) fn new(shared: &Shared, status: &watch::Sender<WriterStatus>) -> Self {
         status.send_modify(|status| status.roots_unsigned = shared.audit_key.is_none());
         let interval = Duration::from_secs(shared.settings.audit_root_interval_s);
@@ -37,7 +37,7 @@ impl RootSchedule {
         }
     }
 
-    /// Waits until a root is due; for ever where nothing is to be signed.
+    /// Waits until a root is due. Never completes if there is nothing to sign.
     pub(super) async fn due(&self, shared: &Shared, place: &WritePosition) {
         let leaves = place.trail.head.leaves;
         let has_unsigned = leaves > 0 && self.signed_leaves != Some(leaves);
@@ -54,7 +54,7 @@ impl RootSchedule {
         }
     }
 
-    /// Signs what is not signed.
+    /// Signs roots over all unsigned changes.
     pub(super) async fn sign(
         &mut self,
         shared: &Shared,

@@ -23,18 +23,18 @@ use crate::archive::chunks::next_chunk;
 use crate::archive::{Target, keys_used};
 use crate::database::within;
 
-/// How often it looks what is due.
+/// How often the task checks whether a snapshot is due.
 const LOOK_INTERVAL: Duration = Duration::from_secs(5);
-/// How often it deletes what is too old.
+/// How often the task deletes expired data.
 const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
-/// A state is also due after so many blocks, however small: a restore reads them one by one.
+/// A snapshot is also due after this many blocks of any size, because a restore reads them one by one.
 const BLOCKS_MAX: u64 = 200_000;
-/// And after this part of the time that the archive is kept, however little has happened.
+/// A snapshot is also due this many times per retention period, even with little activity.
 const STATES_KEPT: u64 = 4;
-/// How long a snapshot may take that is asked for.
+/// The timeout for taking a requested snapshot.
 const SNAPSHOT_WAIT: Duration = Duration::from_secs(60);
 
-/// Why a turn ended early. The next one begins anew.
+/// Why a partition's turn ended early. The next turn starts from the beginning.
 #[derive(Debug, thiserror::Error)]
 enum TurnError {
     #[error(transparent)]
@@ -53,7 +53,7 @@ impl From<std::io::Error> for TurnError {
     }
 }
 
-/// Works until stopped.
+/// Archives snapshots and deletes expired data until the pump stops.
 pub(super) async fn run(shared: Arc<Shared>) {
     let mut stop = shared.stop.clone();
     if !shared.settings.archive {
@@ -98,7 +98,7 @@ pub(super) async fn mark_drained(shared: &Shared) -> Result<(), WriteError> {
     Ok(())
 }
 
-/// Who this node's pump is for a partition; `None` where another node leads it.
+/// This node's fencing identity for a partition; `None` if it is not the leader.
 fn owner(shared: &Shared, partition: PartitionId) -> Option<Owner> {
     let leadership = shared.client.leadership(partition).ok()?;
     let leadership = leadership.borrow();
@@ -109,8 +109,8 @@ fn owner(shared: &Shared, partition: PartitionId) -> Option<Owner> {
     })
 }
 
-/// Looks after one partition, if this node leads it. `readable` has the term since which a partition's archive opens with
-/// this node's key.
+/// Archives and prunes one partition, if this node leads it. `readable` maps each partition to the term in which this node
+/// verified that its key decrypts the archive.
 async fn turn(
     shared: &Shared,
     partition: PartitionId,
@@ -120,7 +120,7 @@ async fn turn(
     let Some(owner) = owner(shared, partition) else {
         return Ok(());
     };
-    // Before that there may be no tables.
+    // The tables may not exist yet.
     if !shared.has_schema() {
         return Ok(());
     }
@@ -132,7 +132,7 @@ async fn turn(
         blocks_max: BLOCKS_MAX,
         older_than: match keep_ms {
             0 => Timestamp::ZERO,
-            // What a quiet partition's last state holds would never be old enough to go.
+            // Without new snapshots, the data in an idle partition's last snapshot would never expire.
             keep_ms => Timestamp::from_millis(now_ms.saturating_sub(keep_ms / STATES_KEPT)),
         },
     };
@@ -186,7 +186,7 @@ async fn archive_state(shared: &Shared, owner: Owner, index_min: u64) -> Result<
     };
     let grid_id = owner.grid_id.as_u128();
     let opening = tokio::task::spawn_blocking(move || {
-        // Once it is open it stays readable, also when a newer one takes its place.
+        // An open file stays readable even after a newer snapshot replaces it.
         let file = File::open(&path)?;
         Ok::<_, TurnError>((file, summarize_snapshot(&path, grid_id, partition)?))
     });

@@ -1,4 +1,4 @@
-//! What a partition writer says of itself.
+//! The status that a partition writer reports.
 
 use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
@@ -6,28 +6,28 @@ use serde::{Deserialize, Serialize};
 use super::error_kind::WriterErrorKind;
 use crate::database::AccessError;
 
-/// What a writer does, in one word.
+/// A one-word summary of a writer's status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum WriterState {
     /// This node does not lead the partition; another node's writer writes it.
     NotLeading,
-    /// It writes, or has nothing to write.
+    /// The writer is writing, or has nothing to write.
     Running,
-    /// It leaves the database alone for a moment, because clients wait for the machine.
+    /// The writer is briefly throttled, because client latency is high.
     Resting,
-    /// The database is away or not ready; it goes on by itself.
+    /// The database is unavailable or not ready. The writer resumes automatically.
     WaitingForDatabase,
-    /// Somebody has paused it.
+    /// An operator has paused the writer.
     Paused,
-    /// It fills the tables from the grid's memory.
+    /// The writer is refilling the tables from the grid's memory.
     Filling,
-    /// Somebody must act: see the error.
+    /// An operator must intervene; see the error.
     Stopped,
 }
 
 impl std::fmt::Display for WriterState {
-    /// The word, for people.
+    /// Formats the state for human readers.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Self::NotLeading => "not leading",
@@ -41,28 +41,28 @@ impl std::fmt::Display for WriterState {
     }
 }
 
-/// Where the database stood each time that a writer opened, against where it was last known to be.
+/// Counts how the checkpoint compared with its last known value each time a writer opened.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct FenceOutcomes {
-    /// There.
+    /// The checkpoint was as expected.
     pub equal: u64,
-    /// Further: a commit's answer was lost, or another pump wrote.
+    /// The checkpoint was ahead: a commit's acknowledgement was lost, or another pump wrote.
     pub ahead: u64,
-    /// Not so far: it was restored from a backup, or an older replica of it took over.
+    /// The checkpoint was behind: the database was restored from a backup, or failed over to a lagging replica.
     pub behind: u64,
 }
 
 impl FenceOutcomes {
-    /// Counts an opening that found the database at `index`, where this writer left it at `left_at` and the
-    /// grid was told that it has everything up to `told`. Returns the outcome's name.
+    /// Counts an open that found the checkpoint at `index`. `left_at` is this writer's last position, and `told` is the position
+    /// last reported to the grid. Returns the outcome's name.
     pub(super) fn count(&mut self, index: u64, left_at: Option<u64>, told: u64) -> &'static str {
         let (count, name) = if index < left_at.unwrap_or(0).max(told) {
             (&mut self.behind, "behind")
         } else if left_at.is_some_and(|left_at| index > left_at) {
             (&mut self.ahead, "ahead")
         } else {
-            // Telling the grid lags, so a writer that comes new to the partition finds more than was told.
+            // Reports to the grid lag, so a new writer normally finds the checkpoint ahead of the reported position.
             (&mut self.equal, "equal")
         };
         *count += 1;
@@ -70,19 +70,19 @@ impl FenceOutcomes {
     }
 }
 
-/// One partition's writer on this node.
+/// The status of one partition's writer on this node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WriterStatus {
-    /// The partition.
+    /// The partition that the writer is responsible for.
     pub partition: PartitionId,
-    /// Whether this node leads the partition, so that its pump is this one.
+    /// Whether this node leads the partition. Only the leader's writer is active.
     pub active: bool,
-    /// Everything up to this log index is in the database, as this writer last saw it; `None` before it
-    /// has read the database's place.
+    /// The log index up to which the database has all changes, as last seen by this writer; `None` before it has read the
+    /// checkpoint.
     pub checkpoint_index: Option<u64>,
     /// Log entries applied here and not yet in the database.
     pub behind_entries: Option<u64>,
-    /// About how many bytes of the log those are.
+    /// The approximate size of those entries, in bytes.
     #[serde(default)]
     pub behind_bytes: Option<u64>,
     /// The age of the oldest change that this writer has seen and not yet written; 0 when there is none.
@@ -90,35 +90,35 @@ pub struct WriterStatus {
     /// Changes put in `dead_letter` by this writer since it started.
     #[serde(rename = "parked")]
     pub dead_lettered: u64,
-    /// Changes of the partition that were dead-lettered when this writer last wrote.
+    /// The partition's total number of dead-lettered changes at this writer's last write.
     #[serde(default, rename = "parked_in_all")]
     pub dead_lettered_in_all: u64,
-    /// Whether somebody has paused it.
+    /// Whether an operator has paused the writer.
     #[serde(default)]
     pub paused: bool,
-    /// Whether it fills the tables from the grid's memory, before it writes anything else.
+    /// Whether the writer is refilling the tables from the grid's memory, which precedes all other writes.
     #[serde(default)]
     pub filling: bool,
-    /// Whether it leaves the database alone just now, because clients wait.
+    /// Whether the writer is currently throttled because client latency is high.
     #[serde(default)]
     pub resting: bool,
-    /// How the database stood whenever this writer opened.
+    /// How the checkpoint compared with its expected value each time this writer opened.
     #[serde(default)]
     pub fence: FenceOutcomes,
     /// Why the last attempt failed; `None` once one has succeeded.
     pub last_error: Option<String>,
-    /// What kind of trouble `last_error` is; `None` with it.
+    /// The category of `last_error`; `None` if there is no error.
     #[serde(default)]
     pub trouble: Option<WriterErrorKind>,
-    /// What keeps it out of a database that answers, if that is the trouble.
+    /// Why a reachable database denies access, if that is the error.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub access: Option<AccessError>,
-    /// Whether somebody must act: the writer cannot go on by itself.
+    /// Whether the writer needs operator action to continue.
     pub stuck: bool,
     /// Whether this node has no key to sign the audit trail with.
     #[serde(default)]
     pub roots_unsigned: bool,
-    /// Why the audit trail is not signed although there is a key: it was edited in the database.
+    /// Why the audit trail is not signed despite a key: it was edited in the database.
     #[serde(default)]
     pub audit_trouble: Option<String>,
     /// The time of the oldest change seen and not written, milliseconds since the Unix epoch.
@@ -127,7 +127,7 @@ pub struct WriterStatus {
 }
 
 impl WriterStatus {
-    /// A writer that has not begun.
+    /// Returns the status of a writer that has not started.
     #[must_use]
     pub fn new(partition: PartitionId) -> Self {
         Self {
@@ -153,7 +153,7 @@ impl WriterStatus {
         }
     }
 
-    /// The same writer after its partition went to another leader: what it counted stays.
+    /// The status after losing leadership. Only the counters are kept.
     pub(super) fn resigned(&self) -> Self {
         Self {
             dead_lettered: self.dead_lettered,
@@ -162,8 +162,8 @@ impl WriterStatus {
         }
     }
 
-    /// The database answered: that it did not is over. Whether other trouble is over only a write can
-    /// tell, unless there is nothing to write.
+    /// Clears connection, access and transient errors after a successful open. Other errors are cleared only by a successful
+    /// write, or if there is nothing to write.
     pub(super) fn opened(&mut self, has_everything: bool) {
         let is_over = matches!(
             self.trouble,
@@ -181,7 +181,7 @@ impl WriterStatus {
         self.stuck = false;
     }
 
-    /// What it does just now.
+    /// Summarises the status as a single state.
     #[must_use]
     pub fn state(&self) -> WriterState {
         match self {

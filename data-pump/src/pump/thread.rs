@@ -1,18 +1,17 @@
-//! The thread on which a pump works.
+//! The pump's dedicated thread.
 //!
-//! Turning changes into rows, hashing and compressing them takes milliseconds at a time, and a node has
-//! few threads for its clients: they would wait behind it. The pump's tasks therefore run on one thread
-//! of their own, which bounds what all partition writers of a node take from the machine as well.
+//! Converting changes to rows, hashing and compressing take milliseconds at a time. That would block the few threads that serve a
+//! node's clients. The pump's tasks therefore run on one separate thread, which also bounds the CPU use of a node's writers.
 
 use tokio::runtime::{Builder, Handle, Runtime};
 
-/// Runs the pump's tasks for as long as it lives.
+/// A runtime that runs the pump's tasks until it is dropped.
 #[derive(Debug)]
 pub(super) struct PumpThread(Option<Runtime>);
 
 impl PumpThread {
     /// # Errors
-    /// The system's, when it has no thread to give.
+    /// The operating system's error if the thread cannot be created.
     pub(super) fn start() -> std::io::Result<Self> {
         let runtime = Builder::new_multi_thread()
             .worker_threads(1)
@@ -33,7 +32,7 @@ impl PumpThread {
 impl Drop for PumpThread {
     fn drop(&mut self) {
         if let Some(runtime) = self.0.take() {
-            // It may be dropped by a task, which must not wait for others.
+            // This may be dropped inside an async task, which must not block.
             runtime.shutdown_background();
         }
     }

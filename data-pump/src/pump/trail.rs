@@ -1,8 +1,7 @@
-//! The audit trail as the writer keeps it: a block for every transaction, in the statement that moves the
-//! checkpoint.
+//! The writer's side of the audit trail: one block per transaction, inserted by the statement that moves the checkpoint.
 //!
-//! The head of the chain lies in the checkpoint's row and is compared with it, so a database that was
-//! restored from a backup goes on from its own head, and two pumps never make two blocks of one number.
+//! The chain's head is stored in the checkpoint row and checked with it. A database restored from a backup therefore continues
+//! from its own head, and two pumps never create two blocks with the same number.
 
 use sqlx::postgres::{PgArguments, Postgres};
 use sqlx::query::QueryScalar;
@@ -12,19 +11,19 @@ use crate::audit::block::{Block, Head};
 use crate::audit::{AuditedChange, Hash};
 use crate::projections::rows::ChangeRow;
 
-/// Where a partition's chain stands, as its pump left it.
+/// The state of a partition's hash chain after the writer's last commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Trail {
-    /// Before the first block.
+    /// The head before the first block.
     pub(crate) genesis: Head,
     pub(crate) head: Head,
 }
 
 read_by_name! {
-    /// The same as it lies in the checkpoint's row.
+    /// The chain's state as stored in the checkpoint row.
     #[derive(Debug)]
     pub(super) struct StoredTrail {
-        /// The grid that began it, if this one was restored from it.
+        /// The grid that started the chain, if this grid was restored from it.
         audit_grid: Option<Uuid>,
         audit_base: i64,
         audit_blocks: i64,
@@ -33,11 +32,11 @@ read_by_name! {
     }
 }
 
-/// What a transaction adds: nothing, or a block and the head after it.
+/// A transaction's addition to the chain: a block and the new head, or nothing.
 pub(super) struct Link(Option<(Block, Head)>);
 
 impl Trail {
-    /// What the row says; before the first block it says nothing.
+    /// Loads the chain's state from the checkpoint row. A row without a chain hash yields the genesis head.
     pub(super) fn open(grid_id: Uuid, partition: i32, stored: &StoredTrail) -> Self {
         let genesis = Head::genesis(
             stored.audit_grid.unwrap_or(grid_id),
@@ -70,7 +69,7 @@ impl Trail {
         self.link(Block::of(&self.head, partition, facts))
     }
 
-    /// The block that says that facts are not here: those after one log index, up to another.
+    /// The block that records a gap: the changes after `after_index`, up to and including `upto_index`, are missing.
     pub(super) fn gap(&self, partition: i32, after_index: i64, upto_index: i64) -> Link {
         let is_gap = upto_index > after_index;
         self.link(is_gap.then(|| Block::gap(&self.head, partition, after_index + 1, upto_index)))
@@ -83,7 +82,7 @@ impl Trail {
         }))
     }
 
-    /// Goes on after a link that is committed.
+    /// Advances the head after the link has been committed.
     pub(super) fn follow(&mut self, link: &Link) {
         if let Some((_, head)) = &link.0 {
             self.head = *head;
@@ -92,8 +91,8 @@ impl Trail {
 }
 
 impl Link {
-    /// The fence, with a block or without: one statement either way. It returns how many changes are
-    /// dead-lettered, or nothing where the row is not as it was left.
+    /// The single fencing statement, which moves the checkpoint and inserts the block, if any. It returns the dead-letter count,
+    /// or no row if the checkpoint has changed or is paused.
     pub(super) fn fence_statement(&self) -> &'static str {
         match self.0 {
             None => {
@@ -120,7 +119,7 @@ impl Link {
         }
     }
 
-    /// Binds what follows the fence's own parameters.
+    /// Binds the block's parameters, which follow those of the fence.
     pub(super) fn bind<'q>(
         &'q self,
         query: QueryScalar<'q, Postgres, i64, PgArguments>,

@@ -1,17 +1,16 @@
-//! How a partition writer writes: one transaction a batch, guarded by the checkpoint.
+//! A partition writer's transactions: one per batch, fenced by the checkpoint.
 //!
 //! ```text
-//!   open     take the partition's row over for this term, read the index it stands at
+//!   open     claim the partition's checkpoint row for this term, and read its index
 //!   write    BEGIN; move the checkpoint, if term and index are still ours; rows; COMMIT
 //! ```
 //!
-//! A change that the database refuses is found by trying halves, and halves of those, and its entity is
-//! dead-lettered (see `dead_lettering`); what kind of error means that, `sqlstate` says.
+//! If the database rejects a batch, bisection finds the offending change, and its entity is dead-lettered (see
+//! `dead_letter_tracker`). The module `sqlstate` decides which errors count as such rejections.
 //!
-//! Whatever a write ends with other than a clean commit, the caller opens anew and goes on from where
-//! the database then stands. That is right in all three cases: the database is where we left it (the
-//! write failed), ahead (the commit's answer was lost, or another pump wrote), or behind (it was
-//! restored from a backup).
+//! After any outcome other than a clean commit, the caller reopens and continues from the database's checkpoint. That is correct
+//! in all three cases: the checkpoint is unchanged (the write failed), ahead (the commit's acknowledgement was lost, or another
+//! pump wrote), or behind (the database was restored from a backup).
 
 use grid_core::PartitionId;
 use sqlx::postgres::PgRow;
@@ -29,27 +28,27 @@ use crate::projections::planner::{PlacedChange, plan};
 use crate::projections::rows::WriteOutcome;
 use crate::projections::statements::{self, Route};
 
-/// Dead-lettered changes of one partition unless somebody says otherwise.
+/// The default limit of dead-lettered changes per partition.
 pub(super) const DEAD_LETTERS_MAX: u64 = 100_000;
 
-/// Who writes a partition, and how far it is written.
+/// A writer's copy of the partition's checkpoint: the owning grid and term, and the last written log index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct WritePosition {
     pub(crate) grid_id: Uuid,
     pub(super) partition: u32,
     pub(super) epoch: i64,
     pub(crate) applied_index: u64,
-    /// Whether somebody has paused it; nothing can be written then.
+    /// Whether an operator has paused the partition, which blocks all writes.
     pub(super) is_paused: bool,
-    /// Whether somebody has asked for its tables to be filled from memory; nothing else comes before.
+    /// Whether a refill from memory was requested. It runs before any other write.
     pub(super) is_refill_asked: bool,
     /// The most changes that may be dead-lettered.
     pub(super) dead_letters_max: u64,
-    /// Where its audit trail stands.
+    /// The state of the partition's audit chain.
     pub(crate) trail: Trail,
 }
 
-/// The row, taken over.
+/// The checkpoint row, as read when claiming it.
 #[derive(Debug)]
 struct ClaimedCheckpoint {
     applied_index: i64,
@@ -69,7 +68,7 @@ impl FromRow<'_, PgRow> for ClaimedCheckpoint {
     }
 }
 
-/// Takes a partition's row over, if it is there, is this grid's and is no newer leader's.
+/// Claims a partition's checkpoint row, if it exists, belongs to this grid and has no newer term.
 async fn take(
     connection: &mut PgConnection,
     grid_id: Uuid,
@@ -90,7 +89,7 @@ async fn take(
 }
 
 impl WritePosition {
-    /// Takes the partition over for the leader of `epoch` and reads where the database stands.
+    /// Claims the partition for the leader of term `epoch`, and reads its checkpoint.
     pub(crate) async fn open(
         connection: &mut PgConnection,
         grid_id: Uuid,
@@ -122,8 +121,8 @@ impl WritePosition {
         Err(WriteError::Deposed { partition, epoch })
     }
 
-    /// Writes the changes of whole entries, archives the entries, and moves the checkpoint to `new_index`,
-    /// in one transaction. The place moves only when the database has confirmed it.
+    /// Writes the changes of whole entries, archives the entries, and moves the checkpoint to `new_index`, in one transaction.
+    /// `self` advances only after the database has confirmed the commit.
     pub(crate) async fn write(
         &mut self,
         connection: &mut PgConnection,
@@ -168,8 +167,8 @@ impl WritePosition {
         Ok(written)
     }
 
-    /// The same for a batch that holds something the database refuses: halves are tried, and halves
-    /// of those, until what is refused stands alone and is dead-lettered with what follows of its entity.
+    /// The slow path for a batch that the database rejected. Bisects the batch until each rejected change is isolated, then
+    /// dead-letters it together with its entity's later changes.
     async fn write_carefully(
         &self,
         connection: &mut PgConnection,
@@ -186,7 +185,7 @@ impl WritePosition {
             .await?;
         let mut parts = vec![changes.to_vec()];
         while let Some(part) = parts.pop() {
-            // Parts come in log order, so whatever was dead-lettered so far is earlier than this one.
+            // Parts are processed in log order, so all changes dead-lettered so far precede this part.
             let (mut free, behind) = dead_lettering.split(&part);
             dead_lettering.follow(&mut transaction, &behind).await?;
             if free.is_empty() {
@@ -248,8 +247,8 @@ impl WritePosition {
         Ok(dead_lettering)
     }
 
-    /// The fence: moves the checkpoint if it is still this pump's, where this pump left it, and not
-    /// paused. Returns how many changes are dead-lettered.
+    /// The fence: moves the checkpoint if its grid, term and index still match this writer's and it is not paused. Returns the
+    /// number of dead-lettered changes.
     pub(super) async fn move_checkpoint(
         &self,
         connection: &mut PgConnection,
@@ -274,7 +273,7 @@ impl WritePosition {
     }
 }
 
-/// Why a partition's row could not be moved.
+/// Determines why the checkpoint update matched no row.
 pub(super) async fn not_moved(connection: &mut PgConnection, partition: u32) -> WriteError {
     match is_paused(connection, partition).await {
         Ok(true) => WriteError::Paused { partition },
@@ -283,7 +282,7 @@ pub(super) async fn not_moved(connection: &mut PgConnection, partition: u32) -> 
     }
 }
 
-/// Whether somebody has paused a partition's pump.
+/// Whether an operator has paused a partition's pump.
 pub(super) async fn is_paused(
     connection: &mut PgConnection,
     partition: u32,

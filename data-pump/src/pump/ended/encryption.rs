@@ -11,10 +11,10 @@ use super::tables::{HoldingRow, PackRow};
 use crate::archive::{ArchiveKey, Seal};
 use crate::audit::from_hex;
 
-/// Ids do not get shorter at any level.
+/// The fastest level is enough: IDs do not compress at any level.
 const COMPRESSION_LEVEL: i32 = 1;
 
-/// Which part of a pack something is.
+/// The part of a pack that an encrypted value holds.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Part {
     Whole,
@@ -23,7 +23,7 @@ pub(super) enum Part {
 }
 
 impl Part {
-    /// Packs depend on each byte of it.
+    /// The bytes that bind an encrypted value to its row. Stored packs become unreadable if this format changes.
     fn place(self, pack: Away) -> Vec<u8> {
         let name: &[u8] = match &self {
             Self::Whole => b"whole",
@@ -34,7 +34,7 @@ impl Part {
     }
 }
 
-/// The keys in these files. One that cannot be read is left out, and said to be: the pump has more to do than old packs.
+/// Reads the keys in these files. An unreadable key is logged and skipped, so that old packs cannot stop the pump.
 pub(in crate::pump) fn earlier_keys(files: &[PathBuf]) -> Vec<ArchiveKey> {
     let read = |file: &PathBuf| {
         let text = std::fs::read_to_string(file).map_err(|error| error.to_string());
@@ -48,7 +48,7 @@ pub(in crate::pump) fn earlier_keys(files: &[PathBuf]) -> Vec<ArchiveKey> {
     keys.map(|key| ArchiveKey::of(&key)).collect()
 }
 
-/// The rows of a pack; `None` where it does not unpack, or the system has no randomness to give.
+/// Builds a pack's encrypted rows. Returns `None` if the pack cannot be decoded or the system's random source fails.
 pub(super) fn rows(seal: &Seal, entity: Uuid, bytes: &[u8]) -> Option<PackRow> {
     let digest = Digest::of(bytes);
     let pack = Away { entity, digest };
@@ -74,7 +74,7 @@ pub(super) fn rows(seal: &Seal, entity: Uuid, bytes: &[u8]) -> Option<PackRow> {
     })
 }
 
-/// What was sealed; `None` where it was altered or moved, or is of another key.
+/// Decrypts and decompresses a value. Returns `None` if it was altered, moved to another row, or encrypted with an unknown key.
 pub(super) fn open(seal: &Seal, (pack, part): (Away, Part), sealed: &[u8]) -> Option<Vec<u8>> {
     let compressed = seal.open(&part.place(pack), sealed).ok()?;
     zstd::stream::decode_all(&compressed[..]).ok()

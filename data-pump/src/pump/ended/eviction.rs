@@ -18,20 +18,20 @@ use super::error::PackError;
 use super::pack_export::{pack_of, query_grid};
 use super::tables::{self, PackRow};
 
-/// Packs are written together until they have so many bytes.
+/// Packs are batched into one write until they reach this size.
 const WRITE_BYTES: usize = 4 << 20;
-/// How long the other tables may take to have an entity's last change, and the pause between two looks.
+/// The timeout and polling interval when waiting for the other tables to receive an entity's last change.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(30);
 const CATCH_UP_PAUSE: Duration = Duration::from_millis(50);
-/// How often a node looks for what is old enough, and how soon after its start or a failure.
+/// How often a node scans for entities to archive, and the delays after startup and after a failure.
 const LOOK_INTERVAL: Duration = Duration::from_secs(3_600);
 const FIRST_LOOK_AFTER: Duration = Duration::from_secs(5);
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);
-/// What leaves for its age has been in the database for so long before, and so is in its nightly backup.
+/// Eviction by age waits until the pack has been stored for this long, so that the nightly backup includes it.
 const BACKED_UP_AFTER: Duration = Duration::from_secs(25 * 3_600);
 const DAY_MS: u64 = 86_400_000;
 
-/// Those that stay in memory, each with why.
+/// The entities that stay in memory, each with the reason.
 type SkippedEntities = Vec<(Uuid, String)>;
 
 /// Archives entities whose packs have been in the database for `age`, and writes the packs of the others.
@@ -66,7 +66,7 @@ pub(super) async fn archive(
 struct Packed {
     packs: Vec<(Uuid, Vec<u8>)>,
     bytes: usize,
-    /// What the newest of each partition reflects.
+    /// The log position of each partition's newest pack.
     positions: BTreeMap<PartitionId, Cursor>,
 }
 
@@ -118,7 +118,7 @@ impl Packed {
     }
 }
 
-/// Waits for the database to have these places of the log; says whether it has in time.
+/// Waits for the database to reach these log positions. Returns false on timeout.
 async fn catches_up(shared: &Arc<Shared>, positions: Vec<Cursor>) -> Result<bool, PackError> {
     let deadline = Instant::now() + CATCH_UP_WAIT;
     for position in positions {
@@ -132,7 +132,7 @@ async fn catches_up(shared: &Arc<Shared>, positions: Vec<Cursor>) -> Result<bool
     Ok(true)
 }
 
-/// Archives what is old enough in the partitions that this node leads, now and then, until the pump stops.
+/// Periodically archives old entities in the partitions that this node leads, until the pump stops.
 pub(in crate::pump) async fn archive_by_age(shared: Arc<Shared>) {
     let days = shared.settings.archive_ended_after_days;
     if days == 0 {
@@ -155,7 +155,7 @@ pub(in crate::pump) async fn archive_by_age(shared: Arc<Shared>) {
     shared.until_stopped(looking).await;
 }
 
-/// Says whether there was anything to look at.
+/// Runs one scan. Returns false if this node leads no partition or the feature level is too low.
 async fn look(shared: &Arc<Shared>, age_ms: u64) -> Result<bool, PackError> {
     let client = &shared.client;
     let mut led: Vec<PartitionId> = client.local_partitions().collect();

@@ -37,12 +37,12 @@ pub(super) use eviction::archive_by_age;
 use reader::Reader;
 pub(super) use reload::bring_wanted_back;
 
-/// Operators' orders that a node works on at a time; another node is asked for the next.
+/// The most archive requests that a node handles concurrently. Further requests go to another node.
 const ORDERS_MAX: usize = 2;
-/// What was unpacked is forgotten when nobody has asked anything for so long.
+/// The cache of unpacked packs is cleared after this long without a request.
 const READER_IDLE_MAX: Duration = Duration::from_secs(30);
 
-/// Answers what gateways ask of this node, until the pump stops.
+/// Serves the gateways' archive requests until the pump stops.
 pub(super) async fn answer(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid::Inquiry>) {
     let mut reader = Reader::new(Arc::clone(&shared));
     let mut orders = JoinSet::new();
@@ -66,7 +66,7 @@ pub(super) async fn answer(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<gr
                     });
                     continue;
                 }
-                // A node of a newer build may know it, and another one have room.
+                // Leave the request to another node, which may have capacity or run a newer build that can decode it.
                 Ok(Inquiry::Archive(_)) | Err(_) => continue,
                 _ if asked.is_given_up() => continue,
                 Ok(Inquiry::Ask(pack, query)) => reader.query(pack, &query).await,

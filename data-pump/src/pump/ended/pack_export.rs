@@ -13,7 +13,7 @@ use super::super::shared::Shared;
 use super::commands::{GRID_WAIT, order};
 use super::error::PackError;
 
-/// How often the replicas are asked to prepare one pack. Its entity may change, or another may take its turn.
+/// The most attempts to have the replicas prepare one pack. The entity may change, or another pack may displace this one.
 const PREPARATIONS_MAX: usize = 3;
 
 pub(super) async fn query_grid(

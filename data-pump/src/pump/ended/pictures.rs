@@ -1,4 +1,4 @@
-//! The statements about pictures.
+//! SQL statements for pictures.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use super::super::shared::Shared;
 use super::error::PackError;
 use super::tables::{begin_durably, with_connection};
 
-/// Writes a picture for good, unless it is there.
+/// Stores a picture durably, unless it already exists.
 pub(super) async fn keep(shared: &Arc<Shared>, picture: &NewPicture) -> Result<Finding, PackError> {
     let insert = sqlx::query(
         "INSERT INTO pictures (picture_id, sent_by, large, small) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING",

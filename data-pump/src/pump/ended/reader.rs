@@ -29,7 +29,7 @@ struct CachedPack {
     unpacked: Unpacked,
 }
 
-/// See the module.
+/// Serves queries from archived packs, and caches the unpacked ones.
 pub(super) struct Reader {
     shared: Arc<Shared>,
     /// Most recently used first.
@@ -128,7 +128,7 @@ impl Reader {
             }
             batch = tables::ROWS_MAX;
         }
-        // A short page would pass for the end of the list.
+        // The caller would mistake a short page for the end of the list.
         Err(PackError::Other("the search of the archive takes too long"))
     }
 

@@ -13,11 +13,11 @@ use super::error::PackError;
 use super::pack_export::query_grid;
 use super::tables;
 
-/// How often a node looks whether something waits, and how soon again after it could not help.
+/// How often a node checks for packs that need reloading, and the delay after a failed reload.
 const LOOK_PAUSE: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_secs(15);
 
-/// The bytes that the grid has packed.
+/// Reads and decrypts a pack, and verifies its digest.
 pub(super) async fn fetch(shared: &Arc<Shared>, pack: Away) -> Result<Vec<u8>, PackError> {
     let lost = || PackError::Lost(pack.entity);
     let sealed = tables::whole(shared, pack).await?.ok_or_else(lost)?;
@@ -30,7 +30,7 @@ pub(super) async fn fetch(shared: &Arc<Shared>, pack: Away) -> Result<Vec<u8>, P
 pub(super) async fn bring_back(shared: &Arc<Shared>, pack: Away) -> Result<(), PackError> {
     let bytes = fetch(shared, pack).await?;
     let mut offset = 0;
-    // Another may have brought some pieces, or be at it: the grid says which is next.
+    // Another task may have sent some pieces, or still be sending. The grid's reply gives the next offset.
     for _ in 0..=bytes.len().div_ceil(PIECE_BYTES_MAX) {
         let rest = bytes.get(offset as usize..).unwrap_or_default();
         let piece = rest[..rest.len().min(PIECE_BYTES_MAX)].to_vec().into();
@@ -55,7 +55,7 @@ pub(super) async fn bring_back(shared: &Arc<Shared>, pack: Away) -> Result<(), P
             }
             Done::Coming { offset: next } => offset = next,
             Done::Back => {
-                // The entity is back whether or not this works, and `grid pump resync --repair` does the same.
+                // The reload has succeeded even if this fails, and `grid pump resync --repair` makes the same repair.
                 if let Err(error) = tables::refill_if_missing(shared, pack.entity).await {
                     tracing::warn!(%error, entity = %pack.entity, "SQL may lack the rows of an entity that is back from the archive");
                 }
@@ -67,7 +67,8 @@ pub(super) async fn bring_back(shared: &Arc<Shared>, pack: Away) -> Result<(), P
     Err(PackError::Other("the grid does not take the pack"))
 }
 
-/// Brings back what letters and errands wait for in the partitions that this node leads, until the pump stops.
+/// Reloads the packs that cross-partition messages and outbox jobs are waiting for, in the partitions that this node leads. Runs
+/// until the pump stops.
 pub(in crate::pump) async fn bring_wanted_back(shared: Arc<Shared>) {
     let looking = async {
         loop {

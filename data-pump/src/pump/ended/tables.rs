@@ -20,7 +20,7 @@ use crate::columns::{log_index, partition_number};
 /// The most rows that one query returns.
 pub(super) const ROWS_MAX: u32 = 1_000;
 
-/// A pack, sealed.
+/// The encrypted rows of one pack.
 #[derive(Debug)]
 pub(super) struct PackRow {
     pub(super) pack: Away,
@@ -31,14 +31,14 @@ pub(super) struct PackRow {
     pub(super) holdings: Vec<HoldingRow>,
 }
 
-/// One user's tickets, orders and bids in a pack, sealed.
+/// One user's tickets, orders and bids in a pack, encrypted.
 #[derive(Debug)]
 pub(super) struct HoldingRow {
     pub(super) person: UserId,
     pub(super) holding: Vec<u8>,
 }
 
-/// Sealed bytes, with the pack that they belong to.
+/// Encrypted bytes, with the pack that they belong to.
 pub(super) type Sealed = (Away, Vec<u8>);
 
 /// Runs `work` on one of the pump's connections.
@@ -64,7 +64,7 @@ pub(super) async fn begin_durably(
     Ok(transaction)
 }
 
-/// Whether the database has a partition of this grid up to a place.
+/// Whether the database has this grid's partition up to log position `at`, with no refill pending.
 pub(super) async fn has_reached(shared: &Arc<Shared>, at: Cursor) -> Result<bool, WriterFailure> {
     let query = sqlx::query_scalar(
         "SELECT EXISTS (SELECT FROM pump_checkpoint
@@ -149,7 +149,7 @@ pub(super) async fn write(
     .await
 }
 
-/// A whole pack, sealed.
+/// Reads a whole pack, still encrypted.
 pub(super) async fn whole(
     shared: &Arc<Shared>,
     pack: Away,
@@ -222,7 +222,7 @@ pub(super) async fn listed(
         Status::Ended => "ended",
         Status::Cancelled => "cancelled",
     });
-    // No text in the database has a NUL, and it takes none.
+    // PostgreSQL rejects NUL in text, so stored text has U+FFFD in its place.
     let storable = |text: &str| text.replace('\0', "\u{fffd}");
     let query = query
         .bind(after.unwrap_or_default())
@@ -238,7 +238,7 @@ pub(super) async fn listed(
     Ok(rows.await?.into_iter().map(candidate).collect())
 }
 
-/// Orders a refill of the entity's partition if the entity has no row in `events` or `auctions`.
+/// Requests a refill of the entity's partition if the entity has no row in `events` or `auctions`.
 pub(super) async fn refill_if_missing(
     shared: &Arc<Shared>,
     entity: Uuid,
@@ -259,7 +259,7 @@ pub(super) async fn refill_if_missing(
 }
 
 fn sealed((entity, digest, sealed): (Uuid, Vec<u8>, Vec<u8>)) -> Sealed {
-    // A malformed digest becomes zeros, with which the row does not open.
+    // A malformed digest becomes zeros, so that decrypting the row fails.
     let digest = Digest(digest.try_into().unwrap_or_default());
     (Away { entity, digest }, sealed)
 }

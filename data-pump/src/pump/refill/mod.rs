@@ -39,11 +39,11 @@ use super::shared::{Shared, acquire};
 use super::transaction::WritePosition;
 use state_rows::StateRows;
 
-/// How long the snapshot may take.
+/// The timeout for taking the snapshot.
 const SNAPSHOT_WAIT: Duration = Duration::from_secs(60);
 
 impl PartitionWriter {
-    /// Carries out the order to fill the partition's tables.
+    /// Runs a requested refill of the partition's tables.
     pub(super) async fn refill(
         &mut self,
         mut place: WritePosition,
@@ -93,7 +93,7 @@ impl PartitionWriter {
         Ok(End::Filled)
     }
 
-    /// Brings the database to a log index: from the log, and where that no longer reaches back, with a gap.
+    /// Advances the database to a log index. Replays the log if it still has the entries, and otherwise records a gap.
     async fn come_to(
         &mut self,
         place: &mut WritePosition,
@@ -133,7 +133,7 @@ impl PartitionWriter {
     }
 }
 
-/// Why filling must not go on, if so.
+/// Returns the reason to abort the refill, if there is one.
 fn interrupted(
     term: u64,
     leadership: &watch::Receiver<Leadership>,
@@ -146,7 +146,7 @@ fn interrupted(
     (!now.is_local || now.term != term).then_some(End::NotLeader)
 }
 
-/// The partition's state at its present position, from this node's own snapshot of it.
+/// Takes a snapshot of the partition on this node and loads its state.
 async fn snapshot(
     shared: &Shared,
     partition: PartitionId,

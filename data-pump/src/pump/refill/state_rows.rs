@@ -18,22 +18,22 @@ use uuid::Uuid;
 use crate::projections::planner::{PlacedChange, plan_record, project};
 use crate::projections::rows::{BidRow, Millis, PriceColumns, RowSets};
 
-/// Items, bids or holds that one question to the state brings.
+/// The most items, bids or holds that one query of the state returns.
 const PAGE: usize = 1_000;
 
 /// Rows that one transaction writes.
 #[derive(Debug, Default)]
 pub(super) struct Batch {
     pub(super) rows: RowSets,
-    /// Auctions whose last bids these are: others in the database are none.
+    /// Auctions whose last bids are in this batch. Any other bids of theirs in the database are stale.
     pub(super) auctions: Vec<Uuid>,
-    /// Events whose last holds these are.
+    /// Events whose last holds are in this batch.
     pub(super) events: Vec<Uuid>,
-    /// Auctions, bids and seats that are written once these are.
+    /// The refill's progress after this batch, in auctions, bids and seats.
     pub(super) told: u64,
 }
 
-/// What is told next.
+/// The next part of the state to convert.
 #[derive(Clone, Copy, Debug)]
 enum Stage {
     Items {
@@ -59,7 +59,7 @@ enum Stage {
     },
 }
 
-/// A state, and how far it is told.
+/// A partition's state, with the progress of its conversion to rows.
 pub(super) struct StateRows {
     state: PartitionState<Unit>,
     next: Option<Stage>,
@@ -75,7 +75,7 @@ impl StateRows {
         }
     }
 
-    /// The log index at which everything is as it is told.
+    /// The log index that the state reflects.
     pub(super) fn index(&self) -> u64 {
         self.state.applied_index()
     }
@@ -95,7 +95,7 @@ impl StateRows {
         auctions + seats
     }
 
-    /// The next rows, about `rows_max`; an event is never told without all its seats. `None` at the end.
+    /// Returns the next batch of about `rows_max` rows, or `None` at the end. An event and all its seats are in the same batch.
     pub(super) fn next_batch(&mut self, rows_max: usize) -> Option<Batch> {
         let mut batch = Batch::default();
         self.next?;
@@ -184,7 +184,7 @@ impl StateRows {
         }
     }
 
-    /// Plans a change as if it had happened at the state's place.
+    /// Plans a synthetic change at the state's log index.
     fn project(&self, rows: &mut RowSets, at: Timestamp, change: impl Into<Change>) {
         let placed = PlacedChange {
             log_index: self.index(),
@@ -213,7 +213,7 @@ impl StateRows {
         }
     }
 
-    /// The last item of those told, if there were any.
+    /// Emits a page of items. Returns the last item's ID, if there were any.
     fn items(&self, rows: &mut RowSets, after: Option<ItemId>) -> Option<ItemId> {
         let query = auction::Query::Items { after, limit: PAGE };
         let Some(auction::Answer::Items(items)) = self.query_auctions(query) else {
@@ -286,7 +286,7 @@ impl StateRows {
         update.ended_at = None;
     }
 
-    /// Tells bids from the newest on; returns the number of the oldest told.
+    /// Emits a page of bids, newest first. Returns the number of the oldest one.
     fn bids(
         &mut self,
         rows: &mut RowSets,
@@ -340,7 +340,7 @@ impl StateRows {
         let Some(box_office::Answer::Layout(Some(terms))) = layout else {
             return;
         };
-        // Those that somebody has are told with their holds, afterwards.
+        // Held and sold seats are emitted later, with their holds.
         let kept = [SeatUse::HeldBack, SeatUse::TakenOut].map(|seat_use| {
             let seats = (0..).zip(terms.hall());
             let seats = seats.filter(|(_, seat)| seat.seat_use() == seat_use);
@@ -362,7 +362,7 @@ impl StateRows {
         }
     }
 
-    /// Tells holds that have seats, with their tickets; returns the first seat of the last, if there were any.
+    /// Emits a page of holds that have seats, with their tickets. Returns the last hold's first seat, if there were any.
     fn holds(
         &self,
         rows: &mut RowSets,
@@ -395,7 +395,7 @@ impl StateRows {
             HoldState::Open { expires_at } => *expires_at,
             HoldState::Confirmed { .. } => Timestamp::ZERO,
         };
-        // A hold lasts as long as its event says, from when it was made.
+        // Derive the creation time from the expiry and the event's hold duration.
         let made_at = Timestamp::from_millis(expires_at.as_millis().saturating_sub(hold_ms));
         let held = box_office::Change::SeatsHeld {
             event_id,
@@ -430,7 +430,7 @@ impl StateRows {
     }
 }
 
-/// What a transaction's size is measured by.
+/// The row count that is used to limit a transaction's size.
 fn rows_of(rows: &RowSets) -> usize {
     rows.items.len()
         + rows.auctions.len()

@@ -26,10 +26,10 @@ use crate::verify::Verifier;
 
 const EVENT: EventId = EventId(Uuid::from_u128(5));
 const HOST: UserId = UserId(Uuid::from_u128(1));
-/// Between two commands, so that the moves fall into another minute than the sales.
+/// The time between commands, chosen so that the seat moves fall in a different minute than the sales.
 const STEP_MS: u64 = 10_000;
 const EMPTY: &str = "TRUNCATE changes, events, seats, holds, tickets, ended_tickets, records, audit_block, pump_checkpoint";
-/// What memory knows too.
+/// Selects the data that the in-memory state also has.
 const CURRENT_ROWS: &str = "
     SELECT concat_ws('|', name, artist, venue, starts_at, on_sale_at, max_seats_per_buyer, hold_ms, seats) FROM events
     UNION ALL SELECT concat_ws('|', seat_index, section, label, price, state, kept, buyer, hold_id, ticket_id) FROM seats
@@ -67,7 +67,7 @@ fn plain(count: u32) -> RowPlan {
 }
 
 impl TestPartition {
-    /// An entry with the command, or without one: a tick.
+    /// Applies an entry with the command, or a tick for `None`.
     fn apply(&mut self, command: Option<&Command>) -> Option<Reply> {
         let index = self.state.applied_index() + 1;
         let now = Timestamp::from_millis(START_MS + index * STEP_MS);
@@ -97,7 +97,7 @@ impl TestPartition {
         }
     }
 
-    /// What the host orders, who is a manager too. All but artists are of the event.
+    /// Executes a command as the host, who is also a manager. All commands except those for artists get the event's ID.
     fn order(&mut self, (domain, name): (&str, &str), mut fields: Value) -> Done {
         if fields.get("artist_id").is_none() {
             fields["event_id"] = json!(EVENT);
@@ -111,7 +111,7 @@ impl TestPartition {
         }
     }
 
-    /// With a tick, in which those are looked after whose seats are taken out.
+    /// Edits the hall, then applies a tick, which handles the buyers whose seats were removed.
     fn edit_hall(&mut self, edit: &Value, buyers: &str) {
         self.order(
             ("Show", "EditHall"),
@@ -149,7 +149,8 @@ impl TestPartition {
         }
     }
 
-    /// `Stalls` 1 of four seats with an aisle and a dearer one, 2 of four with two held back, and three standing places.
+    /// Creates an event. `Stalls` row 1 has four seats, with an aisle and one dearer seat. Row 2 has four seats, two of them held
+    /// back. `Pit` has three standing places.
     fn new() -> Self {
         let mut partition = Self {
             state: PartitionState::new(PartitionId(0)),
@@ -203,7 +204,7 @@ impl TestPartition {
         let moved = json!({"starts_at": "2025-11-01T19:00:00Z", "venue": "New Hall"});
         self.order(("Tickets", "Move"), moved);
 
-        // Held at the old price, paid for after it has gone up.
+        // These seats are held at the old price, and paid for after a price increase.
         let pair = self.hold(21, &["Stalls-1-1", "Stalls-1-2"]);
         let brief = self.hold(22, &["Stalls-2-1"]);
         let added = section("Stalls", 3_500, vec![("3", plain(4))]);
@@ -255,7 +256,7 @@ impl TestPartition {
         }
     }
 
-    /// As a row of the report has it.
+    /// The event's settlement, formatted like a row of the report.
     fn settlement(&self) -> String {
         let domain_query = json!({"Show": {"wanted": {"Figures": {"event_id": EVENT}},
             "by": {"user": HOST, "is_manager": true}}});
@@ -288,7 +289,7 @@ async fn texts(connection: &mut PgConnection, sql: &str) -> Vec<String> {
     read.await.unwrap_or_else(|error| panic!("{sql}: {error}"))
 }
 
-/// The rows of a table or view, their columns between bars.
+/// The rows of a table or view, with columns separated by `|`.
 async fn rows(connection: &mut PgConnection, columns: &str, from: &str) -> Vec<String> {
     texts(
         connection,
@@ -327,7 +328,7 @@ async fn check_reports(connection: &mut PgConnection, settlement: &str) {
             "report_seat_occupancy LIMIT 3",
             &["xxxx", "#+#o", "#x."],
         ),
-        // Of seven that were made: no move is one of them, and the pair's is still confirmed.
+        // Of the seven holds, none comes from a seat move, and the pair's hold is still confirmed.
         (
             "holds, confirmed, released, running, seats_sold",
             "report_hold_to_sale",

@@ -1,4 +1,4 @@
-//! The statements of a refill: each in a transaction that holds the partition's row as every write does.
+//! SQL statements for a refill. Like every write, each runs in a transaction that locks the partition's checkpoint row.
 
 use grid_core::PartitionId;
 use sqlx::{Connection, PgConnection, PgTransaction};
@@ -11,11 +11,11 @@ use crate::columns::{log_index, partition_number};
 use crate::database::{Verdict, judge, sqlstate};
 use crate::projections::statements::{self, Route};
 
-/// What the database has of auctions ($1) and the grid has not at $2.
+/// Deletes the bids of auctions `$1` that the grid does not have at log index `$2`.
 const OTHERS_OF_AUCTIONS: [&str; 1] =
     ["DELETE FROM bids WHERE auction_id = ANY($1) AND version < $2"];
-/// The same of events. A hold that was open where the log was lost has ended since, nobody knows when and how: it
-/// says `released`, and no time.
+/// The equivalent for the holds and tickets of events. A hold that was open at the start of the gap has ended, but the time and
+/// cause are unknown. It is marked `released`, with a null time.
 const OTHERS_OF_EVENTS: [&str; 3] = [
     "UPDATE holds SET state = 'released', closed_at = NULL, version = $2
      WHERE event_id = ANY($1) AND state = 'held' AND version < $2",
@@ -28,8 +28,7 @@ const OTHERS_OF_EVENTS: [&str; 3] = [
 ];
 
 impl WritePosition {
-    /// Goes on at `new_index` without the facts up to there, and says so: in the audit trail, and in the
-    /// partition's row.
+    /// Advances to `new_index` without the changes in between. Records the gap in the audit trail and the checkpoint row.
     pub(super) async fn leap(
         &mut self,
         connection: &mut PgConnection,
@@ -62,7 +61,7 @@ impl WritePosition {
         Ok(())
     }
 
-    /// Writes rows that say how things stand at the place, over those that are there.
+    /// Writes rows with the state at the current position, overwriting existing rows.
     pub(super) async fn fill(
         &self,
         connection: &mut PgConnection,
@@ -97,7 +96,7 @@ impl WritePosition {
         Ok(())
     }
 
-    /// Marks the order as carried out.
+    /// Marks the refill request as completed.
     pub(super) async fn end_refill(
         &self,
         connection: &mut PgConnection,
@@ -117,7 +116,7 @@ impl WritePosition {
         Ok(())
     }
 
-    /// Updates the partition's row if it is still this pump's, where this pump left it.
+    /// Updates the checkpoint row if its grid, term and index still match this writer's.
     async fn mark(
         &self,
         transaction: &mut PgTransaction<'_>,
@@ -141,7 +140,7 @@ impl WritePosition {
     }
 }
 
-/// There is no change to be dead-lettered: what the grid has must be written.
+/// Classifies a refill error. A refill has no change to dead-letter, so rejected rows stop it.
 fn refused(error: sqlx::Error) -> WriteError {
     match judge(&error) {
         Verdict::DeadLetter => WriteError::FillRefused {

@@ -23,18 +23,18 @@ use crate::pump::partition_writer::wall_clock_ms;
 use crate::pump::purchases::{Purchase, Records, keep_purchases, write_records};
 use crate::pump::shared::Shared;
 
-/// How long one node may take to write an hour.
+/// The timeout for one node to write one hour's statistics.
 const DEPOSIT_WAIT: Duration = Duration::from_secs(10);
-/// Kinds of requests in an hour, and steps of latency in a kind.
+/// The most request kinds per hour, and the most latency buckets per kind.
 const ENTRIES_MAX: usize = 64;
 /// The longest name of a kind, in bytes.
 const KIND_BYTES_MAX: usize = 32;
-/// Requests in one entry: days of such sums are still numbers that the database knows.
+/// The largest count in one entry, so that sums over many days do not overflow in the database.
 const REQUESTS_MAX: u64 = 1 << 40;
-/// Set in the numbers of gateways that are no node's, so that none can write over a node's sums.
+/// This bit is set in the IDs of standalone gateways, so that they cannot overwrite a node's totals.
 const OF_ITS_OWN: u64 = 1 << 63;
 
-/// What a gateway says of one hour.
+/// A gateway's statistics for one hour.
 #[derive(Debug, Serialize, Deserialize)]
 struct ServedHour {
     started_ms: u64,
@@ -69,7 +69,7 @@ impl ServedHour {
     }
 }
 
-/// Has nodes write the rows of this process' gateway, hour by hour. Returns whether all are written.
+/// Sends this gateway's rows to the nodes, one hour at a time. Returns whether all were written.
 pub(crate) async fn deposit(
     client: &RoutingClient<Unit>,
     started_ms: u64,
@@ -97,7 +97,7 @@ pub(crate) async fn deposit(
     true
 }
 
-/// Writes what gateways hand to this node, one after the other, until the pump stops.
+/// Writes the statistics and purchase records that gateways send to this node, one at a time, until the pump stops.
 pub(in crate::pump) async fn keep_deposited(
     shared: Arc<Shared>,
     mut deposits: mpsc::Receiver<Deposit>,
@@ -145,7 +145,7 @@ async fn keep_records(shared: &Arc<Shared>, records: &Records, deposit: Deposit)
     }
 }
 
-/// Keeps how a gateway serves its clients that is a process of its own, by way of the nodes.
+/// Reports a standalone gateway's request statistics to the database through the nodes.
 #[derive(Debug)]
 pub struct ServedReporter {
     stop: watch::Sender<bool>,
@@ -153,8 +153,8 @@ pub struct ServedReporter {
 }
 
 impl ServedReporter {
-    /// Begins with a gateway that has just started; `read` as in
-    /// [`Pump::keep_served`](crate::pump::Pump::keep_served). To be called inside a tokio runtime.
+    /// Starts reporting for a gateway that has just started. `read` is as in
+    /// [`Pump::keep_served`](crate::pump::Pump::keep_served). Must be called inside a tokio runtime.
     #[must_use]
     pub fn start(
         client: RoutingClient<Unit>,
@@ -167,7 +167,7 @@ impl ServedReporter {
         Self { stop, tasks }
     }
 
-    /// Keeps purchases too; see [`Pump::keep_purchases`](crate::pump::Pump::keep_purchases).
+    /// Also sends the purchase log; see [`Pump::keep_purchases`](crate::pump::Pump::keep_purchases).
     pub fn keep_purchases(
         &mut self,
         client: RoutingClient<Unit>,
@@ -183,8 +183,8 @@ impl ServedReporter {
         self.tasks.push(tokio::spawn(keeping));
     }
 
-    /// Hands over what is left, for at most two seconds. To be called when the gateway has ended and the
-    /// connection to the nodes has not.
+    /// Sends the remaining data, for at most two seconds. Call this after the gateway has stopped, while the connection to the
+    /// nodes is still open.
     #[boxed]
     pub async fn shutdown(self) {
         self.stop.send_replace(true);

@@ -13,29 +13,29 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
-/// Hours that wait for a database that is away: a week.
+/// The most hours that are buffered during a database outage: one week.
 pub(crate) const HOURS_MAX: usize = 168;
 pub(crate) const HOUR_MS: u64 = 3_600_000;
 
-/// What became of the requests of one kind.
+/// The outcome counts for one kind of request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServedRequests {
-    /// Which kind, in lower case.
+    /// The request kind, in lower case, such as `place_bid`.
     pub kind: String,
-    /// How many failed by the service's own fault.
+    /// The number of requests that failed with a server error.
     pub failed: u64,
-    /// The others by latency: up to so many milliseconds (and longer than the entry before), so many.
+    /// A non-cumulative latency histogram of the other requests, as pairs of upper bound in milliseconds and count.
     pub answered: Vec<(u32, u64)>,
 }
 
 impl ServedRequests {
-    /// How many there were.
+    /// The total number of requests.
     pub(crate) fn requests(&self) -> u64 {
         let answered = self.answered.iter().map(|(_, sum)| *sum);
         answered.fold(self.failed, u64::saturating_add)
     }
 
-    /// What came since earlier sums with the same bounds; without empty entries.
+    /// The difference from earlier totals with the same bucket bounds. Empty buckets are omitted.
     fn since(&self, earlier: Option<&Self>) -> Self {
         let before = |place: usize| earlier.and_then(|sums| sums.answered.get(place));
         let answered = self.answered.iter().enumerate();
@@ -56,21 +56,21 @@ impl ServedRequests {
 #[derive(Debug)]
 struct Hour {
     begins_ms: u64,
-    /// The sums at its beginning, and those read last; always the same kinds in the same order.
+    /// The totals at the start of the hour and at the latest reading. Both list the same kinds in the same order.
     from: Vec<ServedRequests>,
     upto: Vec<ServedRequests>,
     is_written: bool,
 }
 
-/// The hours that are not over or not written.
+/// The current hour and all unwritten hours.
 #[derive(Debug)]
 pub(crate) struct ServedHours {
-    /// The last one is not over.
+    /// Oldest first. The last element is the current hour.
     hours: VecDeque<Hour>,
 }
 
 impl ServedHours {
-    /// Begins with a gateway that has just started.
+    /// Starts counting for a gateway that has just started.
     pub(crate) fn new(now_ms: u64) -> Self {
         let hour = Hour {
             begins_ms: now_ms - now_ms % HOUR_MS,
@@ -83,15 +83,15 @@ impl ServedHours {
         }
     }
 
-    /// Takes up the sums of this moment. What came since the last time belongs to the hour of that time.
-    /// Returns how many hours were dropped unwritten.
+    /// Records the current totals. The increase since the previous reading counts towards the hour of that reading. Returns the
+    /// number of unwritten hours that were dropped.
     pub(crate) fn read(&mut self, now_ms: u64, sums: Vec<ServedRequests>) -> u64 {
         let begins_ms = now_ms - now_ms % HOUR_MS;
         let Some(running) = self.hours.back_mut() else {
             return 0;
         };
         running.is_written &= running.upto == sums;
-        // A clock that was put back does not bring an hour back that may be written and forgotten.
+        // If the clock jumps back, do not reopen an earlier hour: it may already be written and discarded.
         let is_over = begins_ms > running.begins_ms;
         let from = is_over.then(|| sums.clone());
         running.upto = sums;
@@ -111,8 +111,8 @@ impl ServedHours {
         dropped
     }
 
-    /// What the database has not got: when the hour began, in milliseconds since the Unix epoch, and what
-    /// became of each kind of request that there was.
+    /// The unwritten rows: the start of the hour in milliseconds since the Unix epoch, and the counts of one request kind. Kinds
+    /// without requests are omitted.
     pub(crate) fn unwritten(&self) -> impl Iterator<Item = (u64, ServedRequests)> {
         let hours = self.hours.iter().filter(|hour| !hour.is_written);
         hours.flat_map(|hour| {
@@ -124,7 +124,7 @@ impl ServedHours {
         })
     }
 
-    /// All of [`ServedHours::unwritten`] is in the database.
+    /// Marks all rows of [`ServedHours::unwritten`] as written.
     pub(crate) fn written(&mut self) {
         self.hours.drain(..self.hours.len().saturating_sub(1));
         if let Some(running) = self.hours.back_mut() {
@@ -154,7 +154,7 @@ mod tests {
         ]
     }
 
-    /// The hour's number, how many failed, and the answered ones by latency.
+    /// The hour's number, the failure count and the latency histogram.
     type Hour = (u64, u64, Vec<(u32, u64)>);
 
     fn unwritten(hours: &ServedHours) -> Vec<Hour> {
@@ -183,7 +183,7 @@ mod tests {
         hours.written();
         hours.read(8 * HOUR_MS + 2 * MINUTE_MS, sums(3, 7, 4));
         assert_eq!(unwritten(&hours), [], "nothing is new");
-        // The clock was put back, and the row is written whole again.
+        // After the clock jumps back, the current hour's row is rewritten in full.
         hours.read(7 * HOUR_MS, sums(3, 8, 4));
         assert_eq!(unwritten(&hours), [(8, 2, vec![(10, 1), (250, 3)])]);
     }

@@ -31,31 +31,31 @@ use super::shared::{Shared, acquire};
 use deposits::deposit;
 use hours::{ServedHours, ServedRequests};
 
-/// How often the sums are read and written, at full minutes.
+/// How often the totals are read and written, aligned to full minutes.
 const PERIOD_MS: u64 = 60_000;
 
-/// How long the end of a process waits for the last of them.
+/// How long a shutdown waits for the last totals to be written.
 const LAST_WAIT: Duration = Duration::from_secs(2);
 
-/// Whose sums they are.
+/// Identifies the gateway process that the totals belong to.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Gateway {
-    /// The node that it is a part of; otherwise its own number.
+    /// The ID of the gateway's node, or a standalone gateway's own ID.
     pub(crate) node: u64,
-    /// In milliseconds since the Unix epoch.
+    /// The start time, in milliseconds since the Unix epoch.
     pub(crate) started_ms: u64,
 }
 
-/// Who has a way to the database.
+/// How a gateway's data reaches the database.
 pub(super) enum DatabaseRoute {
-    /// This node's pump.
+    /// Through this node's pump.
     Pump(Arc<Shared>),
-    /// Any node's.
+    /// Through the pump of any node.
     Nodes(RoutingClient<Unit>),
 }
 
 impl DatabaseRoute {
-    /// Returns whether everything is in the database.
+    /// Returns whether all rows were written.
     async fn write(
         &self,
         started_ms: u64,
@@ -77,7 +77,7 @@ impl DatabaseRoute {
     }
 }
 
-/// Works until `stop`, and then writes what is left.
+/// Writes the statistics every minute until `stop`, then flushes the rest.
 pub(super) async fn keep_served(
     way: DatabaseRoute,
     mut stop: watch::Receiver<bool>,
@@ -96,7 +96,7 @@ pub(super) async fn keep_served(
         let dropped = hours.read(wall_clock_ms(), read());
         if dropped > 0 {
             metrics::counter!("pump_served_hours_dropped_total").increment(dropped);
-            // A grid that has no database misses nothing.
+            // Do not warn on a grid that has never had a database.
             if has_written {
                 tracing::warn!(
                     "the database is away for so long that an hour of service levels is lost"
@@ -132,7 +132,7 @@ pub(super) async fn write_rows(
     settle(lease, written).await
 }
 
-/// Writes the rows of one gateway over what it wrote of the same hours before, unless that was more.
+/// Upserts one gateway's hourly rows. An existing row is replaced only by one with more requests.
 pub(crate) async fn write(
     connection: &mut PgConnection,
     grid_id: Uuid,

@@ -31,7 +31,7 @@ async fn operator(database: &TestDatabase) -> PumpOperator {
         .expect("answers")
 }
 
-/// What is dead-lettered, as (place, reason, SQLSTATE, attempts).
+/// Summarises dead-lettered changes as (log index, seq, reason, SQLSTATE, attempts).
 fn outline(queued: &[DeadLetteredChange]) -> Vec<(i64, i32, &str, Option<&str>, i32)> {
     let outline = queued.iter().map(|change| {
         (
@@ -45,7 +45,7 @@ fn outline(queued: &[DeadLetteredChange]) -> Vec<(i64, i32, &str, Option<&str>, 
     outline.collect()
 }
 
-/// Changes that a write dead-lettered, and those of its partition in all.
+/// The number of changes that a write dead-lettered, and the partition's total.
 fn counts(written: &WriteOutcome) -> (u64, u64) {
     (written.dead_lettered, written.dead_lettered_in_all)
 }
@@ -54,7 +54,7 @@ async fn dead_letter_count(connection: &mut PgConnection) -> i64 {
     number(connection, "SELECT parked FROM pump_checkpoint").await
 }
 
-/// Takes away what the database holds beyond the small sale.
+/// Removes the data that was written after the `sale` fixture.
 async fn forget_later(connection: &mut PgConnection) {
     execute(
         connection,
@@ -67,7 +67,7 @@ async fn forget_later(connection: &mut PgConnection) {
     .await;
 }
 
-/// What the database holds after the small sale when nothing is refused.
+/// The database's contents after the `sale` fixture when no change is rejected.
 async fn undisturbed() -> Option<Vec<String>> {
     let database = TestDatabase::start().await?;
     let mut connection = database.migrated().await;
@@ -94,7 +94,7 @@ async fn a_refused_change_dead_letters_its_entity_and_the_rest_goes_on() {
     .await;
     let mut place = open(&mut connection, 1).await.expect("first");
     let entries = sale();
-    // In one batch, up to and beyond the refused bid; then batches that find the entity dead-lettered.
+    // The first batch includes the rejected bid and later changes. The next batch finds the entity already blocked.
     let written = write(&mut place, &mut connection, &entries[..8])
         .await
         .expect("goes on");
@@ -121,7 +121,7 @@ async fn a_refused_change_dead_letters_its_entity_and_the_rest_goes_on() {
     assert!(queued[0].error.contains("not_15000"), "{}", queued[0].error);
     assert_eq!(queued[0].entity, id(3));
     assert!(queued[0].payload.contains("15000"), "{}", queued[0].payload);
-    // The event went on, also after the auction was dead-lettered.
+    // The event's changes were still written after the auction was dead-lettered.
     assert_eq!(
         number(&mut connection, "SELECT count(*) FROM holds").await,
         5
@@ -131,7 +131,7 @@ async fn a_refused_change_dead_letters_its_entity_and_the_rest_goes_on() {
         1
     );
 
-    // A retry that meets the same writes nothing and counts.
+    // A retry that hits the same error writes nothing and increments the attempt count.
     let entities = operator.dead_lettered_entities(ALL).await.expect("read");
     assert_eq!((entities.len(), entities[0].changes), (1, 4));
     let retried = operator.retry(&entities[0]).await.expect("tried");
@@ -144,7 +144,7 @@ async fn a_refused_change_dead_letters_its_entity_and_the_rest_goes_on() {
     let queued = operator.dead_lettered(ALL, 1).await.expect("read");
     assert_eq!(outline(&queued), [(8, 0, "rejected", Some("23514"), 2)]);
 
-    // Another constraint lets the first through and stops at the next.
+    // A different constraint accepts the first change and rejects the next.
     execute(
         &mut connection,
         "ALTER TABLE bids DROP CONSTRAINT not_15000, ADD CONSTRAINT not_16000 CHECK (amount <> 16000)",
@@ -166,7 +166,7 @@ async fn a_refused_change_dead_letters_its_entity_and_the_rest_goes_on() {
     );
     assert_eq!(dead_letter_count(&mut connection).await, 0);
 
-    // The entity is an ordinary one again, and everything is as if nothing had been refused.
+    // The entity is unblocked, and the tables look as if no change had been rejected.
     let mut expected = expected;
     let written = write(
         &mut place,
@@ -189,7 +189,7 @@ async fn a_number_out_of_range_dead_letters_and_a_nul_does_not() {
         return;
     };
     let mut connection = database.migrated().await;
-    // A column that views show cannot change its type.
+    // A column's type cannot be changed while views depend on it.
     execute(
         &mut connection,
         r"DO $$ DECLARE shown text; BEGIN
@@ -357,7 +357,7 @@ async fn what_is_dropped_is_recorded() {
         .drop_dead_letters(Dropped::Change(first), "somebody", "again")
         .await;
     assert!(matches!(again, Err(OperatorError::NotDeadLettered)));
-    // What was behind it can be written now.
+    // The changes that it blocked can now be written.
     let entities = operator.dead_lettered_entities(ALL).await.expect("read");
     let retried = operator.retry(&entities[0]).await.expect("tried");
     assert_eq!((retried.written, retried.left), (3, 0));
@@ -454,7 +454,7 @@ async fn rows_that_were_edited_are_made_anew_from_the_changes() {
         .await
         .expect("made anew");
     assert_eq!(contents(&mut connection).await, before);
-    // The pump goes on from where it was.
+    // The pump continues from its previous position.
     let next = entry(13, vec![seats_held(5, 24, &[5])]);
     let written = write(&mut place, &mut connection, &[next])
         .await

@@ -32,7 +32,7 @@ pub(crate) fn id(number: u128) -> Uuid {
     Uuid::from_u128(number)
 }
 
-/// An entry, a second after the one before.
+/// A log entry, with timestamps one second apart per index.
 pub(crate) fn entry(index: u64, changes: Vec<Change>) -> Arc<ChangeBatch<Change>> {
     Arc::new(ChangeBatch {
         index,
@@ -186,7 +186,7 @@ pub(crate) fn seats_held(event: u128, hold: u128, seats: &[u32]) -> Change {
     })
 }
 
-/// The buyer pays, and has ten minutes from the beginning.
+/// Extends a hold for payment, to ten minutes after `START_MS`.
 pub(crate) fn hold_lengthened(event: u128, hold: u128) -> Change {
     Change::BoxOffice(box_office::Change::HoldLengthened {
         event_id: EventId(id(event)),
@@ -223,15 +223,15 @@ pub(crate) fn seats_sold(event: u128, hold: u128, seats: &[u32], payment: &str) 
     })
 }
 
-/// A private cluster with the schema in it, gone with the value.
+/// A private PostgreSQL cluster with the schema, removed on drop.
 pub(crate) struct TestDatabase {
     pub(crate) database: Database,
     pub(crate) folder: tempfile::TempDir,
 }
 
 impl TestDatabase {
-    /// The installed PostgreSQL, else the embedded one, which serves one connection at a time; else
-    /// `None`, loudly.
+    /// Starts the installed PostgreSQL, or else the embedded single-connection one. If neither exists, reports a skipped test and
+    /// returns `None`.
     pub(crate) async fn start() -> Option<Self> {
         for choice in [DatabaseChoice::Supervised, DatabaseChoice::Embedded] {
             let database = Self::start_with(choice).await;
@@ -243,7 +243,7 @@ impl TestDatabase {
         None
     }
 
-    /// The installed PostgreSQL, for a test that needs several connections at a time; else `None`, loudly.
+    /// Starts the installed PostgreSQL, for tests with concurrent connections. Without one, reports a skip and returns `None`.
     pub(crate) async fn start_for_several() -> Option<Self> {
         let database = Self::start_with(DatabaseChoice::Supervised).await;
         if database.is_none() {
@@ -252,7 +252,7 @@ impl TestDatabase {
         database
     }
 
-    /// The installed PostgreSQL with nothing in it; else `None`, loudly.
+    /// Starts the installed PostgreSQL without a schema. If none is installed, reports a skip and returns `None`.
     pub(crate) async fn start_empty() -> Option<Self> {
         let folder = tempfile::tempdir().expect("folder");
         let database = Self::start_in(folder, DatabaseChoice::Supervised).await;
@@ -298,7 +298,7 @@ impl TestDatabase {
     }
 }
 
-/// The one number that a query gives.
+/// Runs a query that returns a single number.
 pub(crate) async fn number(connection: &mut PgConnection, sql: &'static str) -> i64 {
     sqlx::query_scalar(sql)
         .fetch_one(connection)
@@ -314,7 +314,7 @@ pub(crate) async fn open(
     open_as(connection, GRID, epoch).await
 }
 
-/// The same for another grid.
+/// Opens partition 0 for a term, as the given grid.
 pub(crate) async fn open_as(
     connection: &mut PgConnection,
     grid_id: Uuid,

@@ -45,7 +45,7 @@ async fn report(database: &TestDatabase) -> PartitionReport {
     report.expect("can be read").partitions.remove(0)
 }
 
-/// An entry at a time of its own, in days after the small sale.
+/// An entry stamped `days` after the `sale` fixture.
 fn later(index: u64, days: u64) -> Entry {
     let mut batch = entry(index, vec![bid_placed(3, u128::from(index), 20_000, 3)]);
     let at = START_MS + days * 86_400_000;
@@ -53,7 +53,7 @@ fn later(index: u64, days: u64) -> Entry {
     batch
 }
 
-/// Days from the small sale to now.
+/// The number of days since the `sale` fixture.
 async fn age_days(connection: &mut PgConnection) -> u64 {
     let now_ms = number(
         connection,
@@ -72,7 +72,7 @@ async fn what_an_older_build_wrote_becomes_a_partition_and_nothing_is_lost() {
     migrate_to(&mut connection, 6)
         .await
         .expect("an older build");
-    // It is today's pump that writes here, and it names columns that came later.
+    // The current pump writes to this old schema, and needs columns that were added later.
     execute(
         &mut connection,
         "ALTER TABLE pump_checkpoint ADD refill_asked_at timestamptz, ADD audit_grid uuid;
@@ -99,7 +99,7 @@ async fn what_an_older_build_wrote_becomes_a_partition_and_nothing_is_lost() {
     assert_eq!(contents(&mut connection).await, before);
     let whole = number(&mut connection, "SELECT count(*) FROM changes_before").await;
     assert_eq!(whole, 15);
-    // The pump goes on, and what is there already is still not written a second time.
+    // The pump continues, and existing rows are still deduplicated.
     let mut place = open(&mut connection, 1).await.expect("a newer build");
     assert_eq!(place.applied_index, 12);
     write(&mut place, &mut connection, &[later(13, 0)])
@@ -144,7 +144,7 @@ async fn old_months_go_and_what_is_left_still_verifies() {
         return;
     };
     let mut connection = database.migrated().await;
-    // As on a machine that was set up back then.
+    // Simulate a database that was set up at the time of the fixture.
     execute(
         &mut connection,
         "ALTER TABLE changes DETACH PARTITION changes_before;
@@ -157,7 +157,7 @@ async fn old_months_go_and_what_is_left_still_verifies() {
         .await
         .expect("written");
     sign(&mut connection, &place).await;
-    // One transaction, and so one block, with facts of the old month and of today.
+    // One transaction, and so one block, with changes from both the old month and today.
     let days = age_days(&mut connection).await;
     look_once(&mut connection, 0, None).await.expect("looked");
     write(
@@ -196,7 +196,7 @@ async fn old_months_go_and_what_is_left_still_verifies() {
         "{after:#?}"
     );
 
-    // What has lost its beginning is not made anew.
+    // An entity whose first changes were dropped cannot be rebuilt.
     let mut operator = PumpOperator::connect(&database.database.url)
         .await
         .expect("connects");
@@ -211,7 +211,7 @@ async fn old_months_go_and_what_is_left_still_verifies() {
         bids
     );
 
-    // A cut is no excuse for what comes after it, and cannot be moved.
+    // A cut does not cover changes missing after it, and moving the cut is detected.
     let first = |report: PartitionReport| report.findings.first().map(|finding| finding.fault);
     execute(&mut connection, "DELETE FROM changes WHERE log_index = 14").await;
     assert_eq!(first(report(&database).await), Some(Fault::Missing));

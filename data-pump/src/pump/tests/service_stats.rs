@@ -43,14 +43,14 @@ async fn an_hour_written_again_counts_once() {
     }
     let requests = "SELECT requests FROM report_slo_by_day";
     assert_eq!(number(&mut connection, requests).await, 7);
-    // One that was on its way for long says less than is known by now.
+    // A delayed write with lower counts does not overwrite newer ones.
     let late = [served(0, "place_bid", 1, &[(10, 5)])];
     written(&mut connection, GRID, &late)
         .await
         .expect("written");
     assert_eq!(number(&mut connection, requests).await, 7);
 
-    // A database of another grid is left alone.
+    // Another grid's database is not modified.
     let mut place = open(&mut connection, 1).await.expect("first");
     pump(
         &mut place,

@@ -173,7 +173,7 @@ async fn of_two_writers_one_wins() {
     );
 }
 
-/// As a node does that has outlived its grid, when a new grid has its database at the old address.
+/// This happens when a node outlives its grid, and a new grid's database reuses the address.
 #[tokio::test]
 async fn two_grids_never_share_a_database() {
     let Some(database) = TestDatabase::start_for_several().await else {
@@ -209,7 +209,7 @@ async fn what_is_written_twice_is_there_once() {
         .await
         .expect("written");
     let before = contents(&mut connection).await;
-    // As after a restore that brought the checkpoint back, but not the rows.
+    // Simulate a restore that rolled back the checkpoint but not the rows.
     sqlx::query("UPDATE pump_checkpoint SET applied_index = 0")
         .execute(&mut connection)
         .await
@@ -390,7 +390,7 @@ async fn an_only_connection_is_passed_on_and_closed_at_the_end_of_the_round() {
     while let Some(backend) = writers.join_next().await {
         backend.expect("no panic");
     }
-    // Nobody waits, so the last partition writer said goodbye: another client may have the database.
+    // No writer is waiting, so the last one closed the connection and another client can connect.
     let mut connection = database.connect().await;
     let rows = number(&mut connection, "SELECT count(*) FROM pump_checkpoint").await;
     assert_eq!(rows, 8);
@@ -443,7 +443,7 @@ async fn the_embedded_database_serves_writers_and_reports_in_turns() {
             }
         });
     }
-    // A reader gets in between two rounds.
+    // A reader can connect between two rounds.
     let report = reports::run(&url, "pump_lag", &reports::Selection::default())
         .await
         .expect("its turn");

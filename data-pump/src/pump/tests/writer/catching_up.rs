@@ -86,7 +86,7 @@ async fn catching_up() {
     }
 }
 
-/// Bids on 100 auctions, 64 an entry.
+/// Bids on 100 auctions, 64 per entry.
 pub(super) fn bids(changes: u64, partition: u32) -> Vec<Entry> {
     let base = u128::from(partition) << 64;
     let auctions: Vec<Change> = (0..100).map(|n| auction_created(base + n, 2)).collect();

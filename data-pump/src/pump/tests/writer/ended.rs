@@ -8,7 +8,7 @@ use crate::pump::tests::fixtures::{
     START_MS, TestDatabase, entry, event_created, id, number, open, seats_held, seats_sold, write,
 };
 
-/// All tickets of a sale are given back.
+/// Builds the change that returns all tickets of a purchase.
 fn returned(sold: Change) -> Change {
     let Change::BoxOffice(box_office::Change::SeatsSold {
         event_id,
