@@ -74,7 +74,7 @@ pub(crate) struct PaymentsArgs {
     at_once: Option<SignedDuration>,
 }
 
-/// What becomes of money at the provider and at banks.
+/// Options for the simulated behaviour of the payment provider and the banks.
 #[derive(Clone, Copy, Debug, Args)]
 struct MoneyArgs {
     /// Share of payments that the bank confirms only after a few seconds
@@ -97,7 +97,7 @@ struct MoneyArgs {
     nonsense: u8,
 }
 
-/// What buyers do besides paying.
+/// Options for buyers' actions other than paying.
 #[derive(Clone, Copy, Debug, Args)]
 struct PeopleArgs {
     /// Share of buyers who add or remove a seat after the payment page has opened
@@ -120,7 +120,7 @@ enum Switch {
     Off,
 }
 
-/// What was seen.
+/// The report of a run.
 #[derive(Debug, Serialize)]
 struct Sold {
     ok: bool,
@@ -129,17 +129,17 @@ struct Sold {
     #[serde(skip_serializing_if = "Option::is_none")]
     sale: Option<Run>,
     killed: Vec<Killed>,
-    /// Of buyers who did more than pay.
+    /// Results for the buyers who did more than pay.
     served: Served,
     settled: Settled,
     #[serde(skip_serializing_if = "Option::is_none")]
     cancelled: Option<CancelledSale>,
 }
 
-/// An event that was cancelled beside another one that sold.
+/// The result of cancelling an event while another event was on sale.
 #[derive(Debug, Serialize)]
 struct CancelledSale {
-    /// Of the other one: before, and while money went back.
+    /// Measurements of the other event's on-sale, before and during the refunds.
     phases: Vec<Phase>,
     refunds_in_s: f64,
     settled: Settled,
@@ -165,7 +165,7 @@ pub(super) async fn run(context: &Context, args: &PaymentsArgs) -> anyhow::Resul
         event,
         map: SeatMap::read(&api, event_id).await?,
     };
-    // An earlier run may have left it in any mood.
+    // Reset the provider, because an earlier run may have left faults enabled.
     stage.provider.behave(&json!({})).await?;
     let offer = stage.copy(1).await?;
     let event_id = offer.event_id;

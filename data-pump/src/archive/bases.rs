@@ -1,8 +1,8 @@
-//! Archived states: when one is due, its chunks, and what may go because of it.
+//! Archived snapshots, called bases: decides when one is due, stores its chunks, and prunes the data that it makes obsolete.
 //!
-//! Each function is one short transaction, so that the partition writers have their turn in between. A state counts
-//! only once its row is there, which is written last and only for who still owns the partition; chunks
-//! without one are rubbish, and go before the next state is written.
+//! Each function is one short transaction, so the partition writers can run in between. A snapshot is valid only once its row in
+//! `log_snapshots` exists. That row is written last, and only by the partition's current owner. Chunks without such a row are
+//! deleted before the next snapshot is written.
 
 use grid_core::snapshot::SnapshotSummary;
 use grid_core::{PartitionId, Timestamp};
@@ -11,31 +11,32 @@ use uuid::Uuid;
 
 use crate::columns::{index_of, log_index, partition_number};
 
-/// Rows that one transaction deletes at most.
+/// Maximum number of rows that one transaction deletes from each table.
 const PRUNED_ROWS_MAX: i64 = 1_000;
 
-/// When a state is due, of what was archived since the last one.
+/// Thresholds for the log archived since the last snapshot. A new snapshot is due when any of them is reached.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BasePolicy {
-    /// Bytes of entries.
+    /// Uncompressed size of the entries, in bytes.
     pub(crate) entry_bytes_max: u64,
-    /// Blocks.
+    /// Number of blocks.
     pub(crate) blocks_max: u64,
-    /// Where there are any, also when the last state, or else the first entry, is older than this.
+    /// A snapshot is also due if there are new blocks and the last snapshot (or, without one, the first entry) predates this
+    /// time.
     pub(crate) older_than: Timestamp,
 }
 
-/// Whose partition it is.
+/// The grid and leader that own a partition in the database, used for fencing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Owner {
     pub(crate) grid_id: Uuid,
     pub(crate) partition: PartitionId,
-    /// The term of its leader.
+    /// The leader's Raft term.
     pub(crate) epoch: i64,
 }
 
 read_by_name! {
-    /// What a partition's archive has, as far as it decides whether a state is due.
+    /// The statistics of a partition's archive that determine whether a snapshot is due.
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
     struct Extent {
         first_index: Option<i64>,
@@ -44,15 +45,15 @@ read_by_name! {
         base_index: Option<i64>,
         base_entry_bytes: Option<i64>,
         base_blocks: Option<i64>,
-        /// When the last entry of the last state was made, or else the first one, in ms since the Unix epoch.
+        /// Timestamp of the last snapshot or, without one, of the first entry, in milliseconds since the Unix epoch.
         since_ms: Option<i64>,
     }
 }
 
 impl Extent {
-    /// The least index that a state must stand at, if one is due.
+    /// If a snapshot is due, returns the minimum log index that it must include.
     fn due(&self, policy: BasePolicy) -> Option<u64> {
-        // While entries stay out there is nothing to lead on from a state.
+        // While entries are being skipped, a snapshot is useless: no archived entries would follow it.
         let first = index_of(self.first_index?);
         let base = self.base_index.map(index_of);
         let is_reached = first <= 1 || base.is_some_and(|base| base + 1 >= first);
@@ -69,7 +70,7 @@ impl Extent {
     }
 }
 
-/// The least index that the next archived state must stand at, if one is due.
+/// If a snapshot is due, returns the minimum log index that it must include.
 pub(crate) async fn due(
     connection: &mut PgConnection,
     partition: PartitionId,
@@ -93,7 +94,7 @@ pub(crate) async fn due(
     Ok(extent.and_then(|extent| extent.due(policy)))
 }
 
-/// Whether the partition's writer has written, or at least opened it, in this term: from then on nobody else does.
+/// Whether the partition's writer has claimed the checkpoint in this term, which fences off all earlier writers.
 pub(crate) async fn is_open(
     connection: &mut PgConnection,
     owner: Owner,
@@ -109,7 +110,7 @@ pub(crate) async fn is_open(
     .await
 }
 
-/// Removes chunks of states that were not finished.
+/// Deletes the chunks of unfinished snapshots.
 pub(crate) async fn clear_unfinished(
     connection: &mut PgConnection,
     partition: PartitionId,
@@ -125,7 +126,7 @@ pub(crate) async fn clear_unfinished(
     Ok(())
 }
 
-/// Where a chunk belongs, as it is sealed with.
+/// Encodes a chunk's position, which encryption authenticates as associated data.
 pub(crate) fn chunk_place(partition: PartitionId, index: u64, number: u32) -> [u8; 16] {
     let mut place = [0; 16];
     place[..4].copy_from_slice(&partition.0.to_le_bytes());
@@ -134,7 +135,7 @@ pub(crate) fn chunk_place(partition: PartitionId, index: u64, number: u32) -> [u
     place
 }
 
-/// Writes one chunk of a state.
+/// Writes one chunk of the snapshot at `index`.
 pub(crate) async fn write_chunk(
     connection: &mut PgConnection,
     partition: PartitionId,
@@ -155,7 +156,8 @@ pub(crate) async fn write_chunk(
     Ok(())
 }
 
-/// Makes a state count whose chunks are all there. `false` when the partition has another owner by now.
+/// Commits a snapshot by inserting its row. Returns `false` if the partition has a new owner, chunks are missing, or the row
+/// already exists.
 pub(crate) async fn finish(
     connection: &mut PgConnection,
     owner: Owner,
@@ -187,8 +189,8 @@ pub(crate) async fn finish(
     Ok(finished.rows_affected() == 1)
 }
 
-/// Deletes some of what is not needed to reach any moment from `keep_from` on: entries and states before
-/// the newest state that is older. Returns how many rows went; as long as there are some, call again.
+/// Deletes one batch of the data that is not needed to restore to `keep_from` or later: the entries and snapshots that precede
+/// the newest snapshot at or before that time. Returns the number of rows deleted; call again until it is 0.
 pub(crate) async fn prune(
     connection: &mut PgConnection,
     partition: PartitionId,

@@ -1,50 +1,49 @@
-//! A block: consecutive log entries as the bytes of one row.
+//! Encodes consecutive log entries as a block, which is stored in one row.
 //!
 //! ```text
 //!   sealed( length u32 │ zstd( entry … ) )                         entry = varint │ bytes
-//!   1u8 │ length u32 │ crc32c u32 │ zstd( entry … )                as earlier builds wrote it
+//!   1u8 │ length u32 │ crc32c u32 │ zstd( entry … )                unencrypted, from earlier builds
 //! ```
 //!
-//! `length` is that of the entries before compression. The varint is 0 for an entry that carries nothing,
-//! else one more than the length of the bytes that follow. Seal and checksum cover the partition and the range
-//! too, so that a row which was moved to another place is as damaged as one that was altered.
+//! `length` is the uncompressed size of the entries. The varint is 0 for a blank entry, and otherwise the payload's length plus
+//! one. The authentication tag and the checksum also cover the partition and the index range, so a moved row is detected like an
+//! altered one.
 //!
-//! zstd at its lowest level: entries are small and half random (keys, ids), so higher levels find little more,
-//! and the processor's time is the sale's. Entries without changes are archived too: the state hash covers them,
-//! and log positions stay what they were.
+//! Blocks use zstd's lowest level. Entries are small and half random (keys, IDs), so higher levels gain little and take CPU time
+//! from requests. Entries without changes are archived too, because the state hash covers them and log indexes must be preserved.
 
 use bytes::Bytes;
 use grid::LoggedEntry;
 
 use super::seal::{KeyRing, SEALED, Seal, SealError};
 
-/// How a block begins that is not sealed.
+/// The format byte of an unencrypted block.
 const OPEN: u8 = 1;
 const LENGTH_BYTES: usize = 4;
 const CHECKSUM_BYTES: usize = 4;
-/// The compression level.
+/// The zstd compression level.
 const LEVEL: i32 = 1;
-/// Entries are gathered in a block up to this many bytes; a single larger one still gets its own.
+/// Maximum payload bytes collected in one block. A larger entry is still archived, in a block of its own.
 pub(crate) const BLOCK_ENTRY_BYTES: usize = 1 << 20;
-/// The most entries in a block: those that carry nothing have no bytes to count.
+/// Maximum entries per block. Blank entries have no payload, so the byte limit alone would not bound them.
 pub(crate) const BLOCK_ENTRIES_MAX: u64 = 4_096;
-/// The largest block before compression, for writer and reader alike.
+/// Maximum uncompressed size of a block, enforced by both writer and reader.
 const RAW_BYTES_MAX: usize = 128 << 20;
-// A block that is almost full may still get the largest entry that a replica can decode.
+// A nearly full block must still have room for the largest entry that a replica can decode.
 const _: () = assert!(2 * BLOCK_ENTRY_BYTES + grid_core::codec::VALUE_BYTES_MAX <= RAW_BYTES_MAX);
-/// The longest varint.
+/// Maximum encoded length of a `u32`.
 const VARINT_BYTES_MAX: u32 = 5;
 
-/// Why bytes are not the block that they should be.
+/// Why a block cannot be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BlockError {
     /// A newer build wrote it. Use that build.
     #[error("its format is {0}, this build reads up to {SEALED}; use a newer build")]
     NewerFormat(u8),
-    /// It does not open.
+    /// Decryption failed.
     #[error(transparent)]
     Seal(#[from] SealError),
-    /// It was altered, cut, or moved to another place.
+    /// The block was altered, truncated, or moved to another position.
     #[error("{0}")]
     Damaged(&'static str),
 }
@@ -66,7 +65,7 @@ impl Range {
         bytes
     }
 
-    /// Of a block that is not sealed.
+    /// The checksum of an unencrypted block.
     fn checksum(self, length: [u8; LENGTH_BYTES], compressed: &[u8]) -> [u8; CHECKSUM_BYTES] {
         let crc = crc32c::crc32c_append(crc32c::crc32c(&self.bytes()), &length);
         crc32c::crc32c_append(crc, compressed).to_le_bytes()
@@ -94,7 +93,8 @@ fn take_varint(input: &mut &[u8]) -> Option<u32> {
     None
 }
 
-/// The bytes of a row; `None` for entries that no block can hold, which no log has.
+/// Compresses and encrypts entries as a block. Returns `None` if they exceed the size limit, which entries from a real log never
+/// do, or if compression or encryption fails.
 pub(crate) fn encode(range: Range, entries: &[LoggedEntry], seal: &Seal) -> Option<Vec<u8>> {
     let bytes: usize = entries.iter().map(bytes_of).sum();
     let mut raw = Vec::with_capacity(bytes + entries.len() * 2);
@@ -115,12 +115,12 @@ pub(crate) fn encode(range: Range, entries: &[LoggedEntry], seal: &Seal) -> Opti
     seal.seal(&range.bytes(), &[&length, &compressed])
 }
 
-/// Bytes of an entry as the log has it.
+/// The size of an entry's payload; 0 for a blank entry.
 pub(crate) fn bytes_of(entry: &LoggedEntry) -> usize {
     entry.payload.as_ref().map_or(0, Bytes::len)
 }
 
-/// The entries of a row.
+/// Decodes a stored block, encrypted or not, into its entries.
 ///
 /// # Errors
 /// See [`BlockError`].
@@ -193,7 +193,7 @@ pub(super) mod tests {
 
     const GRID: Uuid = Uuid::from_u128(77);
 
-    /// A block as earlier builds wrote it.
+    /// Encodes an unencrypted block, as earlier builds did.
     pub(in super::super) fn unsealed(range: Range, entries: &[LoggedEntry]) -> Vec<u8> {
         let keys = KeyRing::new(vec![ArchiveKey::of(&[1; 32])], vec![GRID]);
         let seal = Seal::new(ArchiveKey::of(&[1; 32]), GRID);
@@ -227,7 +227,7 @@ pub(super) mod tests {
             .collect()
     }
 
-    /// What seals in the grid with this ticket key, and what opens it.
+    /// The `Seal` that encrypts and the `KeyRing` that decrypts, for a grid with this ticket key.
     fn keys(ticket_key: u8) -> (Seal, KeyRing) {
         let key = ArchiveKey::of(&[ticket_key; 32]);
         (

@@ -1,4 +1,4 @@
-//! Looks through an archive without making anything of it: whether every part is there, opens, and is what was written.
+//! Checks an archive without rebuilding any state: every part must exist, decrypt, and be unaltered.
 
 use async_recursion::async_recursion as boxed;
 use grid_core::PartitionId;
@@ -10,14 +10,14 @@ use super::reader::ArchiveReader;
 use super::seal::{SEALED, SealError};
 use crate::columns::{index_of, partition_number};
 
-/// What looking through a partition's archive came to.
+/// The result of checking a partition's archive.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ArchiveLook {
-    /// Parts that are there.
+    /// Number of blocks and snapshot chunks checked.
     pub parts: u64,
-    /// Of those, parts whose key is not at hand.
+    /// How many of `parts` could not be decrypted because their key is unavailable.
     pub unopened: u64,
-    /// What is wrong, each with the log index at which it begins.
+    /// The damage found: the log index at which each problem begins, and its description.
     pub damage: Vec<(u64, String)>,
 }
 
@@ -38,10 +38,10 @@ impl ArchiveLook {
 }
 
 impl ArchiveReader {
-    /// Looks through a partition's archive, all in one snapshot of the database.
+    /// Checks a partition's blocks and snapshot chunks, in one repeatable-read transaction.
     ///
     /// # Errors
-    /// [`ArchiveError::Database`]; the reader is of no more use then. What is wrong with the archive is no error.
+    /// [`ArchiveError::Database`], after which the reader is unusable. Damage is reported in the result, not as an error.
     #[boxed]
     pub async fn look_through(
         &mut self,
@@ -64,7 +64,7 @@ impl ArchiveReader {
         partition: PartitionId,
         look: &mut ArchiveLook,
     ) -> Result<(), ArchiveError> {
-        // Before it there may be gaps.
+        // Only the newest contiguous range must be complete. Gaps before it are allowed.
         let whole: Option<(i64, i64)> = sqlx::query_as(
             "SELECT first_index, last_index FROM log_archive
              WHERE partition = $1 AND first_index IS NOT NULL",
@@ -126,7 +126,7 @@ impl ArchiveReader {
             let index = index_of(index);
             let refused = match chunk {
                 None => Some(BlockError::Damaged("it is gone")),
-                // What earlier builds wrote has no mark of its own; a restore compares the whole state.
+                // Unencrypted chunks from earlier builds have no authentication tag. A restore verifies the whole snapshot.
                 Some(chunk) if chunk.first() != Some(&SEALED) => None,
                 Some(chunk) => {
                     let place = chunk_place(partition, index, number.unsigned_abs());

@@ -1,4 +1,4 @@
-//! The chunks of an archived state: a snapshot file of any size, cut into compressed and sealed pieces.
+//! Splits a snapshot file of any size into compressed, encrypted chunks, and reads them back.
 //!
 //! Writer and reader are in one file because they share [`CHUNK_BYTES_MAX`].
 
@@ -10,12 +10,12 @@ use grid_core::PartitionId;
 use super::bases::chunk_place;
 use super::seal::{KeyRing, SEALED, Seal};
 
-/// The most bytes of a snapshot in one chunk. Stored chunks have this size, so it must never shrink.
+/// Maximum uncompressed size of a chunk. Stored chunks have this size, so it must never shrink.
 const CHUNK_BYTES_MAX: usize = 1 << 20;
 /// zstd's lowest level.
 const LEVEL: i32 = 1;
 
-/// The next chunk of a snapshot, or `None` at its end.
+/// Reads, compresses and encrypts the next chunk of a snapshot. Returns `None` at the end of the snapshot.
 pub(crate) fn next_chunk(
     snapshot: &mut impl Read,
     seal: &Seal,
@@ -35,7 +35,7 @@ pub(crate) fn next_chunk(
         .ok_or_else(|| io::Error::other("the system has no randomness to give"))
 }
 
-/// A state's chunks as one stream of bytes, opened and decompressed one at a time.
+/// Reads a snapshot's chunks as one byte stream, decrypting and decompressing one chunk at a time.
 pub(super) struct Chunks {
     place: (PartitionId, u64),
     left: std::iter::Zip<std::vec::IntoIter<Vec<u8>>, std::ops::RangeFrom<u32>>,
@@ -44,7 +44,7 @@ pub(super) struct Chunks {
 }
 
 impl Chunks {
-    /// `place` is the state's partition and log index.
+    /// `place` is the snapshot's partition and log index.
     pub(super) fn new(place: (PartitionId, u64), chunks: Vec<Vec<u8>>, keys: Arc<KeyRing>) -> Self {
         Self {
             place,
@@ -65,7 +65,7 @@ impl Read for Chunks {
             let Some((mut chunk, number)) = self.left.next() else {
                 return Ok(0);
             };
-            // Earlier builds compressed chunks without sealing them.
+            // Earlier builds compressed chunks without encrypting them.
             if chunk.first() == Some(&SEALED) {
                 let place = chunk_place(self.place.0, self.place.1, number);
                 chunk = self.keys.open(&place, &chunk).map_err(io::Error::other)?;

@@ -1,8 +1,8 @@
-//! The mark of a clean end: everything that the grid accepted is in the database.
+//! The clean-shutdown marker, which records that the database has every entry that the grid accepted.
 //!
-//! Partition writers write what is left when their node stops. Once the node has ended and so can accept nothing any
-//! more, whoever still stands where its writer stood is marked; a restore from this database then loses
-//! nothing. The next block takes the mark away, and so does the next pump that opens the partition.
+//! Partition writers flush their remaining entries when their node stops. Once the node has stopped and accepts no more commands,
+//! each partition whose applied index still equals its writer's is marked. A restore from this database then loses no data. The
+//! marker is cleared by the next block, or by the next pump that opens the partition.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use crate::columns::{log_index, partition_number};
 
-/// Where a writer stood when it had nothing left to write.
+/// A writer's position after it has flushed all entries.
 #[derive(Clone, Copy, Debug)]
 struct DrainedPlace {
     partition: PartitionId,
@@ -22,14 +22,13 @@ struct DrainedPlace {
     index: u64,
 }
 
-/// The places of all writers that have ended so.
+/// The positions of all writers that have drained.
 #[derive(Debug, Default)]
 pub(crate) struct DrainedPlaces {
     places: std::sync::Mutex<Vec<DrainedPlace>>,
 }
 
 impl DrainedPlaces {
-    /// Notes one.
     pub(crate) fn add(&self, partition: PartitionId, epoch: i64, index: u64) {
         if let Ok(mut places) = self.places.lock() {
             places.push(DrainedPlace {
@@ -40,12 +39,11 @@ impl DrainedPlaces {
         }
     }
 
-    /// Whether there are none.
     pub(crate) fn is_empty(&self) -> bool {
         self.places.lock().map_or(true, |places| places.is_empty())
     }
 
-    /// Marks those whose partition has applied nothing since. To be called when the node has ended.
+    /// Marks the partitions that have applied no entry since their writer drained. Call this after the node has stopped.
     pub(crate) async fn mark(
         self: Arc<Self>,
         connection: &mut PgConnection,
@@ -85,7 +83,7 @@ async fn mark_drained(
     Ok(())
 }
 
-/// Takes the mark away: a grid runs, and may accept what is not written yet.
+/// Clears the marker, because a running grid may accept commands that are not in the database yet.
 pub(crate) async fn unmark_drained(
     connection: &mut PgConnection,
     partition: PartitionId,

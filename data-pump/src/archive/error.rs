@@ -1,4 +1,4 @@
-//! Why an archive is of no use, and what to do then.
+//! Errors from reading the archive, and their remedies.
 
 use grid_core::PartitionId;
 use uuid::Uuid;
@@ -7,115 +7,115 @@ use super::block::BlockError;
 use super::seal::{KeyId, SealError};
 use crate::database::explain;
 
-/// Why the archive cannot be used as asked.
+/// Why an operation on the archive failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveError {
-    /// The database is away or refuses. Retry, or read what it says.
+    /// The database is unreachable or rejected a query. Retry, or see its error message.
     #[error("the database failed: {}", explain(.0))]
     Database(#[from] sqlx::Error),
-    /// The database has no tables of this build's pump. It was written by an older build, or by none.
+    /// The database has no archive. An older build wrote it, or no pump has written to it.
     #[error("the database has no archive of a grid's log")]
     NoArchive,
-    /// The rows of the checkpoint name more than one grid. Somebody must say what happened there.
+    /// The checkpoints name more than one grid. An operator must investigate.
     #[error("the database holds partitions of different grids: {0} and {1}")]
     TwoGrids(Uuid, Uuid),
-    /// There is nothing to begin from at or before the place asked for. Ask for a later one.
+    /// There is no starting point at or before the target. Choose a later target.
     #[error(
         "partition {partition} has no archived state at or before {wanted}, and its log does not begin there; {earliest}"
     )]
     TooEarly {
-        /// The partition.
+        /// The affected partition.
         partition: PartitionId,
-        /// What was asked for.
+        /// The requested target, formatted for display.
         wanted: String,
-        /// From when on there is one.
+        /// A description of the earliest archived snapshot.
         earliest: String,
     },
-    /// Entries are missing. Only an earlier place, or one after the next archived state, can be reached.
+    /// Entries are missing. Choose a target before the gap, or at or after the next archived snapshot.
     #[error(
         "partition {partition}: the entries from {first_missing} to {last_missing} are not in the archive"
     )]
     Gap {
-        /// The partition.
+        /// The affected partition.
         partition: PartitionId,
-        /// The first of them.
+        /// Log index of the first missing entry.
         first_missing: u64,
-        /// The last of them.
+        /// Log index of the last missing entry.
         last_missing: u64,
     },
-    /// Some of what would be read is sealed, and its key is not at hand. Name the ticket key of the grid that wrote it.
+    /// A required part is encrypted with a key that is unavailable. Supply the ticket key of the grid that wrote it.
     #[error(
         "the archive of partition {partition} is sealed with the key {key}, which is not at hand"
     )]
     NoKey {
-        /// The partition.
+        /// The affected partition.
         partition: PartitionId,
-        /// The key.
+        /// ID of the missing key.
         key: KeyId,
     },
-    /// A row is damaged or of a newer build. Restore the database from its own backup.
+    /// A block is damaged, or a newer build wrote it. Restore the database from its own backup.
     #[error(
         "partition {partition}: the block of entries {first_index} to {last_index} cannot be used: {source}"
     )]
     Block {
-        /// The partition.
+        /// The affected partition.
         partition: PartitionId,
-        /// The block's first entry.
+        /// Log index of the block's first entry.
         first_index: u64,
-        /// Its last.
+        /// Log index of the block's last entry.
         last_index: u64,
-        /// What is wrong.
+        /// Why decoding failed.
         source: BlockError,
     },
-    /// An archived state is damaged or of a newer build. As for a block.
+    /// A snapshot is damaged, or a newer build wrote it. Restore the database from its own backup.
     #[error("partition {partition}: the state archived at entry {index} cannot be used: {what}")]
     Base {
-        /// The partition.
+        /// The affected partition.
         partition: PartitionId,
-        /// Where it stands.
+        /// The snapshot's log index.
         index: u64,
-        /// What is wrong.
+        /// Why the snapshot is unusable.
         what: String,
     },
-    /// The entries do not lead to the state that they led to in the grid: they were altered, or this build
-    /// has other rules. Use the build that wrote them.
+    /// Replay produced a different state hash than the grid did. The entries were altered, or this build applies them
+    /// differently. Use the build that wrote them.
     #[error(
         "partition {partition}: applying entry {index} gives another state than it gave in the grid"
     )]
     Differs {
-        /// The partition.
+        /// The affected partition.
         partition: PartitionId,
-        /// Where it was noticed.
+        /// Log index at which the mismatch was detected.
         index: u64,
     },
-    /// An entry cannot be applied. As for a difference.
+    /// An entry cannot be applied. Use the build that wrote it.
     #[error("partition {partition}: {source}")]
     Apply {
-        /// The partition.
+        /// The affected partition.
         partition: PartitionId,
-        /// What is wrong.
+        /// Why applying the entry failed.
         source: grid_core::ApplyError,
     },
-    /// The state breaks a rule of its domain.
+    /// The rebuilt state violates a domain invariant.
     #[error("partition {partition}: the state breaks a rule: {what}")]
     Broken {
-        /// The partition.
+        /// The affected partition.
         partition: PartitionId,
-        /// The rule.
+        /// The violated invariant.
         what: String,
     },
-    /// A pump has written to the database meanwhile. Stop the old grid, and try again.
+    /// A pump wrote to the database during the restore. Stop the old grid, and try again.
     #[error(
         "the checkpoint of partition {0} has moved meanwhile: the old grid still runs; stop it"
     )]
     Moved(PartitionId),
-    /// The thread that applied entries has ended: a bug.
+    /// The thread that loads the snapshot or applies entries ended unexpectedly. This is a bug.
     #[error("the restore of partition {0} has ended by itself")]
     Ended(PartitionId),
 }
 
 impl ArchiveError {
-    /// Whether it takes another key to read on.
+    /// Whether a block could not be decrypted because its key is unavailable.
     pub(super) fn is_missing_key(&self) -> bool {
         matches!(
             self,
@@ -126,7 +126,7 @@ impl ArchiveError {
         )
     }
 
-    /// Whether the same call may succeed later without anybody's help.
+    /// Whether a later retry may succeed without operator action.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::Database(_))

@@ -1,8 +1,8 @@
-//! What a partition writer's transaction archives: the entries that its checkpoint passes.
+//! Archives the log entries that a partition writer's transaction moves the checkpoint past.
 //!
-//! They are read from the node's own log, which has them: the log is kept back to the replay base, and the
-//! pump is behind that only when the database was taken back. Then the entries stay out, the archive has a
-//! gap, and the keeper sees to a state after it.
+//! The entries are read from the node's own log, which is kept back to the replay base. The pump is behind that base only if the
+//! database was reverted to an earlier state. The entries are then skipped, which leaves a gap in the archive, and the archiver
+//! stores a snapshot after the gap.
 
 use grid::{GridClient, LoggedEntry};
 use grid_core::{Entry, PartitionId, StateHash, Timestamp};
@@ -13,23 +13,23 @@ use super::block::{self, BLOCK_ENTRIES_MAX, BLOCK_ENTRY_BYTES, Range};
 use super::seal::Seal;
 use crate::columns::{log_index, partition_number};
 
-/// The entries that one transaction passes.
+/// The source of the entries that one transaction archives.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Passage<'a> {
-    /// Whose log, and what seals it; `None` to archive nothing.
+    /// The client that reads the log, and the encryption key. `None` disables archiving.
     from: Option<(&'a GridClient<Unit>, &'a Seal)>,
-    /// A hash known from the feed, and the index after which it is that.
+    /// A log index and the state hash after it, from the change feed.
     hash: Option<(u64, StateHash)>,
 }
 
-/// Blocks of one partition in the order of its log, each a statement.
+/// Writes one partition's blocks in log order, with one statement per block.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BlockWriter<'a> {
     pub(super) seal: &'a Seal,
     pub(super) partition: PartitionId,
-    /// Partitions of the grid.
+    /// The grid's number of partitions.
     pub(super) partitions: u32,
-    /// How far the grid is.
+    /// The partition's applied index in the grid, which may be ahead of the archive.
     pub(super) known_index: u64,
 }
 
@@ -40,7 +40,7 @@ impl<'a> Passage<'a> {
         hash: None,
     };
 
-    /// What the checkpoint passes is read from this client's node.
+    /// Reads the entries from the log of `client`'s node.
     pub(crate) fn new(
         client: &'a GridClient<Unit>,
         seal: &'a Seal,
@@ -52,8 +52,8 @@ impl<'a> Passage<'a> {
         }
     }
 
-    /// Archives the entries after `after_index` up to `upto_index`. To be called in the transaction that
-    /// moves the checkpoint from one to the other. Returns the bytes written.
+    /// Archives the entries after `after_index`, up to and including `upto_index`. Call this in the transaction that moves the
+    /// checkpoint over that range. Returns the number of bytes written.
     pub(crate) async fn archive(
         &self,
         connection: &mut PgConnection,
@@ -73,7 +73,7 @@ impl<'a> Passage<'a> {
                 .unwrap_or(upto_index)
                 .max(upto_index),
         };
-        // A log's first index is 0, which is also the place of a database that has nothing.
+        // The log starts at index 0, but 0 is also the checkpoint of an empty database, so entry 0 must be included.
         let mut first = if after_index == 0 { 0 } else { after_index + 1 };
         let mut written = 0;
         while first <= upto_index {
@@ -102,7 +102,7 @@ impl<'a> Passage<'a> {
     }
 }
 
-/// The first and the last time stamp among entries.
+/// The first and last timestamps of the entries, in milliseconds since the Unix epoch.
 fn stamps(entries: &[LoggedEntry]) -> (Option<i64>, Option<i64>) {
     let stamp = |entry: &LoggedEntry| {
         let stamp: Timestamp = Entry::stamp(entry.payload.as_ref()?).ok()?;
@@ -113,7 +113,8 @@ fn stamps(entries: &[LoggedEntry]) -> (Option<i64>, Option<i64>) {
 }
 
 impl BlockWriter<'_> {
-    /// Writes consecutive entries as a block. A hash of another index than theirs is left out.
+    /// Writes consecutive entries as one block, and returns its size in bytes. `hash` is stored only if its index is in the
+    /// block.
     pub(super) async fn block(
         self,
         connection: &mut PgConnection,
@@ -140,7 +141,7 @@ impl BlockWriter<'_> {
         let (first_at, last_at) = stamps(entries);
         let hash = hash.filter(|(index, _)| (first.index..=last.index).contains(index));
         let bytes = block.len() as u64;
-        // What is there already came from the same log, before the checkpoint was moved back by hand.
+        // A conflicting block came from the same log, before an operator moved the checkpoint back, so it can be kept.
         sqlx::query(
             "WITH block AS (
                  INSERT INTO log_entries (partition, first_index, last_index, first_at, last_at,
@@ -182,7 +183,7 @@ impl BlockWriter<'_> {
         Ok(bytes)
     }
 
-    /// Notes that the entries from `first_index` on are not archived.
+    /// Records a gap: the entries from `first_index` on are not archived.
     async fn skip(
         self,
         connection: &mut PgConnection,

@@ -1,6 +1,6 @@
-//! Reads the archive: how far it reaches, archived states, and the blocks after them.
+//! Reads the archive: its extent, its snapshots, and the blocks after them.
 //!
-//! A reader needs no grid, and writes nothing. It works beside running pumps.
+//! Reading needs no running grid and writes nothing, so it is safe while pumps are running.
 
 use std::sync::Arc;
 
@@ -21,9 +21,9 @@ use super::target::{Target, key_ring, keys_used};
 use crate::columns::{index_of, log_index, partition_number};
 use crate::database::Address;
 
-/// The blocks of one page, at most; of blocks as large as they get there are fewer.
+/// Maximum number of blocks per page. `PAGE_BYTES` ends a page of large blocks earlier.
 const PAGE_BLOCKS_MAX: i64 = 4_096;
-/// A page ends with the block that brings it to so many bytes.
+/// A page ends with the block that brings its size to this many bytes.
 const PAGE_BYTES: i64 = 8 << 20;
 
 /// A connection to a database with an archive.
@@ -33,65 +33,63 @@ pub struct ArchiveReader {
     pub(super) keys: Arc<KeyRing>,
 }
 
-/// Whose log it is, and how far each partition's reaches.
+/// The archive's owner, and its extent for each partition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct ArchiveReach {
     /// The grid that writes, or wrote, to the database.
     pub grid_id: Uuid,
-    /// Its partitions, each with an entry in `reach` once its pump has written.
+    /// The grid's number of partitions. Each appears in `reach` once its pump has written.
     pub partitions: u32,
-    /// By partition.
+    /// The extent of each partition's archive, in ascending order of partition.
     pub reach: Vec<PartitionReach>,
 }
 
-/// One partition's archive. Times in milliseconds since the Unix epoch.
+/// The extent of one partition's archive. Times are in milliseconds since the Unix epoch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct PartitionReach {
-    /// The partition.
+    /// The partition described.
     pub partition: PartitionId,
-    /// Everything up to this log index is in the tables.
+    /// The pump's checkpoint: all changes up to this log index are in the tables.
     pub applied_index: u64,
-    /// The unbroken run of archived entries that ends at the newest; `None` after a gap or before the
-    /// first.
+    /// Start of the newest contiguous range of archived entries. `None` directly after a gap, or if no entry is archived yet.
     pub first_index: Option<u64>,
-    /// See `first_index`.
+    /// End of that range, inclusive.
     pub last_index: Option<u64>,
-    /// How far the grid itself was when its pump last wrote.
+    /// The grid's applied index when its pump last wrote.
     pub known_index: u64,
-    /// Whether the grid was stopped in good order with everything written, and has not run since.
+    /// Whether the grid shut down cleanly with all entries written, and has not run since.
     pub is_drained: bool,
-    /// Whether somebody has paused the partition's pump.
+    /// Whether an operator has paused the partition's pump.
     pub is_paused: bool,
     /// When the pump last wrote.
     pub updated_at_ms: i64,
-    /// Archived states.
+    /// Number of archived snapshots.
     pub bases: u64,
-    /// The newest of them.
+    /// Log index of the newest snapshot at or before the checkpoint.
     pub newest_base_index: Option<u64>,
-    /// The earliest moment that can be reached; `None` where none can.
+    /// The earliest time that can be restored; `None` if there is none.
     pub earliest_ms: Option<i64>,
-    /// What the entries in the archive take up, ever written, compressed.
+    /// Compressed size of all blocks ever archived, in bytes.
     pub block_bytes: u64,
 }
 
-/// Whether a partition can be made anew.
+/// Whether a partition can be restored from the archive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PartitionReadiness {
-    /// Up to everything that the tables hold, and the grid had nothing more.
+    /// The archive reaches the checkpoint, and the grid had no further entries.
     Complete,
-    /// Up to everything that the tables hold; the grid may have had more, of which its pump knew this
-    /// many entries.
+    /// The archive reaches the checkpoint, but the grid may have had further entries.
     Behind {
-        /// Entries that the pump knew of and had not written.
+        /// Number of entries that the pump knew of but had not written.
         known_entries: u64,
     },
-    /// Not up to what the tables hold: entries are missing, and no state after them is archived yet.
+    /// The checkpoint cannot be reached: entries are missing, and no later snapshot is archived yet.
     Broken,
 }
 
 impl PartitionReach {
-    /// Whether, and how completely, the partition can be made anew.
+    /// Whether, and how completely, the partition can be restored.
     #[must_use]
     pub fn readiness(&self) -> PartitionReadiness {
         let reaches = self.last_index == Some(self.applied_index)
@@ -111,39 +109,39 @@ impl PartitionReach {
     }
 }
 
-/// A state that a restore can begin from.
+/// An archived snapshot that a restore can start from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct ArchivedBase {
-    /// The last entry in it.
+    /// Log index of the last entry that the snapshot includes.
     pub index: u64,
-    /// The grid in which it was taken.
+    /// The grid that took the snapshot.
     pub grid_id: Uuid,
     /// That entry's time, in milliseconds since the Unix epoch.
     pub at_ms: i64,
-    /// The running state hash after it.
+    /// The running state hash after that entry.
     #[serde(skip)]
     pub state_hash: StateHash,
 }
 
-/// Consecutive entries as they stood in the log.
+/// A stored block of consecutive log entries.
 #[derive(Clone, Debug)]
 pub struct ArchivedBlock {
-    /// The partition.
+    /// The partition whose log the entries are from.
     pub partition: PartitionId,
-    /// Its first entry.
+    /// Log index of the first entry.
     pub first_index: u64,
-    /// Its last.
+    /// Log index of the last entry.
     pub last_index: u64,
-    /// When the first entry that bears a time was made; `None` where all are blank.
+    /// Timestamp of the first entry that is not blank; `None` if all are blank.
     pub first_at: Option<Timestamp>,
-    /// The running state hash after one of its entries, by index, where it is known.
+    /// The index of one of the entries and the running state hash after it, if known.
     pub state_hash: Option<(u64, StateHash)>,
     bytes: Vec<u8>,
     keys: Arc<KeyRing>,
 }
 
 impl ArchivedBlock {
-    /// The entries: opens, decompresses and checks them, which takes a moment of the processor.
+    /// Decrypts, decompresses and validates the entries. This is CPU-bound work.
     ///
     /// # Errors
     /// [`ArchiveError::Block`].
@@ -161,7 +159,7 @@ impl ArchivedBlock {
         })
     }
 
-    /// Bytes in the database.
+    /// The block's size in the database, in bytes.
     #[must_use]
     pub fn stored_bytes(&self) -> usize {
         self.bytes.len()
@@ -230,10 +228,10 @@ const REACH: &str = "
     ORDER BY c.partition";
 
 impl ArchiveReader {
-    /// Connects. Without the keys of the grids that wrote it the archive tells how far it reaches, and no more.
+    /// Connects to the database. Without the keys of the grids that wrote the archive, only its extent can be read.
     ///
     /// # Errors
-    /// [`ArchiveError::Database`], and [`ArchiveError::NoArchive`] where no pump of this build has been.
+    /// [`ArchiveError::Database`], or [`ArchiveError::NoArchive`] if no pump of this build has created the archive's tables.
     #[boxed]
     pub async fn connect(database_url: &str, keys: Vec<ArchiveKey>) -> Result<Self, ArchiveError> {
         let address = Address::parse(database_url)?;
@@ -251,7 +249,7 @@ impl ArchiveReader {
         })
     }
 
-    /// Looks whether the keys are there for all that a rebuild would read.
+    /// Checks that the reader has the key for every part that a rebuild up to `target` would read.
     ///
     /// # Errors
     /// [`ArchiveError::NoKey`], and [`ArchiveError::Database`].
@@ -268,7 +266,7 @@ impl ArchiveReader {
         }
     }
 
-    /// Lets others at a database that answers one connection at a time.
+    /// Closes the connection, so that other clients can use a database that serves one connection at a time.
     #[boxed]
     pub async fn close(self) {
         if let Err(error) = self.connection.close().await {
@@ -276,11 +274,10 @@ impl ArchiveReader {
         }
     }
 
-    /// How far every partition's archive reaches.
+    /// Reads the extent of every partition's archive.
     ///
     /// # Errors
-    /// [`ArchiveError::Database`]; [`ArchiveError::NoArchive`] where no pump has written;
-    /// [`ArchiveError::TwoGrids`].
+    /// [`ArchiveError::Database`]; [`ArchiveError::NoArchive`] if no pump has written; [`ArchiveError::TwoGrids`].
     #[boxed]
     pub async fn reach(&mut self) -> Result<ArchiveReach, ArchiveError> {
         let rows: Vec<ReachRow> = sqlx::query_as(REACH)
@@ -300,7 +297,7 @@ impl ArchiveReader {
         })
     }
 
-    /// The newest archived state of a partition at or before a place.
+    /// Finds the partition's newest archived snapshot at or before `target`.
     ///
     /// # Errors
     /// [`ArchiveError::Database`].
@@ -340,7 +337,7 @@ impl ArchiveReader {
         }))
     }
 
-    /// Reads an archived state and checks that it is what it was.
+    /// Loads an archived snapshot, and verifies its log index and state hash.
     ///
     /// # Errors
     /// [`ArchiveError::Database`] or [`ArchiveError::Base`].
@@ -380,8 +377,8 @@ impl ArchiveReader {
         Ok(state)
     }
 
-    /// The next blocks of a partition that hold entries after an index, in order; none at the end. They
-    /// may begin before it, and there may be a gap between it and them: compare.
+    /// Reads the next page of blocks with entries after `after_index`, in order. The page is empty at the end of the archive. The
+    /// first block may start before that index or after a gap, so the caller must check the indexes.
     ///
     /// # Errors
     /// [`ArchiveError::Database`].
@@ -425,11 +422,11 @@ impl ArchiveReader {
         Ok(blocks.collect())
     }
 
-    /// The state at the newest archived place at or before `target`, or the empty one where the log's
-    /// beginning is archived.
+    /// Returns the state that a rebuild starts from: the newest snapshot at or before `target`, or else the empty state if the
+    /// log is archived from its beginning.
     ///
     /// # Errors
-    /// [`ArchiveError::TooEarly`] where there is neither, and those of [`Self::state`].
+    /// [`ArchiveError::TooEarly`] if neither exists, and the errors of [`Self::state`].
     #[boxed]
     pub async fn begin(
         &mut self,

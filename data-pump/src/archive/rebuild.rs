@@ -1,7 +1,7 @@
-//! Makes a partition's state anew: an archived state, and the entries after it.
+//! Rebuilds a partition's state from an archived snapshot and the log entries after it.
 //!
-//! The next page of blocks is read from the database while the present one is applied on a thread for such
-//! work. The running state hash is compared with the archived one in every block that has one.
+//! The next page of blocks is read from the database while a blocking thread applies the current page. The running state hash is
+//! compared with the archived hash in every block that has one.
 
 use std::any::Any;
 
@@ -14,45 +14,44 @@ use super::{ArchiveError, BlockError};
 
 const OF_UNIT: &str = "`Unit::kind` makes states of `Unit`";
 
-/// How far a rebuild is.
+/// The progress of a rebuild.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
-    /// The last entry applied.
+    /// Log index of the last entry applied.
     pub index: u64,
-    /// Entries applied in all.
+    /// Total number of entries applied.
     pub entries: u64,
-    /// Bytes of blocks read in all.
+    /// Total stored size of the blocks processed, in bytes.
     pub block_bytes: u64,
 }
 
-/// A partition's state at the place asked for.
+/// The result of rebuilding a partition.
 #[derive(Debug)]
 pub struct RebuiltPartition {
-    /// The state.
+    /// The partition's state at the target.
     pub state: PartitionState<Unit>,
-    /// The entry at which the rebuild began; 0 for the log's beginning.
+    /// Log index of the snapshot that the rebuild started from; 0 if it started at the beginning of the log.
     pub base_index: u64,
-    /// The last entry after which the running hash was compared with the grid's own, and equal.
+    /// The last log index at which the running hash was verified against the hash that the grid archived.
     pub proven_index: u64,
-    /// What was read and applied.
+    /// The final counts of entries and bytes.
     pub progress: Progress,
 }
 
-/// A rebuild in progress.
 struct Replay {
     state: Box<dyn Partition>,
     target: Target,
-    /// Nothing was applied yet, not even the log's first entry, whose index is 0.
+    /// No entry has been applied yet. The applied index cannot show this, because the log's first entry has index 0.
     is_new: bool,
     is_done: bool,
     proven_index: u64,
     progress: Progress,
 }
 
-/// Brings a partition to the place asked for. `on_progress` is called after every page.
+/// Rebuilds a partition's state up to `target`. `on_progress` is called after every page of blocks.
 ///
 /// # Errors
-/// See [`ArchiveError`]; [`ArchiveError::Gap`] also where the archive ends before that place.
+/// See [`ArchiveError`]. [`ArchiveError::Gap`] is also returned if the archive ends before the target.
 pub async fn rebuild(
     reader: &mut ArchiveReader,
     partition: PartitionId,
@@ -190,14 +189,14 @@ impl Replay {
         Ok(())
     }
 
-    /// Whether nothing in a block is known to be of the time that is wanted. What follows that may be sealed with a newer
-    /// key, which nobody needs for it.
+    /// Whether the block has no entry stamped at or before the target time. Such a block may be encrypted with a newer key, which
+    /// the rebuild does not need.
     fn is_over(&self, block: &ArchivedBlock) -> bool {
         let until = self.target.until;
         until.is_some_and(|until| block.first_at.is_none_or(|at| at > until))
     }
 
-    /// Compares the running hash where the grid's own is known.
+    /// Compares the running hash with the archived hash, if there is one for `index`.
     fn prove(&mut self, index: u64, known: Option<(u64, StateHash)>) -> Result<(), ArchiveError> {
         match known {
             Some((known_index, hash)) if known_index == index => {

@@ -1,20 +1,21 @@
-//! Seals what the archive holds: who may read the database reads there neither names nor addresses nor bids.
+//! Encrypts (seals) the archive's parts, which are blocks and snapshot chunks. Read access to the database therefore does not
+//! reveal the names, addresses and bids in the archive.
 //!
 //! ```text
-//!   ticket key ─► key of the archive ─┬─► its id, by which a missing key is told from damage
-//!                                     └─► a key a part, by the part's salt
+//!   ticket key ─► archive key ─┬─► key ID, which distinguishes a missing key from damage
+//!                              └─► one key per part, derived from the part's salt
 //!
-//!   format u8 │ key's id │ grid │ salt │ AES-256-GCM( content ) │ tag
+//!   format u8 │ key ID │ grid ID │ salt │ AES-256-GCM( content ) │ tag
 //! ```
 //!
-//! The ticket key, because every node has it, all have the same, and a restored grid needs it anyway.
+//! The archive key is derived from the ticket key, because all nodes share that key and a restored grid needs it anyway.
 //!
-//! A part's key seals once, so its nonce is always 0. Salts are drawn at random, and long enough that none ever comes
-//! twice: not for the same entries written again after a crash, nor for a restored grid that goes on with the same ticket
-//! key. What stands in front and where the part belongs are authenticated with it, so it opens nowhere else.
+//! A part's key is used only once, so the nonce is always 0. Salts are random, and long enough never to repeat, even if entries
+//! are rewritten after a crash or a restored grid keeps the ticket key. The header and the part's position are authenticated as
+//! associated data, so a moved part fails to decrypt.
 //!
-//! What it does not hide: how large parts are, and when they were written. And whoever may write to the database can put
-//! parts there that are not sealed, as earlier builds wrote them; the state hashes are what speaks against them.
+//! Encryption does not hide the size of parts or when they were written. An attacker with write access to the database can also
+//! insert unencrypted parts in the format of earlier builds; only the state hashes guard against those.
 
 use std::fmt;
 use std::ops::Range;
@@ -24,18 +25,18 @@ use ring::hkdf::{HKDF_SHA256, Prk, Salt};
 use ring::rand::{SecureRandom, SystemRandom};
 use uuid::Uuid;
 
-/// How a sealed part begins. Those of earlier builds begin with another byte.
+/// The format byte of an encrypted part. Parts from earlier builds begin with another byte.
 pub(super) const SEALED: u8 = 2;
 const KEY_ID: Range<usize> = 1..9;
 const GRID: Range<usize> = 9..25;
 const SALT: Range<usize> = 25..49;
 const HEADER_BYTES: usize = SALT.end;
-/// What the keys are for. Archives depend on each letter.
+/// HKDF context strings. Changing them makes existing archives unreadable.
 const KEY_CONTEXT: &[u8] = b"spacegrid 2026-12 key of the log's archive";
 const ID_CONTEXT: &[u8] = b"id";
 const PART_CONTEXT: &[u8] = b"part";
 
-/// Names a key and says nothing of it.
+/// Identifies an archive key without revealing it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KeyId([u8; KEY_ID.end - KEY_ID.start]);
 
@@ -51,7 +52,7 @@ impl fmt::Display for KeyId {
     }
 }
 
-/// What seals and opens a grid's archive.
+/// The key that encrypts and decrypts a grid's archive.
 #[derive(Clone, Debug)]
 pub struct ArchiveKey {
     secret: Prk,
@@ -59,7 +60,7 @@ pub struct ArchiveKey {
 }
 
 impl ArchiveKey {
-    /// That of the grid with this ticket key.
+    /// Derives the archive key from a grid's ticket key, with HKDF-SHA256.
     #[must_use]
     pub fn of(ticket_key: &[u8; 32]) -> Self {
         let short = "as long as a hash";
@@ -72,7 +73,7 @@ impl ArchiveKey {
         Self { secret, id }
     }
 
-    /// Its name.
+    /// The ID that is stored in the header of every part encrypted with this key.
     #[must_use]
     pub fn id(&self) -> KeyId {
         self.id
@@ -85,12 +86,12 @@ impl ArchiveKey {
     }
 }
 
-/// Seals what one grid archives.
+/// Encrypts the parts that one grid archives.
 #[derive(Clone, Debug)]
 pub(crate) struct Seal {
     key: ArchiveKey,
     grid_id: Uuid,
-    /// They open, and never seal.
+    /// Previous keys, used only for decryption.
     earlier: Vec<ArchiveKey>,
 }
 
@@ -103,18 +104,18 @@ impl Seal {
         }
     }
 
-    /// The same that also opens what these keys have sealed.
+    /// Sets the previous keys, so that parts encrypted with them can be decrypted too.
     pub(crate) fn after(self, earlier: Vec<ArchiveKey>) -> Self {
         Self { earlier, ..self }
     }
 
-    /// Whether it opens what it seals with the key of this name.
+    /// Whether `id` identifies the current encryption key. Previous keys do not count.
     pub(crate) fn has_key(&self, id: KeyId) -> bool {
         self.key.id == id
     }
 
-    /// A part with this content, one piece after the other, that opens only where `place` is the same; `None` where the
-    /// system has no randomness to give.
+    /// Encrypts the concatenation of `content`. Decryption requires the same `place`. Returns `None` if the system's random
+    /// number generator fails.
     pub(crate) fn seal(&self, place: &[u8], content: &[&[u8]]) -> Option<Vec<u8>> {
         let bytes: usize = content.iter().map(|piece| piece.len()).sum();
         let mut sealed = Vec::with_capacity(HEADER_BYTES + bytes + AES_256_GCM.tag_len());
@@ -132,7 +133,8 @@ impl Seal {
         Some(sealed)
     }
 
-    /// The content of a part that was sealed with one of its keys, by whichever grid: one that is restored goes on with it.
+    /// Decrypts a part with the current key or a previous one. Accepts any grid ID, because a restored grid reads the parts that
+    /// its predecessor wrote.
     ///
     /// # Errors
     /// See [`SealError`].
@@ -143,31 +145,30 @@ impl Seal {
     }
 }
 
-/// Of a key that seals once.
+/// A constant nonce is safe because each key encrypts only one part.
 fn nonce() -> Nonce {
     Nonce::assume_unique_for_key([0; NONCE_LEN])
 }
 
-/// Why a part does not open.
+/// Why a part cannot be decrypted.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SealError {
-    /// Its key is not at hand. Name the ticket key of the grid that wrote it.
+    /// The part's key is unavailable. Supply the ticket key of the grid that wrote it.
     #[error("it is sealed with the key {0}, which is not at hand")]
     OtherKey(KeyId),
-    /// It was altered, cut, or moved to another place. Restore the database from its own backup.
+    /// The part was altered, truncated, or moved to another position. Restore the database from its own backup.
     #[error("it was altered, cut off, or moved here from another place")]
     Damaged,
-    /// It was moved here from another grid's database.
+    /// The part was copied from another grid's database.
     #[error("it is of grid {0}, which has never written to this database")]
     OtherGrid(Uuid),
 }
 
-/// Opens what the grids of one database have sealed.
+/// Decrypts the parts written by the current and previous owners of one database.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct KeyRing {
-    /// All keys that are at hand.
     keys: Vec<ArchiveKey>,
-    /// Whose database it is, and whose it was before.
+    /// IDs of the grids that own or have owned the database.
     grids: Vec<Uuid>,
 }
 
@@ -180,7 +181,7 @@ impl KeyRing {
         self.keys.iter().any(|key| key.id == id)
     }
 
-    /// The content of a sealed part.
+    /// Decrypts a part, and checks that one of the database's grids wrote it.
     ///
     /// # Errors
     /// See [`SealError`].

@@ -1,8 +1,8 @@
-//! Gives a database to the grid that was made from it.
+//! Transfers ownership of a database to the grid that was restored from it.
 //!
-//! From then on the old grid's pumps are refused, whatever their term, as those of a foreign grid; the new
-//! one's go on where the tables stand, since its log does. All partitions change hands in one transaction,
-//! and only if none has moved since they were read.
+//! Afterwards the old grid's pumps are fenced off by their grid ID, whatever their term. The new grid's pumps continue from the
+//! existing checkpoints, because its log continues at the same indexes. All partitions are transferred in one transaction, and
+//! only if no checkpoint has moved since it was read.
 
 use std::collections::BTreeMap;
 
@@ -15,39 +15,39 @@ use super::error::ArchiveError;
 use super::reader::ArchiveReader;
 use crate::columns::{index_of, log_index, partition_number};
 
-/// What is written down about a restore, for good.
+/// The permanent record of a restore, stored in `grid_restores`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RestoreRecord {
-    /// Who restored.
+    /// The operator who ran the restore.
     pub by: String,
     /// The grid that wrote the database.
     pub from_grid: Uuid,
-    /// The grid that was made.
+    /// The grid that the restore created.
     pub to_grid: Uuid,
-    /// The time asked for, if one was.
+    /// The target time of a point-in-time restore.
     pub until: Option<Timestamp>,
-    /// Whether the old grid may have accepted what is not in the database.
+    /// Whether the old grid may have accepted commands that are not in the database.
     pub accepted_data_loss: bool,
-    /// Entries that its pump knew of and had not written.
+    /// Number of entries that the old grid's pump knew of but had not written.
     pub missing_entries: u64,
-    /// How far each partition was restored.
+    /// The log index to which each partition was restored.
     pub indexes: BTreeMap<PartitionId, u64>,
 }
 
-/// What becomes of the database.
+/// Which grid owns the database after a restore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TakeOver {
-    /// The new grid goes on with it.
+    /// The new grid takes over the database.
     Continue,
-    /// It stays the old grid's; the restore is only written down.
+    /// The old grid keeps the database; the restore is only recorded.
     Leave,
 }
 
 impl ArchiveReader {
-    /// Writes a restore down and, where the new grid goes on with the database, gives it to that grid.
+    /// Records a restore. With [`TakeOver::Continue`], also transfers the database to the new grid.
     ///
     /// # Errors
-    /// [`ArchiveError::Moved`] when a pump has written since; then nothing has changed.
+    /// [`ArchiveError::Moved`] if a pump has written since the archive was read. The database is then unchanged.
     #[boxed]
     pub async fn record_restore(
         &mut self,
@@ -56,7 +56,7 @@ impl ArchiveReader {
     ) -> Result<(), ArchiveError> {
         let mut transaction = self.connection.begin().await?;
         if take_over == TakeOver::Continue {
-            // In a database of an earlier build the migration that follows sees to it, by the record below.
+            // An older schema has no `audit_grid` column. The migration that adds it fills it from the record inserted below.
             let keeps_chain: bool = sqlx::query_scalar(
                 "SELECT EXISTS (SELECT FROM pg_attribute
                                 WHERE attrelid = to_regclass('pump_checkpoint') AND attname = 'audit_grid')",

@@ -1,4 +1,4 @@
-//! How much of a partition's archive somebody wants, and the keys that it takes.
+//! The target of a rebuild, and the keys needed to reach it.
 
 use std::fmt;
 
@@ -9,12 +9,12 @@ use uuid::Uuid;
 use super::seal::{ArchiveKey, KeyId, KeyRing};
 use crate::columns::{log_index, partition_number};
 
-/// How far a state is to be brought: whichever comes first.
+/// Where a rebuild stops: at a log index or a time, whichever comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Target {
-    /// Up to this entry.
+    /// Log index of the last entry to apply.
     pub upto_index: u64,
-    /// Up to the last entry stamped at or before this time.
+    /// If set, stop before the first entry stamped after this time.
     pub until: Option<Timestamp>,
 }
 
@@ -28,14 +28,14 @@ impl fmt::Display for Target {
 }
 
 impl Target {
-    /// All that there is.
+    /// The end of the archive.
     pub(crate) const END: Self = Self {
         upto_index: u64::MAX,
         until: None,
     };
 }
 
-/// The keys with which parts are sealed that a rebuild up to `target` reads. Looks at the beginning of each.
+/// Returns the IDs of the keys that a rebuild up to `target` needs. Reads only the header of each part.
 pub(crate) async fn keys_used(
     connection: &mut PgConnection,
     partition: PartitionId,
@@ -66,8 +66,7 @@ pub(crate) async fn keys_used(
     Ok(ids.iter().filter_map(|id| KeyId::from_slice(id)).collect())
 }
 
-/// These keys, for the parts that this database's grids have sealed: the one whose it is, and those from which that was
-/// restored.
+/// Builds a key ring that accepts parts from the database's current grid, and from the grids that it was restored from.
 pub(crate) async fn key_ring(
     connection: &mut PgConnection,
     keys: Vec<ArchiveKey>,

@@ -1,5 +1,5 @@
-//! The archive on a real database, with a log made here: what is written is what comes back, and what is
-//! missing, altered or moved is named.
+//! Tests the archive against a real database with a synthetic log. Written data must round-trip, and missing, altered or moved
+//! data must be reported.
 
 mod sealed;
 
@@ -24,12 +24,12 @@ use crate::pump::tests::fixtures::{GRID, START_MS, TestDatabase, number, opens};
 
 const PARTITION: PartitionId = PartitionId(0);
 
-/// That of the grid with this ticket key.
+/// The archive key of a grid with this ticket key.
 fn key(ticket_key: u8) -> ArchiveKey {
     ArchiveKey::of(&[ticket_key; 32])
 }
 
-/// A log in which somebody asks for what is not there, once a second; every seventh entry is blank.
+/// A log with one entry per second, each releasing a hold that does not exist. Every seventh entry is blank.
 fn log(last: u64) -> Vec<LoggedEntry> {
     let command = processing_unit::Command::BoxOffice(
         processing_unit::ticketing::box_office::Command::Release {
@@ -60,7 +60,7 @@ fn at(index: u64) -> Timestamp {
     Timestamp::from_millis(START_MS + index * 1_000)
 }
 
-/// The state after every entry of a log.
+/// Applies a log. Returns the state hash after each entry, and the final state.
 fn states(log: &[LoggedEntry]) -> (Vec<StateHash>, PartitionState<Unit>) {
     let mut state = PartitionState::new(PARTITION);
     let mut hashes = Vec::new();
@@ -80,12 +80,12 @@ struct Archive {
     log: Vec<LoggedEntry>,
     hashes: Vec<StateHash>,
     state: PartitionState<Unit>,
-    /// Under which it is written; `None` as earlier builds wrote.
+    /// Encrypts the parts written. `None` writes them unencrypted, as earlier builds did.
     seal: Option<Seal>,
 }
 
 impl Archive {
-    /// With the log up to an index in it, ten entries a block.
+    /// Creates an archive of the log up to index `last`, with ten entries per block.
     async fn with_log(last: u64) -> Option<Self> {
         Self::with_log_under(last, Some(Seal::new(key(7), GRID))).await
     }
@@ -166,7 +166,7 @@ impl Archive {
         rebuild(&mut self.reader().await, PARTITION, target, |_| {}).await
     }
 
-    /// Archives the state after entry `index` as a node's snapshot file has it.
+    /// Archives a snapshot of the state after entry `index`, in the format of a node's snapshot file.
     async fn base(&mut self, index: u64) {
         let (_, state) = states(&self.log[..=index as usize]);
         let folder = tempfile::tempdir().expect("a folder");
@@ -228,7 +228,7 @@ async fn every_place_in_the_log_can_be_reached_again() {
             let base_index = if round == 1 && index >= 33 { 33 } else { 0 };
             assert_eq!(rebuilt.base_index, base_index, "{index}");
         }
-        // Entry 49 is blank and bears no time, so it comes with what was before it.
+        // Entry 49 is blank and has no timestamp, so it is applied along with entry 48.
         let until = Target {
             upto_index: 95,
             until: Some(at(48) + 999),

@@ -1,34 +1,33 @@
-//! Blocks: what one transaction of the pump wrote, hash by hash, each chained to the one before.
+//! Audit blocks. A block holds the hashes of the changes that one pump transaction wrote, and is chained to the previous block.
 //!
-//! A block lists the hash of every change of its log entries, also of those that the database refused:
-//! what is dead-lettered and perhaps written later has its place in the chain from the beginning. Entries are
-//! never split, so a block says where its facts are with two small numbers an entry.
+//! A block lists every change of its log entries, including changes that the database rejected. A dead-lettered change therefore
+//! already has its position in the chain if it is written later. An entry is never split across blocks, so two small integers per
+//! entry locate all changes.
 //!
-//! A block without entries is a *gap*: the facts of its log indexes are not in this database, whose tables
-//! were filled from the grid's memory instead. It is chained and signed as others are, so that nobody can
-//! hide a gap, or make one up.
+//! A block without entries is a *gap*: the database has no changes for its log indexes, because the tables were refilled from the
+//! grid's memory. Gaps are chained and signed like other blocks, so they cannot be hidden or forged.
 
 use uuid::Uuid;
 
 use super::change::AuditedChange;
 use super::hash::{HASH_BYTES, Hash, sha256};
 
-/// The first byte of what is hashed for a link of the chain.
+/// Domain separation prefix for the hash of a chain link.
 const LINK: &[u8] = &[2];
 
-/// How far a partition's chain is.
+/// The current end of a partition's hash chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Head {
-    /// Blocks so far, which is the next block's number less one.
+    /// Number of blocks so far, which is also the last block's number.
     pub(crate) blocks: i64,
-    /// Facts so far.
+    /// Number of changes so far.
     pub(crate) leaves: i64,
-    /// The last block's link.
+    /// The last block's chain hash.
     pub(crate) chain: Hash,
 }
 
 impl Head {
-    /// Before the first block of a partition, whose facts up to `base_index` have none.
+    /// The head before a partition's first block. Changes up to `base_index` predate the trail and are in no block.
     pub(crate) fn genesis(grid_id: Uuid, partition: i32, base_index: i64) -> Self {
         let text = format!("spacegrid-chain-1\n{grid_id}\n{partition}\n{base_index}\n");
         Self {
@@ -38,7 +37,7 @@ impl Head {
         }
     }
 
-    /// After a block that follows.
+    /// Returns the head after appending `block`.
     pub(crate) fn after(&self, block: &Block) -> Self {
         Self {
             blocks: block.number,
@@ -48,26 +47,25 @@ impl Head {
     }
 }
 
-/// A block as it lies in `audit_block`, but for its link.
+/// A row of `audit_block`, without its chain hash.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Block {
     pub(crate) partition: i32,
-    /// From 1.
+    /// Sequence number within the partition, starting at 1.
     pub(crate) number: i64,
-    /// How many facts of the partition come before it.
+    /// Number of the partition's changes before this block.
     pub(crate) first_leaf: i64,
     pub(crate) first_index: i64,
     pub(crate) last_index: i64,
-    /// For each entry: by how much its index is above the one before (the first: above `first_index`),
-    /// and how many changes it has; both as LEB128.
+    /// Two LEB128 integers per entry: the distance from the previous entry's index (from `first_index` for the first entry), and
+    /// the number of changes.
     pub(crate) entries: Vec<u8>,
-    /// The hashes of the facts, one after another.
+    /// The concatenated hashes of the changes.
     pub(crate) leaves: Vec<u8>,
 }
 
 impl Block {
-    /// The block of the facts that one transaction writes, in the order of the log, after `head`; `None`
-    /// without facts.
+    /// Builds the block that follows `head` from one transaction's changes, in log order. Returns `None` if there are no changes.
     pub(crate) fn of<'a>(
         head: &Head,
         partition: i32,
@@ -101,7 +99,7 @@ impl Block {
         })
     }
 
-    /// A gap after `head`: the facts from one log index to another are not here.
+    /// Builds a gap block after `head`, which records that the database has no changes for this range of log indexes.
     pub(crate) fn gap(head: &Head, partition: i32, first_index: i64, last_index: i64) -> Self {
         Self {
             partition,
@@ -114,17 +112,16 @@ impl Block {
         }
     }
 
-    /// Whether it is a gap.
     pub(crate) fn is_gap(&self) -> bool {
         self.entries.is_empty() && self.leaves.is_empty()
     }
 
-    /// How many facts it lists.
+    /// Number of changes in the block.
     pub(crate) fn rows(&self) -> i64 {
         i64::try_from(self.leaves.len() / HASH_BYTES).unwrap_or(i64::MAX)
     }
 
-    /// Its link in the chain after the link of the block before.
+    /// Computes this block's chain hash from the previous block's.
     pub(crate) fn link(&self, before: &Hash) -> Hash {
         let text = format!(
             "spacegrid-block-1\n{}\n{}\n{}\n{}\n{}\n{}\n",
@@ -138,7 +135,7 @@ impl Block {
         sha256(&[LINK, before, text.as_bytes(), &self.leaves, &self.entries])
     }
 
-    /// The hashes.
+    /// The leaf hashes, in log order.
     pub(crate) fn hashes(&self) -> impl ExactSizeIterator<Item = Hash> {
         self.leaves.chunks_exact(HASH_BYTES).map(|bytes| {
             let mut hash = [0; HASH_BYTES];
@@ -147,8 +144,8 @@ impl Block {
         })
     }
 
-    /// Where each of its facts is: log index and place among the entry's changes. `None` if what it says
-    /// of itself does not go together.
+    /// Decodes each change's position: its log index and its sequence number within the entry. Returns `None` if the block's
+    /// fields are inconsistent.
     pub(crate) fn places(&self) -> Option<Vec<(i64, i32)>> {
         let rows = usize::try_from(self.rows()).ok()?;
         if self.leaves.len() != rows * HASH_BYTES {

@@ -1,20 +1,19 @@
-//! One text for a JSON value, whoever wrote it down: what is hashed for a fact.
+//! Canonical JSON: the unique text of a JSON value, used to hash a change's payload.
 //!
-//! PostgreSQL's `jsonb` keeps values and forgets spelling: it orders an object's fields by length, puts
-//! blanks after commas, and chooses its own escapes. So a fact is hashed in a form that can be had from
-//! the grid's own value as from what the database gives back: fields in the order of their names'
-//! characters, no blanks, the shortest escapes, whole numbers as they are. It is what Python writes with
-//! `json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False)`.
+//! PostgreSQL's `jsonb` preserves values but not formatting: it orders an object's keys by length, adds spaces after commas, and
+//! chooses its own escapes. The hashed form must be derivable from both the grid's value and the text that the database returns.
+//! It has keys sorted by code point, no whitespace, the shortest escapes, and unchanged integers. Python produces the same text
+//! with `json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False)`.
 //!
-//! It deliberately does not bring fractions and exponents to one form: facts have none.
+//! Fractions and exponents are deliberately not normalised, because changes contain none.
 
 use std::borrow::Cow;
 
-/// Deeper values are refused; facts are a handful of levels deep.
+/// More deeply nested values are rejected. Changes are only a few levels deep.
 const DEPTH_MAX: usize = 64;
 
-/// The canonical form of a JSON text; `None` if it is no JSON, names a field twice, or is nested more
-/// than 64 levels deep.
+/// Returns the canonical form of a JSON text, or `None` if the text is invalid, has a duplicate key, or is nested more than 64
+/// levels deep.
 #[must_use]
 pub fn canonical_json(json: &str) -> Option<String> {
     let mut scanner = Scanner {
@@ -32,7 +31,7 @@ struct Scanner<'a> {
     next: usize,
 }
 
-/// A field as it lies in the output: its name, and from where to where.
+/// An object field's name and its byte range in the output.
 struct Field<'a> {
     name: Cow<'a, str>,
     start: usize,
@@ -93,7 +92,7 @@ impl<'a> Scanner<'a> {
             .then(|| out.push_str(text))
     }
 
-    /// Copies a string in its shortest form, and returns what it says.
+    /// Copies a string to `out` with the shortest escapes, and returns its unescaped value.
     fn string(&mut self, out: &mut String) -> Option<Cow<'a, str>> {
         let start = self.next;
         let mut has_escapes = false;

@@ -1,4 +1,4 @@
-//! A fact: one row of `changes`, as it is hashed.
+//! The hashed form of a change event, which is one row of `changes`. Stored formats and reports call it a "fact".
 
 use std::fmt::Write as _;
 
@@ -6,31 +6,30 @@ use uuid::Uuid;
 
 use super::hash::{Hash, sha256};
 
-/// The first byte of what is hashed for a fact, as in RFC 6962.
+/// Domain separation prefix for a leaf hash, as in RFC 6962.
 const LEAF: &[u8] = &[0];
 
-/// What is known of a fact. It says of itself in which partition and at which place it belongs, so that
-/// a row at another place is another fact.
+/// The hashed fields of a change event. They include its partition and log position, so moving a row changes its hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AuditedChange<'a> {
-    /// The partition.
+    /// The partition that emitted the change.
     pub partition: i32,
     /// The index of its entry in the partition's log.
     pub log_index: i64,
-    /// Its place among the entry's changes.
+    /// Sequence number among the entry's changes, starting at 0.
     pub seq: i32,
-    /// When it happened, milliseconds since the Unix epoch.
+    /// Time of the change, in milliseconds since the Unix epoch.
     pub at_ms: i64,
-    /// What happened.
+    /// The type of change, such as `bid_placed`.
     pub kind: &'a str,
-    /// To what.
+    /// ID of the entity that changed.
     pub entity: Uuid,
-    /// Everything about it, in canonical JSON.
+    /// The complete change event, in canonical JSON.
     pub payload: &'a str,
 }
 
 impl AuditedChange<'_> {
-    /// The text that is hashed: `spacegrid-fact-1` and each field, a line each, the payload last.
+    /// The text that is hashed: `spacegrid-fact-1`, then one field per line, with the payload last.
     #[must_use]
     pub fn text(&self) -> String {
         let mut text = String::with_capacity(128 + self.payload.len());
@@ -49,7 +48,7 @@ impl AuditedChange<'_> {
         text
     }
 
-    /// Its hash.
+    /// The change's leaf hash in the Merkle tree.
     #[must_use]
     pub fn leaf(&self) -> Hash {
         sha256(&[LEAF, self.text().as_bytes()])

@@ -1,8 +1,7 @@
-//! Cuts: what was dropped for its age, said and signed, so that it is not taken for tampering and
-//! tampering is not taken for it.
+//! Cuts: signed records of the changes that retention has dropped. They let the verifier distinguish retention from tampering.
 //!
-//! A cut names a log index: facts up to it may be gone. Blocks go up to the last signed root that lies
-//! wholly before it; that root stays, and with it the chain's link from which verifying goes on.
+//! A cut names a log index, up to which changes may be missing. Blocks are deleted up to the last signed root that ends at or
+//! before that index. That root is kept, because verification resumes from its chain hash.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -12,16 +11,16 @@ use uuid::Uuid;
 use super::key::{AuditKey, AuditPublicKey};
 
 read_by_name! {
-    /// A cut of one partition.
+    /// A row of `audit_cut`. Each partition has at most one.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub(crate) struct Cut {
         pub(crate) grid_id: Uuid,
         pub(crate) partition: i32,
-        /// Facts up to this index may be gone.
+        /// Changes up to this log index may have been dropped.
         pub(crate) last_index: i64,
-        /// Blocks up to the end of this root are gone; 0 if none are.
+        /// The blocks up to the end of this root were deleted; 0 if none were.
         pub(crate) root_number: i64,
-        /// Facts before this time were dropped, in milliseconds since the Unix epoch.
+        /// Changes before this time were dropped, in milliseconds since the Unix epoch.
         pub(crate) dropped_before_ms: i64,
         pub(crate) signed_at_ms: i64,
         public_key: Option<Vec<u8>>,
@@ -43,7 +42,7 @@ impl Cut {
         )
     }
 
-    /// Whether one of these keys has signed it.
+    /// Whether the cut has a valid signature from one of `keys`.
     pub(crate) fn is_signed_by(&self, keys: &[AuditPublicKey]) -> bool {
         let key = self
             .public_key
@@ -56,7 +55,6 @@ impl Cut {
     }
 }
 
-/// The cut of a partition, if there is one.
 pub(crate) async fn read_cut(
     connection: &mut PgConnection,
     partition: i32,
@@ -71,20 +69,20 @@ pub(crate) async fn read_cut(
     .await
 }
 
-/// Why nothing was cut.
+/// Why a cut could not be written.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CutError {
     #[error("{0}")]
     Database(#[from] sqlx::Error),
-    /// Old facts are under signed roots, and this node cannot sign that they went.
+    /// The trail has signed roots, and this node has no key to sign the cut.
     #[error(
         "the audit trail is signed and this node has no audit key, so it may not drop what is signed"
     )]
     NoKey,
 }
 
-/// Writes the cuts for changes before a time, and removes what of the trail goes with them, within the
-/// caller's transaction. The changes themselves are the caller's to drop.
+/// Writes the cuts for changes before `dropped_before_ms`, and deletes the blocks and roots that they make obsolete. Runs in the
+/// caller's transaction. The caller drops the changes themselves.
 pub(crate) async fn cut_before(
     connection: &mut PgConnection,
     dropped_before_ms: i64,

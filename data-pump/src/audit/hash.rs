@@ -1,14 +1,13 @@
-//! SHA-256, and its digits.
+//! SHA-256 and hexadecimal encoding.
 
 use ring::digest::{Context, SHA256};
 
 /// A SHA-256 hash.
 pub type Hash = [u8; HASH_BYTES];
 
-/// The length of a hash.
 pub(crate) const HASH_BYTES: usize = 32;
 
-/// The hash of several texts, one after another.
+/// Hashes the concatenation of `parts`.
 pub(crate) fn sha256(parts: &[&[u8]]) -> Hash {
     let mut context = Context::new(&SHA256);
     for part in parts {
@@ -19,7 +18,7 @@ pub(crate) fn sha256(parts: &[&[u8]]) -> Hash {
     hash
 }
 
-/// Lower-case hexadecimal digits.
+/// Encodes bytes as lower-case hexadecimal digits.
 #[must_use]
 pub fn to_hex(bytes: &[u8]) -> String {
     const DIGITS: &[u8; 16] = b"0123456789abcdef";
@@ -31,7 +30,7 @@ pub fn to_hex(bytes: &[u8]) -> String {
     text
 }
 
-/// Reads exactly `N` bytes of hexadecimal digits.
+/// Decodes exactly `N` bytes from hexadecimal digits. Returns `None` for any other input.
 #[must_use]
 pub fn from_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     if text.len() != 2 * N || !text.bytes().all(|byte| byte.is_ascii_hexdigit()) {

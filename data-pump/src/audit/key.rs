@@ -1,4 +1,4 @@
-//! The grid's key: Ed25519, one for all nodes, and what it signs.
+//! The Ed25519 key pair that signs the audit trail. All nodes of a grid share it.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,17 +7,16 @@ use ring::signature::{ED25519, Ed25519KeyPair, KeyPair, UnparsedPublicKey};
 
 use super::hash::{from_hex, sha256, to_hex};
 
-/// The length of the secret and of the public key.
+/// Length of both the secret seed and the public key.
 const KEY_BYTES: usize = 32;
-/// The length of a signature.
 const SIGNATURE_BYTES: usize = 64;
-/// Digits of a key's short name.
+/// Number of hexadecimal digits in a key ID.
 const ID_DIGITS: usize = 16;
 
-/// A signature.
+/// A 64-byte Ed25519 signature.
 pub type Signature = [u8; SIGNATURE_BYTES];
 
-/// The key with which roots are signed. Its text is never shown.
+/// The private key that signs roots. Its `Debug` output shows only the key ID.
 pub struct AuditKey {
     pair: Ed25519KeyPair,
     public: AuditPublicKey,
@@ -29,16 +28,16 @@ impl fmt::Debug for AuditKey {
     }
 }
 
-/// A text is no key.
+/// The input is not a valid key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a key is 64 hexadecimal digits")]
 pub struct KeyFormatError;
 
 impl AuditKey {
-    /// From its 32 secret bytes.
+    /// Derives the key pair from a 32-byte secret seed.
     ///
     /// # Errors
-    /// [`KeyFormatError`] if they are no seed of a key.
+    /// [`KeyFormatError`] if the seed is invalid.
     pub fn from_seed(seed: &[u8; KEY_BYTES]) -> Result<Self, KeyFormatError> {
         let pair = Ed25519KeyPair::from_seed_unchecked(seed).map_err(|_| KeyFormatError)?;
         let mut public = [0; KEY_BYTES];
@@ -49,15 +48,15 @@ impl AuditKey {
         })
     }
 
-    /// From 64 hexadecimal digits, as in its file.
+    /// Parses a seed of 64 hexadecimal digits, the format of the key file.
     ///
     /// # Errors
-    /// [`KeyFormatError`].
+    /// [`KeyFormatError`] if the text has another format.
     pub fn parse(text: &str) -> Result<Self, KeyFormatError> {
         Self::from_seed(&from_hex(text.trim()).ok_or(KeyFormatError)?)
     }
 
-    /// The key that checks what it signs.
+    /// The public key that verifies this key's signatures.
     #[must_use]
     pub fn public(&self) -> AuditPublicKey {
         self.public
@@ -70,12 +69,12 @@ impl AuditKey {
     }
 }
 
-/// The key that checks signatures. Everybody may know it.
+/// The key that verifies signatures. It is safe to publish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AuditPublicKey([u8; KEY_BYTES]);
 
 impl AuditPublicKey {
-    /// Its bytes.
+    /// The 32 raw bytes of the key.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
@@ -85,7 +84,7 @@ impl AuditPublicKey {
         Some(Self(bytes.try_into().ok()?))
     }
 
-    /// Its short name: the first digits of its hash.
+    /// The key ID: the first 16 hexadecimal digits of the key's SHA-256 hash.
     #[must_use]
     pub fn id(&self) -> String {
         let mut id = to_hex(&sha256(&[&self.0]));
@@ -101,7 +100,7 @@ impl AuditPublicKey {
 }
 
 impl fmt::Display for AuditPublicKey {
-    /// 64 hexadecimal digits.
+    /// Formats the key as 64 hexadecimal digits.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&to_hex(&self.0))
     }

@@ -1,19 +1,18 @@
-//! A Merkle tree over facts, as in RFC 6962: its root while leaves come one after another, the way from
-//! a leaf to the root, and the check of one.
+//! A Merkle tree over changes, as in RFC 6962: computes the root incrementally, and builds and verifies inclusion paths.
 
 use super::hash::{Hash, sha256};
 
-/// The first byte of what is hashed for two nodes.
+/// Domain separation prefix for the hash of an interior node.
 const NODE: &[u8] = &[1];
 
 fn node(left: &Hash, right: &Hash) -> Hash {
     sha256(&[NODE, left, right])
 }
 
-/// A tree that grows. It holds a hash for each complete subtree, which are at most 64.
+/// An append-only Merkle tree that stores only the hash of each complete subtree, at most 64 in total.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Frontier {
-    /// Subtrees from left to right, with the number of their leaves.
+    /// Leaf count and hash of each subtree, from left to right.
     subtrees: Vec<(u64, Hash)>,
     leaves: u64,
 }
@@ -32,7 +31,7 @@ impl Frontier {
         self.leaves += 1;
     }
 
-    /// The root; that of an empty tree is the hash of nothing.
+    /// The root of an empty tree is the hash of the empty string.
     pub(crate) fn root(&self) -> Hash {
         let mut subtrees = self.subtrees.iter().rev().map(|(_, hash)| *hash);
         let Some(last) = subtrees.next() else {
@@ -42,7 +41,7 @@ impl Frontier {
     }
 }
 
-/// The hashes that lead from a leaf to the root, from the leaf on; `None` if there is no such leaf.
+/// The inclusion path of a leaf: the sibling hashes from the leaf up to the root. Returns `None` if `index` is out of range.
 pub(crate) fn path(leaves: &[Hash], index: usize) -> Option<Vec<Hash>> {
     if index >= leaves.len() {
         return None;
@@ -64,7 +63,7 @@ pub(crate) fn path(leaves: &[Hash], index: usize) -> Option<Vec<Hash>> {
     Some(path)
 }
 
-/// The largest power of two below a number of at least two.
+/// The largest power of two below `leaves`, which must be at least 2.
 fn split(leaves: usize) -> usize {
     leaves.next_power_of_two() / 2
 }
@@ -77,7 +76,7 @@ fn root(leaves: &[Hash]) -> Hash {
     tree.root()
 }
 
-/// The root to which a path leads, if it is one of a tree of that many leaves (RFC 9162, 2.1.3.2).
+/// Computes the root from an inclusion path (RFC 9162, 2.1.3.2). Returns `None` if the path does not fit a tree of this size.
 pub(crate) fn root_of_path(leaf: Hash, index: u64, leaves: u64, path: &[Hash]) -> Option<Hash> {
     if index >= leaves {
         return None;
@@ -110,7 +109,7 @@ mod tests {
     use super::super::hash::{from_hex, to_hex};
     use super::*;
 
-    /// By the definition.
+    /// Computes the root by the recursive definition in RFC 6962.
     fn defined(leaves: &[Hash]) -> Hash {
         match leaves {
             [] => sha256(&[]),

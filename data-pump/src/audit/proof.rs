@@ -1,7 +1,7 @@
-//! Proofs: that one fact is under a signed root, for somebody who trusts the grid's key and nobody else.
+//! Inclusion proofs. A proof shows that a signed root covers one change, to a verifier who trusts only the grid's key.
 //!
-//! A proof is a JSON document with the fact's own text fields, the hashes from its leaf to the root, and
-//! the signed statement. Checking it needs SHA-256 and Ed25519, and no database.
+//! A proof is a JSON document with the change's fields, the Merkle path from its leaf to the root, and the signed statement.
+//! Checking it needs SHA-256 and Ed25519, but no database.
 
 use async_recursion::async_recursion as boxed;
 use serde::{Deserialize, Serialize};
@@ -20,66 +20,66 @@ use crate::columns::partition_number;
 use crate::database::{Address, explain};
 use crate::pump::ChangePlace;
 
-/// The format's name.
+/// The value of a proof's `format` field.
 const FORMAT: &str = "spacegrid-proof-1";
-/// Longer paths than this are of trees that nobody has.
+/// A longer path would imply a tree of more than 2^64 leaves.
 const PATH_MAX: usize = 64;
 
-/// What is to be proved.
+/// Selects the change to prove.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Subject {
-    /// A bid, by its id.
+    /// A bid, by its ID.
     Bid(Uuid),
-    /// The sale of a ticket, by the ticket's id.
+    /// The sale of a ticket, by the ticket's ID.
     Ticket(Uuid),
-    /// Any change.
+    /// Any change, by its log position.
     Change(ChangePlace),
 }
 
-/// Why there is no proof, or why one is worth nothing.
+/// Why a proof could not be created, or is invalid.
 #[derive(Debug, thiserror::Error)]
 pub enum ProofError {
-    /// The database is away or refuses. Retry, or read what it says.
+    /// The database is unreachable or rejected a query. Retry, or see its error message.
     #[error("{}", explain(.0))]
     Database(#[from] sqlx::Error),
-    /// The database does not know it. Perhaps the pump has not written it yet.
+    /// The change is not in the database. The pump may not have written it yet.
     #[error("the database has no such fact; the pump may not have written it yet")]
     Unknown,
-    /// It was written before the audit trail began, or its month was dropped.
+    /// The change predates the audit trail, or retention has dropped its month.
     #[error("{0} is in no block: it is from before the audit trail, or was dropped for its age")]
     NoBlock(ChangePlace),
-    /// No root has been signed since. Ask again after `pump.audit_root_interval_s`; it needs a key.
+    /// No signed root covers the change yet. Retry after `pump.audit_root_interval_s`. Signing requires an audit key.
     #[error(
         "{0} is under no signed root yet: ask again after pump.audit_root_interval_s (60 s), and see \
          `grid audit key` whether the grid signs at all"
     )]
     NotSigned(ChangePlace),
-    /// What is in the database does not go together. Run `grid audit verify`.
+    /// The stored row, blocks and root are inconsistent. Run `grid audit verify`.
     #[error("{0} cannot be proved: {1}; see `grid audit verify`")]
     Broken(ChangePlace, &'static str),
-    /// The document is no proof.
+    /// The document is not a well-formed proof.
     #[error("this is no proof: {0}")]
     Format(String),
-    /// The document was changed, or never was right.
+    /// The Merkle path or the signature does not match: the document was altered, or was never valid.
     #[error("the proof is WRONG: {0}")]
     Wrong(&'static str),
-    /// The proof goes together, and somebody else signed it.
+    /// The proof is consistent, but is signed by an untrusted key.
     #[error("the proof is WRONG: it is signed by key {found}, which is not the key to be trusted")]
     ForeignKey {
-        /// The short name of the key in it.
+        /// ID of the key that signed the proof.
         found: String,
     },
 }
 
 impl ProofError {
-    /// Whether asking again later may help without anybody's doing.
+    /// Whether a later retry may succeed without operator action.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::Database(_) | Self::Unknown | Self::NotSigned(_))
     }
 }
 
-/// The fact of a proof; fields as in [`AuditedChange`].
+/// The change that a proof covers. The fields are those of [`AuditedChange`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[expect(missing_docs, reason = "as in Fact")]
@@ -90,11 +90,11 @@ pub struct ProofChange {
     pub at_ms: i64,
     pub kind: String,
     pub entity: Uuid,
-    /// Canonical JSON, as text: it is hashed as it stands.
+    /// Canonical JSON as a string, which is hashed verbatim.
     pub payload: String,
 }
 
-/// A signed root as a document; fields as in [`Statement`], hashes in hexadecimal.
+/// The JSON form of a signed root. The fields are those of [`Statement`], with hashes in hexadecimal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[expect(missing_docs, reason = "as in Statement")]
@@ -119,28 +119,28 @@ pub struct ProofRoot {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Proof {
-    /// `spacegrid-proof-1`.
+    /// Always `spacegrid-proof-1`.
     pub format: String,
-    /// What is proved.
+    /// The change whose inclusion is proved.
     pub fact: ProofChange,
-    /// The fact's place among those under the root, from 0.
+    /// The change's position among the root's leaves, starting at 0.
     pub leaf_index: i64,
-    /// The hashes from the leaf to the root, in hexadecimal.
+    /// The sibling hashes from the leaf to the root, in hexadecimal.
     pub path: Vec<String>,
-    /// The root.
+    /// The signed root that covers the change.
     pub root: ProofRoot,
 }
 
-/// What a right proof shows.
+/// The contents of a proof that passed verification.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct CheckedProof {
-    /// The fact.
+    /// The change that was proved.
     pub fact: ProofChange,
-    /// The grid.
+    /// ID of the grid that signed the root.
     pub grid_id: Uuid,
-    /// When the root over it was signed, milliseconds since the Unix epoch.
+    /// When the root was signed, in milliseconds since the Unix epoch.
     pub signed_at_ms: i64,
-    /// The short name of the key.
+    /// ID of the signing key.
     pub key_id: String,
 }
 
@@ -167,10 +167,10 @@ impl From<&SignedRoot> for ProofRoot {
 }
 
 impl ProofRoot {
-    /// The root that the document describes.
+    /// Decodes the signed root, without verifying its signature.
     ///
     /// # Errors
-    /// [`ProofError::Format`] when a hash, the key or the signature has another length.
+    /// [`ProofError::Format`] if a hash, the key or the signature is not hexadecimal or has the wrong length.
     pub fn read(&self) -> Result<SignedRoot, ProofError> {
         let wrong = |what: &str| ProofError::Format(format!("{what} is not hexadecimal"));
         let hash = |text: &str, what| from_hex(text).ok_or_else(|| wrong(what));
@@ -199,7 +199,7 @@ impl ProofRoot {
 }
 
 impl Proof {
-    /// Reads a proof's document.
+    /// Parses a proof from JSON, without verifying it.
     ///
     /// # Errors
     /// [`ProofError::Format`].
@@ -207,7 +207,7 @@ impl Proof {
         serde_json::from_str(text).map_err(|error| ProofError::Format(error.to_string()))
     }
 
-    /// Checks it against the keys to be trusted.
+    /// Verifies the Merkle path and the signature, and that the signing key is one of the trusted `keys`.
     ///
     /// # Errors
     /// [`ProofError::Format`], [`ProofError::Wrong`], [`ProofError::ForeignKey`].
@@ -255,7 +255,7 @@ impl Proof {
     }
 }
 
-/// Makes a proof from what the database has.
+/// Builds an inclusion proof from the rows, blocks and roots in the database.
 ///
 /// # Errors
 /// See [`ProofError`].
@@ -330,7 +330,7 @@ async fn prove_over(connection: &mut PgConnection, subject: Subject) -> Result<P
     }
 }
 
-/// A fact's place in its block.
+/// The change's index among the block's leaves.
 fn place_in(block: &Block, fact: &ProofChange) -> Option<usize> {
     let places = block.places()?;
     places
@@ -372,7 +372,7 @@ read_by_name! {
     }
 }
 
-/// The fact at a place, written or dead-lettered.
+/// Reads the change at `place` from `changes` or the dead-letter tables.
 async fn read_change(
     connection: &mut PgConnection,
     place: ChangePlace,

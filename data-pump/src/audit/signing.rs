@@ -1,8 +1,8 @@
-//! Signing: every so often a partition's leader puts a signed root over the facts since the last one.
+//! A partition's leader periodically signs a Merkle root over the changes since the previous root.
 //!
-//! Blocks are read back for it, and their chain must end where the pump's own memory of it ends: what
-//! was edited between writing and signing is not signed, and said. Two pumps may sign at the same time,
-//! when one leads no more: the first root of a number stays.
+//! The signer reads the blocks back from the database, and their chain must end at the head that the pump holds in memory. Blocks
+//! that were edited between writing and signing are therefore reported instead of signed. A deposed leader may sign concurrently
+//! with its successor; the first root written with a given number wins.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -15,32 +15,31 @@ use super::merkle::Frontier;
 use super::statement::{SignedRoot, Statement};
 use super::tables::{StoredBlock, blocks_after, insert_root, newest_root};
 
-/// Why facts were not signed.
+/// Why signing failed.
 #[derive(Debug, thiserror::Error)]
 pub enum SignError {
-    /// The database is away or refuses. The next interval tries again.
+    /// The database is unreachable or rejected a statement. Signing is retried at the next interval.
     #[error("{0}")]
     Database(#[from] sqlx::Error),
-    /// What would be signed is not what was written. Somebody must look: `grid audit verify`.
+    /// The stored blocks or the newest root differ from the data that the pump wrote. Investigate with `grid audit verify`.
     #[error("{0}, so nothing more is signed; see `grid audit verify`")]
     Tampered(String),
 }
 
-/// Whose facts, with which key, how many at most under one root.
+/// Parameters for signing one partition's changes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Signing<'a> {
     pub(crate) grid_id: Uuid,
     pub(crate) partition: i32,
-    /// Where the chain begins.
+    /// The head before the first block.
     pub(crate) genesis: Head,
     pub(crate) key: &'a AuditKey,
-    /// Facts under one root; a block is never split.
+    /// A root is closed once it covers this many changes. A block is never split, so a root may cover more.
     pub(crate) leaves_max: i64,
 }
 
 impl Signing<'_> {
-    /// Signs everything up to `head`, which is where the pump left the chain. Returns how many roots were
-    /// written.
+    /// Signs all blocks up to `head`, the pump's in-memory end of the chain. Returns the number of roots written.
     pub(crate) async fn sign(
         &self,
         connection: &mut PgConnection,
@@ -49,8 +48,8 @@ impl Signing<'_> {
         let mut reached = self.genesis;
         let (mut number, mut previous) = (0, [0; 32]);
         if let Some((newest, _, root)) = newest_root(connection, self.partition).await? {
-            // Another key may be an older one of the grid's, another grid the one that this one was restored from:
-            // nobody verified their statements, but the chain goes on from them.
+            // The newest root may have another key (an older key of this grid) or another grid ID (the grid that this one was
+            // restored from). Its key is not checked for trust here; the chain simply continues from it.
             let Some(root) = root.filter(SignedRoot::is_signed) else {
                 let text = format!("the signature of root {newest} is not right");
                 return Err(SignError::Tampered(text));

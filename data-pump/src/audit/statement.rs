@@ -1,36 +1,36 @@
-//! What the grid's key signs: that a partition's facts up to a place are those under a root.
+//! The statement that the audit key signs: a Merkle root over a range of a partition's changes.
 
 use uuid::Uuid;
 
 use super::hash::{Hash, sha256, to_hex};
 use super::key::{AuditKey, AuditPublicKey, Signature};
 
-/// A root over the facts since the one before, with all that is signed with it.
+/// A Merkle root over the changes since the previous root, and the metadata that is signed with it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Statement {
-    /// The grid.
+    /// ID of the grid that signed the root.
     pub grid_id: Uuid,
-    /// The partition.
+    /// The partition that emitted the changes.
     pub partition: i32,
-    /// From 1, one after another in each partition.
+    /// The root's sequence number within the partition: consecutive, starting at 1.
     pub number: i64,
-    /// How many facts of the partition come before those under this root.
+    /// Number of the partition's changes before those that this root covers.
     pub first_leaf: i64,
-    /// How many facts are under this root.
+    /// Number of changes that this root covers.
     pub leaves: i64,
-    /// The first block under it.
+    /// Number of the first block covered.
     pub first_block: i64,
-    /// The last block under it.
+    /// Number of the last block covered.
     pub last_block: i64,
-    /// The log index of the last fact under it.
+    /// Log index of the last change covered.
     pub last_index: i64,
     /// The Merkle root.
     pub root: Hash,
-    /// The last block's link in the chain over all blocks.
+    /// The last block's chain hash.
     pub chain: Hash,
-    /// The hash of the statement before; zeros for the first.
+    /// Hash of the previous statement; all zeros for the first.
     pub previous: Hash,
-    /// When it was signed, milliseconds since the Unix epoch, by the signing node's clock.
+    /// When the root was signed, in milliseconds since the Unix epoch, by the signing node's clock.
     pub signed_at_ms: i64,
 }
 
@@ -56,13 +56,12 @@ impl Statement {
         )
     }
 
-    /// The hash by which the next statement names this one.
+    /// The hash that the next statement stores in `previous`.
     #[must_use]
     pub fn hash(&self) -> Hash {
         sha256(&[self.text().as_bytes()])
     }
 
-    /// Signs it.
     pub(crate) fn sign(self, key: &AuditKey) -> SignedRoot {
         let signature = key.sign(self.text().as_bytes());
         SignedRoot {
@@ -76,16 +75,16 @@ impl Statement {
 /// A statement with its signature.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SignedRoot {
-    /// What is said.
+    /// The signed content.
     pub statement: Statement,
-    /// The key that is said to have signed it.
+    /// The key that the signature claims to be from.
     pub public_key: AuditPublicKey,
     /// The signature over the statement's text.
     pub signature: Signature,
 }
 
 impl SignedRoot {
-    /// Whether its own key signed it. Whose key that is, is another question.
+    /// Whether the signature is valid for `public_key`. The caller must still check that this key is trusted.
     #[must_use]
     pub fn is_signed(&self) -> bool {
         self.public_key

@@ -1,4 +1,4 @@
-//! Blocks and roots in the database: `audit_block`, `audit_root`, `audit_key`.
+//! Reads and writes the tables `audit_block`, `audit_root` and `audit_key`.
 
 use sqlx::PgConnection;
 use sqlx::postgres::{PgTypeInfo, PgValueRef, Postgres};
@@ -9,15 +9,15 @@ use super::hash::Hash;
 use super::key::AuditPublicKey;
 use super::statement::{SignedRoot, Statement};
 
-/// Blocks that one question brings: a few megabytes at most, but for entries of many changes.
+/// Page size for blocks. A page is at most a few megabytes, unless entries have very many changes.
 pub(crate) const BLOCKS_PER_READ: i64 = 32;
-/// Roots that one question brings.
+/// Page size for roots.
 pub(crate) const ROOTS_PER_READ: i64 = 256;
 
-/// Microseconds from the Unix epoch to the database's, which is the year 2000.
+/// Microseconds from the Unix epoch to PostgreSQL's epoch, 2000-01-01.
 const DATABASE_EPOCH_US: i64 = 946_684_800_000_000;
 
-/// A `timestamptz` to the last microsecond, counted from the Unix epoch.
+/// A `timestamptz` at full precision, in microseconds since the Unix epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Micros(pub(crate) i64);
 
@@ -30,7 +30,7 @@ impl sqlx::Type<Postgres> for Micros {
 impl<'r> sqlx::Decode<'r, Postgres> for Micros {
     fn decode(value: PgValueRef<'r>) -> Result<Self, sqlx::error::BoxDynError> {
         let bytes: [u8; 8] = value.as_bytes()?.try_into()?;
-        // The ends of time are infinities.
+        // Saturate, because PostgreSQL encodes infinite timestamps as the extreme values of `i64`.
         Ok(Self(
             i64::from_be_bytes(bytes).saturating_add(DATABASE_EPOCH_US),
         ))
@@ -51,14 +51,14 @@ read_by_name! {
     }
 }
 
-/// A block with the link that the database has of it.
+/// A block and the chain hash that is stored with it.
 #[derive(Clone, Debug)]
 pub(crate) struct StoredBlock {
     pub(crate) block: Block,
     pub(crate) chain: Vec<u8>,
 }
 
-/// The blocks after one, in their order, at most [`BLOCKS_PER_READ`].
+/// Reads up to [`BLOCKS_PER_READ`] blocks after block `number`, in order.
 pub(crate) async fn blocks_after(
     connection: &mut PgConnection,
     partition: i32,
@@ -109,7 +109,8 @@ read_by_name! {
     }
 }
 
-/// A root as the database has it; `None` where a hash, the key or the signature has another length.
+/// A stored root: its number, its last block, and the decoded root. The root is `None` if a hash, the key or the signature has
+/// the wrong length.
 pub(crate) type StoredRoot = (i64, i64, Option<SignedRoot>);
 
 impl RootRow {
@@ -143,7 +144,7 @@ impl RootRow {
 const ROOT_COLUMNS: &str = "grid_id, partition, number, first_leaf, leaves, first_block, last_block, \
      last_index, root, chain, previous, signed_at_ms, public_key, signature";
 
-/// The roots after one, in their order, at most [`ROOTS_PER_READ`].
+/// Reads up to [`ROOTS_PER_READ`] roots after root `number`, in order.
 pub(crate) async fn roots_after(
     connection: &mut PgConnection,
     partition: i32,
@@ -162,7 +163,6 @@ pub(crate) async fn roots_after(
     Ok(rows.into_iter().map(RootRow::read).collect())
 }
 
-/// A partition's newest root.
 pub(crate) async fn newest_root(
     connection: &mut PgConnection,
     partition: i32,
@@ -177,7 +177,7 @@ pub(crate) async fn newest_root(
     Ok(row.map(RootRow::read))
 }
 
-/// A root by its number.
+/// Reads root `number`. Returns `None` if it is missing or malformed.
 pub(crate) async fn root_at(
     connection: &mut PgConnection,
     partition: i32,
@@ -188,7 +188,7 @@ pub(crate) async fn root_at(
     Ok(found.and_then(|(_, _, root)| root))
 }
 
-/// The root under which a block is, if there is one yet.
+/// Reads the root that covers block `number`. Returns `None` if the block is not signed yet.
 pub(crate) async fn root_of_block(
     connection: &mut PgConnection,
     partition: i32,
@@ -206,7 +206,7 @@ pub(crate) async fn root_of_block(
     Ok(row.map(RootRow::read))
 }
 
-/// Writes a root, unless one of its number is there.
+/// Inserts a root, unless the partition already has one with that number.
 pub(crate) async fn insert_root(
     connection: &mut PgConnection,
     root: &SignedRoot,

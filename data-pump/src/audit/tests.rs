@@ -1,4 +1,4 @@
-//! The audit trail against a real database: written by the pump, then edited behind its back.
+//! Tests the audit trail against a real database: the pump writes it, then the tests tamper with it in SQL.
 
 mod edits;
 
@@ -42,7 +42,7 @@ async fn execute(connection: &mut PgConnection, sql: &str) {
         .expect("done");
 }
 
-/// The small sale with a signed root over its first half, one over the rest, and unsigned bids.
+/// Writes the `sale` fixture with one signed root over each half, followed by unsigned bids.
 async fn audited() -> Option<(TestDatabase, PgConnection, WritePosition)> {
     let database = TestDatabase::start_for_several().await?;
     let mut connection = database.migrated().await;
@@ -75,7 +75,7 @@ async fn report(database: &TestDatabase) -> Report {
         .expect("can be read")
 }
 
-/// Fault and place of every finding; those that are about no fact have none.
+/// The fault and position of every finding. The position is empty if the finding is not about a single change.
 async fn found(database: &TestDatabase) -> Vec<(Fault, String)> {
     let report = report(database).await;
     let findings = &report.partitions[0].findings;
@@ -95,7 +95,7 @@ async fn what_was_written_verifies() {
     let Some((database, mut connection, place)) = audited().await else {
         return;
     };
-    // Who has no key of the log's archive needs no right to it either.
+    // Without an archive key, verification needs no access to the log archive.
     execute(&mut connection, "DROP TABLE log_entries").await;
     let report = report(&database).await;
     assert!(report.ok, "{report:#?}");
@@ -133,7 +133,7 @@ async fn a_history_that_was_written_anew_does_not_fit_roots_kept_elsewhere() {
     };
     let kept = newest_roots(&database.database.url).await.expect("read");
     assert_eq!(kept.len(), 1);
-    // Everything is written again with one bid changed, and signed with another key.
+    // Rewrite the whole history with one bid changed, and sign it with another key.
     execute(
         &mut connection,
         "TRUNCATE changes, bids, auctions, items, events, seats, holds, tickets, audit_block, audit_root,
@@ -151,7 +151,7 @@ async fn a_history_that_was_written_anew_does_not_fit_roots_kept_elsewhere() {
         .await
         .expect("signed");
     assert_eq!(found(&database).await, [at(Fault::ForeignKey, "")]);
-    // The database's own word is no proof, and the report says that it is not.
+    // Keys read from the database prove nothing, and the report flags that they were used.
     let options = VerifyOptions::default();
     let own_word = verify(&database.database.url, options, |_| {})
         .await
@@ -254,7 +254,7 @@ async fn a_database_of_an_older_backup_goes_on_from_its_own_head() {
     let Some((database, mut connection, _)) = audited().await else {
         return;
     };
-    // The first three transactions are what the backup had.
+    // Simulate a backup that contains only the first three transactions.
     execute(
         &mut connection,
         "DELETE FROM changes WHERE log_index > 7; DELETE FROM audit_block WHERE number > 3;
@@ -371,7 +371,7 @@ async fn rows_from_before_the_trail_are_counted_and_not_vouched_for() {
     write(&mut place, &mut connection, &entries[..4])
         .await
         .expect("written");
-    // As the migration leaves a database that an older build has written to.
+    // Simulate the result of migrating a database that an older build wrote.
     execute(
         &mut connection,
         "DELETE FROM audit_block;
@@ -398,7 +398,7 @@ async fn rows_from_before_the_trail_are_counted_and_not_vouched_for() {
     );
 }
 
-/// Values as they come in changes, and stranger ones.
+/// JSON values like those in change events, plus edge cases.
 fn payloads() -> Vec<String> {
     let config = Config::default();
     let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
@@ -494,7 +494,7 @@ async fn a_restored_grid_goes_on_with_the_chain_and_signs_the_seam() {
         .map(|seam| (seam.after_root, seam.is_signed))
         .collect();
     assert_eq!(seams, [(2, true), (3, true)]);
-    // Nobody else makes a grid of it.
+    // Changing the grid ID without a recorded restore is detected.
     let stolen = "UPDATE pump_checkpoint SET grid_id = '00000000-0000-0000-0000-00000000005c'";
     execute(&mut connection, stolen).await;
     assert_eq!(found(&database).await, [at(Fault::RootAltered, "")]);

@@ -1,16 +1,15 @@
-//! `grid pump resync`: SQL beside memory, entity by entity, while the grid sells.
+//! `grid pump resync`: compares the database with the grid's memory, entity by entity, while the grid serves requests.
 //!
 //! ```text
-//!   memory (A) ──► wait until SQL has what the grid had ──► SQL (S) ──► memory (B)
+//!   memory (A) ──► wait until SQL has caught up ──► SQL (S) ──► memory (B)
 //! ```
 //!
-//! Memory is always ahead of SQL, so S stands between A and B. A fact that is the same in A and B was so
-//! at S's position too, unless it changed twice in between, and there SQL must say the same; one that
-//! differs between A and B is being sold and is looked at again. Only what differs in the same way in
-//! [`ROUNDS`] rounds is called a difference, so that a seat that was held and given back is none.
+//! Memory is always ahead of SQL, so S lies between A and B. A field that is equal in A and B had the same value at S, unless it
+//! changed twice in between, so SQL must match it. A field that differs between A and B is busy, and is compared again. A
+//! mismatch is reported only if it is identical in [`ROUNDS`] rounds, so a seat that was held and then released is not reported.
 //!
-//! Mending is done from the log of changes where that is whole, which touches one entity, and from the grid's
-//! memory where it is not, which takes the entity's partition (see [`refill`]).
+//! A repair replays the entity's changes if they are complete, which affects only that entity. Otherwise it refills the entity's
+//! whole partition from the grid's memory (see [`refill`]).
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -34,11 +33,11 @@ use crate::failure::Failure;
 use crate::output::table;
 use crate::status::cluster::ClusterStatus;
 
-/// How often an entity that is not equal is looked at.
+/// Maximum number of times that a mismatched entity is compared again.
 const ROUNDS: usize = 3;
 /// How often a repair that waits for the database checks for partitions that need a refill.
 const REFILL_CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// Differences of one entity that are told one by one.
+/// Maximum number of differing fields listed per entity.
 const EXAMPLES_MAX: usize = 5;
 
 /// `grid pump resync`
@@ -63,48 +62,48 @@ pub(crate) struct ResyncArgs {
     database: DatabaseArgs,
 }
 
-/// An entity that is not equal.
+/// An entity whose rows differ from its state in the grid.
 #[derive(Debug, Serialize)]
 struct Difference {
     kind: EntityKind,
     entity: Uuid,
-    /// Facts that differ.
+    /// Number of fields that differ.
     facts: usize,
     examples: Vec<String>,
-    /// Changes of it are dead-lettered, which explains it: see `grid pump dlq`.
+    /// Whether the entity has dead-lettered changes, which explain the difference: see `grid pump dlq`.
     #[serde(rename = "parked")]
     dead_lettered: bool,
-    /// What was done about it.
+    /// The result of rebuilding the entity's rows from its changes, if that was done.
     remade: Option<ResyncOutcome>,
-    /// Whether its partition's tables were filled from the grid's memory.
+    /// Whether the partition's tables were refilled from the grid's memory.
     filled: bool,
-    /// Facts that still differ after that.
+    /// Number of fields that still differ after the repair; `None` without a repair.
     left: Option<usize>,
 }
 
 #[derive(Debug, Serialize)]
 struct Document {
     ok: bool,
-    /// Partitions that the log cannot bring up to date; nothing is compared before their tables are filled.
+    /// Partitions that the log cannot bring up to date. No entity is compared until their tables are refilled.
     fills: Vec<Fill>,
     #[serde(flatten)]
     compared: ComparedCounts,
-    /// Facts that changed whenever they were looked at, so that nothing can be said of them.
+    /// Number of fields that changed during every round, and so could not be compared.
     busy: usize,
     differences: Vec<Difference>,
 }
 
-/// What looking at an entity came to.
+/// The result of comparing one entity.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct EntityComparison {
-    /// With the grid's word and SQL's.
+    /// The fields that differ, each with its value in the grid and in SQL.
     found: Differences,
-    /// Facts that were being changed.
+    /// The fields that changed during the comparison.
     busy: BTreeSet<String>,
 }
 
 impl EntityComparison {
-    /// By what memory said before and after SQL was read.
+    /// Compares `sql` with the grid's state from before and after SQL was read.
     fn new(before: &Fields, sql: &Fields, after: &Fields) -> Self {
         let busy: BTreeSet<String> = different(before, after).into_keys().collect();
         let mut found = different(before, sql);
@@ -116,7 +115,7 @@ impl EntityComparison {
         self.found.is_empty() && self.busy.is_empty()
     }
 
-    /// What an earlier look and this one agree on.
+    /// Keeps only the differences and busy fields that the earlier round also found.
     fn and(mut self, earlier: &Self) -> Self {
         self.found
             .retain(|name, words| earlier.found.get(name) == Some(words));
@@ -133,13 +132,13 @@ struct Comparison<'a> {
     args: &'a ResyncArgs,
     url: String,
     layout: Option<SlotLayout>,
-    /// Partitions that were filled already.
+    /// Partitions that this run has already refilled.
     filled: BTreeSet<u32>,
     /// Refills whose need the pump reported only after the command had started.
     late_fills: Vec<Fill>,
 }
 
-/// Compares everything, or one entity.
+/// Compares all entities, or the one named by `--entity`.
 pub(super) async fn run(context: &Context, args: &ResyncArgs) -> anyhow::Result<()> {
     let url = args.database.url(context)?;
     let mut comparison = Comparison {
@@ -223,7 +222,7 @@ impl Comparison<'_> {
         }
     }
 
-    /// Says which partitions are cut off from the log, and fills their tables where that was asked for.
+    /// Returns the partitions that the log cannot bring up to date. With `--repair`, also refills their tables.
     async fn fill(&mut self) -> anyhow::Result<Vec<Fill>> {
         self.verifier.pause().await;
         let cluster = ClusterStatus::fetch(&self.api).await?;
@@ -277,7 +276,7 @@ impl Comparison<'_> {
         Ok(look.unwrap_or_default())
     }
 
-    /// Says what differs, and mends it where that was asked for.
+    /// Describes an entity's differences. With `--repair`, also repairs them.
     async fn treat(
         &mut self,
         kind: EntityKind,
@@ -304,7 +303,7 @@ impl Comparison<'_> {
             filled: false,
             left: None,
         };
-        // What is dead-lettered comes with its retry, and is written by nothing else until then.
+        // Only a retry may write dead-lettered changes, so do not repair an entity that has any.
         if self.args.repair && !difference.dead_lettered {
             self.repair(&mut difference).await?;
         }
@@ -312,7 +311,7 @@ impl Comparison<'_> {
         Ok(difference)
     }
 
-    /// From its changes, and where those are missing, from memory.
+    /// Rebuilds the entity's rows from its changes. If changes are missing or the rows still differ, refills its partition.
     async fn repair(&mut self, difference: &mut Difference) -> anyhow::Result<()> {
         let (kind, entity) = (difference.kind, difference.entity);
         match self.operator().await?.remake(kind, entity).await {
@@ -328,7 +327,7 @@ impl Comparison<'_> {
             return Ok(());
         };
         let partition = layout.partition_of(entity).0;
-        // Once is enough for all that differ there, but for what was made anew since.
+        // One refill repairs all entities of the partition, except those that were rebuilt from their changes afterwards.
         if difference.remade.is_some() || !self.filled.contains(&partition) {
             self.fill_partitions(&[partition]).await?;
         }
@@ -347,7 +346,7 @@ impl Comparison<'_> {
         Ok(self.operator.insert(operator))
     }
 
-    /// Lets others at a database that answers one connection at a time.
+    /// Closes the operator's connection, so that other clients can use a database that serves one connection at a time.
     async fn release(&mut self) {
         if let Some(operator) = self.operator.take() {
             operator.close().await;
@@ -422,7 +421,7 @@ mod tests {
             .map(|(name, words)| (name.to_owned(), words))
             .into();
         assert_eq!(look.found, expected);
-        // A seat that was held and given back in between differs once, or each time otherwise.
+        // A seat that was held and released between the reads differs in only one round, or differently in each.
         let sql = fields([("1", "s"), ("2", "a")]);
         let again = EntityComparison::new(&after, &sql, &after).and(&look);
         assert_eq!(again.busy.len(), 0);

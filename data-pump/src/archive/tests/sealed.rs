@@ -1,4 +1,4 @@
-//! What opens an archive, and what is said where nothing does.
+//! Tests the archive's encryption: which keys decrypt it, and the errors for missing keys and damaged parts.
 
 use super::super::{BlockError, SealError};
 use super::*;
@@ -53,7 +53,7 @@ async fn an_archive_that_an_earlier_build_began_goes_on_sealed() {
         return;
     };
     archive.base(15).await;
-    // Whoever has no key at all.
+    // An unencrypted archive can be read without any key.
     let mut reader = archive.reader_with(&[]).await;
     reader.check_keys(PARTITION, upto(40)).await.expect("open");
     let rebuilt = rebuild(&mut reader, PARTITION, upto(40), |_| {}).await;
@@ -108,7 +108,7 @@ async fn an_archive_that_an_earlier_build_began_goes_on_sealed() {
         "{refused:?}"
     );
 
-    // New keys: a state under them, and what follows it, is all that a restore reads.
+    // After a key rotation, a restore needs only the new key once a snapshot is encrypted with it.
     archive.write(81, 83).await;
     archive.seal = Some(Seal::new(key(8), GRID));
     // A new leader's first entry is blank.
@@ -142,7 +142,7 @@ async fn a_part_from_another_grids_database_is_refused() {
         return;
     };
     let copy = Uuid::from_u128(78);
-    // It has the same keys, and its own parts at the same places.
+    // The other grid has the same keys, and its own parts at the same positions.
     archive
         .change("DELETE FROM log_entries WHERE first_index = 10")
         .await;

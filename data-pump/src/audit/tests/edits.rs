@@ -1,8 +1,8 @@
-//! Every way to edit the tables behind the trail, one at a time, and what is found of it.
+//! Tampers with the audited tables, one edit at a time, and checks the findings.
 
 use super::*;
 
-/// An edit in SQL, and what is found: fault and place, where a fact has one.
+/// An SQL edit and its expected findings: the fault, and the change's position if there is one.
 struct Edit {
     what: &'static str,
     sql: &'static str,

@@ -1,43 +1,43 @@
-//! What verifying finds.
+//! Findings: the inconsistencies that verification reports.
 
 use serde::Serialize;
 use uuid::Uuid;
 
-/// The most findings that a partition's report holds; what is beyond is counted.
+/// Maximum number of findings listed per partition. Further findings are only counted.
 const FINDINGS_MAX: usize = 100;
 
-/// What is wrong.
+/// The type of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Fault {
-    /// A fact is not as it was written.
+    /// A change does not match its hash.
     Altered,
-    /// A fact is gone.
+    /// A change that a block lists is not in the database.
     Missing,
-    /// A row is not one of the facts.
+    /// No block lists this row.
     Added,
-    /// What is written at a place belongs to another one.
+    /// A change was moved to another log position.
     Reordered,
-    /// A block, or the chain of blocks, is not as it was written.
+    /// A block, or the chain of blocks, was modified.
     BlockAltered,
-    /// Blocks are gone.
+    /// Blocks were deleted.
     BlockMissing,
-    /// A signed root is not as it was signed, or does not fit the facts.
+    /// A signed root was modified, or does not match the changes.
     RootAltered,
-    /// Signed roots are gone.
+    /// Signed roots were deleted.
     RootMissing,
-    /// A root is signed by a key that is not among those to be trusted.
+    /// A root is signed by an untrusted key.
     ForeignKey,
-    /// The end is cut off: something says that there was more.
+    /// The end of the trail is missing: the checkpoint or a root shows that it was longer.
     Truncated,
-    /// The record of what was dropped for its age is not as it was signed.
+    /// The record of the changes that retention dropped has no valid, trusted signature.
     CutAltered,
-    /// The archive of the log, from which a grid is restored, is not as it was written.
+    /// The log archive, from which a grid is restored, is damaged or incomplete.
     ArchiveDamaged,
 }
 
 impl Fault {
-    /// In words.
+    /// A human-readable label.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -57,25 +57,25 @@ impl Fault {
     }
 }
 
-/// One thing that is wrong, and where.
+/// One inconsistency and its location.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Finding {
-    /// What.
+    /// The type of inconsistency.
     pub fault: Fault,
-    /// `partition:log_index:seq` of a fact.
+    /// The change's position as `partition:log_index:seq`; `None` if the finding is not about a single change.
     pub place: Option<String>,
-    /// The fact's kind, if it is known.
+    /// The change's kind, if known.
     pub kind: Option<String>,
-    /// What the fact is about, if it is known.
+    /// ID of the change's entity, if known.
     pub entity: Option<Uuid>,
-    /// What exactly, for people.
+    /// A human-readable description.
     pub detail: String,
-    /// By which findings are ordered: the log index, or that of the block.
+    /// Sort key: the log position of the change or block.
     #[serde(skip)]
     pub(super) order: (i64, i32),
 }
 
-/// The findings of a partition, the first ones.
+/// Collects a partition's first findings, and counts all of them.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
     kept: Vec<Finding>,
@@ -90,7 +90,7 @@ impl Findings {
         }
     }
 
-    /// About blocks, roots, the checkpoint.
+    /// Adds a finding that is not about a single change, but about a block, a root or the checkpoint, for example.
     pub(super) fn general(&mut self, fault: Fault, order: i64, detail: String) {
         self.push(Finding {
             fault,
@@ -102,7 +102,7 @@ impl Findings {
         });
     }
 
-    /// In the order of the log; where a fact and a block are of one place, the fact first.
+    /// Sorts the findings in log order. At the same position, findings about a change come before those about a block.
     pub(super) fn sorted(mut self) -> Vec<Finding> {
         self.kept
             .sort_by_key(|finding| (finding.order, finding.place.is_none(), finding.fault));

@@ -1,14 +1,14 @@
-//! Names for facts that are gone: what they left in the tables that were made from them.
+//! Identifies missing changes from the rows that they produced in the projection tables.
 
 use sqlx::PgConnection;
 use uuid::Uuid;
 
 use super::finding::{Fault, Finding};
 
-/// Findings that are looked up; each may read a table through.
+/// Maximum number of findings to look up, because each lookup may scan a whole table.
 const NAMED_MAX: usize = 4;
 
-/// Says of the first facts that are gone what they were, where a bid or a ticket still tells.
+/// Fills in the kind and entity of the first missing changes, if a row of `bids` or `tickets` still refers to them.
 pub(super) async fn name_missing(
     connection: &mut PgConnection,
     partition: i32,

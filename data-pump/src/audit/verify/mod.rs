@@ -31,32 +31,32 @@ use super::tables::newest_root;
 use crate::archive::{ArchiveError, ArchiveKey, ArchiveReader};
 use crate::database::{Address, explain};
 
-/// Partitions that are verified at a time.
+/// Maximum number of partitions that are verified concurrently.
 const WORKERS_MAX: usize = 4;
-/// How its sessions are called in the database.
+/// The `application_name` of the verifier's database sessions.
 const APPLICATION: &str = "spacegrid-audit";
-/// The most partitions of a grid.
+/// The largest number of partitions that a grid can have.
 const PARTITIONS_MAX: i32 = 256;
 
-/// Why nothing can be said.
+/// Why verification could not be completed.
 #[derive(Debug, thiserror::Error)]
 pub enum AuditError {
-    /// The database is away or refuses. Retry, or read what it says.
+    /// The database is unreachable or rejected a query. Retry, or see its error message.
     #[error("{}", explain(.0))]
     Database(#[from] sqlx::Error),
     /// The database has no audit trail: no pump of this build has written to it.
     #[error("the database has no audit trail; a node of this build begins one")]
     NoTrail,
-    /// The archive of the log cannot be looked through. As it says itself.
+    /// The log archive could not be read. See the inner error.
     #[error("the archive of the log: {0}")]
     Archive(#[from] ArchiveError),
-    /// The verifying itself broke off.
+    /// A verification task panicked or was cancelled.
     #[error("the verifying broke off: {0}")]
     Stopped(#[from] tokio::task::JoinError),
 }
 
 impl AuditError {
-    /// Whether the same question may be answered later without anybody's help.
+    /// Whether a later retry may succeed without operator action.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         match self {
@@ -67,39 +67,38 @@ impl AuditError {
     }
 }
 
-/// What to verify, and whom to trust.
+/// The scope of a verification, and the keys and roots that it trusts.
 #[derive(Clone, Debug, Default)]
 pub struct VerifyOptions {
-    /// This partition only.
+    /// Verify only this partition; `None` verifies all.
     pub partition: Option<u32>,
-    /// Keys to be trusted. Without any, those that the database names are, which shows only that it goes
-    /// together with itself.
+    /// Trusted keys. If empty, the keys stored in the database are used, which shows only that the database is self-consistent.
     pub keys: Vec<AuditPublicKey>,
-    /// Roots that were kept elsewhere: they must be there, unchanged.
+    /// Roots that were saved outside the database. Each must still be in the database, unchanged.
     pub since: Vec<SignedRoot>,
-    /// The same, known by their hashes only; of whichever partition.
+    /// Like `since`, but given as statement hashes, from any partition.
     pub since_hashes: Vec<Hash>,
-    /// What opens the archive of the log. What is sealed with other keys is counted only; without any the archive is left
-    /// alone, and needs no rights.
+    /// Keys that decrypt the log archive. Parts encrypted with other keys are only counted. If empty, the archive is not read,
+    /// and no privileges on it are needed.
     pub archive_keys: Vec<ArchiveKey>,
 }
 
-/// What verifying came to.
+/// The result of a verification.
 #[derive(Clone, Debug, Serialize)]
 pub struct Report {
-    /// Whether nothing was found.
+    /// Whether there are no findings and all expected roots were found.
     pub ok: bool,
-    /// Whether the keys are only the database's own word.
+    /// Whether the keys were read from the database, rather than supplied by the caller.
     pub keys_from_database: bool,
-    /// The trusted keys.
+    /// The trusted keys, in hexadecimal.
     pub keys: Vec<String>,
-    /// Hashes of [`VerifyOptions::since_hashes`] that no root has.
+    /// The hashes in [`VerifyOptions::since_hashes`] that match no root.
     pub roots_not_found: Vec<String>,
-    /// By partition.
+    /// One report per partition, in ascending order.
     pub partitions: Vec<PartitionReport>,
 }
 
-/// A root, by what names it.
+/// Identifies a signed root.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[expect(
     missing_docs,
@@ -111,8 +110,8 @@ pub struct RootName {
     pub signed_at_ms: i64,
 }
 
-/// Log indexes whose facts are not in the database, and never were: its tables were filled from the grid's
-/// memory, which knows how things stand and not how they came to.
+/// A range of log indexes whose changes were never written to the database. The tables were refilled from the grid's memory,
+/// which holds current state, not history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[expect(missing_docs, reason = "plain names")]
 pub struct Gap {
@@ -120,69 +119,69 @@ pub struct Gap {
     pub last_index: i64,
 }
 
-/// Where a grid that was restored from the database went on with it.
+/// The point in the trail at which a restored grid took over the database.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Seam {
-    /// Who wrote before.
+    /// The grid that wrote before the restore.
     pub from_grid: Uuid,
-    /// Who has written since.
+    /// The restored grid.
     pub to_grid: Uuid,
-    /// The last root of the grid before; 0 if it signed none.
+    /// Number of the last root before the restore; 0 if there is none.
     pub after_root: i64,
-    /// Whether the new grid has signed that it goes on from there.
+    /// Whether the restored grid has signed a root that continues the chain.
     pub is_signed: bool,
 }
 
-/// What verifying a partition came to.
+/// The result of verifying one partition.
 #[derive(Clone, Debug, Serialize)]
 pub struct PartitionReport {
-    /// The partition.
+    /// The partition's number.
     pub partition: i32,
-    /// Facts above this log index are verified.
+    /// Start of the verified range of log indexes, exclusive.
     pub from_index: i64,
-    /// Up to this one.
+    /// End of the verified range, inclusive.
     pub to_index: i64,
-    /// Facts that are as they were written.
+    /// Number of changes that match their hashes.
     pub facts: u64,
-    /// Of those, changes that the database refused and that are dead-lettered or were given up.
+    /// How many of `facts` the database rejected. They are dead-lettered, or were dropped from the dead-letter queue.
     #[serde(rename = "parked_facts")]
     pub dead_lettered_facts: u64,
-    /// Facts up to this log index were dropped for their age; 0 if none were.
+    /// Retention has dropped the changes up to this log index; 0 if it has dropped none.
     pub dropped_index: i64,
-    /// Of those, facts that blocks still list.
+    /// Number of dropped changes that blocks still list.
     pub expired_facts: u64,
-    /// Rows from before there was an audit trail.
+    /// Number of rows that predate the audit trail.
     pub earlier_facts: u64,
-    /// What the database does not have, by its own signed word.
+    /// The ranges that the trail itself records as missing from the database.
     pub gaps: Vec<Gap>,
-    /// Where other grids went on, first to last.
+    /// Takeovers by restored grids, oldest first.
     pub seams: Vec<Seam>,
-    /// Facts after the newest signed root.
+    /// Number of changes after the newest signed root.
     pub unsigned_facts: u64,
-    /// Blocks read.
+    /// Number of blocks read.
     pub blocks: u64,
-    /// Signed roots met.
+    /// Number of signed roots read.
     pub roots: u64,
-    /// The newest root that is right.
+    /// The newest root that passed verification.
     pub newest_root: Option<RootName>,
-    /// Parts of the log's archive.
+    /// Number of blocks and snapshot chunks in the log archive.
     pub archived_parts: u64,
-    /// Of those, parts whose key is not at hand.
+    /// How many of `archived_parts` were not checked because their key is unavailable.
     pub unopened_parts: u64,
-    /// Which of [`VerifyOptions::since_hashes`] are here.
+    /// The hashes in [`VerifyOptions::since_hashes`] that match a root of this partition.
     #[serde(skip)]
     met_hashes: Vec<Hash>,
-    /// Findings, also those that are too many to be listed.
+    /// Total number of findings, including those omitted from `findings`.
     pub findings_in_all: u64,
-    /// In the order of the log.
+    /// The first findings, in log order.
     pub findings: Vec<Finding>,
 }
 
-/// Verifies the facts in a database. `progress` is told first how many facts there are in all, as the
-/// checkpoints say, and then of facts as they are looked at.
+/// Verifies the audit trail in a database. `progress` first receives the total number of changes according to the checkpoints,
+/// then the number of changes in each block that is read.
 ///
 /// # Errors
-/// See [`AuditError`]. What is wrong with the facts is no error but a finding.
+/// See [`AuditError`]. Tampering is reported as a finding, not as an error.
 pub async fn verify(
     database_url: &str,
     options: VerifyOptions,
@@ -255,7 +254,7 @@ pub async fn verify(
     })
 }
 
-/// Adds what is wrong with the archive of the log.
+/// Checks the log archive, and adds any damage to the reports as findings.
 async fn look_through_archive(
     database_url: &str,
     options: &VerifyOptions,
@@ -278,16 +277,16 @@ async fn look_through_archive(
     Ok(())
 }
 
-/// How far verifying is.
+/// A progress update from [`verify`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Progress {
-    /// So many facts are to be looked at.
+    /// The total number of changes to verify.
     Total(u64),
-    /// So many more were.
+    /// The number of changes read since the previous update.
     Facts(u64),
 }
 
-/// What the workers share.
+/// State shared by the worker tasks.
 struct Work {
     address: Address,
     partitions: Vec<i32>,
@@ -300,14 +299,14 @@ struct Work {
 
 impl Work {
     fn reports(&self) -> std::sync::MutexGuard<'_, Vec<PartitionReport>> {
-        // A worker that panicked is told by its own end; what others found stays right.
+        // Ignore poisoning: a worker's panic is reported when it is joined, and the other workers' reports remain valid.
         self.reports
             .lock()
             .unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
-    /// Takes partitions until none is left. A worker at a database that answers one connection at a time
-    /// comes in when the one before has done it all.
+    /// Verifies partitions until none is left. If the database serves one connection at a time, a worker connects only after the
+    /// previous worker has finished all remaining partitions.
     async fn run(&self) -> Result<(), AuditError> {
         let mut connection = None;
         loop {
@@ -337,7 +336,7 @@ impl Work {
     }
 }
 
-/// The partitions that have left anything in the database.
+/// Lists the partitions that have a checkpoint, block, root or change in the database.
 async fn partitions(
     connection: &mut PgConnection,
     only: Option<u32>,

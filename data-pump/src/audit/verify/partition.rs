@@ -1,6 +1,7 @@
-//! One partition from its anchor to its end: blocks, the rows they list, the roots over them.
+//! Verifies one partition: its blocks, the rows that they list, and the roots that cover them. Verification starts at the anchor,
+//! which is the root that the last cut kept, or else at the first block.
 //!
-//! Everything is read in one snapshot of the database, a page of blocks at a time.
+//! All reads use one database snapshot, and fetch one page of blocks at a time.
 
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
@@ -17,7 +18,7 @@ use crate::audit::key::AuditPublicKey;
 use crate::audit::statement::SignedRoot;
 use crate::audit::tables::{StoredBlock, blocks_after, newest_root, root_at};
 
-/// One statement may take this long; a page of blocks is a few thousand rows.
+/// Settings of the verifying transaction. The timeout applies per statement; a page of blocks covers a few thousand rows.
 const SESSION: &str = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY; \
      SET LOCAL statement_timeout = '600s'; SET LOCAL jit = off; SET LOCAL enable_seqscan = off";
 
@@ -33,7 +34,7 @@ read_by_name! {
     }
 }
 
-/// Verifies a partition; `progress` is told of facts as they are looked at.
+/// Verifies a partition. `progress` receives the number of changes in each block that is read.
 pub(super) async fn verify_partition(
     connection: &mut PgConnection,
     partition: i32,
@@ -61,7 +62,7 @@ pub(super) async fn verify_partition(
     Ok(report)
 }
 
-/// What was dropped for its age, if that is said by somebody to be trusted, and the root that stayed.
+/// Returns the partition's cut, if it can be trusted, and the root that the cut kept.
 async fn cut_of(
     connection: &mut PgConnection,
     partition: i32,
@@ -72,7 +73,7 @@ async fn cut_of(
         return Ok(None);
     };
     let has_roots = newest_root(connection, partition).await?.is_some();
-    // A grid without a key has no roots, and its cuts are its word only.
+    // A grid without an audit key has no roots, and its cuts are accepted unsigned.
     let is_right = match has_roots {
         true => cut.is_signed_by(keys),
         false => cut.root_number == 0,
@@ -101,14 +102,14 @@ async fn cut_of(
 struct Walk<'a> {
     partition: i32,
     checkpoint: Option<Checkpoint>,
-    /// Where the chain must be; its link is known unless blocks are missing before.
+    /// The chain's head after the last block read. Its hash is valid only if `is_chained` is set.
     head: Head,
     is_chained: bool,
     from_index: i64,
     last_index: i64,
-    /// Rows up to here are compared,
+    /// Rows up to this log index have been compared.
     compared_index: i64,
-    /// and these come next.
+    /// Positions and hashes of the next rows to compare.
     expected: Vec<(ChangePosition, Hash)>,
     dropped_index: i64,
     earlier_facts: i64,
@@ -239,7 +240,7 @@ impl<'a> Walk<'a> {
             let detail = format!("block {number} is not as it was written: the chain breaks there");
             self.findings.general(Fault::BlockAltered, order, detail);
         }
-        // What the block says of itself is gone on from, so that one edit is one finding.
+        // Continue from the block's stored values, so that one edit causes only one finding.
         let known = stored.chain.as_slice().try_into().ok();
         self.head = Head {
             blocks: number,
@@ -255,7 +256,7 @@ impl<'a> Walk<'a> {
             .await
     }
 
-    /// Compares the rows that the blocks read so far list, all at once.
+    /// Compares the rows of all pending blocks with their hashes, in one batch.
     async fn rows(&mut self, connection: &mut PgConnection) -> Result<(), sqlx::Error> {
         let expected = std::mem::take(&mut self.expected);
         let range = (self.compared_index, self.last_index);
@@ -265,7 +266,7 @@ impl<'a> Walk<'a> {
             .await
     }
 
-    /// Blocks are not there.
+    /// Reports the missing blocks before block `found`.
     fn gap(&mut self, found: i64, first_index: i64) {
         let (first, last) = (self.head.blocks.saturating_add(1), found.saturating_sub(1));
         let detail = format!(
@@ -282,7 +283,7 @@ impl<'a> Walk<'a> {
         self.head.leaves = i64::MIN;
     }
 
-    /// What is behind the last block, and what says that there was more.
+    /// Checks for rows after the last block and for signs of truncation, then builds the report.
     async fn finish(
         mut self,
         connection: &mut PgConnection,

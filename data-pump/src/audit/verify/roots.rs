@@ -1,4 +1,4 @@
-//! Signed roots, met one after another while blocks are read.
+//! Verifies a partition's signed roots in order, while its blocks are read.
 
 use std::collections::VecDeque;
 
@@ -14,39 +14,39 @@ use crate::audit::merkle::Frontier;
 use crate::audit::statement::{SignedRoot, Statement};
 use crate::audit::tables::{StoredRoot, roots_after};
 
-/// The roots of a partition beside its blocks.
+/// A cursor over a partition's roots that advances with its blocks.
 #[derive(Debug)]
 pub(super) struct Roots<'a> {
-    /// Whose the database is.
+    /// The grid that owns the database now.
     grid_id: Option<Uuid>,
-    /// Who wrote what was met last.
+    /// The grid that signed the last valid root, or else the grid that began the chain.
     writer: Option<Uuid>,
     pub(super) seams: Vec<Seam>,
     partition: i32,
     keys: &'a [AuditPublicKey],
-    /// Roots kept elsewhere that must be among them, and were not met yet.
+    /// Externally saved roots that must be in the database and have not been seen yet.
     awaited: Vec<&'a SignedRoot>,
-    /// The same by their hashes, of all partitions.
+    /// Hashes of externally saved roots, for all partitions.
     awaited_hashes: &'a [Hash],
     pub(super) met_hashes: Vec<Hash>,
     page: VecDeque<StoredRoot>,
     is_read_through: bool,
     /// The number of the last root read from the database.
     read_number: i64,
-    /// The last one met.
+    /// The number of the last root checked.
     number: i64,
-    /// Its hash; unknown after a gap.
+    /// The hash of the last root checked; `None` if that root was malformed.
     previous: Option<Hash>,
-    /// The facts since it; unknown where blocks are missing.
+    /// The tree over the changes since that root; `None` if blocks are missing.
     tree: Option<Frontier>,
     pub(super) met: u64,
     pub(super) newest: Option<Statement>,
-    /// Facts under a root that is signed by a trusted key.
+    /// Number of changes covered by roots with a trusted signature.
     pub(super) signed_leaves: i64,
 }
 
 impl<'a> Roots<'a> {
-    /// The roots after an anchor, or from the first on.
+    /// Starts after the root `anchor`, or at the first root if there is no anchor.
     pub(super) fn new(
         (grid_id, first_grid): (Option<Uuid>, Option<Uuid>),
         partition: i32,
@@ -96,7 +96,8 @@ impl<'a> Roots<'a> {
         Ok(self.page.front())
     }
 
-    /// Takes up a block's hashes; `head` is where the chain is after it, if that is known.
+    /// Adds a block's hashes to the tree, and checks the roots that end at this block. `head` is the chain's head after the
+    /// block, if known.
     pub(super) async fn block(
         &mut self,
         connection: &mut PgConnection,
@@ -105,7 +106,7 @@ impl<'a> Roots<'a> {
         head: Option<&Head>,
         findings: &mut Findings,
     ) -> Result<(), sqlx::Error> {
-        // A root whose last block is missing; the next one may begin with this block.
+        // Handle roots whose last block is missing. The next root may begin with this block.
         while let Some((_, last_block, _)) = self.next(connection).await?
             && *last_block < number
         {
@@ -131,12 +132,12 @@ impl<'a> Roots<'a> {
         Ok(())
     }
 
-    /// Blocks are missing: the facts since the last root are not known.
+    /// Records that blocks are missing, so the current root's tree cannot be recomputed.
     pub(super) fn gap(&mut self) {
         self.tree = None;
     }
 
-    /// What is left when there are no more blocks.
+    /// Checks the roots that remain after the last block, and reports externally saved roots that were not found.
     pub(super) async fn finish(
         &mut self,
         connection: &mut PgConnection,
@@ -169,7 +170,7 @@ impl<'a> Roots<'a> {
         Ok(())
     }
 
-    /// The database may have gone to a restored grid that has signed nothing yet.
+    /// Handles a database that a restored grid has taken over without having signed a root yet.
     async fn follow_restore(
         &mut self,
         connection: &mut PgConnection,
@@ -199,7 +200,7 @@ impl<'a> Roots<'a> {
         Ok(())
     }
 
-    /// Notes who goes on, if that is another grid.
+    /// Records a takeover if `to_grid` differs from the previous writer.
     fn seam(&mut self, to_grid: Uuid, is_signed: bool) {
         if let Some(from_grid) = self.writer.replace(to_grid)
             && from_grid != to_grid
@@ -228,7 +229,7 @@ impl<'a> Roots<'a> {
         if number != expected {
             let detail = format!("roots {expected} to {} are gone", number - 1);
             findings.general(Fault::RootMissing, order, detail);
-            // Where this one's facts begin is not known, nor what it must follow on.
+            // Without the previous root, this root's first change and expected predecessor are unknown.
             (facts, previous) = (None, None);
         }
         let Some(root) = root else {
@@ -253,7 +254,7 @@ impl<'a> Roots<'a> {
         self.newest = Some(statement);
     }
 
-    /// What is wrong with a root, if anything.
+    /// Checks a root's key, signature, predecessor and hashes. Returns the first fault.
     fn wrong(
         &self,
         root: &SignedRoot,

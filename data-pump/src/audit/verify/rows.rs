@@ -1,8 +1,8 @@
-//! Facts as the database has them, beside the hashes that blocks have of them.
+//! Compares the stored changes with the hashes in their blocks.
 //!
-//! A row that does not hash to what its block says is a *hole* at its place, and a *stray*: its content
-//! may belong elsewhere. After all blocks, strays are tried in holes, which tells rows that were swapped
-//! or moved from rows that were edited.
+//! A *hole* is a position whose row is missing or does not match its hash. A *stray* is a row at a position that no block lists.
+//! After the last block, each stray and each mismatched row is hashed at the holes' positions. This distinguishes swapped or
+//! moved rows from edited ones.
 
 use std::collections::BTreeMap;
 
@@ -18,11 +18,11 @@ use crate::audit::hash::Hash;
 use crate::audit::tables::Micros;
 use crate::projections::planner::kind_and_entity;
 
-/// Holes and strays that are kept for comparing with each other.
+/// Maximum number of holes, and of strays, that are kept for matching.
 const KEPT_MAX: usize = 64;
 const US_PER_MS: i64 = 1_000;
 
-/// A fact's place: log index, and number among its entry's changes.
+/// A change's log index, and its sequence number within the entry.
 pub(super) type ChangePosition = (i64, i32);
 
 read_by_name! {
@@ -43,7 +43,8 @@ impl Row {
         (self.log_index, self.seq)
     }
 
-    /// Its hash at a place, with its own payload in canonical form; `None` if it can be none.
+    /// Hashes the row as if it were at `place`, with the canonical JSON `payload`. Returns `None` if the timestamp has fractions
+    /// of a millisecond, which the pump never writes.
     fn leaf_at(&self, partition: i32, place: ChangePosition, payload: &str) -> Option<Hash> {
         let at_ms = (self.at.0 % US_PER_MS == 0).then_some(self.at.0 / US_PER_MS)?;
         let fact = AuditedChange {
@@ -63,23 +64,23 @@ impl Row {
     }
 }
 
-/// A fact that is not where a block says, or not as.
+/// A change that a block lists, but whose row is missing or altered.
 #[derive(Debug)]
 struct Hole {
     place: ChangePosition,
     leaf: Hash,
-    /// What is there instead.
+    /// The row found at this position, if any.
     found: Option<Row>,
 }
 
-/// What a run of facts came to.
+/// Counts of the changes compared so far.
 #[derive(Debug, Default)]
 pub(super) struct ComparisonTotals {
-    /// Facts that are as they were written.
+    /// Changes that match their hashes.
     pub(super) facts: u64,
-    /// Of those, facts that are dead-lettered or were dropped from there.
+    /// How many of `facts` are dead-lettered, or were dropped from the dead-letter queue.
     pub(super) dead_lettered: u64,
-    /// Facts that are gone for their age.
+    /// Changes that retention has dropped.
     pub(super) expired: u64,
 }
 
@@ -87,9 +88,9 @@ pub(super) struct ComparisonTotals {
 #[derive(Debug)]
 pub(super) struct Comparison {
     partition: i32,
-    /// Facts up to this index may be gone.
+    /// Retention may have dropped changes up to this log index.
     expired_index: i64,
-    /// Whether there are dead-lettered changes at all.
+    /// If false, the dead-letter tables are not queried.
     has_dead_letters: bool,
     holes: Vec<Hole>,
     strays: Vec<Row>,
@@ -108,7 +109,7 @@ impl Comparison {
         }
     }
 
-    /// Compares the rows with an index above `after`, up to `upto`, with what must be there.
+    /// Compares the rows whose log index is above `after` and at most `upto` with the `expected` hashes.
     pub(super) async fn compare(
         &mut self,
         connection: &mut PgConnection,
@@ -152,7 +153,7 @@ impl Comparison {
         for (place, leaf) in expected {
             self.absent(*place, *leaf, &dead_lettered);
         }
-        // What is too much to keep was told at once.
+        // Report excess holes now, to bound memory.
         self.spill(findings);
         Ok(())
     }
@@ -199,7 +200,7 @@ impl Comparison {
         }
     }
 
-    /// Tells the holes beyond what is kept; many may be missing in a row.
+    /// Reports the holes beyond `KEPT_MAX` without matching them. A long run of missing rows can exceed the limit.
     fn spill(&mut self, findings: &mut Findings) {
         if self.holes.len() > KEPT_MAX {
             for hole in self.holes.split_off(KEPT_MAX) {
@@ -208,7 +209,7 @@ impl Comparison {
         }
     }
 
-    /// Tells what holes and strays are.
+    /// Matches holes with strays, and reports each as a finding.
     pub(super) fn finish(mut self, findings: &mut Findings) -> ComparisonTotals {
         let strays = std::mem::take(&mut self.strays);
         let mut is_explained = vec![false; strays.len()];
@@ -235,8 +236,8 @@ impl Comparison {
         self.compared
     }
 
-    /// Whether a hole is filled by what another row holds: all of it, or all but what the row at the
-    /// hole's place has of its own.
+    /// Whether `row` holds the content that belongs in `hole`. Tries the whole row, the row with the timestamp found at the hole,
+    /// and the row's payload with all other columns found at the hole.
     fn fills(&self, row: &Row, hole: &Hole) -> bool {
         let Some(payload) = canonical_json(&row.payload) else {
             return false;
@@ -300,7 +301,7 @@ impl Comparison {
         self.finding(Fault::Reordered, hole.place, Some(here), detail)
     }
 
-    /// Which column it is, as far as that can be had: the payload says kind and entity once more.
+    /// Identifies the altered column where possible. The payload repeats the kind and entity, so these two can be recovered.
     fn what_differs(&self, row: &Row, leaf: &Hash) -> String {
         if row.at.0 % US_PER_MS != 0 {
             return "column at has fractions of a millisecond".to_owned();
@@ -328,7 +329,7 @@ impl Comparison {
     }
 }
 
-/// Dead-lettered changes, and those that were dropped from there, by their places.
+/// Reads the dead-lettered changes in a range, including those dropped from the queue, keyed by position.
 async fn dead_lettered(
     connection: &mut PgConnection,
     partition: i32,
