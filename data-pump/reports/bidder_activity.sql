@@ -33,19 +33,19 @@ GROUP BY p.bidder, a.currency
 ORDER BY bids DESC, p.bidder, a.currency;
 
 COMMENT ON VIEW report_bidder_activity IS
-    'What every bidder did, by currency, the busiest first.';
-COMMENT ON COLUMN report_bidder_activity.bidder IS 'who';
+    'Activity of every bidder, by currency, most bids first.';
+COMMENT ON COLUMN report_bidder_activity.bidder IS 'user ID of the bidder';
 COMMENT ON COLUMN report_bidder_activity.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';
-COMMENT ON COLUMN report_bidder_activity.auctions IS 'auctions with at least one bid of theirs';
-COMMENT ON COLUMN report_bidder_activity.hosts IS 'hosts of these auctions';
+COMMENT ON COLUMN report_bidder_activity.auctions IS 'auctions with at least one bid by this bidder';
+COMMENT ON COLUMN report_bidder_activity.hosts IS 'distinct hosts of these auctions';
 COMMENT ON COLUMN report_bidder_activity.bids IS 'bids accepted';
-COMMENT ON COLUMN report_bidder_activity.withdrawn IS 'those withdrawn later';
+COMMENT ON COLUMN report_bidder_activity.withdrawn IS 'bids that were later withdrawn';
 COMMENT ON COLUMN report_bidder_activity.last_minute_bids IS
-    'bids in the last minute before the auction''s end, as it is known now';
-COMMENT ON COLUMN report_bidder_activity.won IS 'auctions they won';
-COMMENT ON COLUMN report_bidder_activity.lost IS 'auctions that somebody else won';
-COMMENT ON COLUMN report_bidder_activity.highest_bid IS 'their highest bid, also if withdrawn';
-COMMENT ON COLUMN report_bidder_activity.spent IS 'the sum of what they won';
-COMMENT ON COLUMN report_bidder_activity.first_bid_at IS 'when they bid first';
-COMMENT ON COLUMN report_bidder_activity.last_bid_at IS 'when they bid last';
+    'bids in the last minute before the auction''s actual or currently scheduled end';
+COMMENT ON COLUMN report_bidder_activity.won IS 'auctions won';
+COMMENT ON COLUMN report_bidder_activity.lost IS 'auctions won by another bidder';
+COMMENT ON COLUMN report_bidder_activity.highest_bid IS 'highest bid, including withdrawn ones';
+COMMENT ON COLUMN report_bidder_activity.spent IS 'sum of the winning bids';
+COMMENT ON COLUMN report_bidder_activity.first_bid_at IS 'time of the first bid';
+COMMENT ON COLUMN report_bidder_activity.last_bid_at IS 'time of the last bid';

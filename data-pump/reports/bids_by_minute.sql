@@ -25,13 +25,13 @@ ORDER BY a.title, auction_id, b.minute;
 COMMENT ON VIEW report_bids_by_minute IS
     'Bids accepted in each minute of each auction. Minutes without a bid have no row.';
 COMMENT ON COLUMN report_bids_by_minute.title IS 'the lot''s title';
-COMMENT ON COLUMN report_bids_by_minute.minute IS 'the minute''s beginning';
-COMMENT ON COLUMN report_bids_by_minute.bids IS 'bids accepted in it';
-COMMENT ON COLUMN report_bids_by_minute.bidders IS 'people who placed them';
+COMMENT ON COLUMN report_bids_by_minute.minute IS 'start of the minute';
+COMMENT ON COLUMN report_bids_by_minute.bids IS 'bids accepted in this minute';
+COMMENT ON COLUMN report_bids_by_minute.bidders IS 'distinct bidders in this minute';
 COMMENT ON COLUMN report_bids_by_minute.withdrawn IS
-    'those of these bids that were withdrawn, then or later';
-COMMENT ON COLUMN report_bids_by_minute.highest_bid IS 'the highest of them, also if withdrawn';
+    'bids of this minute that were withdrawn, then or later';
+COMMENT ON COLUMN report_bids_by_minute.highest_bid IS 'highest bid of this minute, including withdrawn ones';
 COMMENT ON COLUMN report_bids_by_minute.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';
 COMMENT ON COLUMN report_bids_by_minute.bids_so_far IS 'bids accepted up to the minute''s end';
-COMMENT ON COLUMN report_bids_by_minute.auction_id IS 'the auction';
+COMMENT ON COLUMN report_bids_by_minute.auction_id IS 'auction ID';

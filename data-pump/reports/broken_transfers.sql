@@ -18,13 +18,13 @@ HAVING sum(amount) <> 0 AND max(at) < now() - interval '1 minute'
 ORDER BY at, movement_id;
 
 COMMENT ON VIEW report_broken_transfers IS
-    'Transfers that were booked at one end only, for more than a minute; none, unless partitions were restored to different moments.';
-COMMENT ON COLUMN report_broken_transfers.at IS 'when it was booked at the end that is known';
-COMMENT ON COLUMN report_broken_transfers.movement_id IS 'the transfer';
-COMMENT ON COLUMN report_broken_transfers.person IS 'whose wallet has it';
-COMMENT ON COLUMN report_broken_transfers.other_person IS 'whose wallet has forgotten it';
+    'Transfers that have been booked on only one side for more than a minute. Empty unless partitions were restored to different times.';
+COMMENT ON COLUMN report_broken_transfers.at IS 'when the existing side was booked';
+COMMENT ON COLUMN report_broken_transfers.movement_id IS 'transfer ID';
+COMMENT ON COLUMN report_broken_transfers.person IS 'user whose wallet has the transfer';
+COMMENT ON COLUMN report_broken_transfers.other_person IS 'user whose wallet lacks the transfer';
 COMMENT ON COLUMN report_broken_transfers.missing IS
-    'what left a wallet and never arrived; below zero for what arrived and never left';
+    'amount debited but never credited; negative if credited but never debited';
 COMMENT ON COLUMN report_broken_transfers.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';
-COMMENT ON COLUMN report_broken_transfers.note IS 'what the sender wrote';
+COMMENT ON COLUMN report_broken_transfers.note IS 'the sender''s note';

@@ -17,17 +17,17 @@ GROUP BY 1, o.cashier, event_id, e.name, e.minor_digits, e.currency, o.way
 ORDER BY day DESC, o.cashier, e.name, event_id, o.way;
 
 COMMENT ON VIEW report_counter_sales IS
-    'What was sold at the counter, by day, cashier, event and way of paying; latest first.';
+    'Counter sales by day, cashier, event and payment method; latest first.';
 COMMENT ON COLUMN report_counter_sales.day IS 'the day of the sale, UTC';
-COMMENT ON COLUMN report_counter_sales.cashier IS 'who sold';
+COMMENT ON COLUMN report_counter_sales.cashier IS 'user ID of the cashier';
 COMMENT ON COLUMN report_counter_sales.event IS 'the event''s name';
-COMMENT ON COLUMN report_counter_sales.way IS 'cash, or terminal';
-COMMENT ON COLUMN report_counter_sales.orders IS 'sales, each of one ticket or more';
-COMMENT ON COLUMN report_counter_sales.tickets IS 'their tickets, also those that are good no more';
-COMMENT ON COLUMN report_counter_sales.paid IS 'what the cashier took';
+COMMENT ON COLUMN report_counter_sales.way IS 'payment method: cash or terminal';
+COMMENT ON COLUMN report_counter_sales.orders IS 'number of orders, each with one or more tickets';
+COMMENT ON COLUMN report_counter_sales.tickets IS 'tickets in these orders, including those that are no longer valid';
+COMMENT ON COLUMN report_counter_sales.paid IS 'amount that the cashier received';
 COMMENT ON COLUMN report_counter_sales.paid_back IS
-    'what of that has gone back since, on whichever day and by whomever';
-COMMENT ON COLUMN report_counter_sales.owed IS 'what of that is still to be paid back at the counter';
+    'part of paid that has been refunded since, on any day and by any cashier';
+COMMENT ON COLUMN report_counter_sales.owed IS 'part of paid that is still to be refunded at the counter';
 COMMENT ON COLUMN report_counter_sales.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';
-COMMENT ON COLUMN report_counter_sales.event_id IS 'the event';
+COMMENT ON COLUMN report_counter_sales.event_id IS 'event ID';

@@ -17,19 +17,19 @@ GROUP BY 1, desk_id
 ORDER BY day DESC, desk_id;
 
 COMMENT ON VIEW report_desk_by_day IS
-    'What came of the requests to desks of the house, by the day on which they came; latest first.';
+    'Status of support requests to the operator''s desks, by the day on which they were filed; latest first.';
 COMMENT ON COLUMN report_desk_by_day.day IS 'the day, UTC';
-COMMENT ON COLUMN report_desk_by_day.filed IS 'requests of that day';
-COMMENT ON COLUMN report_desk_by_day.new IS 'those that nobody has answered yet';
-COMMENT ON COLUMN report_desk_by_day.open IS 'those that the desk works on';
-COMMENT ON COLUMN report_desk_by_day.waiting IS 'those that wait for their client';
-COMMENT ON COLUMN report_desk_by_day.solved IS 'those that are done, unless their client writes again in time';
+COMMENT ON COLUMN report_desk_by_day.filed IS 'requests filed on that day';
+COMMENT ON COLUMN report_desk_by_day.new IS 'requests not yet answered';
+COMMENT ON COLUMN report_desk_by_day.open IS 'requests in progress';
+COMMENT ON COLUMN report_desk_by_day.waiting IS 'requests waiting for the customer';
+COMMENT ON COLUMN report_desk_by_day.solved IS 'requests that are solved, unless the customer writes again in time';
 COMMENT ON COLUMN report_desk_by_day.closed IS 'those that are over';
-COMMENT ON COLUMN report_desk_by_day.cancelled IS 'those that their client took back';
+COMMENT ON COLUMN report_desk_by_day.cancelled IS 'requests that the customer withdrew';
 COMMENT ON COLUMN report_desk_by_day.answer_p50_s IS
-    'seconds until the first answer: half of the answered ones had it sooner';
-COMMENT ON COLUMN report_desk_by_day.answer_p90_s IS 'the same for 90 percent of them';
+    'median seconds to the first answer, among answered requests';
+COMMENT ON COLUMN report_desk_by_day.answer_p90_s IS '90th percentile of seconds to the first answer';
 COMMENT ON COLUMN report_desk_by_day.solution_p50_s IS
-    'seconds until they were solved, for half of those that are';
-COMMENT ON COLUMN report_desk_by_day.solution_p90_s IS 'the same for 90 percent of them';
-COMMENT ON COLUMN report_desk_by_day.desk_id IS 'the desk';
+    'median seconds to the solution, among solved requests';
+COMMENT ON COLUMN report_desk_by_day.solution_p90_s IS '90th percentile of seconds to the solution';
+COMMENT ON COLUMN report_desk_by_day.desk_id IS 'desk ID';

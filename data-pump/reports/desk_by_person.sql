@@ -14,14 +14,14 @@ GROUP BY 1, assigned_to, desk_id
 ORDER BY day DESC, requests DESC, person;
 
 COMMENT ON VIEW report_desk_by_person IS
-    'Who had how many requests to desks of the house, by the day on which those came; latest first.';
+    'Support requests to the operator''s desks, by assignee and by the day on which they were filed; latest first.';
 COMMENT ON COLUMN report_desk_by_person.day IS 'the day, UTC';
-COMMENT ON COLUMN report_desk_by_person.person IS 'who has them, or had them last';
-COMMENT ON COLUMN report_desk_by_person.requests IS 'how many';
-COMMENT ON COLUMN report_desk_by_person.open IS 'those that they still have to do';
-COMMENT ON COLUMN report_desk_by_person.answered IS 'those that were answered';
-COMMENT ON COLUMN report_desk_by_person.solved IS 'those that are solved or closed';
+COMMENT ON COLUMN report_desk_by_person.person IS 'user ID of the current or last assignee';
+COMMENT ON COLUMN report_desk_by_person.requests IS 'number of assigned requests';
+COMMENT ON COLUMN report_desk_by_person.open IS 'requests that are new, open or waiting';
+COMMENT ON COLUMN report_desk_by_person.answered IS 'requests that were answered';
+COMMENT ON COLUMN report_desk_by_person.solved IS 'requests that are solved or closed';
 COMMENT ON COLUMN report_desk_by_person.answer_p50_s IS
-    'seconds until the first answer: half of the answered ones had it sooner';
-COMMENT ON COLUMN report_desk_by_person.answer_p90_s IS 'the same for 90 percent of them';
-COMMENT ON COLUMN report_desk_by_person.desk_id IS 'the desk';
+    'median seconds to the first answer, among answered requests';
+COMMENT ON COLUMN report_desk_by_person.answer_p90_s IS '90th percentile of seconds to the first answer';
+COMMENT ON COLUMN report_desk_by_person.desk_id IS 'desk ID';

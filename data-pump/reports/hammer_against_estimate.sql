@@ -7,7 +7,7 @@ WITH estimated AS (
            major_units(a.winning_amount, a.minor_digits)                           AS hammer
     FROM auctions a
     JOIN items i USING (item_id)
-    -- Before auctions had estimates, imported lots had a line at their description's end.
+    -- Before auctions had an estimate field, imported lots had the estimate in the last line of their description.
     LEFT JOIN LATERAL regexp_match(
         i.description,
         '(?:^|\n)Estimate: ([A-Z]{3}) (\d+(?:\.\d+)?)(?: to (\d+(?:\.\d+)?))?$') AS said
@@ -34,20 +34,20 @@ FROM estimated
 ORDER BY ended_at DESC, auction_id;
 
 COMMENT ON VIEW report_hammer_against_estimate IS
-    'Every ended auction of a lot with an estimate, latest first. Of auctions from before there was a field for it, the estimate is the last line of the item''s description.';
+    'Every ended auction of a lot with an estimate, latest first. For auctions older than the estimate field, the estimate is the last line of the item''s description.';
 COMMENT ON COLUMN report_hammer_against_estimate.title IS 'the lot''s title';
-COMMENT ON COLUMN report_hammer_against_estimate.category IS 'its category';
-COMMENT ON COLUMN report_hammer_against_estimate.estimate_low IS 'the lower estimate';
+COMMENT ON COLUMN report_hammer_against_estimate.category IS 'the lot''s category';
+COMMENT ON COLUMN report_hammer_against_estimate.estimate_low IS 'low estimate';
 COMMENT ON COLUMN report_hammer_against_estimate.estimate_high IS
-    'the upper one; the same if there is one only';
+    'high estimate; equals the low one if there is only one';
 COMMENT ON COLUMN report_hammer_against_estimate.hammer IS 'the hammer price; empty if not sold';
 COMMENT ON COLUMN report_hammer_against_estimate.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';
 COMMENT ON COLUMN report_hammer_against_estimate.against_estimate IS
     'below, within or above the estimate, or not sold';
 COMMENT ON COLUMN report_hammer_against_estimate.percent_of_middle IS
-    'the hammer price, in percent of the middle of the estimates';
+    'hammer price as a percentage of the midpoint of the estimates';
 COMMENT ON COLUMN report_hammer_against_estimate.outcome IS
     'sold, no_bids, reserve_not_met or passed';
-COMMENT ON COLUMN report_hammer_against_estimate.ended_at IS 'when it ended';
-COMMENT ON COLUMN report_hammer_against_estimate.auction_id IS 'the auction';
+COMMENT ON COLUMN report_hammer_against_estimate.ended_at IS 'when the auction ended';
+COMMENT ON COLUMN report_hammer_against_estimate.auction_id IS 'auction ID';

@@ -45,19 +45,19 @@ LEFT JOIN ends h USING (event_id)
 ORDER BY e.starts_at, e.name, e.event_id;
 
 COMMENT ON VIEW report_hold_to_sale IS
-    'What became of the holds of every event, and how long buyers took to pay. A ticket that was moved counts with the hold that bought it.';
+    'Outcomes of the holds of every event, and how long buyers took to pay. A moved ticket counts towards the hold that bought it.';
 COMMENT ON COLUMN report_hold_to_sale.event IS 'the event''s name';
-COMMENT ON COLUMN report_hold_to_sale.holds IS 'holds that were ever made';
+COMMENT ON COLUMN report_hold_to_sale.holds IS 'all holds ever created';
 COMMENT ON COLUMN report_hold_to_sale.confirmed IS 'holds that became tickets';
-COMMENT ON COLUMN report_hold_to_sale.released IS 'holds that the buyer gave back';
-COMMENT ON COLUMN report_hold_to_sale.expired IS 'holds whose time ran out';
-COMMENT ON COLUMN report_hold_to_sale.running IS 'holds that are still open';
+COMMENT ON COLUMN report_hold_to_sale.released IS 'holds that the buyer released';
+COMMENT ON COLUMN report_hold_to_sale.expired IS 'holds that expired';
+COMMENT ON COLUMN report_hold_to_sale.running IS 'holds that are still active';
 COMMENT ON COLUMN report_hold_to_sale.confirmed_percent IS
     'confirmed holds, in percent of those that ended; empty if none ended';
 COMMENT ON COLUMN report_hold_to_sale.seats_held IS
     'seats of all holds; a seat held twice counts twice';
 COMMENT ON COLUMN report_hold_to_sale.seats_sold IS 'seats of the confirmed holds';
 COMMENT ON COLUMN report_hold_to_sale.median_seconds_to_sale IS
-    'seconds from hold to payment: half of the confirmed holds were faster';
-COMMENT ON COLUMN report_hold_to_sale.longest_seconds_to_sale IS 'the same for the slowest of them';
-COMMENT ON COLUMN report_hold_to_sale.event_id IS 'the event';
+    'median seconds from hold to payment, among confirmed holds';
+COMMENT ON COLUMN report_hold_to_sale.longest_seconds_to_sale IS 'maximum seconds from hold to payment';
+COMMENT ON COLUMN report_hold_to_sale.event_id IS 'event ID';

@@ -1,4 +1,4 @@
--- The same sums and roundings as the figures that the grid shows an event's host.
+-- The sums and the rounding match the figures that the grid shows to an event's host.
 CREATE OR REPLACE VIEW report_host_settlements AS
 SELECT e.name                                                         AS event,
        e.host,
@@ -29,20 +29,20 @@ LATERAL (SELECT round((o.rest - f.fees) * coalesce(s.commission_percent, 0) * 0.
 ORDER BY e.starts_at, e.name, e.event_id;
 
 COMMENT ON VIEW report_host_settlements IS
-    'What of every event''s money is its host''s, as things stand.';
+    'The host''s current share of the revenue of every event.';
 COMMENT ON COLUMN report_host_settlements.event IS 'the event''s name';
-COMMENT ON COLUMN report_host_settlements.host IS 'whose it is';
-COMMENT ON COLUMN report_host_settlements.starts_at IS 'when it starts';
-COMMENT ON COLUMN report_host_settlements.paid IS 'all that buyers paid for orders, online and at the counter';
-COMMENT ON COLUMN report_host_settlements.gone_back IS 'what went back, or is to';
-COMMENT ON COLUMN report_host_settlements.tax IS 'the tax that the difference contains';
-COMMENT ON COLUMN report_host_settlements.fees IS 'the house''s, of each good ticket';
-COMMENT ON COLUMN report_host_settlements.commission IS 'the house''s, of the rest';
-COMMENT ON COLUMN report_host_settlements.for_host IS 'paid, less what went back, fees and commission';
+COMMENT ON COLUMN report_host_settlements.host IS 'user ID of the host';
+COMMENT ON COLUMN report_host_settlements.starts_at IS 'when the event starts';
+COMMENT ON COLUMN report_host_settlements.paid IS 'total that buyers paid for orders, online and at the counter';
+COMMENT ON COLUMN report_host_settlements.gone_back IS 'completed and pending refunds';
+COMMENT ON COLUMN report_host_settlements.tax IS 'tax included in paid less gone_back';
+COMMENT ON COLUMN report_host_settlements.fees IS 'the operator''s fees, charged per valid ticket';
+COMMENT ON COLUMN report_host_settlements.commission IS 'the operator''s commission on the amount after refunds and fees';
+COMMENT ON COLUMN report_host_settlements.for_host IS 'paid, less refunds, fees and commission';
 COMMENT ON COLUMN report_host_settlements.by_shops IS
-    'what tickets cost that have no order: their money is a shop''s, and in no other column';
+    'total price of tickets without an order; a shop collected this money, and no other column includes it';
 COMMENT ON COLUMN report_host_settlements.at_counter IS
-    'what of paid, less what went back, was taken at the counter';
+    'part of paid, less refunds, that was received at the counter';
 COMMENT ON COLUMN report_host_settlements.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';
-COMMENT ON COLUMN report_host_settlements.event_id IS 'the event';
+COMMENT ON COLUMN report_host_settlements.event_id IS 'event ID';

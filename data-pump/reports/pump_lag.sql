@@ -11,12 +11,12 @@ LEFT JOIN (SELECT partition, count(*) AS parked FROM dead_letter GROUP BY partit
 ORDER BY c.partition;
 
 COMMENT ON VIEW report_pump_lag IS
-    'How far each partition is written to this database. An idle partition writes nothing, so seconds_ago grows while nothing is missing; compare written_to_index with the grid (grid status).';
+    'The checkpoint of each partition in this database. An idle partition writes nothing, so seconds_ago can grow although no data is missing; compare written_to_index with the grid (grid status).';
 COMMENT ON COLUMN report_pump_lag.partition IS 'the partition''s number';
-COMMENT ON COLUMN report_pump_lag.written_to_index IS 'every change up to this log index is here';
+COMMENT ON COLUMN report_pump_lag.written_to_index IS 'the database has every change up to this log index';
 COMMENT ON COLUMN report_pump_lag.term IS 'the term of the leader whose pump wrote last';
-COMMENT ON COLUMN report_pump_lag.last_written IS 'when';
-COMMENT ON COLUMN report_pump_lag.seconds_ago IS 'seconds since then';
+COMMENT ON COLUMN report_pump_lag.last_written IS 'time of the last write';
+COMMENT ON COLUMN report_pump_lag.seconds_ago IS 'seconds since the last write';
 COMMENT ON COLUMN report_pump_lag.parked_changes IS
-    'changes that this database refused, kept in dead_letter; reports lack them';
-COMMENT ON COLUMN report_pump_lag.grid_id IS 'the grid whose data this is';
+    'dead-lettered changes: this database rejected them, so they are in dead_letter and missing from the reports';
+COMMENT ON COLUMN report_pump_lag.grid_id IS 'ID of the grid that wrote the data';

@@ -15,14 +15,14 @@ LEFT JOIN holds h ON h.event_id = p.event_id AND h.hold_id = p.subject
 ORDER BY p.at DESC, p.file, p.line DESC;
 
 COMMENT ON VIEW report_purchase_attempts IS
-    'Every try to hold, buy, give back or pass on, refused ones too, with its network address: the latest first.';
-COMMENT ON COLUMN report_purchase_attempts.at IS 'when it was answered';
+    'Every attempt to hold, buy, return or transfer, including rejected ones, with its network address; latest first.';
+COMMENT ON COLUMN report_purchase_attempts.at IS 'time of the response';
 COMMENT ON COLUMN report_purchase_attempts.event IS 'the event''s name';
-COMMENT ON COLUMN report_purchase_attempts.operation IS 'what was wanted: hold_seats, confirm, check_out, leave_seats, give_back or pass_on; buy_seats and confirm_hold by the wrong role';
-COMMENT ON COLUMN report_purchase_attempts.outcome IS 'ok, or the code of the refusal';
-COMMENT ON COLUMN report_purchase_attempts.person IS 'who wanted it';
-COMMENT ON COLUMN report_purchase_attempts.address IS 'the network address that they came from';
-COMMENT ON COLUMN report_purchase_attempts.subject IS 'the hold, order or ticket; none where seats were not to be had';
-COMMENT ON COLUMN report_purchase_attempts.event_id IS 'the event';
-COMMENT ON COLUMN report_purchase_attempts.times IS 'how often: the same refusal again within a minute is one row more';
-COMMENT ON COLUMN report_purchase_attempts.buyer IS 'whose seats they are, also where a cashier sold them';
+COMMENT ON COLUMN report_purchase_attempts.operation IS 'requested call: hold_seats, confirm, check_out, leave_seats, give_back or pass_on; also buy_seats and confirm_hold if called with the wrong role';
+COMMENT ON COLUMN report_purchase_attempts.outcome IS 'ok, or the error code of the rejection';
+COMMENT ON COLUMN report_purchase_attempts.person IS 'user ID of the caller';
+COMMENT ON COLUMN report_purchase_attempts.address IS 'network address of the caller';
+COMMENT ON COLUMN report_purchase_attempts.subject IS 'ID of the hold, order or ticket; NULL if no seats were available';
+COMMENT ON COLUMN report_purchase_attempts.event_id IS 'event ID';
+COMMENT ON COLUMN report_purchase_attempts.times IS 'number of attempts; repeats of a rejection within a minute share one additional row';
+COMMENT ON COLUMN report_purchase_attempts.buyer IS 'user ID of the buyer, even if a cashier sold the seats';

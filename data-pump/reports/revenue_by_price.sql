@@ -25,15 +25,15 @@ JOIN events e USING (event_id)
 ORDER BY e.name, event_id, s.amount DESC, s.section, s.price;
 
 COMMENT ON VIEW report_revenue_by_price IS
-    'Revenue of every event by section and price, the largest first. What sold nothing has no row (see report_sales_by_section).';
+    'Revenue of every event by section and price, largest first. Sections and prices without sales have no row (see report_sales_by_section).';
 COMMENT ON COLUMN report_revenue_by_price.event IS 'the event''s name';
 COMMENT ON COLUMN report_revenue_by_price.section IS 'the section';
-COMMENT ON COLUMN report_revenue_by_price.price IS 'what a ticket cost';
+COMMENT ON COLUMN report_revenue_by_price.price IS 'price of one ticket';
 COMMENT ON COLUMN report_revenue_by_price.tickets IS 'tickets sold at that price';
-COMMENT ON COLUMN report_revenue_by_price.buyers IS 'people who bought one';
+COMMENT ON COLUMN report_revenue_by_price.buyers IS 'distinct buyers of these tickets';
 COMMENT ON COLUMN report_revenue_by_price.revenue IS 'the sum of the tickets'' prices';
 COMMENT ON COLUMN report_revenue_by_price.percent_of_event IS
-    'this revenue, in percent of the event''s';
+    'this revenue as a percentage of the event''s revenue';
 COMMENT ON COLUMN report_revenue_by_price.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';
-COMMENT ON COLUMN report_revenue_by_price.event_id IS 'the event';
+COMMENT ON COLUMN report_revenue_by_price.event_id IS 'event ID';

@@ -3,7 +3,7 @@ WITH books AS (
     SELECT s.title, s.first_end, s.currency, s.sale_id, p.*, i.*, t.*,
            coalesce(s.deposit * (SELECT count(*) FROM paddles d WHERE d.sale_id = s.sale_id AND d.deposit = 'charged'), 0) AS deposits
     FROM sales_with_lots s
-    -- Each posting by what it brings into escrow.
+    -- `gain` is the amount that a posting adds to escrow.
     CROSS JOIN LATERAL (
         SELECT coalesce(max(minor_digits), 0) AS digits,
                coalesce(sum(gain), 0)                                                                AS escrow,
@@ -45,27 +45,27 @@ SELECT title AS sale,
        currency, sale_id
 FROM books,
      round(0, greatest(digits, invoice_digits)) AS zero,
-     -- No table has the refunds that are under way, but none is of more than came by the provider, or its bank took.
+     -- No table records pending refunds. They cannot exceed the money received through the provider, plus chargebacks.
      LATERAL (SELECT greatest(0, least(escrow - deposits - promoter, cash + greatest(owed, 0) - deposits)) AS going_back) AS rest
 ORDER BY first_end DESC, sale_id;
 
 COMMENT ON VIEW report_sale_books IS
-    'The money of every sale by its postings, against what its invoices and settlements say; the latest sale first.';
+    'The postings of every sale, reconciled with its invoices and settlements; latest sale first.';
 COMMENT ON COLUMN report_sale_books.sale IS 'the sale''s title';
-COMMENT ON COLUMN report_sale_books.due IS 'what its open invoices ask for';
+COMMENT ON COLUMN report_sale_books.due IS 'total of the open invoices';
 COMMENT ON COLUMN report_sale_books.paid IS
-    'what buyers and the promoter have paid for lots that were not taken back';
-COMMENT ON COLUMN report_sale_books.proceeds IS 'of that, what was booked to sellers';
-COMMENT ON COLUMN report_sale_books.fees IS 'of that, what was booked to the house';
-COMMENT ON COLUMN report_sale_books.tax IS 'of that, what was booked as the house''s tax';
-COMMENT ON COLUMN report_sale_books.forfeited IS 'deposits that the house has kept';
-COMMENT ON COLUMN report_sale_books.owed IS 'what banks took back, and sellers could not give back';
+    'total that buyers and the promoter paid for lots that were not taken back';
+COMMENT ON COLUMN report_sale_books.proceeds IS 'part of paid that was booked to sellers';
+COMMENT ON COLUMN report_sale_books.fees IS 'part of paid that was booked to the auction house';
+COMMENT ON COLUMN report_sale_books.tax IS 'part of paid that was booked as the auction house''s tax';
+COMMENT ON COLUMN report_sale_books.forfeited IS 'deposits forfeited to the auction house';
+COMMENT ON COLUMN report_sale_books.owed IS 'chargebacks, and amounts that sellers could not repay';
 COMMENT ON COLUMN report_sale_books.escrow IS
-    'what it holds: the next three together, and zero when all is paid and sent back';
-COMMENT ON COLUMN report_sale_books.deposits IS 'of that, deposits that were charged';
-COMMENT ON COLUMN report_sale_books.promoter IS 'of that, the promoter''s part of lots that are not paid yet';
-COMMENT ON COLUMN report_sale_books.going_back IS 'of that, what the provider has yet to send back';
+    'escrow balance: deposits plus promoter plus going_back; zero once all payments and refunds are complete';
+COMMENT ON COLUMN report_sale_books.deposits IS 'part of escrow: deposits that were charged';
+COMMENT ON COLUMN report_sale_books.promoter IS 'part of escrow: the promoter''s share of unpaid lots';
+COMMENT ON COLUMN report_sale_books.going_back IS 'part of escrow: refunds pending at the payment provider';
 COMMENT ON COLUMN report_sale_books.off IS
-    'by how much postings, invoices and settlements differ: zero but for the moment in which money moves';
+    'discrepancy between postings, invoices and settlements; zero except while money is in transit';
 COMMENT ON COLUMN report_sale_books.currency IS 'ISO 4217 code of the amounts, which are in its major unit';
-COMMENT ON COLUMN report_sale_books.sale_id IS 'the sale';
+COMMENT ON COLUMN report_sale_books.sale_id IS 'sale ID';

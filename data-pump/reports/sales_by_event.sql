@@ -37,18 +37,18 @@ ORDER BY e.starts_at, e.name, e.event_id;
 COMMENT ON VIEW report_sales_by_event IS
     'Seats, buyers and revenue of every event, by the time at which it starts.';
 COMMENT ON COLUMN report_sales_by_event.name IS 'the event''s name';
-COMMENT ON COLUMN report_sales_by_event.artist IS 'who plays';
-COMMENT ON COLUMN report_sales_by_event.venue IS 'where';
-COMMENT ON COLUMN report_sales_by_event.starts_at IS 'when';
-COMMENT ON COLUMN report_sales_by_event.seats IS 'its seats, without those held back or taken out';
+COMMENT ON COLUMN report_sales_by_event.artist IS 'the performer';
+COMMENT ON COLUMN report_sales_by_event.venue IS 'the venue';
+COMMENT ON COLUMN report_sales_by_event.starts_at IS 'when the event starts';
+COMMENT ON COLUMN report_sales_by_event.seats IS 'number of seats, without those held back or taken out';
 COMMENT ON COLUMN report_sales_by_event.sold IS 'seats with a ticket';
 COMMENT ON COLUMN report_sales_by_event.held IS 'seats in a buyer''s basket';
-COMMENT ON COLUMN report_sales_by_event.available IS 'seats that anybody may hold';
-COMMENT ON COLUMN report_sales_by_event.sold_percent IS 'sold seats, in percent of those';
+COMMENT ON COLUMN report_sales_by_event.available IS 'seats that can be held';
+COMMENT ON COLUMN report_sales_by_event.sold_percent IS 'sold as a percentage of seats';
 COMMENT ON COLUMN report_sales_by_event.buyers IS 'people with at least one ticket';
 COMMENT ON COLUMN report_sales_by_event.revenue IS 'the sum of the tickets'' prices';
 COMMENT ON COLUMN report_sales_by_event.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';
-COMMENT ON COLUMN report_sales_by_event.event_id IS 'the event';
-COMMENT ON COLUMN report_sales_by_event.held_back IS 'seats that only the counter sells, and has not';
-COMMENT ON COLUMN report_sales_by_event.taken_out IS 'seats that are not there any more';
+COMMENT ON COLUMN report_sales_by_event.event_id IS 'event ID';
+COMMENT ON COLUMN report_sales_by_event.held_back IS 'unsold seats that only the counter may sell';
+COMMENT ON COLUMN report_sales_by_event.taken_out IS 'seats removed from the event';

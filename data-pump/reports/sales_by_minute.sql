@@ -26,14 +26,14 @@ ORDER BY e.name, event_id, s.minute;
 COMMENT ON VIEW report_sales_by_minute IS
     'Tickets sold in each minute of each event. A ticket that was moved counts where it was bought. Minutes without a sale have no row.';
 COMMENT ON COLUMN report_sales_by_minute.event IS 'the event''s name';
-COMMENT ON COLUMN report_sales_by_minute.minute IS 'the minute''s beginning';
-COMMENT ON COLUMN report_sales_by_minute.tickets IS 'tickets sold in it';
+COMMENT ON COLUMN report_sales_by_minute.minute IS 'start of the minute';
+COMMENT ON COLUMN report_sales_by_minute.tickets IS 'tickets sold in this minute';
 COMMENT ON COLUMN report_sales_by_minute.purchases IS
-    'baskets paid in it, each of one ticket or more';
+    'holds paid in this minute, each with one or more tickets';
 COMMENT ON COLUMN report_sales_by_minute.revenue IS 'the sum of these tickets'' prices';
 COMMENT ON COLUMN report_sales_by_minute.tickets_so_far IS
     'tickets of the event sold up to the minute''s end';
-COMMENT ON COLUMN report_sales_by_minute.revenue_so_far IS 'the sum of their prices';
+COMMENT ON COLUMN report_sales_by_minute.revenue_so_far IS 'revenue of the event up to the minute''s end';
 COMMENT ON COLUMN report_sales_by_minute.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';
-COMMENT ON COLUMN report_sales_by_minute.event_id IS 'the event';
+COMMENT ON COLUMN report_sales_by_minute.event_id IS 'event ID';

@@ -23,15 +23,15 @@ COMMENT ON VIEW report_sales_by_section IS
 COMMENT ON COLUMN report_sales_by_section.event IS 'the event''s name';
 COMMENT ON COLUMN report_sales_by_section.section IS 'the section';
 COMMENT ON COLUMN report_sales_by_section.price IS
-    'a seat''s price in the list as it is now, the highest if there are several';
-COMMENT ON COLUMN report_sales_by_section.seats IS 'its seats, without those held back or taken out';
+    'current list price of a seat; the highest if there are several';
+COMMENT ON COLUMN report_sales_by_section.seats IS 'number of seats, without those held back or taken out';
 COMMENT ON COLUMN report_sales_by_section.sold IS 'seats with a ticket';
 COMMENT ON COLUMN report_sales_by_section.held IS 'seats in a buyer''s basket';
-COMMENT ON COLUMN report_sales_by_section.available IS 'seats that anybody may hold';
-COMMENT ON COLUMN report_sales_by_section.sold_percent IS 'sold seats, in percent of those';
+COMMENT ON COLUMN report_sales_by_section.available IS 'seats that can be held';
+COMMENT ON COLUMN report_sales_by_section.sold_percent IS 'sold as a percentage of seats';
 COMMENT ON COLUMN report_sales_by_section.revenue IS 'the sum of the tickets'' prices';
 COMMENT ON COLUMN report_sales_by_section.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';
-COMMENT ON COLUMN report_sales_by_section.event_id IS 'the event';
-COMMENT ON COLUMN report_sales_by_section.held_back IS 'seats that only the counter sells, and has not';
-COMMENT ON COLUMN report_sales_by_section.taken_out IS 'seats that are not there any more';
+COMMENT ON COLUMN report_sales_by_section.event_id IS 'event ID';
+COMMENT ON COLUMN report_sales_by_section.held_back IS 'unsold seats that only the counter may sell';
+COMMENT ON COLUMN report_sales_by_section.taken_out IS 'seats removed from the event';

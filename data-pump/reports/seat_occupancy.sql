@@ -18,8 +18,8 @@ COMMENT ON VIEW report_seat_occupancy IS
 COMMENT ON COLUMN report_seat_occupancy.event IS 'the event''s name';
 COMMENT ON COLUMN report_seat_occupancy.section IS 'the section';
 COMMENT ON COLUMN report_seat_occupancy."row" IS 'the row';
-COMMENT ON COLUMN report_seat_occupancy.seats IS 'how many seats it has, for sale or not';
+COMMENT ON COLUMN report_seat_occupancy.seats IS 'number of seats in the row, on sale or not';
 COMMENT ON COLUMN report_seat_occupancy.seat_map IS
-    'a character a seat: # sold, + held, . free, o held back, x taken out';
-COMMENT ON COLUMN report_seat_occupancy.available IS 'seats that anybody may hold';
-COMMENT ON COLUMN report_seat_occupancy.event_id IS 'the event';
+    'one character per seat: # sold, + held, . free, o held back, x taken out';
+COMMENT ON COLUMN report_seat_occupancy.available IS 'seats that can be held';
+COMMENT ON COLUMN report_seat_occupancy.event_id IS 'event ID';

@@ -9,7 +9,7 @@ WITH by_lot AS (
     FROM settlements
     WHERE NOT is_reversed
 ), by_seller AS (
-    -- `zero` has the digits of the currency, and gives them to every sum.
+    -- Adding `zero` gives every sum the currency's number of decimal places.
     SELECT sale_id, seller, sum(lots) AS lots, sum(sold) AS sold, sum(paid) AS paid,
            sum(coalesce(hammer, 0) + zero)               AS hammer,
            sum(coalesce(hammer, 0) - paid_hammer + zero) AS awaited,
@@ -27,19 +27,19 @@ JOIN sales_with_lots s USING (sale_id)
 ORDER BY s.first_end DESC, sale_id, a.hammer DESC, a.seller;
 
 COMMENT ON VIEW report_seller_accounts IS
-    'What the lots of every seller brought, by sale; the latest sale first.';
+    'Proceeds of every seller''s lots, by sale; latest sale first.';
 COMMENT ON COLUMN report_seller_accounts.sale IS 'the sale''s title';
-COMMENT ON COLUMN report_seller_accounts.seller IS 'whose lots they are';
-COMMENT ON COLUMN report_seller_accounts.lots IS 'how many';
-COMMENT ON COLUMN report_seller_accounts.sold IS 'of them sold';
-COMMENT ON COLUMN report_seller_accounts.paid IS 'of those paid for';
-COMMENT ON COLUMN report_seller_accounts.hammer IS 'the prices of the sold ones, with what a promoter added';
-COMMENT ON COLUMN report_seller_accounts.awaited IS 'of that, what buyers have not paid yet';
+COMMENT ON COLUMN report_seller_accounts.seller IS 'user ID of the seller';
+COMMENT ON COLUMN report_seller_accounts.lots IS 'number of lots';
+COMMENT ON COLUMN report_seller_accounts.sold IS 'lots sold';
+COMMENT ON COLUMN report_seller_accounts.paid IS 'sold lots that are paid';
+COMMENT ON COLUMN report_seller_accounts.hammer IS 'sum of the hammer prices, including promotions';
+COMMENT ON COLUMN report_seller_accounts.awaited IS 'part of hammer that buyers have not paid yet';
 COMMENT ON COLUMN report_seller_accounts.hammer_tax IS
     'the tax that buyers paid on top of hammer prices, and the seller owes';
-COMMENT ON COLUMN report_seller_accounts.commission IS 'what the house kept of those that are paid';
+COMMENT ON COLUMN report_seller_accounts.commission IS 'the auction house''s commission on the paid lots';
 COMMENT ON COLUMN report_seller_accounts.commission_tax IS 'the tax on that';
 COMMENT ON COLUMN report_seller_accounts.proceeds IS
-    'what went into the seller''s wallet: hammer less awaited, with hammer_tax, less commission and its tax';
+    'amount credited to the seller''s wallet: hammer less awaited, plus hammer_tax, less commission and commission_tax';
 COMMENT ON COLUMN report_seller_accounts.currency IS 'ISO 4217 code of the amounts, which are in its major unit';
-COMMENT ON COLUMN report_seller_accounts.sale_id IS 'the sale';
+COMMENT ON COLUMN report_seller_accounts.sale_id IS 'sale ID';

@@ -23,7 +23,7 @@ WITH unpacked AS MATERIALIZED (
            l.state IN ('sold', 'passed', 'unpaid')             AS has_ended,
            l.state = 'sold' AND l.leader = b.paddle            AS won
     FROM by_paddle b
-    -- A full join is never a loop in a loop, however few rows the plan expects of JSON.
+    -- PostgreSQL never runs a full join as a nested loop, even if the planner underestimates the rows extracted from JSON.
     FULL JOIN listed l USING (sale_id, lot)
     FULL JOIN paddles p USING (sale_id, paddle)
 ), with_seller AS MATERIALIZED (
@@ -44,7 +44,7 @@ WITH unpacked AS MATERIALIZED (
 ), offered AS MATERIALIZED (
     SELECT sale_id, seller, count(*) AS lots FROM listed GROUP BY sale_id, seller
 ), keen AS MATERIALIZED (
-    -- The pairs of a sale's category are bounded: those of its 50 keenest bidders.
+    -- Only the 50 most active bidders of a sale's category are compared, to bound the number of pairs.
     SELECT *
     FROM (SELECT sale_id, category, bidder, count(*) AS lots, max(at) AS at, max(contested) AS contested,
                  row_number() OVER (PARTITION BY sale_id, category ORDER BY count(*) DESC, bidder) AS place
@@ -60,7 +60,7 @@ WITH unpacked AS MATERIALIZED (
     FROM keen
     GROUP BY sale_id, category, contested
 ), neighbours AS (
-    -- Who bid for m and n of N lots by chance meet on m * n / N.
+    -- Two bidders who bid on m and n of N lots at random are expected to meet on m * n / N lots.
     SELECT a.bidder, b.bidder AS other, count(DISTINCT f.sale_id) AS sales, sum(a.lots * b.lots::numeric / f.contested) AS chance,
            max(a.at) AS at, (array_agg(f.sale_id ORDER BY a.at DESC, f.sale_id))[1] AS sale_id
     FROM fields f, unnest(f.bidders, f.lots, f.ats) AS a (bidder, lots, at), unnest(f.bidders, f.lots) AS b (bidder, lots)
@@ -123,16 +123,16 @@ JOIN sales_with_lots s USING (sale_id)
 ORDER BY f.at DESC, f.flag, f.bidder, f.seller;
 
 COMMENT ON VIEW report_shills_and_rings IS
-    'Bidders of sales with lots whom a person should look at, with the reason in words, latest first. A flag proves nothing. Rules, each over all sales: one_seller, bid for at least 5 ended lots of one seller who had at most half of those sales'' lots, for at most a tenth elsewhere, raised the price of at least 3 and won at most a fifth; pushes_and_withdraws, bids that had raised the price were withdrawn from at least 2 timed lots of one seller; money_with_seller, a transfer between the wallets of a bidder and of the seller of a lot that they bid for; ring, bidders who were among the 50 keenest of the same categories in at least 2 sales and never bid for the same lot, though by chance each two would have at least 5 times.';
+    'Bidders in sales with lots who need manual review, with the reason, latest first. A flag is not proof. Each rule covers all sales. one_seller: the bidder bid on at least 5 ended lots of one seller who had at most half of those sales'' lots, at most a tenth of the bidder''s lots were other sellers'', and the bidder raised the price of at least 3 and won at most a fifth. pushes_and_withdraws: bids that had raised the price were withdrawn from at least 2 timed lots of one seller. money_with_seller: there was a wallet transfer between a bidder and the seller of a lot that they bid on. ring: bidders were among the 50 most active in the same categories of at least 2 sales and never bid on the same lot, although by chance each pair would have done so at least 5 times.';
 COMMENT ON COLUMN report_shills_and_rings.flag IS
-    'which rule: one_seller, pushes_and_withdraws, money_with_seller or ring';
-COMMENT ON COLUMN report_shills_and_rings.reason IS 'what was found, in words';
-COMMENT ON COLUMN report_shills_and_rings.at IS 'when it was last seen: the last of the bids or withdrawals';
-COMMENT ON COLUMN report_shills_and_rings.sale IS 'the title of the sale that shows it';
-COMMENT ON COLUMN report_shills_and_rings.bidder IS 'whom to look at; of a ring, the one with the lowest id';
-COMMENT ON COLUMN report_shills_and_rings.seller IS 'whose lots it is about';
-COMMENT ON COLUMN report_shills_and_rings.others IS 'the others of a ring, separated by spaces';
+    'the matching rule: one_seller, pushes_and_withdraws, money_with_seller or ring';
+COMMENT ON COLUMN report_shills_and_rings.reason IS 'description of the finding';
+COMMENT ON COLUMN report_shills_and_rings.at IS 'time of the last relevant bid or withdrawal';
+COMMENT ON COLUMN report_shills_and_rings.sale IS 'title of an example sale';
+COMMENT ON COLUMN report_shills_and_rings.bidder IS 'user ID of the flagged bidder; for a ring, the member with the lowest ID';
+COMMENT ON COLUMN report_shills_and_rings.seller IS 'user ID of the seller of the lots';
+COMMENT ON COLUMN report_shills_and_rings.others IS 'user IDs of the other ring members, separated by spaces';
 COMMENT ON COLUMN report_shills_and_rings.replay IS
-    'the command that tells a lot that shows it, step by step; of a ring, the sale';
-COMMENT ON COLUMN report_shills_and_rings.page IS 'the address of that lot or sale at a gateway';
-COMMENT ON COLUMN report_shills_and_rings.sale_id IS 'that sale';
+    'command that replays an example lot step by step; for a ring, the whole sale';
+COMMENT ON COLUMN report_shills_and_rings.page IS 'URL path of that lot or sale on a gateway';
+COMMENT ON COLUMN report_shills_and_rings.sale_id IS 'ID of the example sale';

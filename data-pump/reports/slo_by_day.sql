@@ -2,7 +2,7 @@ CREATE OR REPLACE VIEW report_slo_by_day AS
 WITH hours AS (
     SELECT (hour AT TIME ZONE 'UTC')::date AS day, s.* FROM served_requests s
 ), days AS (
-    -- Where the promise was changed during a day, the stricter one counts.
+    -- If the objective changed during a day, the stricter one applies.
     SELECT day,
            kind,
            sum(failed)            AS failed,
@@ -43,7 +43,7 @@ WITH hours AS (
     FROM days d
     LEFT JOIN speeds s USING (day, kind)
 )
--- Cut, not rounded: 100 percent means all.
+-- Percentages are truncated, not rounded, so that 100 percent means every request.
 SELECT day,
        kind,
        (answered + failed)::bigint                            AS requests,
@@ -67,22 +67,22 @@ FROM served
 ORDER BY day DESC, kind;
 
 COMMENT ON VIEW report_slo_by_day IS
-    'How the gateways served clients, by day and kind of request, against what is promised (gateway.objectives). It is a minute behind.';
+    'Availability and latency of the gateways, by day and kind of request, against the service level objectives (gateway.objectives). The data lags by a minute.';
 COMMENT ON COLUMN report_slo_by_day.day IS 'the day, in UTC';
 COMMENT ON COLUMN report_slo_by_day.kind IS
     'the kind of request: a message''s type, or http_read and http_write for everything over HTTP';
 COMMENT ON COLUMN report_slo_by_day.requests IS 'how many there were';
 COMMENT ON COLUMN report_slo_by_day.failed IS
-    'those that failed by the service''s own fault: unavailable (timeouts among them), overloaded or internal; a refusal, such as seat_taken, is an answer';
-COMMENT ON COLUMN report_slo_by_day.available_percent IS 'the others, in percent of all';
-COMMENT ON COLUMN report_slo_by_day.p50_ms IS 'half of the answers took at most so many milliseconds';
-COMMENT ON COLUMN report_slo_by_day.p95_ms IS '95 percent of the answers took at most so long';
-COMMENT ON COLUMN report_slo_by_day.p99_ms IS '99 percent of the answers took at most so long';
-COMMENT ON COLUMN report_slo_by_day.late IS 'answers that took longer than is promised';
-COMMENT ON COLUMN report_slo_by_day.in_time_percent IS 'the other answers, in percent of all answers';
-COMMENT ON COLUMN report_slo_by_day.met IS 'yes or no: whether everything that is promised was kept';
+    'requests that failed with a server error: unavailable (including timeouts), overloaded or internal; a rejection such as seat_taken counts as a response';
+COMMENT ON COLUMN report_slo_by_day.available_percent IS 'percentage of requests that did not fail';
+COMMENT ON COLUMN report_slo_by_day.p50_ms IS 'upper bound of the median latency, in milliseconds';
+COMMENT ON COLUMN report_slo_by_day.p95_ms IS 'upper bound of the 95th percentile of latency, in milliseconds';
+COMMENT ON COLUMN report_slo_by_day.p99_ms IS 'upper bound of the 99th percentile of latency, in milliseconds';
+COMMENT ON COLUMN report_slo_by_day.late IS 'responses slower than the latency objective';
+COMMENT ON COLUMN report_slo_by_day.in_time_percent IS 'percentage of responses within the latency objective';
+COMMENT ON COLUMN report_slo_by_day.met IS 'yes or no: whether all objectives were met';
 COMMENT ON COLUMN report_slo_by_day.objective IS
-    'what is promised; of a day on which that was changed, the stricter';
+    'the objectives; the stricter ones if they changed during the day';
 COMMENT ON COLUMN report_slo_by_day.failures_left IS
-    'what is left of what is promised: so many more of that day''s requests could have failed; below zero if too many did';
-COMMENT ON COLUMN report_slo_by_day.late_left IS 'the same for answers that come late';
+    'remaining error budget: how many more of that day''s requests could have failed; negative if exceeded';
+COMMENT ON COLUMN report_slo_by_day.late_left IS 'remaining budget of late responses; negative if exceeded';

@@ -64,7 +64,7 @@ WITH ordered AS (
         WHERE o.auction_id = b.auction_id
           AND (o.log_index, o.seq) < (b.log_index, b.seq)
           AND o.bidder <> b.bidder
-          -- One that was withdrawn before was not outbid.
+          -- A bid that was already withdrawn does not count as outbid.
           AND NOT (o.withdrawn AND o.version < b.log_index)
         ORDER BY o.log_index DESC, o.seq DESC
         LIMIT 1
@@ -118,17 +118,17 @@ JOIN auctions a USING (auction_id)
 ORDER BY f.at DESC, f.flag, f.bidder, f.auction_id;
 
 COMMENT ON VIEW report_suspicious_bidding IS
-    'What a person should look at, with the reason in words, latest first. A flag proves nothing: keen collectors look like this too. Rules: pushing_pair, two bidders answer each other at least 4 times in each of at least 2 auctions of one host; never_wins, at least 3 sold lots of one host with bids of this bidder and none won, and at least 3 of 4 of all the bidder''s auctions are this host''s; late_burst, at least 4 bids of one bidder in the last 30 seconds; withdrew_after_outbidding, a withdrawn bid that was above somebody else''s.';
+    'Bidding that needs manual review, with the reason, latest first. A flag is not proof: keen collectors match these rules too. pushing_pair: two bidders outbid each other at least 4 times in each of at least 2 auctions of one host. never_wins: the bidder bid on at least 3 sold lots of one host and won none, and at least three quarters of the bidder''s auctions are this host''s. late_burst: one bidder placed at least 4 bids in the last 30 seconds. withdrew_after_outbidding: a bid was withdrawn after it had outbid another bidder.';
 COMMENT ON COLUMN report_suspicious_bidding.flag IS
-    'which rule: pushing_pair, never_wins, late_burst or withdrew_after_outbidding';
-COMMENT ON COLUMN report_suspicious_bidding.reason IS 'what was found, in words';
+    'the matching rule: pushing_pair, never_wins, late_burst or withdrew_after_outbidding';
+COMMENT ON COLUMN report_suspicious_bidding.reason IS 'description of the finding';
 COMMENT ON COLUMN report_suspicious_bidding.at IS
-    'when it was last seen: the last of the bids, or the withdrawal';
+    'time of the last relevant bid, or of the withdrawal';
 COMMENT ON COLUMN report_suspicious_bidding.title IS 'the lot''s title';
 COMMENT ON COLUMN report_suspicious_bidding.bidder IS
-    'whom to look at; of a pair, the one with the lower id';
+    'user ID of the flagged bidder; for a pair, the one with the lower ID';
 COMMENT ON COLUMN report_suspicious_bidding.other_bidder IS
-    'the other of the pair, or who was outbid';
-COMMENT ON COLUMN report_suspicious_bidding.host IS 'whose auction it is';
+    'user ID of the pair''s other bidder, or of the bidder who was outbid';
+COMMENT ON COLUMN report_suspicious_bidding.host IS 'user ID of the auction''s host';
 COMMENT ON COLUMN report_suspicious_bidding.auction_id IS
-    'the auction; for never_wins the last one with a bid';
+    'auction ID; for never_wins, the last auction with a bid';

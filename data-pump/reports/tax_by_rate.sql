@@ -6,7 +6,7 @@ WITH taxed AS (
                          ELSE total - tax END AS net,
            tax + hidden AS tax
     FROM invoice_lines,
-         -- Each part was rounded by itself.
+         -- The tax on each part was rounded separately.
          LATERAL (SELECT CASE tax_rule WHEN 'margin'
                          THEN round(premium * tax_percent / (100 + tax_percent), scale(total))
                             + round(shipping * tax_percent / (100 + tax_percent), scale(total))
@@ -36,15 +36,15 @@ ORDER BY month DESC, s.issuer, sale_id, t.tax_rule, t.tax_percent;
 COMMENT ON VIEW report_tax_by_rate IS
     'Tax on invoices less credit notes, and on commission, by month, sale, rule and rate; latest first.';
 COMMENT ON COLUMN report_tax_by_rate.month IS
-    'its first day, UTC: when the invoice or credit note was written; of commission, when the lot was paid or taken back';
-COMMENT ON COLUMN report_tax_by_rate.issuer IS 'in whose name the invoices are';
+    'first day of the month (UTC) in which the invoice or credit note was issued; for commission, in which the lot was paid or taken back';
+COMMENT ON COLUMN report_tax_by_rate.issuer IS 'issuer of the invoices';
 COMMENT ON COLUMN report_tax_by_rate.sale IS 'the sale''s title';
 COMMENT ON COLUMN report_tax_by_rate.tax_rule IS
     'premium_only, standard, margin or included as on the invoices; or commission, which sellers pay';
-COMMENT ON COLUMN report_tax_by_rate.tax_percent IS 'the rate';
-COMMENT ON COLUMN report_tax_by_rate.lots IS 'how many were invoiced, less those that were credited';
-COMMENT ON COLUMN report_tax_by_rate.net IS 'what is taxed, without the tax';
+COMMENT ON COLUMN report_tax_by_rate.tax_percent IS 'tax rate in percent';
+COMMENT ON COLUMN report_tax_by_rate.lots IS 'lots invoiced, less lots credited';
+COMMENT ON COLUMN report_tax_by_rate.net IS 'taxable amount, without the tax';
 COMMENT ON COLUMN report_tax_by_rate.tax IS
-    'the tax on it; of margin what no invoice shows, of standard and included also that on hammer prices';
+    'tax amount; for margin it is not shown on invoices; for standard and included it includes the tax on hammer prices';
 COMMENT ON COLUMN report_tax_by_rate.currency IS 'ISO 4217 code of the amounts, which are in its major unit';
-COMMENT ON COLUMN report_tax_by_rate.sale_id IS 'the sale';
+COMMENT ON COLUMN report_tax_by_rate.sale_id IS 'sale ID';

@@ -24,11 +24,11 @@ LEFT JOIN people p USING (currency)
 ORDER BY a.currency, a.account;
 
 COMMENT ON VIEW report_trial_balance IS
-    'What every account of the books has; in each currency they are together zero.';
+    'The balance of every ledger account. The balances of each currency sum to zero.';
 COMMENT ON COLUMN report_trial_balance.account IS
-    'available and held are people''s; clearing is on its way, cash is with payment providers, position is what was exchanged, sales is what was paid for tickets; of sales with lots, escrow is not passed on yet, fees and tax are the house''s, owed is what banks and sellers owe it';
-COMMENT ON COLUMN report_trial_balance.balance IS 'what it has; below zero for what it owes';
+    'available and held: users'' wallets; clearing: money in transit; cash: money at payment providers; position: currency exchanges; sales: ticket revenue. For sales with lots, escrow: money not yet paid out; fees and tax: the auction house''s; owed: receivables from banks and sellers';
+COMMENT ON COLUMN report_trial_balance.balance IS 'the account''s balance; negative if the account owes money';
 COMMENT ON COLUMN report_trial_balance.off_wallets IS
-    'by how much the postings of people''s accounts differ from their wallets: zero, or something is missing';
+    'difference between the postings of users'' accounts and their wallets; nonzero means that data is missing';
 COMMENT ON COLUMN report_trial_balance.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';

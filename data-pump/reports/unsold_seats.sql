@@ -21,11 +21,11 @@ COMMENT ON COLUMN report_unsold_seats.event IS 'the event''s name';
 COMMENT ON COLUMN report_unsold_seats.section IS 'the section';
 COMMENT ON COLUMN report_unsold_seats."row" IS 'the row';
 COMMENT ON COLUMN report_unsold_seats.seat IS 'the seat as it is printed on a ticket';
-COMMENT ON COLUMN report_unsold_seats.price IS 'its price in the list';
+COMMENT ON COLUMN report_unsold_seats.price IS 'list price';
 COMMENT ON COLUMN report_unsold_seats.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';
 COMMENT ON COLUMN report_unsold_seats.state IS 'available, or held (in a buyer''s basket)';
 COMMENT ON COLUMN report_unsold_seats.held_until IS
-    'when the hold runs out; empty if it is available';
+    'when the hold expires; empty if the seat is available';
 COMMENT ON COLUMN report_unsold_seats.starts_at IS 'when the event starts';
-COMMENT ON COLUMN report_unsold_seats.event_id IS 'the event';
+COMMENT ON COLUMN report_unsold_seats.event_id IS 'event ID';

@@ -22,13 +22,13 @@ GROUP BY c.entity, e.name, date_trunc('minute', c.at)
 ORDER BY e.name, c.entity, date_trunc('minute', c.at);
 
 COMMENT ON VIEW report_waiting_room_minutes IS
-    'What happened in waiting rooms, minute by minute: how fast people came, got in and gave up.';
-COMMENT ON COLUMN report_waiting_room_minutes.minute IS 'the minute''s beginning';
+    'Arrivals, admissions and departures in waiting rooms, minute by minute.';
+COMMENT ON COLUMN report_waiting_room_minutes.minute IS 'start of the minute';
 COMMENT ON COLUMN report_waiting_room_minutes.event IS 'the event''s name';
-COMMENT ON COLUMN report_waiting_room_minutes.joined IS 'people who came';
+COMMENT ON COLUMN report_waiting_room_minutes.joined IS 'people who joined';
 COMMENT ON COLUMN report_waiting_room_minutes.left_waiting IS 'people who left before they were admitted';
 COMMENT ON COLUMN report_waiting_room_minutes.admitted IS 'people who got a pass';
 COMMENT ON COLUMN report_waiting_room_minutes.bought IS 'passes that ended with a purchase';
-COMMENT ON COLUMN report_waiting_room_minutes.given_back IS 'passes that were given back';
-COMMENT ON COLUMN report_waiting_room_minutes.expired IS 'passes that ran out unused';
-COMMENT ON COLUMN report_waiting_room_minutes.event_id IS 'the event';
+COMMENT ON COLUMN report_waiting_room_minutes.given_back IS 'passes that were returned';
+COMMENT ON COLUMN report_waiting_room_minutes.expired IS 'passes that expired unused';
+COMMENT ON COLUMN report_waiting_room_minutes.event_id IS 'event ID';

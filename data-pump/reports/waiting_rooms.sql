@@ -23,14 +23,14 @@ GROUP BY c.entity, e.name
 ORDER BY e.name, c.entity;
 
 COMMENT ON VIEW report_waiting_rooms IS
-    'The waiting room of every event that has one: how many came, got in, bought and gave up.';
-COMMENT ON COLUMN report_waiting_rooms.created_at IS 'when the room was made';
-COMMENT ON COLUMN report_waiting_rooms.opened_at IS 'when the order was drawn; empty before';
+    'Totals of every event''s waiting room: how many people joined, were admitted, bought and left.';
+COMMENT ON COLUMN report_waiting_rooms.created_at IS 'when the room was created';
+COMMENT ON COLUMN report_waiting_rooms.opened_at IS 'when the queue order was drawn; empty until then';
 COMMENT ON COLUMN report_waiting_rooms.event IS 'the event''s name';
-COMMENT ON COLUMN report_waiting_rooms.joined IS 'people who came';
+COMMENT ON COLUMN report_waiting_rooms.joined IS 'people who joined';
 COMMENT ON COLUMN report_waiting_rooms.left_waiting IS 'people who left before they were admitted';
 COMMENT ON COLUMN report_waiting_rooms.admitted IS 'people who got a pass';
 COMMENT ON COLUMN report_waiting_rooms.bought IS 'passes that ended with a purchase';
-COMMENT ON COLUMN report_waiting_rooms.given_back IS 'passes that were given back';
-COMMENT ON COLUMN report_waiting_rooms.expired IS 'passes that ran out unused';
-COMMENT ON COLUMN report_waiting_rooms.event_id IS 'the event';
+COMMENT ON COLUMN report_waiting_rooms.given_back IS 'passes that were returned';
+COMMENT ON COLUMN report_waiting_rooms.expired IS 'passes that expired unused';
+COMMENT ON COLUMN report_waiting_rooms.event_id IS 'event ID';

@@ -4,9 +4,9 @@ FROM wallets
 ORDER BY currency, available DESC, person;
 
 COMMENT ON VIEW report_wallet_balances IS
-    'What every person has in their wallets, the most first.';
+    'Wallet balances of every user, largest first.';
 COMMENT ON COLUMN report_wallet_balances.person IS 'whose wallet it is';
-COMMENT ON COLUMN report_wallet_balances.available IS 'what can be spent';
-COMMENT ON COLUMN report_wallet_balances.held IS 'what is set aside for something that is under way';
+COMMENT ON COLUMN report_wallet_balances.available IS 'amount that can be spent';
+COMMENT ON COLUMN report_wallet_balances.held IS 'amount reserved for pending transactions';
 COMMENT ON COLUMN report_wallet_balances.currency IS
     'ISO 4217 code of the amounts, which are in its major unit';

@@ -1,9 +1,7 @@
-//! How fast this machine's PostgreSQL takes rows when nothing but rows is written: what the pump's own rate
-//! is to be compared with.
+//! Measures PostgreSQL's raw write rate on this machine, as a baseline for the pump's rate.
 //!
-//! A transaction is what a pump's is at its least: an event and a seat for each change, bound as arrays
-//! (`UNNEST`), and a checkpoint that moves under its expected value. Tables of its own, in a schema of
-//! their own, which is dropped at the end.
+//! Each transaction is a minimal pump transaction. It writes an event row and a seat row per change, bound as arrays (`UNNEST`),
+//! and advances a checkpoint by compare-and-set. The tables are in a temporary schema that is dropped at the end.
 
 use std::time::{Duration, Instant};
 
@@ -14,23 +12,22 @@ use uuid::Uuid;
 
 use crate::database::Address;
 
-/// How its sessions are called in the database.
+/// The sessions' `application_name`.
 const APPLICATION: &str = "spacegrid-bare-rate";
 
-/// Changes in a transaction.
+/// Changes per transaction.
 const BATCH: i64 = 1_000;
-/// Seats that are updated, over and over.
+/// Number of seat rows, which are updated round-robin.
 const SEATS: i64 = 50_000;
-/// Connections at a time, at most.
 const CONNECTIONS_MAX: u32 = 16;
-/// As long as that of an ordinary change.
+/// A payload of typical length.
 const PAYLOAD: &str = r#"{"BoxOffice": {"SeatsHeld": {"buyer": "7f1c", "seats": [17], "expires_at": 1760000000000}}}"#;
 
-/// Writes for about `duration` over so many connections, at most 16, and returns the changes a second: each
-/// is an event's row and a seat's.
+/// Writes for about `duration` over `connections` connections (at most 16), and returns the changes per second. Each change is
+/// one event row and one seat row.
 ///
 /// # Errors
-/// When the database is away or refuses. Retry, or read what it says.
+/// The database is unreachable or rejects a statement. Retry, or see the error's message.
 #[boxed]
 pub async fn measure(
     database_url: &str,
@@ -101,7 +98,7 @@ async fn run(
     Ok(changes as f64 / started.elapsed().as_secs_f64())
 }
 
-/// Writes batch after batch until its time is over, and returns how many changes.
+/// Writes batches until the deadline, and returns the number of changes written.
 async fn write(
     mut connection: PgConnection,
     partition: i32,

@@ -1,8 +1,8 @@
-//! Structs that are read from rows, each field from the column of its name, and numbers as columns have them.
+//! Maps rows to structs by column name, and converts numbers to and from their column types.
 //!
-//! sqlx derives the former too, for which it and all that it needs are compiled a second time.
+//! sqlx has a derive macro for the mapping, but using it compiles sqlx and its dependencies a second time.
 
-/// Declares a struct that is read from rows.
+/// Declares a struct and implements `FromRow` for it.
 macro_rules! read_by_name {
     (
         $(#[$attribute:meta])*
@@ -31,7 +31,7 @@ pub(crate) fn log_index(index: u64) -> i64 {
     i64::try_from(index).unwrap_or(i64::MAX)
 }
 
-/// The other way round.
+/// The inverse of `log_index`.
 pub(crate) fn index_of(column: i64) -> u64 {
     u64::try_from(column).unwrap_or(0)
 }

@@ -1,21 +1,19 @@
-//! Reads everything that happened to one auction, event or sale with lots back from the database.
+//! Reads the full history of one auction, event or sale with lots from the database.
 //!
 //! ```text
 //!   changes ─────────────┐
-//!   dead_letter ─────────┼─► in the log's order ──► whoever reads, one change at a time
+//!   dead_letter ─────────┼─► in log order ──► the caller, one change at a time
 //!   dead_letter_dropped ─┘
 //! ```
 //!
-//! A change is in `changes`, or dead-lettered, or was dead-lettered and dropped; wherever it is, it happened. All is
-//! read as it stood at one moment, and nothing is kept: a history may be longer than memory. The part
-//! of the partition's log is read in which the auction or event lived, in the order of its key.
+//! A change is part of the history whether it is in `changes`, dead-lettered, or dead-lettered and then dropped. All changes are
+//! read from one database snapshot. They are streamed, because a history may not fit in memory. The query scans, in primary key
+//! order, only the range of the partition's log that covers the entity's lifetime.
 //!
-//! Invariants: the changes are those of the grid, once each, in order, up to the checkpoint that
-//! [`StoredHistory::reach`] names. A NUL character in a text, which the database cannot hold, comes
-//! back as U+FFFD; nothing else differs.
+//! Invariant: the history has each of the grid's changes once, in order, up to the checkpoint that [`StoredHistory::reach`]
+//! returns. The only difference is that a NUL character, which PostgreSQL cannot store, is returned as U+FFFD.
 //!
-//! What it deliberately does not do: tell what a client was told (that is the gateway's to say), or
-//! write.
+//! This module never writes. It does not reconstruct the messages that clients received: that is the gateway's job.
 
 #[cfg(test)]
 mod tests;
@@ -31,72 +29,72 @@ use uuid::Uuid;
 
 use crate::database::{Address, explain};
 
-/// All questions see one moment, nothing is written, and compiling a plan would take longer than most.
+/// All queries share one read-only snapshot. JIT is off, because compiling would take longer than most of the queries.
 const SESSION: &str = "SET jit = off; BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY";
 
 /// Why a history cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
-    /// The database is away or refuses. Retry, or read what it says.
+    /// The database is unreachable or rejected a query. Retry, or see the error's message.
     #[error("{}", explain(.0))]
     Database(#[from] sqlx::Error),
-    /// The database has no tables of this build's pump. Start a node of this build first.
+    /// The database does not have this build's schema. Start a node of this build first.
     #[error("the database has no tables of this build's pump yet; a node of this build makes them")]
     NoSchema,
-    /// A change cannot be read back: it was edited, or is of a newer build.
+    /// A change cannot be decoded: it was edited, or a newer build wrote it.
     #[error("the change {place} cannot be read back: {source}")]
     Unreadable {
         /// `partition:log_index:seq`.
         place: String,
-        /// Why.
+        /// The decoding error.
         source: serde_json::Error,
     },
 }
 
 impl HistoryError {
-    /// Whether trying again later may succeed without anybody's help.
+    /// Whether a later retry may succeed without operator action.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::Database(_))
     }
 }
 
-/// How far the database knows.
+/// The checkpoint up to which a stored history is complete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistoryReach {
-    /// The grid that wrote it.
+    /// The grid that wrote the history.
     pub grid_id: Uuid,
-    /// Where the auction or event lives.
+    /// The partition that owns the entity.
     pub partition: PartitionId,
-    /// Everything up to this log entry is here.
+    /// The database has every change up to this log index.
     pub upto_index: u64,
 }
 
-/// A change as it was written.
+/// A change event read from the database, with its log position.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredChange {
-    /// The log entry.
+    /// Index of the log entry.
     pub index: u64,
-    /// Its place among the entry's changes.
+    /// Position among the entry's changes, from 0.
     pub seq: u32,
-    /// The entry's time.
+    /// Timestamp of the log entry.
     pub at: Timestamp,
-    /// What happened.
+    /// The decoded change event.
     pub change: Change,
 }
 
-/// The history of one auction or event, as the database had it when this was opened.
+/// The history of one auction, event or sale, as of the time when it was opened.
 #[derive(Debug)]
 pub struct StoredHistory {
     connection: PgConnection,
     entity: Uuid,
     reach: HistoryReach,
-    /// The first log entry that may be about it, and the last.
+    /// The first and last log index that may have changes of the entity.
     life: (i64, i64),
 }
 
 impl StoredHistory {
-    /// Looks the auction or event up; `None` when nothing of it has been written.
+    /// Opens an entity's history. Returns `None` if the database has no data for the entity.
     ///
     /// # Errors
     /// See [`HistoryError`].
@@ -127,9 +125,9 @@ impl StoredHistory {
         let Some((grid_id, partition, applied_index)) = found else {
             return Ok(None);
         };
-        // Nothing happens before the creation or after an auction's end, or else its row says so; where
-        // one of them is dead-lettered, the log is read from its beginning or to its end. The kinds are those of
-        // the index `changes_lives`.
+        // An entity has no changes before its creation. An auction has none after its end, unless its row has a later version. If
+        // the creation or the end is dead-lettered, that side of the range is unbounded. The kinds match the index
+        // `changes_lives`.
         let (begin, end): (Option<i64>, Option<i64>) = sqlx::query_as(
             "SELECT min(log_index) FILTER (WHERE kind IN ('event_created', 'auction_created')),
                     max(greatest(log_index, (SELECT version FROM auctions WHERE auction_id = $1)))
@@ -140,7 +138,7 @@ impl StoredHistory {
         .bind(entity)
         .fetch_one(&mut connection)
         .await?;
-        // The kinds are those of the index `changes_saleroom`. An auction has such changes after its end, for its invoice.
+        // The kinds match the index `changes_saleroom`. An auction has such changes after its end, for its invoice.
         let (first, last): (Option<i64>, Option<i64>) = sqlx::query_as(
             "SELECT min(log_index), max(log_index) FROM changes WHERE entity = $1
              AND kind IN ('sale_set', 'sale_changed', 'lot_listed', 'lot_opened', 'lot_step', 'promoter_drew',
@@ -164,13 +162,13 @@ impl StoredHistory {
         }))
     }
 
-    /// How far the database knows.
+    /// The checkpoint up to which this history is complete.
     #[must_use]
     pub fn reach(&self) -> HistoryReach {
         self.reach
     }
 
-    /// Hands over every change in the log's order, until `take` has enough.
+    /// Calls `take` with each change in log order, until `take` breaks.
     ///
     /// # Errors
     /// See [`HistoryError`].
@@ -178,7 +176,7 @@ impl StoredHistory {
         mut self,
         mut take: impl FnMut(StoredChange) -> ControlFlow<()>,
     ) -> Result<(), HistoryError> {
-        // A seat sold twice is in dead_letter as a record; its change is in `changes` as well.
+        // A `seat_sold_twice` dead letter is only a note: its change is also in `changes`.
         let mut rows = sqlx::query_as::<_, (i64, i32, i64, String)>(
             "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM (
                  SELECT log_index, seq, at, payload::text AS payload FROM changes

@@ -1,9 +1,8 @@
-//! The database's tables and views, and the role that reads them: made and brought up to date at every
-//! start.
+//! Creates and updates the tables, the views and the report role at every start.
 //!
-//! Two first starts at the same time are safe: one holds an advisory lock and works, the other waits
-//! and then finds nothing to do (see [`turn`]). A view that somebody reads at the moment, or that somebody else's view
-//! is made of, stays as it is: reports do not keep the pump from starting.
+//! Concurrent first starts are safe: one node holds an advisory lock and migrates, while the others wait and then find no work
+//! left (see `turn`). A view is left unchanged if a query is reading it or another view depends on it, so reports never block the
+//! pump's start.
 
 mod migrations;
 #[cfg(test)]
@@ -17,45 +16,43 @@ use crate::database::{DatabaseError, SERVER_MAJOR_MIN, Verdict, explain, judge};
 use crate::reports::{REPORTS, Report, RoleState, ensure_role, grant_views};
 use migrations::MIGRATOR;
 
-/// The advisory lock for the report views, any number that nobody else uses.
+/// Key of the advisory lock for the report views. The value is arbitrary, but must be unique.
 const VIEWS_LOCK: i64 = 0x5370_6163_6567_7269;
-/// SQLSTATE of `CREATE OR REPLACE VIEW` with other columns than before.
+/// SQLSTATE returned when `CREATE OR REPLACE VIEW` changes the view's columns.
 const INVALID_TABLE_DEFINITION: &str = "42P16";
-/// SQLSTATEs for which a view stays as it is: others hang on it, or it is being read for too long.
+/// SQLSTATEs that leave a view unchanged: other objects depend on it, or a reader holds its lock for too long.
 const VIEW_STAYS: [&str; 2] = ["2BP01", "55P03"];
-/// How long a view waits for those who read it.
+/// How long replacing a view waits for its readers.
 const VIEW_LOCK_TIMEOUT: &str = "SET LOCAL lock_timeout = '1s'";
-/// A migration may work for as long as it has something to do; it does not keep others from a table for long
-/// while it only waits for it.
+/// A migration may run for any length of time. Its wait for a lock is limited, because other sessions queue behind it.
 const UNHURRIED: &str = "SET statement_timeout = 0; SET lock_timeout = '60s'";
-/// Ends a migration whose node has gone, where the server can notice that while it works (PostgreSQL 14).
+/// Makes the server abort a running migration whose node has disconnected. Needs PostgreSQL 14, and has no effect before.
 const NOTICE_ABSENCE: &str = "SELECT set_config(name, '10s', false) FROM pg_settings
      WHERE name = 'client_connection_check_interval'";
 
-/// Why the schema is not in place.
+/// Why the schema could not be created or updated.
 #[derive(Debug, thiserror::Error)]
 pub enum SchemaError {
-    /// The database is away or refused. Retry; the text says whether somebody must act.
+    /// The database is unreachable or rejected a statement. Retry. The message shows whether an operator must act.
     #[error("{}", explain(.0))]
     Database(#[from] sqlx::Error),
-    /// The migrations and the database do not go together, such as a database written by a newer
-    /// build. Use that build.
+    /// The database's migrations do not match this build, for example because a newer build wrote it. Use that build.
     #[error("the database's schema does not fit this build: {0}")]
     Migration(#[source] sqlx::migrate::MigrateError),
-    /// The database refused a migration, or it was interrupted; none of it is kept. Put right what it met, such as
-    /// a full disk or a missing right; the next attempt begins it anew.
+    /// A migration failed or was interrupted, and was rolled back. Fix the cause, such as a full disk or a missing privilege. The
+    /// next attempt reruns the migration.
     #[error("migration {} of the tables did not end: {}", .1, explain(.0))]
     Unfinished(#[source] sqlx::Error, i64),
     /// The server is too old. Upgrade it.
     #[error("PostgreSQL {found} is too old; {SERVER_MAJOR_MIN} or newer is needed")]
     TooOld {
-        /// Its version.
+        /// The server's version.
         found: String,
     },
 }
 
 impl SchemaError {
-    /// Whether trying again later may succeed without anybody's help.
+    /// Whether a later retry may succeed without operator action.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         match self {
@@ -66,11 +63,10 @@ impl SchemaError {
     }
 }
 
-/// Brings tables, views and the role that reads the views up to date over one connection, and says how
-/// it stands with the role.
+/// Updates the tables, the views and the report role over one connection. Returns the role's status.
 ///
 /// # Errors
-/// See [`SchemaError`]; nothing is left half done. Close the connection then: it may hold the migrations' lock.
+/// See [`SchemaError`]. No step is left half applied. Close the connection after an error: it may hold the migration lock.
 #[boxed]
 pub async fn migrate(connection: &mut PgConnection) -> Result<RoleState, SchemaError> {
     let version: String = sqlx::query_scalar("SHOW server_version")
@@ -101,7 +97,7 @@ pub async fn migrate(connection: &mut PgConnection) -> Result<RoleState, SchemaE
     Ok(state)
 }
 
-/// Whether there is nothing to migrate, which is so at nearly every start: then no lock is needed.
+/// Whether all migrations are applied. This is true at nearly every start, and then no lock is needed.
 async fn has_all_migrations(connection: &mut PgConnection) -> Result<bool, sqlx::Error> {
     let has_any: bool = sqlx::query_scalar("SELECT to_regclass('_sqlx_migrations') IS NOT NULL")
         .fetch_one(&mut *connection)
@@ -182,7 +178,7 @@ async fn create_views(connection: &mut PgConnection) -> Result<RoleState, sqlx::
     Ok(state)
 }
 
-/// Makes or replaces a view, with its comments; all of it or nothing.
+/// Atomically creates or replaces a view, with its comments.
 async fn create_view(connection: &mut PgConnection, report: &Report) -> Result<(), sqlx::Error> {
     let mut attempt = connection.begin().await?;
     match sqlx::raw_sql(report.sql).execute(&mut *attempt).await {
@@ -207,7 +203,7 @@ fn has_code(error: &dyn sqlx::error::DatabaseError, codes: &[&str]) -> bool {
         .is_some_and(|code| codes.contains(&code.as_ref()))
 }
 
-/// Tables as an older build makes them, without views.
+/// Migrates up to `version`, as an older build would. Creates no report views.
 #[cfg(test)]
 pub(crate) async fn migrate_to(
     connection: &mut PgConnection,

@@ -1,6 +1,6 @@
-//! What the database says, for comparison with what the grid says.
+//! Reads the database's state, for comparison with the grid's state.
 //!
-//! Read-only. Whoever compares waits first until the checkpoints have reached the grid's positions.
+//! All queries are read-only. Before comparing, the caller must wait until the checkpoints have reached the grid's log positions.
 
 mod changes;
 mod money;
@@ -17,11 +17,11 @@ use uuid::Uuid;
 
 use crate::database::Address;
 
-/// Why the database could not be asked, for callers that do not know its driver.
+/// The error of a failed query, for callers that do not depend on sqlx.
 pub type DatabaseError = sqlx::Error;
 
 read_by_name! {
-    /// How many seats of an event are in which state.
+    /// An event's number of seats in each state.
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
     #[expect(missing_docs, reason = "plain names")]
     pub struct SeatCounts {
@@ -32,7 +32,7 @@ read_by_name! {
 }
 
 read_by_name! {
-    /// A ticket as written.
+    /// A row of `tickets`.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
     #[expect(missing_docs, reason = "plain names; the price in minor units")]
     pub struct WrittenTicket {
@@ -44,7 +44,7 @@ read_by_name! {
 }
 
 read_by_name! {
-    /// An auction as written.
+    /// A row of `auctions`, with the number of its bids.
     #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
     #[expect(missing_docs, reason = "plain names; amounts in minor units")]
     pub struct WrittenAuction {
@@ -58,18 +58,18 @@ read_by_name! {
         pub status: String,
         /// Rows of accepted bids, withdrawn ones included.
         pub bids: i64,
-        /// Bids that stand, by the auction's own row.
+        /// Bids that were not withdrawn, according to the auction's own row.
         pub standing: i32,
-        /// The highest of those.
+        /// The highest bid that was not withdrawn.
         pub current_price: Option<i64>,
         pub minimum_next: i64,
-        /// With `estimate_high`, or neither.
+        /// Set if and only if `estimate_high` is set.
         pub estimate_low: Option<i64>,
         pub estimate_high: Option<i64>,
         pub details: Option<serde_json::Value>,
-        /// When it opened or will open, in milliseconds since the Unix epoch.
+        /// Actual or scheduled start, in milliseconds since the Unix epoch.
         pub start_ms: i64,
-        /// When it ends or ended, in milliseconds since the Unix epoch.
+        /// Actual or scheduled end, in milliseconds since the Unix epoch.
         pub end_ms: i64,
         pub extensions: i32,
         pub outcome: Option<String>,
@@ -80,7 +80,7 @@ read_by_name! {
 }
 
 read_by_name! {
-    /// How something stands, as written, and as the grid lists it.
+    /// A row of `records`: an entity's current state. The grid lists its records in the same form.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
     #[expect(missing_docs, reason = "plain names")]
     pub struct WrittenRecord {
@@ -92,10 +92,10 @@ read_by_name! {
 }
 
 read_by_name! {
-    /// How far a partition is written.
+    /// A partition's checkpoint in the database.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
     pub struct WrittenCheckpoint {
-        /// The partition.
+        /// The partition's number.
         pub partition: i32,
         /// Every change up to this log index is in the database.
         pub applied_index: i64,
@@ -105,7 +105,7 @@ read_by_name! {
 }
 
 read_by_name! {
-    /// A change that is dead-lettered.
+    /// A row of `dead_letter`.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
     #[expect(missing_docs, reason = "plain names")]
     pub struct DeadLetter {
@@ -121,7 +121,7 @@ read_by_name! {
 }
 
 impl std::fmt::Display for DeadLetter {
-    /// The change and its place in the log.
+    /// Shows the change's kind, entity and log position.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
@@ -131,10 +131,10 @@ impl std::fmt::Display for DeadLetter {
     }
 }
 
-/// A reader of the database, for verifying.
+/// Reads the database for verification.
 ///
-/// A database that answers one connection at a time keeps its pump waiting while this one is open:
-/// [`Self::pause`] lets go of it, and the next question connects anew.
+/// On a single-connection database, an open verifier blocks the pump. [`Self::pause`] closes the connection, and the next query
+/// reconnects.
 #[derive(Debug)]
 pub struct Verifier {
     address: Address,
@@ -142,10 +142,10 @@ pub struct Verifier {
 }
 
 impl Verifier {
-    /// Connects.
+    /// Connects to the database immediately.
     ///
     /// # Errors
-    /// When the database is away. Retry.
+    /// The database is unreachable. Retry.
     #[boxed]
     pub async fn connect(database_url: &str) -> Result<Self, sqlx::Error> {
         let mut verifier = Self {
@@ -156,10 +156,10 @@ impl Verifier {
         Ok(verifier)
     }
 
-    /// As [`Self::connect`], but a server that cannot be reached now is asked again with each question.
+    /// Like [`Self::connect`], but tolerates an unreachable server. Each later query then tries to connect.
     ///
     /// # Errors
-    /// See [`Self::connect`]; none when nothing answers at the address.
+    /// As [`Self::connect`], except that an I/O error is not returned.
     #[boxed]
     pub async fn connect_when_there(database_url: &str) -> Result<Self, sqlx::Error> {
         match Self::connect(database_url).await {
@@ -182,7 +182,7 @@ impl Verifier {
         Ok(self.connection.insert(connection))
     }
 
-    /// Lets others at the database until the next question. To be called before waiting for the pump.
+    /// Closes the connection until the next query. Call this before waiting for the pump.
     #[boxed]
     pub async fn pause(&mut self) {
         if let Some(connection) = self.connection.take()
@@ -192,10 +192,10 @@ impl Verifier {
         }
     }
 
-    /// How far every partition is written, by partition.
+    /// All checkpoints, ordered by partition.
     ///
     /// # Errors
-    /// When the database is away. Retry; so for all that follow.
+    /// The database is unreachable. Retry.
     #[boxed]
     pub async fn checkpoints(&mut self) -> Result<Vec<WrittenCheckpoint>, sqlx::Error> {
         sqlx::query_as(
@@ -205,10 +205,10 @@ impl Verifier {
         .await
     }
 
-    /// Up to which entry a grid's partitions are written, as far as they are; of another grid's database nothing.
+    /// The checkpoint's log index for each partition of this grid that has one. Empty for another grid's database.
     ///
     /// # Errors
-    /// As [`Self::checkpoints`]; also where there are no tables yet.
+    /// As [`Self::checkpoints`]. Also fails if the tables do not exist yet.
     #[boxed]
     pub async fn written(&mut self, grid_id: Uuid) -> Result<Vec<(i32, i64)>, sqlx::Error> {
         sqlx::query_as("SELECT partition, applied_index FROM pump_checkpoint WHERE grid_id = $1")
@@ -234,8 +234,8 @@ impl Verifier {
         .await
     }
 
-    /// Every seat's state by its index, one letter a seat: `a`vailable, `h`eld, `s`old, as the grid's
-    /// own seat query gives them.
+    /// The state of every seat in index order, one character per seat: `a`vailable, `h`eld or `s`old. The grid's seat query uses
+    /// the same format.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
@@ -250,7 +250,7 @@ impl Verifier {
         Ok(dead_letters.unwrap_or_default().into_bytes())
     }
 
-    /// An event's tickets by seat.
+    /// An event's tickets, ordered by seat.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
@@ -265,8 +265,8 @@ impl Verifier {
         .await
     }
 
-    /// How many seats of an event have more than one good ticket, by the log of changes itself rather than by
-    /// what was made of it. Reads the whole log of the event's partition.
+    /// Counts an event's seats that have more than one valid ticket. The count comes from `changes`, not from the projected
+    /// tables, and scans the whole log of the event's partition.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
@@ -289,7 +289,7 @@ impl Verifier {
         .await
     }
 
-    /// An auction with its bids counted; `None` if it is not written.
+    /// An auction with its bid count, or `None` if it is not in the database.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
@@ -332,10 +332,10 @@ impl Verifier {
             .await
     }
 
-    /// Some of the events and auctions that are archived, and whose packs are not there.
+    /// Up to `limit` archived events and auctions whose packs are missing.
     ///
     /// # Errors
-    /// The database's.
+    /// As [`Self::checkpoints`].
     #[boxed]
     pub async fn lost_packs(&mut self, limit: i64) -> Result<Vec<Uuid>, sqlx::Error> {
         sqlx::query_scalar(
@@ -346,7 +346,7 @@ impl Verifier {
         .await
     }
 
-    /// Whether a pump has made its tables here.
+    /// Whether a pump has created its tables in this database.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
@@ -357,7 +357,7 @@ impl Verifier {
             .await
     }
 
-    /// The changes dead-lettered last, at most `limit`.
+    /// The most recently dead-lettered changes, at most `limit`.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use data_pump::database::{Database, DatabaseChoice, DatabaseError, DatabaseOptions, provide};
 use sqlx::{Connection, PgConnection};
 
-/// `None`, loudly, where PostgreSQL is not installed.
+/// Reports a skipped test and returns `None` if PostgreSQL is not installed.
 async fn start(data_dir: &Path) -> Option<Database> {
     let mut options = DatabaseOptions::new(data_dir);
     options.choice = DatabaseChoice::Supervised;
@@ -21,7 +21,7 @@ async fn start(data_dir: &Path) -> Option<Database> {
     }
 }
 
-/// A data directory that other users may enter, as a test's temporary folder is not.
+/// A data directory that other users can access, unlike a default temporary folder.
 fn data_dir() -> tempfile::TempDir {
     let folder = tempfile::tempdir().expect("folder");
     open_to_all(folder.path());
@@ -45,7 +45,7 @@ fn server_pid(data_dir: &Path) -> i32 {
 
 fn is_running(pid: i32) -> bool {
     let status = std::fs::read_to_string(format!("/proc/{pid}/stat"));
-    // A killed server that nobody waited for yet is a zombie.
+    // A killed server is a zombie until it is reaped.
     status.is_ok_and(|text| !text.contains(") Z "))
 }
 
@@ -114,7 +114,7 @@ async fn a_cluster_is_made_kept_and_stopped() {
 
 #[tokio::test]
 async fn a_folder_that_only_root_may_enter_will_do() {
-    // A temporary folder is 0700: root's own when run as root.
+    // A temporary folder has mode 0700, so only root can access it when the test runs as root.
     let folder = tempfile::tempdir().expect("folder");
     let deep = folder.path().join("a".repeat(100));
     let Some(database) = start(&deep).await else {
@@ -124,7 +124,7 @@ async fn a_folder_that_only_root_may_enter_will_do() {
     database.stop().await.expect("stops by itself");
 }
 
-/// Beside nodes that sell, a report must not cost a sale.
+/// A report must not take CPU time from the nodes on the same machine.
 #[tokio::test]
 async fn its_sessions_step_back_where_the_kernel_schedules_by_session() {
     if std::fs::read_to_string("/proc/sys/kernel/sched_autogroup_enabled")
@@ -151,7 +151,7 @@ async fn its_sessions_step_back_where_the_kernel_schedules_by_session() {
     database.stop().await.expect("stops by itself");
 }
 
-/// A server that stepped back itself would open no session on a busy machine, and would not even start.
+/// On a busy machine, a low-priority main process would neither start nor open sessions.
 #[tokio::test]
 async fn its_sessions_step_back_but_the_server_does_not() {
     let folder = data_dir();
@@ -168,7 +168,7 @@ async fn its_sessions_step_back_but_the_server_does_not() {
     database.stop().await.expect("stops by itself");
 }
 
-/// Niceness 10 under the usual policy: on a busy machine little, but some.
+/// Niceness 10 with the default scheduling policy: a small but nonzero CPU share on a busy machine.
 const SESSIONS_SHARE: (i64, i64) = (10, 0);
 
 /// A process's niceness and scheduling policy.

@@ -23,10 +23,10 @@ const GRID_ID: u128 = 77;
 const EVENTS: u128 = 6;
 const SEATS: u32 = 40;
 const PATIENCE: Duration = Duration::from_secs(60);
-/// How long a log may take to go: on a busy disk the snapshots that it waits for take their time.
+/// Timeout for log truncation. Truncation waits for snapshots, which are slow on a busy disk.
 const LOG_PATIENCE: Duration = Duration::from_secs(240);
 
-/// `None`, loudly, where there is no PostgreSQL.
+/// Reports a skipped test and returns `None` if PostgreSQL is not installed.
 async fn database(folder: &tempfile::TempDir) -> Option<Database> {
     let mut options = DatabaseOptions::new(folder.path().join("sql"));
     options.choice = DatabaseChoice::Supervised;
@@ -111,7 +111,7 @@ async fn execute(client: &GridClient<Unit>, key: u128, command: box_office::Comm
         .reply
 }
 
-/// Creates the events, and for each sells some seats, holds some, and gives some back.
+/// Creates the events. For each, sells some seats, holds some, and releases some.
 async fn sell(client: &GridClient<Unit>, round: u128) {
     for number in 0..EVENTS {
         let event_id = event_id(number);
@@ -227,7 +227,7 @@ async fn compare(client: &GridClient<Unit>, database: &Database) {
     }
 }
 
-/// Telling the grid how far the database is makes log entries; that must not go on for ever.
+/// Reporting the pump's position to the grid appends log entries. Checks that this does not loop forever.
 async fn falls_silent(client: &GridClient<Unit>) {
     const QUIET: Duration = Duration::from_secs(3);
     let deadline = Instant::now() + PATIENCE;
@@ -266,7 +266,7 @@ async fn a_node_that_stopped_comes_back_from_the_database_to_the_last_byte() {
     sell(&client, 0).await;
     compare(&client, &database).await;
     sell(&client, 1).await;
-    // Not waited for: whoever stops writes what is left.
+    // No wait is needed: draining writes the remaining changes.
     let drained = running.drain().await;
     let mut digests = Vec::new();
     for partition in client.layout().iter() {
@@ -333,7 +333,7 @@ async fn the_database_says_what_the_grid_says() {
 
     falls_silent(&client).await;
 
-    // The database goes away, the sale goes on, and the same pump catches up.
+    // The database stops, selling continues, and the same pump catches up afterwards.
     database.stop().await.expect("stops");
     sell(&client, 1).await;
     let mut options = DatabaseOptions::new(folder.path().join("sql"));
@@ -341,7 +341,7 @@ async fn the_database_says_what_the_grid_says() {
     database = provide(options).await.expect("starts again");
     compare(&client, &database).await;
 
-    // A pump that starts later goes on where the last one stopped.
+    // A new pump resumes where the previous one stopped.
     running.shutdown().await;
     let served = reports::run(&database.url, "slo_by_day", &Selection::default()).await;
     let served = served.expect("read");
@@ -365,7 +365,7 @@ async fn changes_without_a_month(database: &Database) -> i64 {
         .expect("counted")
 }
 
-/// Takes the database back to when nothing was written.
+/// Resets the database to its state before the first write.
 async fn set_back(database: &Database) {
     let mut connection = PgConnection::connect(&database.url).await.expect("answers");
     sqlx::raw_sql(
@@ -401,7 +401,7 @@ async fn an_idle_pump_notices_that_its_database_went_back_in_time() {
     };
     assert_eq!(behind(), 0);
     set_back(&database).await;
-    // Nobody sells anything.
+    // No new sales happen here.
     compare(&client, &database).await;
     assert!(behind() > 0, "{:?}", running.status());
     running.shutdown().await;
@@ -409,22 +409,22 @@ async fn an_idle_pump_notices_that_its_database_went_back_in_time() {
     database.stop().await.expect("stops");
 }
 
-/// Of a node that keeps as little log as can be.
+/// Settings for a node that retains as little log as possible.
 fn forgetful() -> NodeSettings {
     NodeSettings {
         snapshot_every_entries: 10,
         log_keep_bytes: 0,
-        // Nothing of it is in memory either.
+        // The in-memory change feed retains no entries either.
         feed_bytes_max: 1,
         ..NodeSettings::default()
     }
 }
 
-/// Sells up to five rounds, until a partition's log no longer has its beginning.
+/// Sells up to five rounds, until the start of a partition's log is truncated.
 async fn sell_until_the_log_goes(client: &GridClient<Unit>) {
     let deadline = Instant::now() + LOG_PATIENCE;
     let mut round = 0;
-    // What is let go of stays readable for a moment.
+    // Truncated entries stay readable for a moment.
     let is_gone = || {
         let replicas = client.status().replicas;
         replicas.iter().any(|replica| {
@@ -455,7 +455,7 @@ fn has_snapshot_and_all_log(client: &GridClient<Unit>) -> bool {
             .all(|replica| replica.partition != partition || replica.purged_index == 0)
 }
 
-/// A pump tells the grid of its last fact. A snapshot that was taken after that is passed only with the next one.
+/// The pump reports the position of its last change to the grid. It passes a later snapshot only after another change.
 async fn hold_and_release(client: &GridClient<Unit>, number: u128) {
     let (event_id, key) = (event_id(0), (1 << 90) + (number << 1));
     let buyer = UserId(Uuid::from_u128(key));

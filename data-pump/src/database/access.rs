@@ -1,5 +1,4 @@
-//! Why a database that is there cannot be used. Each cause has something else to be done about it, and none
-//! of them passes by starting a server.
+//! Reasons why a running database cannot be used. Each has its own remedy, and starting a server fixes none of them.
 
 use std::fmt;
 use std::io;
@@ -7,32 +6,30 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// What keeps somebody out of a database that answers.
+/// Why a reachable database denies access.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AccessError {
     /// The user or the password is wrong. Correct the address.
     WrongPassword,
-    /// The server lets nobody in like this: from here, as this user, with or without TLS. Change its
-    /// `pg_hba.conf` or the address.
+    /// The server rejects this combination of client host, user and TLS mode. Change its `pg_hba.conf` or the address.
     NotAdmitted,
-    /// The server has no database of that name. Make it, or correct the address.
+    /// The server has no database of that name. Create it, or correct the address.
     NoSuchDatabase,
-    /// The address demands TLS and the server has none. Switch it on there, or demand none.
+    /// The address requires TLS, but the server does not support it. Enable TLS on the server, or stop requiring it.
     NoTls,
-    /// The server's certificate is not of an authority that is trusted, or is another host's. Name the
-    /// authority.
+    /// The server's certificate is not signed by a trusted CA, or is for another host. Specify the CA with `sslrootcert`.
     CertificateNotTrusted,
-    /// A connection pooler gives each transaction another session. Go past it, or have it pool sessions.
+    /// A connection pooler runs in transaction mode. Connect to the server directly, or switch the pooler to session mode.
     Pooler,
-    /// The server is a standby or was set to read only. It is waited for, or another host.
+    /// The server is a standby or is set to read-only. The pump waits until this host or another one accepts writes.
     ReadOnly,
-    /// The server has no connection left. Allow more, or use fewer.
+    /// The server has reached its connection limit. Raise the limit, or use fewer connections.
     TooManyConnections,
 }
 
 impl fmt::Display for AccessError {
-    /// What is wrong, without a full stop.
+    /// Describes the problem, without a full stop.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::WrongPassword => "the user or the password is wrong",
@@ -50,7 +47,7 @@ impl fmt::Display for AccessError {
 }
 
 impl AccessError {
-    /// `None` for every other error, also where nothing answers.
+    /// Classifies a driver error. Returns `None` for all other errors, including an unreachable server.
     #[must_use]
     pub fn of(error: &sqlx::Error) -> Option<Self> {
         match error {
@@ -58,7 +55,7 @@ impl AccessError {
                 Self::of_server_error(&error.code().unwrap_or_default(), error.message())
             }
             sqlx::Error::Tls(error) if error.to_string() == NO_TLS => Some(Self::NoTls),
-            // The file with the authorities cannot be read.
+            // The CA file cannot be read.
             sqlx::Error::Tls(_) => Some(Self::CertificateNotTrusted),
             sqlx::Error::Io(error) => Self::of_connection(error),
             _ => None,
@@ -72,9 +69,9 @@ impl AccessError {
             "3D000" => Self::NoSuchDatabase,
             "53300" => Self::TooManyConnections,
             "25006" => Self::ReadOnly,
-            // A statement that was prepared in another session, or by somebody else in this one.
+            // The statement was prepared in another session, or by another client in this session.
             "26000" | "42P05" => Self::Pooler,
-            // PgBouncer has one code for everything that it refuses, and one language.
+            // PgBouncer uses one code for all its rejections. Its messages are never localised, so they are safe to match.
             "08P01" if message.starts_with("unsupported startup parameter") => Self::Pooler,
             "08P01" if message.contains("authentication failed") => Self::WrongPassword,
             "08P01" if message.starts_with("no such user") => Self::WrongPassword,
@@ -102,10 +99,10 @@ impl AccessError {
     }
 }
 
-/// How sqlx says that a server answered no to TLS.
+/// The message of sqlx when a server declines TLS.
 const NO_TLS: &str = "server does not support TLS";
 
-/// What we ourselves have against a server, in the shape of the driver's errors.
+/// A problem with a server that this crate detects itself. Converts to a driver error.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum UnsuitableServer {
     #[error("{host} takes no writes")]
@@ -127,7 +124,7 @@ impl From<UnsuitableServer> for sqlx::Error {
     }
 }
 
-/// An error of the driver for people: first what it means, where that is known.
+/// Formats a driver error for users. The [`AccessError`] comes first, if there is one.
 #[must_use]
 pub fn explain(error: &sqlx::Error) -> String {
     match AccessError::of(error) {

@@ -1,11 +1,12 @@
-//! A database's address, and the one way to connect to it.
+//! Parses a database address, and opens all connections to it.
 //!
-//! The address is what psql takes, `postgres://user:password@host:port/database?sslmode=…`, also with several
-//! hosts (`…@db1:5432,db2:5432/…`) of which one takes writes: all are tried at once, and that one is preferred.
+//! The address has psql's format, `postgres://user:password@host:port/database?sslmode=…`. It may list several hosts
+//! (`…@db1:5432,db2:5432/…`). All hosts are tried concurrently, and the writable one is preferred.
 //!
-//! Invariants: connecting ends within [`CONNECT_WAIT`]; a server finds out by itself when a client has gone
-//! without a word, and lets go of its locks; what the address demands to be encrypted is never sent in plain
-//! text.
+//! Invariants:
+//! * Connecting ends within [`CONNECT_WAIT`].
+//! * The server detects a client that disappears without closing its connection, and releases the client's locks.
+//! * If the address requires TLS, no data is sent in plain text.
 
 use std::fmt;
 use std::str::FromStr;
@@ -19,34 +20,34 @@ use sqlx::{ConnectOptions, Connection, PgConnection, Row};
 use super::access::{AccessError, UnsuitableServer};
 use super::timeouts::within;
 
-/// How long a server may take to let somebody in.
+/// Timeout for establishing a connection.
 pub(crate) const CONNECT_WAIT: Duration = Duration::from_secs(10);
-/// Rounds in which a pooler is looked for: others may take its sessions in between.
+/// The pooler check is repeated, because other clients may take the pooler's sessions between its queries.
 const POOLER_ROUNDS: usize = 3;
 
-/// What the server is told of a connection before anything else, and what it is asked. A client that has vanished
-/// is noticed within a minute, whether the server waits for it or has sent it something. The probes also keep
-/// firewalls from forgetting a connection that is not used.
+/// The first statements on every connection: they configure TCP keepalives and query whether the server is read-only. The server
+/// then detects a vanished client within a minute, whether the connection is idle or has unacknowledged data. Keepalives also
+/// stop firewalls from dropping an idle connection.
 const GREETING: &str = "SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 10; \
      SET tcp_keepalives_count = 3; SET tcp_user_timeout = 60000; SHOW transaction_read_only";
-/// One session's name, for ever and on all servers.
+/// Returns a session identifier that is unique over time and across servers.
 const SESSION_NAME: &str =
     "SELECT pid || ' ' || backend_start FROM pg_stat_activity WHERE pid = pg_backend_pid()";
 
-/// Parameters by which an address names authorities; also the environment's [`AUTHORITIES_VARIABLE`].
+/// URL parameters that name a CA file. The environment variable [`AUTHORITIES_VARIABLE`] does the same.
 const AUTHORITIES: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
 const AUTHORITIES_VARIABLE: &str = "PGSSLROOTCERT";
-/// Which of several servers is wanted is decided here, by what is to be done there.
+/// This parameter is removed from the URL: the operation determines which server is used.
 const WANTED_SERVER: &str = "target_session_attrs";
 
-/// Where a database is.
+/// A parsed database URL, with connection options for each host.
 #[derive(Clone)]
 pub(crate) struct Address {
     servers: Vec<PgConnectOptions>,
 }
 
 impl fmt::Debug for Address {
-    /// The servers, without passwords.
+    /// Lists the servers, without passwords.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list()
             .entries(self.servers.iter().map(host_of))
@@ -54,7 +55,7 @@ impl fmt::Debug for Address {
     }
 }
 
-/// An open connection, and whether its server takes writes.
+/// An open connection, and whether its server accepts writes.
 struct ProbedConnection {
     connection: PgConnection,
     takes_writes: bool,
@@ -62,7 +63,7 @@ struct ProbedConnection {
 }
 
 impl Address {
-    /// Reads a URL, and what the environment says beside it (`PGSSLMODE`, `PGPASSWORD` and the like).
+    /// Parses a URL, together with the environment (`PGSSLMODE`, `PGPASSWORD` and so on).
     pub(crate) fn parse(url: &str) -> Result<Self, sqlx::Error> {
         let names_authorities =
             parameters(url).any(|(name, _)| AUTHORITIES.contains(&name)) || has_authorities();
@@ -73,17 +74,17 @@ impl Address {
         })
     }
 
-    /// Whether there is a network in between, which may swallow what is sent.
+    /// Whether any server is reached over a network, which may drop packets silently.
     pub(crate) fn is_remote(&self) -> bool {
         !self.servers.iter().all(is_socket)
     }
 
-    /// Connects, to a server that takes writes where there is one. `name` is how the session is called there.
+    /// Connects, preferring a writable server. `name` is the session's `application_name`.
     pub(crate) async fn connect(&self, name: &str) -> Result<PgConnection, sqlx::Error> {
         Ok(self.open(name).await?.connection)
     }
 
-    /// Connects to a server that takes writes.
+    /// Connects to a writable server, or fails.
     pub(crate) async fn connect_to_write(&self, name: &str) -> Result<PgConnection, sqlx::Error> {
         let opened = self.open(name).await?;
         match opened.takes_writes {
@@ -107,10 +108,10 @@ impl Address {
         standby.ok_or(failure)
     }
 
-    /// Refuses an address behind which sessions are shared: settings and prepared statements of one client would
-    /// be another's, and a lock would stay with nobody. `connection` is an open one of this address.
+    /// Rejects an address whose sessions are shared between clients. Settings and prepared statements would leak to other
+    /// clients, and locks would outlive their owners. `connection` must be an open connection to this address.
     ///
-    /// Two clients of a pooler that pools transactions meet in one session, or one client in several.
+    /// A pooler in transaction mode is detected when two clients see the same session, or one client sees several.
     pub(crate) async fn refuse_pooler(
         &self,
         connection: &mut PgConnection,
@@ -118,7 +119,7 @@ impl Address {
         let mut other = match self.connect("spacegrid-look").await {
             Ok(other) => other,
             Err(error) => {
-                // As where a user may have as many connections as the pump needs, and no more.
+                // For example, the user's connection limit may allow only the pump's own connections.
                 tracing::debug!(%error, "whether there is a pooler is not known");
                 return Ok(());
             }
@@ -135,7 +136,7 @@ impl Address {
             Ok::<_, sqlx::Error>(false)
         };
         let is_shared = within(CONNECT_WAIT, is_shared).await?;
-        // It is of no use any more, however it ends.
+        // The connection is no longer needed, so an error does not matter.
         let _ = within(CONNECT_WAIT, other.close()).await;
         match is_shared {
             true => Err(UnsuitableServer::Pooled {
@@ -148,7 +149,7 @@ impl Address {
 }
 
 async fn session_name(connection: &mut PgConnection) -> Result<String, sqlx::Error> {
-    // Nothing is prepared: behind a pooler it would be left to others.
+    // Avoid a prepared statement: behind a pooler it would leak to other clients.
     let row = sqlx::raw_sql(SESSION_NAME).fetch_one(connection).await?;
     row.try_get(0)
 }
@@ -156,7 +157,7 @@ async fn session_name(connection: &mut PgConnection) -> Result<String, sqlx::Err
 async fn open(server: &PgConnectOptions, name: &str) -> Result<ProbedConnection, sqlx::Error> {
     let options = server.clone().application_name(name);
     let mut connection = match connect(&options).await {
-        // As psql does: what nobody demands to be encrypted may go in plain text.
+        // Like psql, fall back to plain text if TLS is only preferred.
         Err(error)
             if matches!(options.get_ssl_mode(), PgSslMode::Prefer) && is_about_tls(&error) =>
         {
@@ -176,7 +177,7 @@ async fn open(server: &PgConnectOptions, name: &str) -> Result<ProbedConnection,
 
 async fn connect(options: &PgConnectOptions) -> Result<PgConnection, sqlx::Error> {
     match within(CONNECT_WAIT, PgConnection::connect_with(options)).await {
-        // There is no file on the way to a server, but those that the address names.
+        // Over TCP, the missing file can only be a certificate or key that the address names.
         Err(sqlx::Error::Io(error))
             if error.kind() == std::io::ErrorKind::NotFound && !is_socket(options) =>
         {
@@ -186,7 +187,7 @@ async fn connect(options: &PgConnectOptions) -> Result<PgConnection, sqlx::Error
     }
 }
 
-/// Whether an error may be over without TLS. A server may also admit a user only without.
+/// Whether retrying without TLS may succeed. A server may also accept a user only without TLS.
 fn is_about_tls(error: &sqlx::Error) -> bool {
     matches!(error, sqlx::Error::Tls(_) | sqlx::Error::Protocol(_))
         || matches!(
@@ -199,13 +200,13 @@ fn is_about_tls(error: &sqlx::Error) -> bool {
 
 fn options(url: &str, names_authorities: bool) -> Result<PgConnectOptions, sqlx::Error> {
     let options = PgConnectOptions::from_str(url)?
-        // Servers have this right by themselves, and PgBouncer refuses to be told.
+        // The server's default is correct, and PgBouncer rejects this startup parameter.
         .extra_float_digits(None)
         .disable_statement_logging();
     Ok(match options.get_ssl_mode() {
-        // No server speaks TLS over a socket file.
+        // PostgreSQL does not support TLS over a Unix socket.
         _ if is_socket(&options) => options.ssl_mode(PgSslMode::Disable),
-        // Whoever names authorities wants them asked.
+        // A configured CA implies that the certificate must be verified.
         PgSslMode::Require if names_authorities => options.ssl_mode(PgSslMode::VerifyCa),
         _ => options,
     })
@@ -226,7 +227,7 @@ fn host_of(options: &PgConnectOptions) -> String {
     }
 }
 
-/// The parameters of a URL, as they are written there.
+/// The query parameters of a URL, not decoded.
 fn parameters(url: &str) -> impl Iterator<Item = (&str, &str)> {
     let (_, query) = url.split_once('?').unwrap_or_default();
     query
@@ -234,7 +235,7 @@ fn parameters(url: &str) -> impl Iterator<Item = (&str, &str)> {
         .filter_map(|parameter| parameter.split_once('='))
 }
 
-/// A URL for each host of a URL, which the driver's reader does not take together.
+/// Splits a multi-host URL into one URL per host, because the driver's parser accepts only one host.
 fn one_host_each(url: &str) -> Vec<String> {
     let Some((scheme, rest)) = url.split_once("://") else {
         return vec![url.to_owned()];

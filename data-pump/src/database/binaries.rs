@@ -20,7 +20,7 @@ impl Installation {
     }
 }
 
-/// Where distributions keep one folder a version, with the binaries in `bin`.
+/// Directories in which distributions keep one subdirectory per version, with the binaries in `bin`.
 const VERSIONED_FOLDERS: &[&str] = &["/usr/lib/postgresql", "/usr/local/lib/postgresql"];
 
 /// Every usable installation: PATH first, then `pg_config`, then the distribution's folders, newest
@@ -29,7 +29,7 @@ pub(super) fn installed() -> Vec<Installation> {
     let mut folders = Vec::new();
     if let Some(path) = std::env::var_os("PATH") {
         for folder in std::env::split_paths(&path) {
-            // A link on the PATH may stand alone: initdb lies beside what it points to.
+            // `postgres` on the PATH may be a lone symlink. `initdb` is next to the link's target.
             if let Ok(real) = folder.join("postgres").canonicalize()
                 && let Some(parent) = real.parent()
             {

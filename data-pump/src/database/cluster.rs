@@ -1,9 +1,9 @@
-//! A private cluster: its folder, its making, its command line.
+//! Creates and starts a private PostgreSQL cluster.
 //!
 //! ```text
-//!   data_dir/postgres/data           the cluster, made by initdb under another name and then renamed
-//!   data_dir/postgres/run            the socket; elsewhere when the path is too long for one
-//!   data_dir/postgres/postgres.log   what the server says, the previous one beside it
+//!   data_dir/postgres/data           the cluster; initdb creates it under a temporary name
+//!   data_dir/postgres/run            the socket; elsewhere if this path is too long for a socket
+//!   data_dir/postgres/postgres.log   the server's log; the previous log is next to it
 //! ```
 
 use std::ffi::OsString;
@@ -21,11 +21,12 @@ use super::supervisor::{ServerSpec, Supervisor};
 const SUPERUSER: &str = "spacegrid";
 const DATABASE_NAME: &str = "postgres";
 
-/// What a private cluster is set to. Every commit is synced: a row that is in the database stays
-/// there. The end of a checkpoint makes the disk busy for up to half a second, and the nodes sync their logs to the
-/// same disk: so there is one for every 2 GiB of write-ahead log, and recovery after a crash may have that much to
-/// read, at about 4 s a GiB. For the same reason the log goes to the disk in small parts all the time instead of at each
-/// commit, and a vacuum takes its time, about 8 MB/s.
+/// Server settings of a private cluster. Every commit is synced, so committed rows are durable.
+///
+/// The end of a checkpoint keeps the disk busy for up to half a second, and the nodes sync their own WAL to the same disk.
+/// Checkpoints are therefore rare: one per 2 GiB of WAL. Crash recovery may have to replay that much, at about 4 s per GiB. For
+/// the same reason, the WAL is flushed continuously in small pieces instead of only at commit, and vacuum is throttled to about 8
+/// MB/s.
 const SETTINGS: &[(&str, &str)] = &[
     ("listen_addresses", ""),
     ("unix_socket_permissions", "0700"),
@@ -44,19 +45,18 @@ const SETTINGS: &[(&str, &str)] = &[
     ("cluster_name", "spacegrid"),
 ];
 
-/// The memory that a private cluster shares among its sessions: this part of the machine's...
+/// `shared_buffers` is the machine's memory divided by this number.
 const SHARED_BUFFERS_PART: u64 = 8;
-/// ... within these bounds, in MiB. PostgreSQL takes it as it needs it.
+/// Lower and upper bounds of `shared_buffers`. PostgreSQL uses the memory only as needed.
 const SHARED_BUFFERS_MIB: (u64, u64) = (128, 512);
 
-/// A running private cluster.
 pub(super) struct RunningCluster {
     pub(super) url: String,
     pub(super) version: String,
     pub(super) supervisor: Supervisor,
 }
 
-/// Makes the cluster under `data_dir` if there is none, and starts it.
+/// Creates the cluster under `data_dir` if it does not exist, and starts it.
 pub(super) fn start(data_dir: &Path) -> Result<RunningCluster, DatabaseError> {
     let installations = installed();
     if installations.is_empty() {
@@ -105,7 +105,7 @@ pub(super) fn start(data_dir: &Path) -> Result<RunningCluster, DatabaseError> {
     })
 }
 
-/// The machine's memory in MiB; zero where the system does not say.
+/// The machine's memory in MiB, or zero if it is unknown.
 fn memory_mib() -> u64 {
     nix::sys::sysinfo::sysinfo().map_or(0, |system| system.ram_total() >> 20)
 }
@@ -134,7 +134,7 @@ fn choose<'a>(
         })
 }
 
-/// The major version that made the cluster; `None` when there is no cluster yet.
+/// The major version that created the cluster, or `None` if there is no cluster yet.
 fn version_of(data: &Path) -> Result<Option<String>, DatabaseError> {
     match fs::read_to_string(data.join("PG_VERSION")) {
         Ok(version) => Ok(Some(version.trim().to_owned())),
@@ -146,7 +146,7 @@ fn version_of(data: &Path) -> Result<Option<String>, DatabaseError> {
     }
 }
 
-/// Makes a cluster beside its place and moves it there when it is whole.
+/// Creates a cluster in a temporary directory, and renames it once it is complete.
 fn make(
     installation: &Installation,
     identity: &Identity,

@@ -1,10 +1,10 @@
 //! PostgreSQL inside this process, for machines that have none.
 //!
-//! It answers one connection at a time (a second one waits until the first is closed) and does not
-//! sync its files, so a power cut may damage it; a killed process does not.
+//! It serves one connection at a time: a second one waits until the first is closed. It does not sync its files, so a power
+//! failure may corrupt it. Killing the process does not.
 //!
-//! It unpacks about 100 MB under `$XDG_CACHE_HOME` (else `~/.cache`). A process cannot safely change
-//! its own environment, so whoever launches it sets that variable to keep everything in one place.
+//! It unpacks about 100 MB under `$XDG_CACHE_HOME` (default `~/.cache`). A process cannot safely change its own environment, so
+//! the launcher must set that variable to keep all files in one place.
 
 use std::fmt;
 use std::os::unix::net::UnixStream;
@@ -15,9 +15,9 @@ use pglite_oxide::PgliteServer;
 use super::DatabaseError;
 use super::socket::{SOCKET_PORT, private_folder, socket_dir, url};
 
-/// The folder below the data directory.
+/// Subdirectory of the data directory.
 const FOLDER: &str = "postgres-embedded";
-/// The only user and database it has.
+/// The embedded server has only this user and this database.
 const SUPERUSER: &str = "postgres";
 const DATABASE_NAME: &str = "template1";
 
@@ -36,7 +36,7 @@ impl fmt::Debug for EmbeddedServer {
 }
 
 impl EmbeddedServer {
-    /// Opens the database under `data_dir`, made if it is not there.
+    /// Opens the database under `data_dir`, and creates it if necessary.
     pub(super) fn start(data_dir: &Path) -> Result<Self, DatabaseError> {
         let home = std::path::absolute(data_dir)
             .map_err(DatabaseError::io("the current directory"))?
@@ -45,7 +45,7 @@ impl EmbeddedServer {
         let socket_dir = socket_dir(&home);
         private_folder(&socket_dir)?;
         let socket = socket_dir.join(format!(".s.PGSQL.{SOCKET_PORT}"));
-        // A killed predecessor leaves its socket; a living one answers.
+        // A killed process leaves a stale socket file. Only a running process accepts the connection.
         if UnixStream::connect(&socket).is_ok() {
             return Err(DatabaseError::Start(format!(
                 "another process serves {}; stop it, or choose another data directory",
@@ -73,7 +73,7 @@ impl EmbeddedServer {
         &self.url
     }
 
-    /// Stops answering and closes the files. Every connection must be closed before.
+    /// Stops the server and closes its files. All connections must be closed first.
     pub(super) fn stop(self) -> Result<(), DatabaseError> {
         self.server
             .shutdown()

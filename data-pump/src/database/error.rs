@@ -1,4 +1,4 @@
-//! Why there is no database, and what to do about it.
+//! Errors in providing a database, with their remedies.
 
 use std::path::PathBuf;
 
@@ -11,15 +11,15 @@ pub enum DatabaseError {
          postgresql), or give --database-url, or build with the feature embedded-postgres"
     )]
     NotInstalled,
-    /// The URL cannot be read. Correct it.
+    /// The URL cannot be parsed. Correct it.
     #[error("the database URL is wrong: {0}")]
     Url(String),
     /// The server is too old. Upgrade it.
     #[error("PostgreSQL {found} is too old; {minimum} or newer is needed")]
     TooOld {
-        /// Its version.
+        /// The server's version.
         found: String,
-        /// The oldest that will do.
+        /// The oldest supported major version.
         minimum: u32,
     },
     /// The cluster's files are of a major version that is not installed. Install it, or move the
@@ -31,9 +31,9 @@ pub enum DatabaseError {
     OtherVersion {
         /// The cluster's folder.
         path: PathBuf,
-        /// The version that made it.
+        /// The major version that created the cluster.
         needed: String,
-        /// The versions found.
+        /// The installed versions, separated by commas.
         installed: String,
     },
     /// Another server uses the folder. Stop it, or choose another data directory.
@@ -41,7 +41,7 @@ pub enum DatabaseError {
     InUse {
         /// The cluster's folder.
         path: PathBuf,
-        /// The other server.
+        /// Process ID of the other server.
         pid: u32,
     },
     /// PostgreSQL refuses to run as root, and no unprivileged user can reach the folder. Run as
@@ -56,19 +56,19 @@ pub enum DatabaseError {
         /// The user that was tried.
         user: String,
     },
-    /// It did not start; the text holds the end of its log.
+    /// The server did not start. The text includes the end of its log.
     #[error("PostgreSQL did not start: {0}")]
     Start(String),
-    /// It did not stop by itself and was killed; the next start recovers.
+    /// The server did not stop in time and was killed. The next start runs crash recovery.
     #[error("PostgreSQL did not stop in time and was killed")]
     Stop,
-    /// It started but does not answer. Retry.
+    /// The server started but does not respond. Retry.
     #[error("the database does not answer: {}", super::explain(.0))]
     NoAnswer(#[source] sqlx::Error),
-    /// The operating system said no.
+    /// A system call failed.
     #[error("{what}: {source}")]
     Io {
-        /// What was tried.
+        /// The operation that failed.
         what: String,
         /// The system's error.
         source: std::io::Error,
@@ -76,7 +76,7 @@ pub enum DatabaseError {
 }
 
 impl DatabaseError {
-    /// Whether trying again later may succeed without anybody's help.
+    /// Whether a later retry may succeed without operator action.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::NoAnswer(_) | Self::InUse { .. })

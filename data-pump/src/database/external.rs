@@ -6,17 +6,17 @@ use sqlx::Connection;
 
 use super::{Address, Database, DatabaseError, DatabaseSource, Running, explain, within};
 
-/// The oldest PostgreSQL that will do.
+/// The oldest supported major version of PostgreSQL.
 pub const SERVER_MAJOR_MIN: u32 = 13;
 
-/// How long a given database may take to answer before we go on without it.
+/// How long to wait for an external database before continuing without it.
 const ANSWER_WAIT: Duration = Duration::from_secs(3);
-/// How long a database that we started may take to answer; it may be recovering from a crash.
+/// How long to wait for a private database, which may be in crash recovery.
 const RECOVERY_WAIT: Duration = Duration::from_secs(120);
 /// The pause between two attempts to connect.
 const CONNECT_PAUSE: Duration = Duration::from_millis(50);
 
-/// Takes a given database, checked if it answers.
+/// Uses an external database, and checks its version if it is reachable.
 pub(super) async fn given(url: String) -> Result<Database, DatabaseError> {
     let version = match within(ANSWER_WAIT, server_version(&url)).await {
         Ok(version) => {
@@ -45,7 +45,7 @@ pub(super) async fn given(url: String) -> Result<Database, DatabaseError> {
     })
 }
 
-/// Waits until a database that we started answers, through a crash recovery if need be.
+/// Waits until a private database responds, after crash recovery if necessary. Returns its version.
 pub(super) async fn wait_until_it_answers(url: &str) -> Result<String, DatabaseError> {
     let deadline = Instant::now() + RECOVERY_WAIT;
     loop {
@@ -65,7 +65,7 @@ async fn server_version(url: &str) -> Result<String, sqlx::Error> {
     let version: String = sqlx::query_scalar("SHOW server_version")
         .fetch_one(&mut connection)
         .await?;
-    // The embedded database serves one connection: an orderly goodbye lets the next one in.
+    // The embedded database serves one connection at a time. A clean close lets the next client connect.
     connection.close().await?;
     Ok(version)
 }

@@ -4,7 +4,7 @@
 //!   a URL was given ──────────────► Given       checked: PostgreSQL 13 or newer
 //!   PostgreSQL is installed ──────► Supervised  a private cluster in the data directory, socket only
 //!   feature `embedded-postgres` ──► Embedded    PostgreSQL 17 in this process, one connection at a time
-//!   otherwise ────────────────────► an error that names what to install
+//!   otherwise ────────────────────► an error with installation instructions
 //! ```
 //!
 //! Invariants of a private cluster:
@@ -57,9 +57,9 @@ pub const DATABASE_URL_VARIABLE: &str = "DATABASE_URL";
 /// Where a database came from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DatabaseSource {
-    /// Somebody else runs it; its URL was given.
+    /// An external server, with its URL.
     Given(String),
-    /// A private cluster of PostgreSQL binaries found on the machine, started and stopped by us.
+    /// A private cluster that this process starts and stops, using the machine's PostgreSQL binaries.
     Supervised,
     /// PostgreSQL inside this process.
     Embedded,
@@ -68,28 +68,28 @@ pub enum DatabaseSource {
 /// Which sources may be used.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DatabaseChoice {
-    /// The first that there is, in the order of the module's picture.
+    /// The first available source, in this order: external, supervised, embedded.
     #[default]
     Automatic,
-    /// Only a private cluster, whatever the environment says.
+    /// Only a private cluster. A database URL is ignored.
     Supervised,
-    /// Only the embedded one, whatever the environment says.
+    /// Only the embedded server. A database URL is ignored.
     Embedded,
 }
 
-/// What [`provide`] needs to know.
+/// Options for [`provide`].
 #[derive(Clone, Debug)]
 pub struct DatabaseOptions {
-    /// A PostgreSQL that is there; without one, `DATABASE_URL` is read.
+    /// URL of an external server. Defaults to the environment variable `DATABASE_URL`.
     pub database_url: Option<String>,
-    /// Where a private cluster is kept, in a folder `postgres` of its own.
+    /// A private cluster is stored in the subdirectory `postgres` of this directory.
     pub data_dir: PathBuf,
     /// Which sources may be used.
     pub choice: DatabaseChoice,
 }
 
 impl DatabaseOptions {
-    /// The first source that there is, private clusters under `data_dir`.
+    /// Options that select the first available source, and store a private cluster under `data_dir`.
     #[must_use]
     pub fn new(data_dir: impl Into<PathBuf>) -> Self {
         Self {
@@ -100,18 +100,18 @@ impl DatabaseOptions {
     }
 }
 
-/// A database to write to. Dropping it stops one that we started.
+/// A database to write to. Dropping it stops the server if this process started it.
 #[derive(Debug)]
 pub struct Database {
-    /// Where to connect, as sqlx and psql understand it.
+    /// The connection URL, valid for sqlx and psql.
     pub url: String,
-    /// Where it came from.
+    /// Whether the server is external, supervised or embedded.
     pub source: DatabaseSource,
     /// Whether a second connection waits until the first is closed.
     pub single_connection: bool,
-    /// Whether what it committed survives a power cut, as far as we know.
+    /// Whether commits survive a power failure. An external server is assumed to be durable.
     pub durable: bool,
-    /// The server's version, such as `15.18`; `None` when a given one could not be reached yet.
+    /// The server's version, such as `15.18`. `None` if an external server was unreachable.
     pub version: Option<String>,
     running: Running,
 }
@@ -125,10 +125,10 @@ enum Running {
 }
 
 impl Database {
-    /// Stops a database that we started and waits until its files are closed; a given one stays.
+    /// Stops a server that this process started, and waits until its files are closed. An external server keeps running.
     ///
     /// # Errors
-    /// [`DatabaseError::Stop`] when it had to be killed; the next start recovers.
+    /// [`DatabaseError::Stop`] if the server had to be killed. The next start runs crash recovery.
     #[boxed]
     pub async fn stop(self) -> Result<(), DatabaseError> {
         match self.running {
@@ -142,8 +142,8 @@ impl Database {
 
 /// Finds or starts a database.
 ///
-/// A given one that cannot be reached just now is no error: the grid sells without it, and the pump
-/// waits for it.
+/// An external database that is currently unreachable is not an error: the grid serves requests without it, and the pump waits
+/// for it.
 ///
 /// # Errors
 /// See [`DatabaseError`].
@@ -200,8 +200,8 @@ async fn embedded_database(_options: DatabaseOptions) -> Result<Database, Databa
     Err(DatabaseError::NotInstalled)
 }
 
-/// Waits until the server at an address answers nobody any more, and says how it failed; for ever at a socket
-/// file. For whoever waits long for an answer and cannot tell whether one will come.
+/// Waits until the server at `url` stops responding to new connections, and returns the error. Never returns for a Unix socket.
+/// Use it to detect a dead server during a long-running statement.
 #[boxed]
 pub async fn until_silent(url: &str) -> DatabaseError {
     match Address::parse(url) {
@@ -210,7 +210,7 @@ pub async fn until_silent(url: &str) -> DatabaseError {
     }
 }
 
-/// Runs something that waits for processes where it may wait.
+/// Runs work that waits for child processes on the blocking thread pool.
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, DatabaseError> + Send + 'static,
 ) -> Result<T, DatabaseError> {

@@ -1,5 +1,4 @@
-//! A private server behind a network, for tests: over TCP, with TLS or without, until the network swallows what is
-//! on its way.
+//! A TCP proxy in front of a private server, for tests. It supports TLS, and can silently drop traffic.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -14,12 +13,12 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::pump::tests::fixtures::TestDatabase;
 
-/// What begins a connection that asks for TLS: its length and its code.
+/// PostgreSQL's `SSLRequest` message: its length and its code.
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 /// The name in the server's certificate.
 pub(crate) const HOST: &str = "localhost";
 
-/// A network with a private server behind it, which may swallow what is on its way.
+/// A running proxy on a local port.
 pub(crate) struct Network {
     port: u16,
     swallowing: watch::Sender<()>,
@@ -53,7 +52,7 @@ impl Network {
         )
     }
 
-    /// Nothing passes any more over the connections that are open, and none is closed.
+    /// Drops all further traffic on the open connections, without closing them.
     pub(crate) fn swallow(&self) {
         self.swallowing.send_replace(());
     }
@@ -76,7 +75,7 @@ async fn serve(
     let answer: &[u8] = if tls.is_some() { b"S" } else { b"N" };
     client.write_all(answer).await.expect("the client waits");
     match tls {
-        // A client that trusts nobody goes away.
+        // A client that does not trust the certificate aborts the handshake.
         Some(tls) => {
             if let Ok(client) = tls.accept(client).await {
                 pass(client, server, &[], swallowed).await;
@@ -99,7 +98,7 @@ async fn pass(
     }
 }
 
-/// An authority's certificate as a file, and a server's acceptor with a certificate of it.
+/// Creates a CA. Returns the path of its certificate, and a TLS acceptor with a server certificate that it signed.
 pub(super) fn certified(folder: &Path) -> (PathBuf, TlsAcceptor) {
     let key = KeyPair::generate().expect("a key");
     let mut authority = CertificateParams::new(Vec::new()).expect("no names");

@@ -15,17 +15,17 @@ use std::fs;
 
 use rustix::process::{Pid, setpriority_process};
 
-/// How much a session steps back, from 0 to 19. At 10 it gets a tenth of what another one gets that wants the core too.
+/// From 0 to 19. At 10, a session gets a tenth of the CPU time of a normal process that competes for the same core.
 const SESSION_NICENESS: u8 = 10;
 
-/// The server's children that step back already.
+/// The server's child processes whose priority is already lowered.
 #[derive(Debug, Default)]
 pub(super) struct Sessions {
     settled: BTreeSet<i32>,
 }
 
 impl Sessions {
-    /// Looks at the children of `server` once.
+    /// Lowers the priority of the new children of `server`.
     pub(super) fn step_back(&mut self, server: i32) {
         let own = read_group(server);
         let children: BTreeSet<i32> = children(server);
@@ -46,7 +46,8 @@ impl Sessions {
     }
 }
 
-/// Makes a session's group step back. The kernel limits how often this may be done; the next look tries again.
+/// Lowers the priority of a session's autogroup, and returns whether that succeeded. The kernel rate-limits this, so the next
+/// poll retries.
 fn steps_back(pid: i32, group: &Group, server: Option<&Group>) -> bool {
     let niceness = SESSION_NICENESS.to_string();
     !shares_its_servers(group, server)
@@ -64,13 +65,13 @@ fn read_group(pid: i32) -> Option<Group> {
     parse(&fs::read_to_string(format!("/proc/{pid}/autogroup")).ok()?)
 }
 
-/// Whether a child is about to open its own session, and with it a group. The server itself may be in
-/// none: what the machine's first process starts without a session of its own is in no autogroup.
+/// Whether a child is still in the server's autogroup, because it has not yet opened its own kernel session. The server may have
+/// no autogroup: a process that init starts without a new session has none.
 fn shares_its_servers(child: &Group, server: Option<&Group>) -> bool {
     server.is_some_and(|server| server.name == child.name)
 }
 
-/// `/autogroup-25 nice 0`, or nothing for a process in no autogroup; a negative niceness counts as 0.
+/// Parses a line such as `/autogroup-25 nice 0`, which is empty for a process in no autogroup. A negative niceness counts as 0.
 fn parse(line: &str) -> Option<Group> {
     let (name, niceness) = line.trim().split_once(" nice ")?;
     Some(Group {

@@ -1,4 +1,4 @@
-//! Whose database it is.
+//! Finds the grid that owns a database.
 
 use std::time::Duration;
 
@@ -8,10 +8,10 @@ use uuid::Uuid;
 
 use super::{Address, within};
 
-/// How long the database may take to say it.
+/// Timeout for connecting and querying.
 const ANSWER_WAIT: Duration = Duration::from_secs(5);
 
-/// The grid that has written to a database; `None` where none has, or where the database does not say.
+/// The ID of the grid that has written to a database. `None` if no grid has, or if the query fails.
 #[boxed]
 pub async fn owner(url: &str) -> Option<Uuid> {
     let asking = async {

@@ -1,5 +1,5 @@
-//! A private server as somebody else than its supervisor sees it: its process, and its socket, which can be
-//! hidden for a while. For measurements of what the grid does while its database is away or killed.
+//! Access to a private server from outside its supervisor: its process ID, and its socket, which can be hidden temporarily. Used
+//! to measure the grid while its database is unreachable or killed.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ pub struct PrivateServer {
     socket: PathBuf,
 }
 
-/// A server that nobody can connect to. Dropping it gives the server its socket back.
+/// A guard that keeps a server unreachable for new connections. Dropping it restores the socket.
 #[derive(Debug)]
 pub struct Hidden {
     socket: PathBuf,
@@ -23,7 +23,7 @@ pub struct Hidden {
 }
 
 impl PrivateServer {
-    /// The server under a data directory; `None` where there is none.
+    /// The server under a data directory, or `None` if the directory has no cluster.
     ///
     /// # Errors
     /// [`DatabaseError::Io`] when the directory cannot be read.
@@ -40,16 +40,16 @@ impl PrivateServer {
             .then_some(Self { data, socket }))
     }
 
-    /// The number of its process, as the server itself has written it down.
+    /// The process ID from `postmaster.pid`.
     #[must_use]
     pub fn pid(&self) -> Option<i32> {
         recorded_pid(&self.data)
     }
 
-    /// Hides its socket, so that new connections find nothing at its address; those that are open stay.
+    /// Renames the socket, so that new connections fail. Open connections are unaffected.
     ///
     /// # Errors
-    /// [`DatabaseError::Io`] when the socket is not there or cannot be renamed.
+    /// [`DatabaseError::Io`] if the socket does not exist or cannot be renamed.
     pub fn hide(&self) -> Result<Hidden, DatabaseError> {
         let aside = self.socket.with_extension("hidden");
         fs::rename(&self.socket, &aside).map_err(DatabaseError::io("hide the server's socket"))?;
@@ -62,7 +62,7 @@ impl PrivateServer {
 
 impl Drop for Hidden {
     fn drop(&mut self) {
-        // A server that was started again meanwhile has made a new one, which is as good.
+        // If the server has restarted, it has created a new socket, which is kept.
         if !self.socket.exists()
             && let Err(error) = fs::rename(&self.aside, &self.socket)
         {

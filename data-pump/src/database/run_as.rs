@@ -1,17 +1,15 @@
-//! As whom, and tied to whom, a private cluster runs.
+//! Chooses the OS user of a private cluster, and ties the cluster's lifetime to this process.
 //!
-//! PostgreSQL refuses to run as root. Started by root it runs as the user `postgres`, else `nobody`;
-//! where that user may not enter the data directory, it runs in a user namespace in which root's files
-//! belong to that user. All of it is done by small programs of the base system (`setpriv`, `unshare`),
-//! each of which replaces itself by the next, so the process we start *is* PostgreSQL:
+//! PostgreSQL refuses to run as root. If root starts it, it runs as the user `postgres`, or else as `nobody`. If that user cannot
+//! access the data directory, it runs in a user namespace that maps root's files to that user. The system utilities `setpriv` and
+//! `unshare` do this. Each one execs the next, so the child process *is* PostgreSQL:
 //!
 //! ```text
 //!   [unshare --user …] setpriv --pdeathsig INT [--reuid …] postgres …
 //! ```
 //!
-//! `--pdeathsig INT` asks the kernel to stop it in an orderly way when the thread that started it
-//! ends, which it also does when our process is killed. Where there is no `setpriv`, a shell holds one
-//! end of a pipe to us and passes the end of that pipe on as SIGINT.
+//! With `--pdeathsig INT`, the kernel triggers a clean shutdown when the thread that started the server ends, including when this
+//! process is killed. Without `setpriv`, a shell reads a pipe from this process and sends SIGINT when the pipe closes.
 
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
@@ -25,37 +23,36 @@ use super::DatabaseError;
 /// The users that a cluster started by root runs as: the first that exists.
 const UNPRIVILEGED_USERS: &[&str] = &["postgres", "nobody"];
 
-/// Starts its arguments, waits for the end of the pipe on its input, then stops what it started; used
-/// without `setpriv`.
+/// A shell script that runs its arguments, and sends SIGINT to that child when stdin closes. Used if `setpriv` is missing.
 const PIPE_WATCHER: &str = r#"exec 3<&0
 "$@" </dev/null 3<&- & child=$!
 ( read _ <&3; kill -INT $child ) 2>/dev/null & watcher=$!
 wait $child; status=$?
 kill $watcher 2>/dev/null; exit $status"#;
 
-/// As whom the cluster's programs run.
+/// The OS user that runs the cluster's programs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Identity {
-    /// As ourselves, who are not root.
+    /// The current user, who is not root.
     Own,
-    /// As an unprivileged user.
+    /// An unprivileged user.
     Other { uid: u32, gid: u32 },
-    /// As an unprivileged user of a namespace in which that user is we.
+    /// An unprivileged user in a user namespace that maps it to the current user.
     Namespace { uid: u32, gid: u32 },
 }
 
-/// Whether the program ends with us.
+/// Whether a program's lifetime is tied to its parent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Tie {
-    /// It runs to its end.
+    /// The program runs to completion.
     Loose,
-    /// It is stopped when the calling thread ends.
+    /// The program is stopped when the calling thread ends.
     ToThisThread,
 }
 
 impl Identity {
-    /// Chooses an identity that can write to `folders` (which exist, and are ours), and gives them to
-    /// it.
+    /// Chooses an identity that can write to `folders`, and makes it their owner. The folders must exist and belong to the
+    /// current user.
     pub(super) fn choose(folders: &[&Path]) -> Result<Self, DatabaseError> {
         if !Uid::effective().is_root() {
             return Ok(Self::Own);
@@ -90,8 +87,7 @@ impl Identity {
         Err(unreachable(&user.name))
     }
 
-    /// Gives everything below `folder` to this identity, if it belongs to another: the cluster was last
-    /// run in another way.
+    /// Recursively makes this identity the owner of `folder`, if the cluster last ran under another identity.
     pub(super) fn take_over(&self, folder: &Path) -> Result<(), DatabaseError> {
         let (uid, gid) = match self {
             Self::Own => return Ok(()),
@@ -111,7 +107,7 @@ impl Identity {
         command.status().is_ok_and(|status| status.success())
     }
 
-    /// A command that runs `program` under this identity; arguments are to be added.
+    /// A command that runs `program` under this identity. The caller adds the arguments.
     pub(super) fn command(&self, program: &Path, tie: Tie) -> Command {
         let has_setpriv = is_on_path("setpriv");
         let mut words: Vec<String> = Vec::new();
@@ -154,13 +150,13 @@ impl Identity {
         } else {
             command.stdin(Stdio::null());
         }
-        // A terminal's Ctrl-C goes to the whole group; the cluster is to outlive the pump's last flush.
+        // A terminal sends Ctrl-C to the whole process group, but the cluster must outlive the pump's last flush.
         command.process_group(0);
         command
     }
 }
 
-/// Gives a folder to a user, when it is not theirs already.
+/// Changes a folder's owner, unless it is already correct.
 fn give(folder: &Path, uid: Uid, gid: Gid) -> std::io::Result<()> {
     let metadata = std::fs::metadata(folder)?;
     if metadata.uid() == uid.as_raw() && metadata.gid() == gid.as_raw() {
@@ -170,7 +166,7 @@ fn give(folder: &Path, uid: Uid, gid: Gid) -> std::io::Result<()> {
     Ok(())
 }
 
-/// The folder itself comes last: it is what tells whether the work is done.
+/// Changes the owner recursively. The folder itself is changed last, because its owner marks the work as complete.
 fn give_tree(folder: &Path, uid: Uid, gid: Gid) -> std::io::Result<()> {
     for entry in std::fs::read_dir(folder)? {
         let entry = entry?;

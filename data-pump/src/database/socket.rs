@@ -1,4 +1,4 @@
-//! The socket of a private database: a folder that only its user may enter, with a path short enough.
+//! The socket directory of a private database. Only its owner can access it, and its path fits the limit for sockets.
 
 use std::fs::{self, Permissions};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 
 use super::DatabaseError;
 
-/// The number in the socket's name; nothing listens on a network.
+/// Appears only in the socket's file name. The server does not listen on TCP.
 pub(super) const SOCKET_PORT: u16 = 5432;
 /// A socket's path holds 107 bytes; this leaves room for `/.s.PGSQL.5432`.
 const SOCKET_DIR_BYTES_MAX: usize = 90;
 
-/// Makes a folder that only its owner may enter.
+/// Creates a folder that only its owner can access.
 pub(super) fn private_folder(folder: &Path) -> Result<(), DatabaseError> {
     let io = || DatabaseError::io(format!("make the folder {}", folder.display()));
     fs::create_dir_all(folder).map_err(io())?;
@@ -29,7 +29,7 @@ pub(super) fn private_folder(folder: &Path) -> Result<(), DatabaseError> {
     Ok(())
 }
 
-/// The socket's folder: with the cluster, or under a short name when that path is too long.
+/// The socket's folder: next to the cluster, or in the temporary directory if that path is too long.
 pub(super) fn socket_dir(home: &Path) -> PathBuf {
     let beside = home.join("run");
     if beside.as_os_str().len() <= SOCKET_DIR_BYTES_MAX {

@@ -1,34 +1,33 @@
-//! What a database's refusal means for the change that met it: wait, set it aside, or stop.
+//! Classifies database errors by SQLSTATE: retry, dead-letter the change, or stop.
 //!
-//! | SQLSTATE | meaning | what the pump does |
+//! | SQLSTATE | cause | the pump's action |
 //! |---|---|---|
-//! | 22, 23, 44, 54, P0 | the data: out of range, a constraint, a view's check, a size, a trigger's `RAISE` | dead-letters the entity |
-//! | 42, 3F, 3D, 0A, 28 | the schema or the rights: a column, a table, a privilege | stops the partition writer |
-//! | anything else, and no answer | the moment: connection, deadlock, disk full, read-only, shutdown | tries again |
+//! | 22, 23, 44, 54, P0 | data: out of range, a constraint, a view check, a size, a trigger's `RAISE` | dead-letters the entity |
+//! | 42, 3F, 3D, 0A, 28 | schema or permissions: a column, a table, a privilege | stops the partition writer |
+//! | any other, or no response | transient: connection, deadlock, disk full, read-only, shutdown | retries |
 //!
-//! A prepared statement that is not there, or there already, says nothing of the schema: a pooler has changed the
-//! session.
+//! A missing or duplicate prepared statement is not a schema error: it means that a pooler has switched the session.
 //!
-//! A schema that is not as the pump made it refuses every change alike. Dead-lettering them all would empty the
-//! log into a table that nobody can use, so the writer stops instead: the log is the better queue, nothing
-//! is lost, and the writer goes on by itself when the schema is put right.
+//! A schema that differs from the pump's migrations rejects every change. Dead-lettering them all would move the whole log into
+//! an unusable table, so the writer stops instead. The changes stay queued in the log, and the writer resumes automatically once
+//! the schema is fixed.
 
-/// Classes that refuse the data itself, now and for ever.
+/// SQLSTATE classes that reject the data permanently.
 const DATA_CLASSES: [&str; 5] = ["22", "23", "44", "54", "P0"];
-/// Classes that refuse the statement, whatever the data.
+/// SQLSTATE classes that reject the statement, regardless of the data.
 const SCHEMA_CLASSES: [&str; 5] = ["42", "3F", "3D", "0A", "28"];
 
-/// What statements meet that were prepared in another session.
+/// SQLSTATEs for a statement that was prepared in another session.
 const OTHER_SESSION: [&str; 2] = ["26000", "42P05"];
 
-/// What to do about an error.
+/// How the pump handles an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// It may pass: open anew after a pause.
+    /// The error may be transient: reconnect after a backoff.
     Retry,
-    /// It is this change's own fault: dead-letter it.
+    /// The change itself caused the error: dead-letter it.
     DeadLetter,
-    /// Every change would meet it: stop until somebody has put it right.
+    /// Every change would fail: stop until an operator has fixed the cause.
     Stop,
 }
 
@@ -40,13 +39,12 @@ pub(crate) fn sqlstate(error: &sqlx::Error) -> Option<String> {
     }
 }
 
-/// Decides about an error.
 pub(crate) fn judge(error: &sqlx::Error) -> Verdict {
     match error {
         sqlx::Error::Database(_) => {
             sqlstate(error).map_or(Verdict::Retry, |code| judge_code(&code))
         }
-        // A value that has no form on the wire.
+        // A value that cannot be encoded for the wire protocol.
         sqlx::Error::Encode(_) => Verdict::DeadLetter,
         _ => Verdict::Retry,
     }
@@ -79,7 +77,7 @@ mod tests {
                     "22003", "22P05", "22021", "23505", "23514", "23502", "44000", "54000", "P0001",
                 ] as &[&str],
             ),
-            // Column, table, right; schema; feature.
+            // Column, table, privilege; schema; feature.
             (
                 Verdict::Stop,
                 &["42703", "42P01", "42501", "3F000", "0A000", "28000"],

@@ -1,9 +1,9 @@
 //! The thread that starts a private server, restarts it when it dies, and stops it.
 //!
-//! The server is asked to end with the *thread* that started it, so this thread lives exactly as long
-//! as the server is wanted. It is an ordinary thread because the async runtime's come and go.
+//! The server is signalled when the *thread* that started it ends, so this thread lives exactly as long as the server is needed.
+//! It is a dedicated OS thread, because the async runtime may end its own threads.
 //!
-//! Readiness is the server's own word in `postmaster.pid`; whoever starts it then connects as well.
+//! The server reports readiness in `postmaster.pid`. The caller then also checks that it accepts connections.
 
 use std::ffi::OsString;
 use std::fs::{self, File, OpenOptions};
@@ -22,30 +22,30 @@ use super::DatabaseError;
 use super::niceness::Sessions;
 use super::run_as::{Identity, Tie};
 
-/// How long a server may take to be ready; recovery after a crash reads up to 1 GiB of log.
+/// Startup timeout. It allows for crash recovery, which replays up to 2 GiB of WAL.
 const READY_WAIT: Duration = Duration::from_secs(120);
-/// How often readiness is looked at.
+/// Poll interval while waiting for a server to start or exit.
 const READY_PAUSE: Duration = Duration::from_millis(10);
-/// How long an orderly stop may take, checkpoint included.
+/// Timeout for a clean shutdown, including its checkpoint.
 const STOP_WAIT: Duration = Duration::from_secs(30);
 /// How long an immediate stop may take before the server is killed.
 const QUIT_WAIT: Duration = Duration::from_secs(5);
-/// How often a running server is looked at.
+/// Poll interval for a running server.
 const WATCH_PAUSE: Duration = Duration::from_millis(200);
-/// The pause before a server that died is started again.
+/// Delay before restarting a server that died.
 const RESTART_PAUSE: Duration = Duration::from_millis(300);
-/// How often a first start is tried: the processes of a killed server may need a moment to go.
+/// Starting is retried, because the child processes of a killed server may take a moment to exit.
 const START_ATTEMPTS_MAX: u32 = 20;
-/// How long the server of a killed predecessor may take to go.
+/// How long to wait for the server of a killed node to exit.
 const PREDECESSOR_WAIT: Duration = Duration::from_secs(10);
-/// A log beyond this is set aside at the next start, replacing the one before.
+/// A larger log is rotated at the next start, replacing the previous rotated log.
 const LOG_BYTES_MAX: u64 = 16 << 20;
 /// How much of the log an error quotes.
 const LOG_TAIL_BYTES: u64 = 1_000;
-/// A process number that no process has: beyond the kernel's highest.
+/// A process ID above the kernel's maximum, so no process has it.
 const NO_PROCESS: &str = "4194304";
 
-/// What to run.
+/// The server's command line, user and paths.
 #[derive(Debug)]
 pub(super) struct ServerSpec {
     pub(super) program: PathBuf,
@@ -55,7 +55,7 @@ pub(super) struct ServerSpec {
     pub(super) log: PathBuf,
 }
 
-/// A running server and the thread that looks after it. Dropping it stops the server.
+/// A running server and its supervisor thread. Dropping it stops the server.
 #[derive(Debug)]
 pub(super) struct Supervisor {
     stop: Option<SyncSender<()>>,
@@ -114,7 +114,7 @@ impl Drop for Supervisor {
     }
 }
 
-/// Starts the server, again while the processes of a killed one are still going.
+/// Starts the server, and retries while the processes of a killed server are still exiting.
 fn start_patiently(spec: &ServerSpec) -> Result<Child, DatabaseError> {
     await_predecessor(&spec.data)?;
     let mut attempt = 1;
@@ -163,7 +163,7 @@ fn start_once(spec: &ServerSpec) -> Result<Child, DatabaseError> {
             return Err(DatabaseError::Start(format!("{status}: {said}")));
         }
         if Instant::now() >= deadline {
-            // Unready means unused: nothing is lost by ending it at once.
+            // A server that is not ready has no clients, so killing it loses no data.
             let _ = child.kill();
             let _ = child.wait();
             let said = log_since(&spec.log, log_start);
@@ -173,7 +173,7 @@ fn start_once(spec: &ServerSpec) -> Result<Child, DatabaseError> {
     }
 }
 
-/// Looks after the server until it is to stop.
+/// Restarts the server whenever it dies, until a stop is requested.
 fn watch(spec: &ServerSpec, mut child: Child, orders: &Receiver<()>) -> Result<(), DatabaseError> {
     let mut sessions = Sessions::default();
     loop {
@@ -204,7 +204,7 @@ fn watch(spec: &ServerSpec, mut child: Child, orders: &Receiver<()>) -> Result<(
 fn stop(spec: &ServerSpec, child: &mut Child) -> Result<(), DatabaseError> {
     let steps = [(Signal::SIGINT, STOP_WAIT), (Signal::SIGQUIT, QUIT_WAIT)];
     for (signal, wait) in steps {
-        // The server may be a grandchild; its own record names it.
+        // The server may be a grandchild, so take its process ID from `postmaster.pid`.
         if let Some(pid) = recorded_pid(&spec.data) {
             let _ = kill(Pid::from_raw(pid), signal);
         }
@@ -221,7 +221,7 @@ fn stop(spec: &ServerSpec, child: &mut Child) -> Result<(), DatabaseError> {
     Err(DatabaseError::Stop)
 }
 
-/// Deals with the record that a killed predecessor left behind.
+/// Handles a `postmaster.pid` left by a previous server: waits for that server to exit, or invalidates a stale process ID.
 fn await_predecessor(data: &Path) -> Result<(), DatabaseError> {
     let deadline = Instant::now() + PREDECESSOR_WAIT;
     while let Some(pid) = recorded_pid(data) {
@@ -242,13 +242,13 @@ fn await_predecessor(data: &Path) -> Result<(), DatabaseError> {
     Ok(())
 }
 
-/// Whether a living process is a server on this folder, rather than one that got its number since.
+/// Whether a process is a server on this data directory, and not an unrelated process that reuses the ID.
 fn serves(pid: i32, data: &Path) -> bool {
     let process = PathBuf::from(format!("/proc/{pid}"));
     if !process.exists() {
         return true;
     }
-    // A dead process keeps its number until its parent asks for it; some containers never ask.
+    // A zombie keeps its process ID until its parent reaps it, which never happens in some containers.
     let stat = fs::read_to_string(process.join("stat")).unwrap_or_default();
     let state = stat
         .rsplit_once(')')
@@ -265,8 +265,8 @@ fn serves(pid: i32, data: &Path) -> bool {
     is_postgres && is_here
 }
 
-/// Replaces the process number in the record, and keeps the rest: by it the server finds out whether
-/// processes of its predecessor still hold the shared memory.
+/// Replaces the process ID in `postmaster.pid`. The other lines are kept: the server uses them to detect whether processes of the
+/// previous server still hold the shared memory.
 fn disown(data: &Path) -> Result<(), DatabaseError> {
     let path = data.join("postmaster.pid");
     let io = || DatabaseError::io(format!("write {}", path.display()));
@@ -275,14 +275,14 @@ fn disown(data: &Path) -> Result<(), DatabaseError> {
     fs::write(&path, format!("{NO_PROCESS}\n{rest}")).map_err(io())
 }
 
-/// The first line of `postmaster.pid`.
+/// The process ID on the first line of `postmaster.pid`.
 pub(super) fn recorded_pid(data: &Path) -> Option<i32> {
     let record = fs::read_to_string(data.join("postmaster.pid")).ok()?;
     let pid: i32 = record.lines().next()?.trim().parse().ok()?;
     (pid > 1).then_some(pid)
 }
 
-/// Whether the server that was just started says that it is ready, on line 8 of `postmaster.pid`.
+/// Whether the newly started server reports `ready` on line 8 of `postmaster.pid`.
 fn is_ready(data: &Path, started: u32, stale: Option<i32>) -> bool {
     let Ok(record) = fs::read_to_string(data.join("postmaster.pid")) else {
         return false;
@@ -305,7 +305,7 @@ fn open_log(path: &Path) -> Result<File, DatabaseError> {
         .map_err(DatabaseError::io(format!("open {}", path.display())))
 }
 
-/// The end of what the server said since `start`.
+/// The tail of the server's log after byte offset `start`.
 fn log_since(path: &Path, start: u64) -> String {
     let mut text = String::new();
     if let Ok(mut file) = File::open(path) {

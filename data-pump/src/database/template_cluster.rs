@@ -1,5 +1,5 @@
-//! Clusters for tests that need the newest schema in one: made once, kept beside the tests' programs, and copied. To make
-//! one takes seconds of processor time, and there are many tests.
+//! A template cluster with the latest schema, for tests. It is created once, cached in the build directory, and copied for each
+//! test, because creating a cluster takes seconds of CPU time.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -14,7 +14,7 @@ use super::binaries::installed;
 use super::{DatabaseChoice, DatabaseError, DatabaseOptions, provide};
 use crate::schema::migrate;
 
-/// Puts a cluster into a folder from which [`provide`] is to start one.
+/// Copies the template into `data_dir`, for [`provide`] to start.
 pub(crate) async fn prepare(data_dir: &Path) -> Result<(), DatabaseError> {
     static PREPARED: OnceCell<PathBuf> = OnceCell::const_new();
     let prepared = PREPARED.get_or_try_init(make).await?;
@@ -29,7 +29,7 @@ fn copy(from: &Path, to: &Path) {
     assert!(copied.expect("cp").success());
 }
 
-/// What it is of: these migrations, and this PostgreSQL.
+/// The cache key: a hash of the migrations and the PostgreSQL version.
 fn key() -> Result<u64, DatabaseError> {
     let installed = installed();
     let newest = installed.first().ok_or(DatabaseError::NotInstalled)?;
@@ -63,7 +63,7 @@ async fn make() -> Result<PathBuf, DatabaseError> {
     migrate(&mut connection).await.expect("migrated");
     connection.close().await.expect("closed");
     database.stop().await?;
-    // Those of earlier migrations are of no use any more.
+    // Remove the templates of earlier migrations.
     let _ = fs::remove_dir_all(&all);
     fs::create_dir_all(&all).expect("folder");
     let unfinished = all.join(format!("{}.unfinished", std::process::id()));

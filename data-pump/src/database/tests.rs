@@ -78,7 +78,7 @@ async fn a_refusal_says_what_is_wrong() {
         done.expect(sql);
     }
     let url = &database.database.url;
-    // The rules are read again soon after the server was told to.
+    // The server reloads `pg_hba.conf` asynchronously.
     let outcast = url.replace("spacegrid@", "outcast@");
     while connect(&outcast).await.is_ok() {
         tokio::task::yield_now().await;

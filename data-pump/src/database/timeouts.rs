@@ -10,14 +10,14 @@ use sqlx::{Connection, PgConnection};
 use super::access::UnsuitableServer;
 use super::address::Address;
 
-/// How often it is looked whether a server still answers,
+/// Interval between liveness probes.
 const LOOK_PAUSE: Duration = Duration::from_secs(5);
-/// how long it may take to,
+/// Timeout of one probe.
 const LOOK_WAIT: Duration = Duration::from_secs(5);
-/// and how many looks in a row it may miss.
+/// After this many consecutive failed probes, the server counts as dead.
 const MISSES_MAX: u32 = 3;
 
-/// Gives up a question that has no answer in time. Its connection is of no use then: close it.
+/// Fails a request that gets no response within `wait`. After a timeout the connection is unusable and must be closed.
 pub(crate) async fn within<T, E: From<sqlx::Error>>(
     wait: Duration,
     request: impl Future<Output = Result<T, E>>,
@@ -28,8 +28,8 @@ pub(crate) async fn within<T, E: From<sqlx::Error>>(
     }
 }
 
-/// Waits until a server answers nobody any more, or has no session of that process number; for ever at a
-/// socket file, whose end is felt.
+/// Waits until the server stops responding, or no longer has a backend with the process ID `session`. Never returns for a Unix
+/// socket, where a dead server always causes an error on the connection.
 pub(crate) async fn silence(address: &Address, session: Option<i32>) -> sqlx::Error {
     if !address.is_remote() {
         return std::future::pending().await;
@@ -38,7 +38,7 @@ pub(crate) async fn silence(address: &Address, session: Option<i32>) -> sqlx::Er
     loop {
         tokio::time::sleep(LOOK_PAUSE).await;
         match within(LOOK_WAIT, look(address, session)).await {
-            // Whoever refuses is there.
+            // An error response also proves that the server is alive.
             Ok(()) | Err(sqlx::Error::Database(_)) => misses = 0,
             Err(_) if misses + 1 < MISSES_MAX => misses += 1,
             Err(error) => return error,

@@ -28,7 +28,7 @@ use crate::pump::tests::fixtures::{
     Entry, TestDatabase, bid_placed, entry, id, number, open, sale, seats_held, write,
 };
 
-/// Changes of the property test through the database.
+/// Number of changes that the property test writes to the database.
 const CHANGES: usize = 600;
 
 async fn read(database: &TestDatabase, entity: Uuid) -> Vec<StoredChange> {
@@ -43,7 +43,7 @@ async fn read(database: &TestDatabase, entity: Uuid) -> Vec<StoredChange> {
     changes
 }
 
-/// What of these entries is about an entity.
+/// The changes in `entries` that belong to `entity`.
 fn expected(entries: &[Entry], entity: Uuid) -> Vec<StoredChange> {
     let all = entries.iter().flat_map(|batch| placed(batch));
     all.filter(|placed| crate::projections::planner::entity(placed.change) == entity)
@@ -394,7 +394,7 @@ fn event_changes() -> impl Strategy<Value = Change> {
     Union::new(kinds).prop_map(Change::BoxOffice)
 }
 
-/// Every kind of change that is of an auction or event, with any values; all of the entity 1.
+/// Every kind of auction or event change, with arbitrary values. All belong to entity 1.
 fn changes() -> impl Strategy<Value = Change> {
     prop_oneof![auction_changes(), event_changes()]
 }
@@ -410,7 +410,7 @@ proptest! {
 }
 
 async fn insert(connection: &mut PgConnection, entries: &[Entry]) {
-    // One transaction, so that the disk is waited for once.
+    // One transaction, so that there is only one fsync.
     let mut transaction = connection.begin().await.expect("begun");
     for placed in entries.iter().flat_map(|batch| placed(batch)) {
         let row = change_row(&placed);
@@ -438,7 +438,7 @@ async fn any_change_comes_back_from_the_database_as_it_was() {
     };
     let mut connection = database.migrated().await;
     open(&mut connection, 1).await.expect("a checkpoint");
-    // The entity must be known; what its row says does not matter here.
+    // The entity needs a row, but the row's content does not matter here.
     let mut entries = vec![entry(
         1,
         vec![crate::pump::tests::fixtures::auction_created(1, 2)],
@@ -450,7 +450,7 @@ async fn any_change_comes_back_from_the_database_as_it_was() {
     let mut runner = TestRunner::default();
     let drawn = vec(changes(), CHANGES).new_tree(&mut runner);
     let mut drawn = drawn.expect("drawn").current();
-    // Nothing comes after an auction's end.
+    // An auction's end must be its last change.
     drawn.sort_by_key(|change| {
         use auction::Change as C;
         matches!(

@@ -12,7 +12,7 @@ use super::rows::{ChangeRow, Millis};
 
 /// Below this many rows the copy's second round trip costs more than it saves.
 pub(crate) const COPY_ROWS_MIN: usize = 64;
-/// What is sent at a time.
+/// Approximate size of each chunk sent to the server.
 const PIECE_BYTES: usize = 256 << 10;
 const SIGNATURE: &[u8] = b"PGCOPY\n\xff\r\n\0";
 /// PostgreSQL counts times from the beginning of 2000.
@@ -21,7 +21,7 @@ const EPOCH_2000_MS: Millis = 946_684_800_000;
 const JSONB_VERSION: u8 = 1;
 const COLUMNS: i16 = 7;
 
-/// Writes rows of the log of changes; fails where one is there.
+/// Copies rows into `changes`. Fails if a row already exists.
 pub(crate) async fn changes(
     connection: &mut PgConnection,
     partition: i32,
@@ -74,7 +74,7 @@ fn field(out: &mut Vec<u8>, bytes: &[u8]) {
 }
 
 fn length(out: &mut Vec<u8>, bytes: usize) {
-    // A gibibyte is the most that PostgreSQL takes; a longer one is refused there, and dead-lettered.
+    // PostgreSQL accepts at most 1 GiB per field. It rejects a longer one, and the change is dead-lettered.
     out.extend(i32::try_from(bytes).unwrap_or(i32::MAX).to_be_bytes());
 }
 

@@ -13,7 +13,7 @@ pub(crate) use super::values::{PlacedChange, without_nul};
 use super::values::{int, json, millis, version};
 use super::{auctions, payments, records, ticketing};
 
-/// The changes of an entry with their places.
+/// The changes of a log entry, with their log positions.
 pub(crate) fn placed(batch: &ChangeBatch<Change>) -> impl Iterator<Item = PlacedChange<'_>> {
     (0u32..)
         .zip(&batch.changes)
@@ -36,12 +36,12 @@ pub(crate) fn plan(changes: &[PlacedChange<'_>]) -> RowSets {
     rows
 }
 
-/// Adds what a change means to the rows of how things stand.
+/// Applies a change to the rows of the current-state tables.
 pub(crate) fn project(rows: &mut RowSets, placed: &PlacedChange<'_>) {
     match placed.change {
         Change::Auction(change) => auctions::planner::plan_auction(rows, placed, change),
         Change::BoxOffice(change) => ticketing::planner::plan_box_office(rows, placed, change),
-        // Views read them from the log of changes.
+        // Waiting rooms have no table: their views read `changes`.
         Change::WaitingRoom(_) => {}
         Change::Domain(Named(change)) => {
             records::planner::plan_domains(rows, placed, change);
@@ -50,7 +50,7 @@ pub(crate) fn project(rows: &mut RowSets, placed: &PlacedChange<'_>) {
     }
 }
 
-/// The row of the change itself.
+/// The change's row in the table `changes`.
 pub(crate) fn change_row(placed: &PlacedChange<'_>) -> ChangeRow {
     let (kind, entity) = kind_and_entity(placed.change);
     ChangeRow {
@@ -63,7 +63,7 @@ pub(crate) fn change_row(placed: &PlacedChange<'_>) -> ChangeRow {
     }
 }
 
-/// What a change is about: an auction, an event, an item. Its changes are written in order.
+/// The entity that a change belongs to, such as an auction, an event or an item. An entity's changes are written in order.
 pub(crate) fn entity(change: &Change) -> Uuid {
     kind_and_entity(change).1
 }

@@ -21,27 +21,27 @@ pub(crate) struct RowSets {
     pub(crate) auctions: Vec<AuctionRow>,
     pub(crate) auction_updates: BTreeMap<Uuid, AuctionUpdate>,
     pub(crate) bids: Vec<BidRow>,
-    /// (auction, bid) to version.
+    /// Maps (auction, bid) to the version of the withdrawal.
     pub(crate) bid_withdrawals: BTreeMap<(Uuid, Uuid), i64>,
     pub(crate) events: Vec<EventRow>,
-    /// Those that were moved or edited.
+    /// Events that were moved or edited.
     pub(crate) event_updates: BTreeMap<Uuid, EventUpdate>,
     pub(crate) seats: Vec<SeatRow>,
-    /// Those that an edit has added or given another price; its change does not say which of the two.
+    /// Seats that an edit has added or repriced. The change event does not distinguish the two cases.
     pub(crate) edited_seats: BTreeMap<(Uuid, i32), SeatRow>,
     pub(crate) seat_updates: BTreeMap<(Uuid, i32), SeatUpdate>,
-    /// By (event, hold); one that also ended in the batch is written as ended.
+    /// New holds, by (event, hold). A hold that also ended in this batch is written as ended.
     pub(crate) holds: BTreeMap<(Uuid, Uuid), HoldRow>,
-    /// Ends of earlier holds, by (event, hold).
+    /// Holds of earlier batches that ended, by (event, hold).
     pub(crate) hold_updates: BTreeMap<(Uuid, Uuid), HoldEnd>,
-    /// Of earlier holds that last longer, or have fewer tickets now, by (event, hold).
+    /// Holds of earlier batches that were extended or lost tickets, by (event, hold).
     pub(crate) hold_changes: BTreeMap<(Uuid, Uuid), HoldChange>,
     pub(crate) tickets: Vec<TicketRow>,
-    /// Tickets of earlier batches that are good no more, by (event, ticket).
+    /// Tickets of earlier batches that are no longer valid, by (event, ticket).
     pub(crate) ticket_ends: BTreeMap<(Uuid, Uuid), TicketEnded>,
-    /// Those that were sold and ended within the batch.
+    /// Tickets that were both sold and ended within this batch.
     pub(crate) brief_tickets: Vec<(TicketRow, TicketEnded)>,
-    /// How things stand in domains that are declared once.
+    /// The current state of declared domains.
     pub(crate) records: BTreeMap<RecordKey, RecordRow>,
     pub(crate) postings: Vec<PostingRow>,
     /// By the table and the ID of the row.
@@ -179,9 +179,9 @@ pub(crate) struct SeatUpdate {
     pub(crate) buyer: Option<Uuid>,
     pub(crate) hold_id: Option<Uuid>,
     pub(crate) ticket_id: Option<Uuid>,
-    /// Why the house has it, if it does.
+    /// `held_back` or `taken_out`, if the organiser has taken the seat off sale.
     pub(crate) kept: Option<&'static str>,
-    /// Whether the row is known to say that the seat is free before this batch.
+    /// Whether the seat's row is known to be `available` before this batch.
     pub(crate) was_available: bool,
     pub(crate) version: i64,
 }
@@ -227,7 +227,7 @@ pub(crate) struct EventEdit {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct HoldChange {
     pub(crate) expires_at: Option<Millis>,
-    /// Those whose tickets are good; a hold without any is let go.
+    /// Seats with valid tickets. A hold with none becomes `released`.
     pub(crate) seats: Option<i32>,
     pub(crate) version: i64,
 }
@@ -277,14 +277,14 @@ pub(crate) struct PostingRow {
     pub(crate) note: Option<String>,
 }
 
-/// What a write did.
+/// Row counts of one write.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct WriteOutcome {
     pub(crate) rows: u64,
     /// Changes put in `dead_letter`, seats sold twice included.
     pub(crate) dead_lettered: u64,
-    /// Updates of rows that are not there.
+    /// Updates whose row does not exist.
     pub(crate) missing: u64,
-    /// Changes of the partition that are dead-lettered now.
+    /// The partition's current total of dead-lettered changes.
     pub(crate) dead_lettered_in_all: u64,
 }

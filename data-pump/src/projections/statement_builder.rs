@@ -17,35 +17,35 @@ use sqlx::{Arguments, AssertSqlSafe, Encode, FromRow, PgConnection, Postgres, Ty
 
 use super::rows::Millis;
 
-/// How rows are written that may be there already.
+/// How an insert treats rows that already exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Route {
-    /// As fast as can be; a change that is there already is an error.
+    /// The fastest route. An existing row in `changes` is an error.
     Fast,
-    /// What is there already is left as it is.
+    /// Existing rows are left unchanged.
     Tolerant,
-    /// What is there already is overwritten, but for what memory does not know: when it came to be.
+    /// Existing rows are overwritten, except for the columns that the grid's memory lacks, such as creation times.
     Replace,
 }
 
-/// What becomes of a column in a row that is there.
+/// How a statement treats a column of an existing row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OnConflict {
-    /// The row is found by it.
+    /// The column is part of the key that identifies the row.
     Key,
-    /// It gets the new value.
+    /// The column gets the new value.
     Always,
-    /// It stays.
+    /// The column keeps its value.
     Never,
-    /// It gets the new value, unless that is `None`.
+    /// The column gets the new value, unless that is `None`.
     IfKnown,
-    /// It gets what this SQL says, in which the new row is `u` for an update and `EXCLUDED` for an insert.
+    /// The column is set to this SQL expression. The new row is `u` in an update and `EXCLUDED` in an insert.
     By(&'static str),
 }
 
 struct Column {
     name: &'static str,
-    /// Its SQL; `None` leaves it to the table's default.
+    /// The SQL expression for the value. `None` uses the table's default.
     value: Option<String>,
     over: OnConflict,
 }
@@ -54,13 +54,13 @@ struct Column {
 pub(crate) struct Columns<I> {
     rows: I,
     columns: Vec<Column>,
-    /// What is unnested: names, and parameters with their types.
+    /// The arguments of `UNNEST`: each array's name and its typed parameter.
     arrays: Vec<(&'static str, String)>,
     arguments: Result<PgArguments, BoxDynError>,
 }
 
 impl<I: ExactSizeIterator + Clone> Columns<I> {
-    /// `None` without rows, for which the database is not asked.
+    /// Returns `None` if there are no rows, so that no statement is sent.
     pub(crate) fn of(rows: impl IntoIterator<IntoIter = I>) -> Option<Self> {
         let rows = rows.into_iter();
         (rows.len() > 0).then(|| Self {
@@ -71,7 +71,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         })
     }
 
-    /// A column of the type that its values have.
+    /// Adds a column whose SQL type follows from its Rust type.
     pub(crate) fn column<'q, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
     where
         Vec<T>: Encode<'q, Postgres> + Type<Postgres>,
@@ -79,7 +79,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         self.array(name, value).sql(name, format!("u.{name}"))
     }
 
-    /// One of those that a row is found by.
+    /// Adds a key column.
     pub(crate) fn key<'q, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
     where
         Vec<T>: Encode<'q, Postgres> + Type<Postgres>,
@@ -87,7 +87,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         self.column(name, value).over(OnConflict::Key)
     }
 
-    /// A `timestamptz`, which travels as milliseconds.
+    /// Adds a `timestamptz` column, which is bound as milliseconds.
     pub(crate) fn time<T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
     where
         T: Into<Option<Millis>>,
@@ -96,7 +96,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         self.array(name, |row| value(row).into()).sql(name, time)
     }
 
-    /// A `jsonb`, which travels as text.
+    /// Adds a `jsonb` column, which is bound as text.
     pub(crate) fn json<'a, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
     where
         T: Into<Option<&'a str>>,
@@ -105,20 +105,20 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         self.array(name, |row| value(row).into()).sql(name, json)
     }
 
-    /// The column `partition`, which is sent once for all rows.
+    /// Adds the column `partition`, which is bound once for all rows.
     pub(crate) fn partition(mut self, partition: i32) -> Self {
         let parameter = self.bind(partition);
         self.sql("partition", parameter)
     }
 
-    /// A column for which nothing is sent: SQL says what it is.
+    /// Adds a column that an SQL expression computes, without a bound value.
     pub(crate) fn sql(mut self, name: &'static str, value: impl Into<String>) -> Self {
         let (value, over) = (Some(value.into()), OnConflict::Always);
         self.columns.push(Column { name, value, over });
         self
     }
 
-    /// Columns that an insert leaves to their defaults, to which a row that is replaced goes back.
+    /// Adds columns that an insert leaves at their defaults, and that a replace resets to their defaults.
     pub(crate) fn defaults(mut self, names: &[&'static str]) -> Self {
         self.columns.extend(names.iter().map(|name| Column {
             name,
@@ -128,7 +128,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         self
     }
 
-    /// Of the column that was named last; otherwise it is [`OnConflict::Always`].
+    /// Sets the conflict policy of the last added column. The default is [`OnConflict::Always`].
     pub(crate) fn over(mut self, over: OnConflict) -> Self {
         if let Some(last) = self.columns.last_mut() {
             last.over = over;
@@ -145,7 +145,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         self
     }
 
-    /// Returns the parameter with its type. What cannot be encoded fails the statement when it is run.
+    /// Binds a value, and returns its placeholder with a type cast. An encoding error is returned when the statement runs.
     fn bind<'q, T: Encode<'q, Postgres> + Type<Postgres>>(&mut self, value: T) -> String {
         if let Ok(arguments) = &mut self.arguments
             && let Err(error) = arguments.add(value)
@@ -156,7 +156,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         format!("${number}::{}", T::type_info().name())
     }
 
-    /// Inserts the rows. Those that are there are left alone, but on [`Route::Replace`].
+    /// Inserts the rows. Existing rows are left unchanged, except with [`Route::Replace`].
     pub(crate) fn insert(self, table: &str, route: Route) -> Statement {
         match route {
             Route::Replace => self.replace(table, ""),
@@ -164,7 +164,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         }
     }
 
-    /// Inserts the rows, or writes over those that are there: all, or as a `WHERE` says.
+    /// Upserts the rows. `condition` is empty, or a `WHERE` clause that limits which existing rows are overwritten.
     pub(crate) fn replace(self, table: &str, condition: &str) -> Statement {
         let keys = list(self.keys(), ", ");
         let set = self.assignments(|column| Some(format!("EXCLUDED.{}", column.name)));
@@ -182,7 +182,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         })
     }
 
-    /// Updates the rows, but for those of a later `version`.
+    /// Updates the rows, except those with a later `version`.
     pub(crate) fn update(self, table: &str) -> Statement {
         let found = list(self.keys().map(|key| format!("t.{key} = u.{key}")), " AND ");
         let set = self.assignments(|column| column.value.clone());
@@ -193,7 +193,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         })
     }
 
-    /// Any other statement, around the rows as they are sent: times are milliseconds there.
+    /// Builds a custom statement around the `UNNEST` expression. Times in that expression are still milliseconds.
     pub(crate) fn within(self, sql: impl FnOnce(&str) -> String) -> Statement {
         let names = list(self.arrays.iter().map(|(name, _)| *name), ", ");
         let arrays = list(self.arrays.iter().map(|(_, array)| array.as_str()), ", ");
@@ -211,7 +211,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         keys.map(|column| column.name)
     }
 
-    /// What follows `SET`, where `new` says a column's new value.
+    /// The assignments of the `SET` clause. `new` returns the expression for a column's new value.
     fn assignments(&self, new: impl Fn(&Column) -> Option<String>) -> String {
         let assignments = self.columns.iter().filter_map(|column| {
             let (name, new) = (column.name, new(column)?);
@@ -230,7 +230,7 @@ fn list<T: std::borrow::Borrow<str>>(parts: impl Iterator<Item = T>, between: &s
     parts.collect::<Vec<_>>().join(between)
 }
 
-/// SQL with its values.
+/// SQL text with its bound values.
 pub(crate) struct Statement {
     sql: String,
     arguments: Result<PgArguments, BoxDynError>,

@@ -16,22 +16,22 @@ pub(crate) use super::statement_builder::Route;
 use super::statement_builder::{Columns, Statement, execute, fetch};
 use super::ticketing::statements as ticketing;
 
-/// The most seats in one statement; an event may bring 200,000.
+/// Seats are inserted in chunks, because one event may have 200,000.
 const SEATS_PER_STATEMENT_MAX: usize = 10_000;
 
-/// What writing a batch's rows met with.
+/// The result of writing a batch's rows.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Applied {
     /// Rows written.
     pub(crate) rows: u64,
-    /// Updates of rows that are not there: what made them was dead-lettered, or the tables were edited.
+    /// Updates whose row does not exist, because the change that creates it was dead-lettered or the tables were edited.
     pub(crate) missing: u64,
     /// Tickets for seats that have another ticket.
     pub(crate) conflicts: Vec<TicketConflict>,
 }
 
 read_by_name! {
-    /// A ticket that was not written.
+    /// A ticket that was not written, because its seat has another ticket.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub(crate) struct TicketConflict {
         pub(crate) log_index: i64,
@@ -68,7 +68,7 @@ pub(crate) async fn apply(
         inserted += execute(connection, ticketing::edited_seats(seats_chunk)).await?;
     }
     inserted += execute(connection, ticketing::holds(sets, route)).await?;
-    // Their seats may have new tickets in the same batch.
+    // End tickets first, because their seats may have new tickets in the same batch.
     let ended = execute(connection, ticketing::ticket_ends(sets)).await?;
     inserted += execute(connection, ticketing::brief_tickets(sets)).await?;
     let written = execute(connection, ticketing::tickets(sets, route)).await?;

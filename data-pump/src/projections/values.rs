@@ -8,10 +8,10 @@ use processing_unit::Change;
 use super::rows::Millis;
 use crate::audit::canonical_json;
 
-/// The end of the year 9999: what lies beyond is written as this, since the database's calendar ends.
+/// The end of the year 9999. Later times are clamped to this, because the database's range of timestamps is limited.
 const TIME_MAX: Millis = 253_402_300_799_999;
 
-/// A change with its place in the log.
+/// A change with its log position.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PlacedChange<'a> {
     pub(crate) log_index: u64,
@@ -42,7 +42,7 @@ pub(super) fn digits(number: u32) -> i16 {
     i16::try_from(number).unwrap_or(i16::MAX)
 }
 
-/// A text as the database can hold it: PostgreSQL has no NUL character.
+/// Replaces NUL characters, which PostgreSQL cannot store, with U+FFFD.
 pub(super) fn text(text: &str) -> String {
     without_nul(text).into_owned()
 }
@@ -55,7 +55,7 @@ pub(crate) fn without_nul(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// A value's own JSON, from which it can be read back, in canonical form and without NUL characters.
+/// Serialises a value to canonical JSON without NUL characters. The value can be deserialised from it.
 pub(super) fn json<T: serde::Serialize>(value: &T) -> String {
     let mut json = serde_json::to_string(value).unwrap_or_else(|_| "null".to_owned());
     if json.contains("\\u0000") {

@@ -1,21 +1,21 @@
-//! Which reports there are, what each may be narrowed by, and what picture it makes.
+//! The list of reports, with their filters and charts.
 
-/// A report.
+/// A report: an SQL view, with its supported filters and its chart.
 #[derive(Clone, Copy, Debug)]
 pub struct Report {
-    /// Its name, as given to [`run`](super::run).
+    /// The name to pass to [`run`](super::run).
     pub name: &'static str,
-    /// What it shows, in one line.
+    /// A one-line description for users.
     pub description: &'static str,
-    /// Whether it can be narrowed to an event: its view has a column `event_id`.
+    /// Whether the report can be filtered by event: its view has a column `event_id`.
     pub by_event: bool,
-    /// Whether it can be narrowed to an auction: its view has a column `auction_id`.
+    /// Whether the report can be filtered by auction: its view has a column `auction_id`.
     pub by_auction: bool,
-    /// Whether it can be narrowed to a sale with lots: its view has a column `sale_id`.
+    /// Whether the report can be filtered by sale with lots: its view has a column `sale_id`.
     pub by_sale: bool,
     /// The column that [`Selection::since_ms`](super::Selection::since_ms) compares with.
     pub time_column: Option<&'static str>,
-    /// The picture it makes, where a picture says more than rows.
+    /// How to draw the report, if a chart is useful.
     pub chart: Option<Chart>,
     pub(crate) sql: &'static str,
 }
@@ -27,41 +27,41 @@ impl Report {
         format!("report_{}", self.name)
     }
 
-    /// The report of a name.
+    /// Looks up a report by name.
     #[must_use]
     pub fn named(name: &str) -> Option<&'static Self> {
         REPORTS.iter().find(|report| report.name == name)
     }
 }
 
-/// What a report looks like as a picture, in terms of its columns.
+/// How to draw a report's columns as a chart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Chart {
-    /// Counts over time, minute by minute, a colour a series.
+    /// Counts per minute over time, with one colour per series.
     Timeline {
-        /// The minute.
+        /// The column with the minute.
         at: &'static str,
-        /// The count.
+        /// The column with the count.
         value: &'static str,
-        /// What a series is called.
+        /// The column with the series' name.
         series: &'static str,
-        /// What tells two series of one name apart.
+        /// The column that distinguishes series with the same name.
         id: &'static str,
     },
-    /// A bar a row, made of several values one after the other.
+    /// One stacked bar per row.
     Bars {
-        /// What the row is called; one that is the same everywhere is left out.
+        /// The columns that label a bar. A column with the same value in all rows is omitted.
         labels: &'static [&'static str],
-        /// The bar's parts.
+        /// The columns with the bar's segments.
         values: &'static [&'static str],
-        /// What they count.
+        /// The unit of the values, such as `seats`.
         unit: &'static str,
-        /// The column that must be the same in all rows, since lengths could not be compared.
+        /// A column, such as the currency, that must be equal in all rows for the bars to be comparable.
         same: Option<&'static str>,
     },
 }
 
-/// A report whose SQL is in the file of its name, which nothing narrows and which makes no picture.
+/// A report without filters or chart, whose SQL is in `reports/NAME.sql`.
 macro_rules! plain {
     ($name:literal) => {
         Report {
@@ -77,7 +77,7 @@ macro_rules! plain {
     };
 }
 
-/// Every report.
+/// All reports, in the order in which they are listed to users.
 pub const REPORTS: &[Report] = &[
     Report {
         description: "seats sold, held and free, buyers and revenue of every event",

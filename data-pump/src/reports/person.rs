@@ -1,4 +1,4 @@
-//! Everything that the tables hold of a person, to be handed to them.
+//! Exports all data that the tables hold about one user, for a data access request.
 
 use async_recursion::async_recursion as boxed;
 use serde_json::{Map, Value};
@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::query::{ReportError, connect};
 
-/// What there is, by what it is called in the answer. `$` is the person's id.
+/// The parts of the export: each part's JSON key and its query. `$` is the user ID.
 const PARTS: [(&str, &str); 16] = [
     ("tickets", "SELECT * FROM tickets WHERE buyer = $"),
     (
@@ -44,10 +44,10 @@ const PARTS: [(&str, &str); 16] = [
     ),
 ];
 
-/// Reads it. Names and mail addresses are in no table; the grid itself has them.
+/// Reads all rows about a user, grouped by kind. Names and email addresses are not included: only the grid has them.
 ///
 /// # Errors
-/// As for a report.
+/// [`ReportError::Database`] if the database is unreachable or rejects a query.
 #[boxed]
 pub async fn of_person(url: &str, user: Uuid) -> Result<Map<String, Value>, ReportError> {
     let mut connection = connect(url).await?;
@@ -56,7 +56,7 @@ pub async fn of_person(url: &str, user: Uuid) -> Result<Map<String, Value>, Repo
         let rows = statement.replace('$', &format!("'{user}'::uuid"));
         let statement =
             format!("SELECT coalesce(json_agg(part), '[]')::text FROM ({rows}) AS part");
-        // Nothing was put into it but an id.
+        // Safe from injection: only a UUID is interpolated.
         let row = connection
             .fetch_one(AssertSqlSafe(statement).into_sql_str())
             .await?;

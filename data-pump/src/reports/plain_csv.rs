@@ -1,16 +1,16 @@
-//! CSV whose fields are text to a spreadsheet, whoever wrote them.
+//! Escapes CSV fields against formula injection in spreadsheets.
 //!
-//! Spreadsheets take a field that begins with `=`, `+`, `-` or `@` for a formula, which may fetch addresses or start
-//! programs. Such a field gets an apostrophe in front, as spreadsheets write text themselves. Numbers stay numbers.
+//! Spreadsheets treat a field that begins with `=`, `+`, `-` or `@` as a formula, which may fetch URLs or start programs. Such a
+//! field is prefixed with an apostrophe, the spreadsheets' own marker for text. Numbers are unchanged.
 
 use std::io::{self, Write};
 
-/// What a formula begins with. Tabs and line ends are passed over by some programs before they look.
+/// Characters that can start a formula. Tabs and line breaks are included because some programs skip them first.
 const FORMULA_STARTS: &[u8] = b"=+-@\t\r\n";
-/// The same signs in full width, which some programs take for the narrow ones.
+/// Full-width forms of the same characters, which some programs treat like the ASCII ones.
 const WIDE_STARTS: [&str; 4] = ["\u{ff1d}", "\u{ff0b}", "\u{ff0d}", "\u{ff20}"];
 
-/// Passes CSV on as PostgreSQL writes it, field by field. A field is held back until its end has come.
+/// Escapes PostgreSQL's CSV output as a stream. Each field is buffered until it is complete.
 pub(super) struct PlainCsv<'a> {
     out: &'a mut (dyn Write + Send),
     field: Vec<u8>,
@@ -26,11 +26,11 @@ impl<'a> PlainCsv<'a> {
         }
     }
 
-    /// Takes the next bytes, which may end anywhere.
+    /// Processes the next chunk, which may end in the middle of a field.
     pub(super) fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
         let mut plain = Vec::with_capacity(bytes.len() + 16);
         for &byte in bytes {
-            // A quote within a field comes twice, which changes nothing here.
+            // An escaped quote is doubled, so it toggles the flag twice.
             self.is_quoted ^= byte == b'"';
             if self.is_quoted || !matches!(byte, b',' | b'\n') {
                 self.field.push(byte);
@@ -42,7 +42,7 @@ impl<'a> PlainCsv<'a> {
         self.out.write_all(&plain)
     }
 
-    /// Passes on what is left.
+    /// Writes the last buffered field and flushes.
     pub(super) fn finish(mut self) -> io::Result<()> {
         let mut plain = Vec::new();
         self.end_field(&mut plain);
@@ -77,7 +77,7 @@ fn is_formula(text: &[u8]) -> bool {
     }
 }
 
-/// Digits with one point at most.
+/// Whether the text is digits with at most one decimal point.
 fn is_number(text: &[u8]) -> bool {
     let is_digit = |byte: &u8| byte.is_ascii_digit();
     let points = text.iter().filter(|byte| **byte == b'.').count();
@@ -90,7 +90,7 @@ fn is_number(text: &[u8]) -> bool {
 mod tests {
     use super::*;
 
-    /// As it comes out, whole and in pieces of every length.
+    /// Escapes `csv`, and checks that every chunk size gives the same output.
     fn passed(csv: &str) -> String {
         let in_pieces = |length: usize| {
             let mut out = Vec::new();

@@ -1,7 +1,7 @@
 //! Reads a report: as a bounded table of text, or as CSV of any length.
 //!
-//! Both use the simple protocol, which answers in text whatever a column's type, so that money keeps
-//! its digits. What is put into the statement are ids and a number, never a person's text.
+//! Both use PostgreSQL's simple query protocol, which returns every column as text, so amounts keep their exact digits. Only
+//! UUIDs and numbers are interpolated into statements, never user-supplied text.
 
 use std::fmt::Write as _;
 use std::io;
@@ -18,17 +18,15 @@ use super::catalogue::{REPORTS, Report};
 use super::plain_csv::PlainCsv;
 use crate::database::{Address, explain};
 
-/// The most rows of a [`ReportTable`]; whoever needs more takes CSV, or reads the view itself.
+/// The most rows in a [`ReportTable`]. For more, use CSV or query the view directly.
 pub const REPORT_ROWS_MAX: u32 = 20_000;
 
-/// Times in UTC, and no way to write, whoever the user is. Compiling a plan takes longer than most reports.
+/// Sessions use UTC and are read-only for every user. JIT is off, because compiling takes longer than most reports.
 const SESSION: &str = "SET TIME ZONE 'UTC'; SET default_transaction_read_only = on; SET jit = off";
-/// SQLSTATE for a table that is not there.
 const UNDEFINED_TABLE: &str = "42P01";
-/// SQLSTATE for a table that this user may not read.
 const INSUFFICIENT_PRIVILEGE: &str = "42501";
 
-/// What of a report is wanted. Empty means all.
+/// Filters for a report. The default selects all rows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Selection {
     /// Rows of this event only.
@@ -39,12 +37,12 @@ pub struct Selection {
     pub sale_id: Option<Uuid>,
     /// Rows from this time on, in milliseconds since the Unix epoch.
     pub since_ms: Option<i64>,
-    /// At most so many rows.
+    /// The maximum number of rows.
     pub limit: Option<u32>,
 }
 
 impl Selection {
-    /// Whether a report can be narrowed like this, without asking the database.
+    /// Checks that the report exists and supports these filters, without querying the database.
     ///
     /// # Errors
     /// [`ReportError::Unknown`], [`ReportError::FilterNotTaken`].
@@ -53,57 +51,57 @@ impl Selection {
     }
 }
 
-/// What a column holds, as far as its readers care.
+/// A column's type, as far as it matters for formatting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ColumnKind {
     /// Whole numbers.
     Integer,
-    /// Numbers with digits after the point, such as money; exact.
+    /// Exact decimal numbers, such as amounts of money.
     Decimal,
-    /// Anything else.
+    /// All other types.
     Text,
 }
 
 /// A column of a report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReportColumn {
-    /// Its name.
+    /// The column's name in the view.
     pub name: String,
-    /// What it holds.
+    /// The column's type.
     pub kind: ColumnKind,
 }
 
 /// A report's rows, as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReportTable {
-    /// The columns.
+    /// The columns, in the view's order.
     pub columns: Vec<ReportColumn>,
-    /// As many values a row as there are columns.
+    /// Each row has one value per column. `None` is SQL `NULL`.
     pub rows: Vec<Vec<Option<String>>>,
-    /// Whether there are more rows than were asked for.
+    /// Whether the limit cut off further rows.
     pub is_cut: bool,
 }
 
 impl ReportTable {
-    /// The place of a column.
+    /// The index of the column with this name.
     #[must_use]
     pub fn column(&self, name: &str) -> Option<usize> {
         self.columns.iter().position(|column| column.name == name)
     }
 }
 
-/// Why a report has no rows to show.
+/// Why a report failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ReportError {
-    /// No such report. The text lists those that there are.
+    /// No report has this name. The message lists the valid names.
     #[error("there is no report `{0}`; there are: {names}", names = names())]
     Unknown(String),
-    /// The report cannot be narrowed in this way. The text says how it can.
+    /// The report does not support this filter. The message lists the supported filters.
     #[error("the report `{}` cannot be narrowed by {filter}: {}", .report.name, takes(.report))]
     FilterNotTaken {
-        /// Which.
+        /// The requested report.
         report: &'static Report,
-        /// By what: an event, an auction, a sale, a time.
+        /// The unsupported filter: an event, an auction, a sale or a time.
         filter: &'static str,
     },
     /// The database has no such view: no node of this build has written to it yet.
@@ -118,16 +116,16 @@ pub enum ReportError {
         role = super::REPORT_ROLE
     )]
     Forbidden(String),
-    /// The database is away or refused. Retry.
+    /// The database is unreachable or rejected the query. Retry.
     #[error("{}", explain(.0))]
     Database(#[from] sqlx::Error),
-    /// The rows could not be handed on. Look at where they go to.
+    /// Writing the output failed. Check the destination.
     #[error("the rows cannot be written: {0}")]
     Output(#[from] io::Error),
 }
 
 impl ReportError {
-    /// Whether trying again later may succeed without anybody's help.
+    /// Whether a later retry may succeed without operator action.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::Database(_))
@@ -157,7 +155,7 @@ fn takes(report: &Report) -> String {
     }
 }
 
-/// The report and its statement.
+/// Looks up a report, and builds its `SELECT` with the filters.
 fn statement(
     name: &str,
     selection: &Selection,
@@ -235,7 +233,7 @@ pub async fn run(
         .limit
         .unwrap_or(REPORT_ROWS_MAX)
         .min(REPORT_ROWS_MAX);
-    // One more than wanted shows whether there are more.
+    // Fetch one extra row to detect truncation.
     let (report, sql) = statement(name, selection, Some(limit + 1))?;
     let mut connection = connect(database_url).await?;
     let table = read(&mut connection, sql, limit)
@@ -288,9 +286,8 @@ async fn read(
     })
 }
 
-/// Writes a report as CSV with a header line, as PostgreSQL's `COPY` does it: row by row, however many
-/// there are (unless [`Selection::limit`] says otherwise), with an empty field for none. Text that a spreadsheet would
-/// take for a formula begins with an apostrophe.
+/// Streams a report as CSV with a header line, in the format of PostgreSQL's `COPY`. Only [`Selection::limit`] limits the rows.
+/// `NULL` is an empty field. Text that a spreadsheet would treat as a formula is prefixed with an apostrophe.
 ///
 /// # Errors
 /// See [`ReportError`].

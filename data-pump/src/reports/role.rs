@@ -1,40 +1,38 @@
 //! `grid_report`: the database role that may read the report views and nothing else.
 //!
-//! Roles belong to the server, not to one database, and making one is a privilege that the pump's user
-//! may lack. Then nothing fails: the log says which statement an administrator has to give, and the next
-//! start grants the views.
+//! Roles belong to the server, not to one database, and the pump's user may lack the privilege to create one. That is not an
+//! error: the log shows the statement that an administrator must run, and the next start grants access to the views.
 
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
 use super::catalogue::REPORTS;
 
-/// The role's name.
+/// Name of the read-only database role for reports.
 pub const REPORT_ROLE: &str = "grid_report";
 
-/// SQLSTATE: this user may not.
 const INSUFFICIENT_PRIVILEGE: &str = "42501";
-/// SQLSTATEs of a role that another database's first start has just made.
+/// SQLSTATEs returned when the first start on another database has created the role concurrently.
 const MADE_MEANWHILE: [&str; 2] = ["42710", "23505"];
 
-/// How it stands with the role after a start.
+/// Status of the report role after a start.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RoleState {
-    /// It reads every report and can write nothing.
+    /// The role can read every report, and cannot write.
     Ready,
-    /// There is none, and this user may not make one. The statement is for an administrator.
+    /// The role does not exist, and this database user may not create it.
     Missing {
-        /// What to run.
+        /// SQL for an administrator to run, which creates the role.
         statement: String,
     },
-    /// It reads every report, but what this database allows everybody lets it write as well.
+    /// The role can read every report, but can also create tables, because the database grants that to `PUBLIC`.
     TooMuch {
-        /// What to run.
+        /// SQL for an administrator to run, which revokes that privilege.
         statement: String,
     },
 }
 
-/// Makes the role, if it is not there and this user may. It can log in, but has no password until
-/// somebody gives it one.
+/// Creates the role if it is missing and this user has the privilege. Returns whether the role exists. The role can log in, but
+/// has no password until an administrator sets one.
 pub(crate) async fn ensure_role(connection: &mut PgConnection) -> Result<bool, sqlx::Error> {
     if role_exists(connection).await? {
         return Ok(true);
@@ -79,7 +77,7 @@ async fn role_exists(connection: &mut PgConnection) -> Result<bool, sqlx::Error>
         .await
 }
 
-/// Lets the role read every report view that this user owns, and says whether that is all it can do.
+/// Grants the role read access to the report views, and checks that it cannot create tables.
 pub(crate) async fn grant_views(
     connection: &mut PgConnection,
     is_there: bool,
@@ -90,7 +88,7 @@ pub(crate) async fn grant_views(
         });
     }
     let views: Vec<String> = REPORTS.iter().map(super::Report::view).collect();
-    // Names are looked up the same way in which the migrations made the tables: by the search path.
+    // Names are resolved through the search path, as in the migrations.
     let granted = format!(
         "GRANT SELECT ON {} TO {REPORT_ROLE};
          GRANT EXECUTE ON FUNCTION major_units(bigint, smallint) TO {REPORT_ROLE}",
@@ -99,7 +97,7 @@ pub(crate) async fn grant_views(
     sqlx::raw_sql(AssertSqlSafe(granted))
         .execute(&mut *connection)
         .await?;
-    // Before version 15 every user may make tables in the schema `public`.
+    // Before PostgreSQL 15, every user may create tables in the schema `public`.
     let (schema, can_create): (String, bool) = sqlx::query_as(
         "SELECT quote_ident(current_schema()), has_schema_privilege($1, current_schema(), 'CREATE')",
     )

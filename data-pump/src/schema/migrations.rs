@@ -1,6 +1,6 @@
-//! The files of `migrations/`, which are part of the program. A new one gets a line here.
+//! Embeds the files of `migrations/` in the binary. Add each new file to the list here.
 //!
-//! sqlx has a macro for this, for which it and all that it needs are compiled a second time.
+//! sqlx has a macro for this, but using it compiles sqlx and its dependencies a second time.
 
 use std::sync::LazyLock;
 
@@ -13,7 +13,7 @@ macro_rules! files {
     };
 }
 
-/// `VERSION_DESCRIPTION`, and the statements.
+/// Each file's name (`VERSION_DESCRIPTION`) and its SQL.
 const FILES: &[(&str, &str)] = files![
     "0001_pump",
     "0002_auctions",

@@ -6,9 +6,9 @@ use sqlx::{AssertSqlSafe, Connection, PgConnection};
 use crate::pump::tests::fixtures::{TestDatabase, number};
 use crate::schema::{SchemaError, migrate, migrate_to};
 
-/// First starts at the same time.
+/// Number of concurrent first starts.
 const STARTS: usize = 4;
-/// New databases that are raced for.
+/// Number of times that the race is run, each on a new database.
 const RACES: usize = 3;
 /// The migration before the one that changes the table `auctions`.
 const BEFORE_ESTIMATES: i64 = 11;
@@ -50,23 +50,23 @@ async fn of_first_starts_that_race_one_migrates_and_the_others_find_it_done() {
             starts.spawn(async move {
                 let mut connection = PgConnection::connect(&url).await.expect("answers");
                 migrate(&mut connection).await.expect("migrated");
-                // Whoever waited goes by what it finds then: all of it.
+                // A node that waited for the lock must find all migrations applied.
                 applied(&mut connection).await
             });
         }
-        // One that dies in the middle of it takes nobody along.
+        // A node that dies during the migration must not affect the others.
         let cut_off = {
             let url = url.clone();
             tokio::spawn(async move {
                 let mut connection = PgConnection::connect(&url).await.expect("answers");
-                // It is ended before it can say how it went.
+                // The task is aborted before it can return a result.
                 let _ = migrate(&mut connection).await;
             })
         };
         tokio::task::yield_now().await;
         cut_off.abort();
         while let Some(found) = starts.join_next().await {
-            // A migration that ran twice would have met its own tables.
+            // A migration that ran twice would have failed on its own tables.
             assert_eq!(found.expect("no panic"), known);
         }
         let mut connection = PgConnection::connect(&url).await.expect("answers");

@@ -1,36 +1,35 @@
-//! One node at a time brings the tables up to date.
+//! The migration lock, which lets only one node at a time migrate the tables.
 //!
-//! The lock is the one that the driver's own migrator takes, so that nodes of all builds exclude each other. It is
-//! a session's, not a transaction's: a client that gave up and kept its connection keeps the lock with it, and
-//! nobody could ever start again. Whoever migrates has always something under way, so a session that holds the
-//! lock and does nothing, look after look, is ended.
+//! It is the same advisory lock that sqlx's migrator takes, so nodes of all builds exclude each other. The lock is held by a
+//! session, not a transaction. A client that abandons a migration but keeps its connection would therefore block every later
+//! start. A migrating session is almost never idle, so a lock holder that is idle in several consecutive polls is terminated.
 
 use std::time::Duration;
 
 use crc::{CRC_32_ISO_HDLC, Crc};
 use sqlx::PgConnection;
 
-/// How often it is looked whether it is our turn.
+/// Interval between attempts to take the lock.
 const LOOK_PAUSE: Duration = Duration::from_millis(200);
-/// How many looks in a row may find that whoever has the turn does nothing. Between two migrations that lasts for
-/// a millisecond.
+/// A lock holder that is idle in this many consecutive polls is terminated. Between two migrations it is idle for only a
+/// millisecond.
 const IDLE_LOOKS_MAX: u32 = 10;
-/// By what the driver multiplies a database's checksum.
+/// sqlx multiplies the checksum of the database's name by this factor to get the lock key.
 const LOCK_FACTOR: i64 = 0x3d32_ad9e;
 
-/// The process of a session that holds the lock and does nothing.
+/// Finds the process ID of an idle session that holds the lock.
 const IDLE_HOLDER: &str = "SELECT a.pid FROM pg_locks l JOIN pg_stat_activity a USING (pid)
      WHERE l.locktype = 'advisory' AND l.granted AND l.objsubid = 1
        AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
        AND ((l.classid::bigint << 32) | l.objid::bigint) = $1 AND a.state = 'idle'";
 
-/// A turn that was taken. It ends with its session, if not before.
+/// The acquired lock. It is released at the latest when its session ends.
 #[must_use]
 pub(super) struct MigrationLock {
     lock: i64,
 }
 
-/// Waits for the turn.
+/// Waits for the lock and takes it.
 pub(super) async fn take(connection: &mut PgConnection) -> Result<MigrationLock, sqlx::Error> {
     let database: String = sqlx::query_scalar("SELECT current_database()")
         .fetch_one(&mut *connection)
@@ -78,7 +77,7 @@ async fn end_session(connection: &mut PgConnection, process: i32) {
 }
 
 impl MigrationLock {
-    /// Lets the next one have it.
+    /// Releases the lock.
     pub(super) async fn end(self, connection: &mut PgConnection) -> Result<(), sqlx::Error> {
         sqlx::query("SELECT pg_advisory_unlock($1)")
             .bind(self.lock)
@@ -88,7 +87,7 @@ impl MigrationLock {
     }
 }
 
-/// The number of the driver's lock for a database.
+/// The key of sqlx's migration lock for a database.
 fn lock_of(database: &str) -> i64 {
     let sum = Crc::<u32>::new(&CRC_32_ISO_HDLC).checksum(database.as_bytes());
     LOCK_FACTOR * i64::from(sum)

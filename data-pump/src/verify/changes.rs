@@ -1,11 +1,10 @@
-//! Whether the facts in the database are whole: each once, in an order that can have happened, and none
-//! missing between two others.
+//! Checks that the change events in the database are complete: no duplicates, no gaps, and a valid order.
 //!
-//! Two checks. Of every log entry the places run from 0 on without a gap: an entry is written whole or not
-//! at all. And the facts of a sale, gone through in the order of the log, must be possible: a seat is held
-//! only when it is free, and let go or sold only by the hold that has it. A fact that is missing, there
-//! twice, or in another order breaks that chain; what stands at its end must be what the tables of seats
-//! and tickets say.
+//! There are two checks:
+//! * The sequence numbers of each log entry run from 0 without a gap, because an entry is written atomically.
+//! * An event's ticketing changes, replayed in log order, are valid transitions. A seat is held only when it is available, and is
+//!   released or sold only by its hold. A missing, duplicated or reordered change breaks that chain. The final state must match
+//!   the table `seats`.
 
 use std::collections::BTreeMap;
 
@@ -18,32 +17,32 @@ use uuid::Uuid;
 
 use super::Verifier;
 
-/// Contradictions that are told in words.
+/// The most contradictions that are described in `SaleTotals::examples`.
 const EXAMPLES_MAX: usize = 5;
 
-/// What the facts of one sale come to.
+/// The result of replaying one event's ticketing changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct SaleTotals {
-    /// Holds that were made.
+    /// Holds that were created.
     pub holds: u64,
-    /// Holds that were let go or ran out.
+    /// Holds that were released or expired.
     pub releases: u64,
     /// Holds that were paid.
     pub sales: u64,
-    /// Tickets of those.
+    /// Tickets issued for the paid holds.
     pub tickets: u64,
-    /// Tickets that were given back, passed on, cancelled, moved or taken out.
+    /// Tickets that were returned, transferred, cancelled, moved or taken out.
     pub ended: u64,
-    /// Facts that cannot have happened after those before them.
+    /// Seat transitions that are invalid after the preceding changes.
     pub contradictions: u64,
-    /// The first of them.
+    /// Descriptions of the first five contradictions.
     pub examples: Vec<String>,
-    /// Seats whose row says something else than the facts come to.
+    /// Seats whose row differs from the replayed state.
     pub other_rows: u64,
 }
 
 impl SaleTotals {
-    /// Whether nothing is missing, doubled or out of order.
+    /// Whether no change is missing, duplicated or out of order.
     #[must_use]
     pub fn is_whole(&self) -> bool {
         self.contradictions == 0 && self.other_rows == 0
@@ -53,13 +52,13 @@ impl SaleTotals {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Seat {
     Held(Uuid),
-    /// With which ticket.
+    /// Holds the ticket ID.
     Sold(Uuid),
     /// Held back, or taken out.
     Kept,
 }
 
-/// Goes through facts in the order of the log.
+/// Replays change events in log order.
 #[derive(Debug, Default)]
 struct Chain {
     facts: SaleTotals,
@@ -68,7 +67,7 @@ struct Chain {
 }
 
 impl Chain {
-    /// A seat goes from one state to another, `None` being free; if it was in a third, that is a contradiction.
+    /// Moves a seat from `from` to `to`, where `None` means available. Records a contradiction if the seat was not in `from`.
     fn step(
         &mut self,
         (log_index, seq): (i64, i32),
@@ -109,7 +108,7 @@ impl Chain {
             }
             Fact::SeatsKept { seats, .. } => {
                 for seat in seats {
-                    // One that is held back may be taken out, and the reverse.
+                    // A held-back seat may be taken out, and vice versa.
                     let from = self
                         .seats
                         .get(seat)
@@ -148,7 +147,7 @@ impl Chain {
         }
     }
 
-    /// Compares the end with the rows of the seats, a letter each.
+    /// Compares the final state with the seats' rows, given as one character per seat.
     fn close(mut self, rows: &[u8]) -> SaleTotals {
         let other = (0_u32..).zip(rows).filter(|(seat, row)| {
             let expected = match self.seats.get(seat) {
@@ -164,7 +163,7 @@ impl Chain {
 }
 
 read_by_name! {
-    /// An order of a payment provider's, as the view `orders` has it. Amounts are in the currency's major unit.
+    /// An order paid through a payment provider, from the view `orders`. Amounts are in the currency's major unit.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub struct OrderRow {
         pub order_id: Uuid,
@@ -190,11 +189,11 @@ impl Verifier {
         .await
     }
 
-    /// Goes through the facts of a sale. Reads the whole log of the event's partition.
+    /// Replays an event's ticketing changes. Scans the whole log of the event's partition.
     ///
     /// # Errors
-    /// As [`Self::checkpoints`]; [`sqlx::Error::Decode`] when a fact cannot be read, because it was edited
-    /// or is of a newer build.
+    /// As [`Self::checkpoints`]. [`sqlx::Error::Decode`] if a change cannot be decoded, because it was edited or a newer build
+    /// wrote it.
     #[boxed]
     pub async fn sale_totals(&mut self, event_id: Uuid) -> Result<SaleTotals, sqlx::Error> {
         let mut chain = Chain::default();
@@ -220,7 +219,7 @@ impl Verifier {
         Ok(chain.close(&rows))
     }
 
-    /// How many log entries are in the database with a gap among their changes, dead-lettered ones counted in.
+    /// Counts the log entries that have a gap in their changes' sequence numbers. Dead-lettered changes count as present.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
@@ -243,7 +242,7 @@ impl Verifier {
         .await
     }
 
-    /// The last log entry of each partition that has changes in the database.
+    /// For each partition, the highest log index in `changes`.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
@@ -254,7 +253,7 @@ impl Verifier {
             .await
     }
 
-    /// How many changes there are of log entries after these indexes, by partition.
+    /// Counts the changes after the given (partition, log index) positions.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].

@@ -1,4 +1,4 @@
-//! Whether money adds up: people's wallets against all postings, and each sale's postings against its invoices.
+//! Reconciles money: users' wallets against all postings, and each sale's postings against its invoices.
 
 use async_recursion::async_recursion as boxed;
 use serde::Serialize;
@@ -7,37 +7,37 @@ use uuid::Uuid;
 use super::Verifier;
 
 read_by_name! {
-    /// All money of a currency. Amounts are in its major unit.
+    /// The totals of one currency. Amounts are in its major unit.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
     pub struct WrittenMoney {
-        /// Its code.
+        /// ISO 4217 code.
         pub currency: String,
-        /// What people have, as their wallets say.
+        /// Total of the users' wallets.
         pub wallets: String,
-        /// What the accounts of the house have, as postings say.
+        /// Total of the operator's accounts, according to the postings.
         pub house: String,
-        /// Both together.
+        /// `wallets` plus `house`.
         pub sum: String,
-        /// Whether that is nothing.
+        /// Whether `sum` is zero, as it must be.
         pub is_zero: bool,
-        /// How many wallets have something else than their postings say.
+        /// Number of wallets whose balance differs from their postings.
         pub wallets_off: i64,
     }
 }
 
 read_by_name! {
-    /// A sale with lots whose postings are not what its invoices and settlements say.
+    /// A sale with lots whose postings do not match its invoices and settlements.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub struct SaleOff {
-        /// Which.
+        /// The sale with the discrepancy.
         pub sale_id: Uuid,
-        /// By how much, with the currency.
+        /// The discrepancy, as an amount followed by its currency code.
         pub off: String,
     }
 }
 
 impl Verifier {
-    /// All money, by currency. A posting and its wallet are written together, so this holds while money moves.
+    /// The totals of each currency. A posting and its wallet are written together, so the totals balance even during transfers.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
@@ -65,7 +65,7 @@ impl Verifier {
         .await
     }
 
-    /// Some of the sales that do not add up. One is among them for the moment in which its money is on its way to a wallet.
+    /// Up to `limit` sales whose books do not balance. A sale also appears briefly while its money is in transit to a wallet.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
@@ -79,7 +79,7 @@ impl Verifier {
         .await
     }
 
-    /// Whether tables were filled from memory after a gap, whose postings nobody has.
+    /// Whether the tables were refilled from memory after a gap in the log. The postings of that gap are lost.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].

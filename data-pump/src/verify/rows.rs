@@ -1,4 +1,4 @@
-//! Sales, auctions and items, row by row.
+//! Reads the rows of events, seats, holds, items and bids for verification.
 
 use std::borrow::Cow;
 
@@ -9,28 +9,28 @@ use uuid::Uuid;
 use super::Verifier;
 
 read_by_name! {
-    /// A seat as written.
+    /// A row of `seats`.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
     pub struct WrittenSeat {
         /// `available`, `held` or `sold`.
         pub state: String,
-        /// Of one that is `held` by nobody: `held_back` or `taken_out`.
+        /// `held_back` or `taken_out`, for a seat that is `held` without a buyer.
         pub kept: Option<String>,
-        /// Its section's name.
+        /// Name of the seat's section.
         pub section: String,
         /// `SECTION-ROW-SEAT`.
         pub label: String,
-        /// In the list, in minor units.
+        /// List price, in minor units.
         pub price: i64,
-        /// Who holds or bought it.
+        /// The user who holds or bought the seat.
         pub buyer: Option<Uuid>,
-        /// With which hold.
+        /// The hold that the seat belongs to.
         pub hold_id: Option<Uuid>,
     }
 }
 
 read_by_name! {
-    /// An event as written, without its seats.
+    /// A row of `events`.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
     #[expect(missing_docs, reason = "as in the grid's own view")]
     pub struct WrittenEvent {
@@ -50,24 +50,24 @@ read_by_name! {
 }
 
 read_by_name! {
-    /// A hold that has seats, as written.
+    /// A row of `holds` that is active or paid.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
     pub struct WrittenHold {
-        /// Its id.
+        /// The hold's ID.
         pub hold_id: Uuid,
-        /// Who made it.
+        /// The user who created the hold.
         pub buyer: Uuid,
-        /// How many seats it has.
+        /// Number of seats in the hold.
         pub seats: i32,
-        /// When one that is not paid expires, in milliseconds since the Unix epoch.
+        /// Expiry of an unpaid hold, in milliseconds since the Unix epoch.
         pub expires_ms: Option<i64>,
-        /// Of a paid one.
+        /// Set only for a paid hold.
         pub payment_reference: Option<String>,
     }
 }
 
 read_by_name! {
-    /// An item as written.
+    /// A row of `items`.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
     #[expect(missing_docs, reason = "as in the grid's own view")]
     pub struct WrittenItem {
@@ -75,18 +75,18 @@ read_by_name! {
         pub name: String,
         pub description: String,
         pub category: String,
-        /// Their addresses.
+        /// URLs of the images.
         pub images: Vec<String>,
     }
 }
 
 read_by_name! {
-    /// A bid as written.
+    /// A row of `bids`.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
     pub struct WrittenBid {
-        /// Its id.
+        /// The bid's ID.
         pub bid_id: Uuid,
-        /// Who placed it.
+        /// The user who placed the bid.
         pub bidder: Uuid,
         /// The bidder's number in this auction.
         pub alias: i32,
@@ -94,19 +94,19 @@ read_by_name! {
         pub amount: i64,
         /// When it was accepted, in milliseconds since the Unix epoch.
         pub at_ms: i64,
-        /// Whether it was taken back.
+        /// Whether the bid was withdrawn.
         pub withdrawn: bool,
     }
 }
 
-/// A text of the grid's as the database has it: PostgreSQL knows no NUL character.
+/// Converts a text to its stored form: NUL characters, which PostgreSQL cannot store, become U+FFFD.
 #[must_use]
 pub fn as_written(text: &str) -> Cow<'_, str> {
     crate::projections::planner::without_nul(text)
 }
 
 impl Verifier {
-    /// An event's seats by their index.
+    /// An event's seats, in index order.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
@@ -121,7 +121,7 @@ impl Verifier {
         .await
     }
 
-    /// An event; `None` if it is not written.
+    /// An event, or `None` if it is not in the database.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
@@ -138,7 +138,7 @@ impl Verifier {
         .await
     }
 
-    /// An event's holds that have seats.
+    /// An event's active and paid holds.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
@@ -154,7 +154,7 @@ impl Verifier {
         .await
     }
 
-    /// An item; `None` if it is not written.
+    /// An item, or `None` if it is not in the database.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].

@@ -1,4 +1,4 @@
-//! Tables filled from the grid's memory: what the log no longer has, while people buy, and with kills in between.
+//! Refilling the tables from the grid's memory after the log was truncated, with concurrent purchases and with kills.
 
 use std::time::Instant;
 
@@ -12,7 +12,7 @@ use processing_unit::{AuctionId, ItemId};
 
 use super::*;
 
-/// Every row but for what memory cannot know: when something came to be, and where in the log.
+/// Selects every row, without the columns that memory lacks: historical timestamps and log positions.
 const ROWS: &str = "
     SELECT 'item ' || (to_jsonb(t) - '{created_at,version}'::text[])::text FROM items t
     UNION ALL
@@ -78,7 +78,7 @@ async fn bid(client: &GridClient<Unit>, key: u128, command: auction::Command) ->
     }
 }
 
-/// Two auctions, one of them over, with three bids each, the last withdrawn.
+/// Creates two auctions, one of them ended. Each has three bids, and the last bid is withdrawn.
 async fn auctions(client: &GridClient<Unit>) {
     let by = Actor::new(UserId(Uuid::from_u128(1)), true);
     for number in 0..2_u128 {
@@ -145,7 +145,7 @@ fn wall_clock_ms() -> u64 {
     u64::try_from(now.expect("after 1970").as_millis()).expect("in range")
 }
 
-/// The partitions whose pumps say that they can go no further, once each has noticed that its database went back.
+/// The partitions whose writers need a resync, once every writer has noticed that the database was reset.
 async fn cut_off(running: &Pump) -> Vec<u32> {
     let is_cut_off = |writer: &WriterStatus| writer.trouble == Some(WriterErrorKind::ResyncNeeded);
     wait_until("each is cut off, or up to date", async || {
@@ -194,7 +194,7 @@ async fn a_database_from_before_the_log_is_filled_while_people_buy() {
     set_back(&database).await;
     let cut_off = cut_off(&running).await;
 
-    // All of them, those too that the log has brought up to date.
+    // Refill all partitions, including those that caught up from the log.
     let partitions = client.layout().iter();
     let partitions: Vec<u32> = partitions.map(|partition| partition.0).collect();
     order(&database, &partitions).await;
@@ -209,7 +209,7 @@ async fn a_database_from_before_the_log_is_filled_while_people_buy() {
     let writers = running.status();
     assert!(writers.iter().all(|writer| !writer.stuck), "{writers:?}");
 
-    // The trail says what is not there, and vouches for the rest.
+    // The audit trail reports the gap, and verifies the rest.
     let report = verify(&database.url, VerifyOptions::default(), |_| {}).await;
     let report = report.expect("a trail");
     assert!(report.ok, "{report:#?}");
@@ -253,7 +253,7 @@ async fn a_refill_goes_on_after_its_connections_and_its_pump_are_killed() {
     let cut_off = cut_off(&running).await;
     running.shutdown().await;
 
-    // Seats are written in a transaction of their own then, and what follows waits for the lock.
+    // With small batches, seats are written in their own transaction, and the next transaction waits for the lock.
     let settings = PumpSettings {
         batch_changes_max: 5,
         ..PumpSettings::default()

@@ -45,7 +45,7 @@ pub(crate) fn auctions(partition: i32, sets: &RowSets, route: Route) -> Option<S
 }
 
 pub(crate) fn auction_updates(sets: &RowSets) -> Option<Statement> {
-    /// A standing without a price, after the last bid was withdrawn, takes the price away.
+    /// Sets the price to NULL after the last bid was withdrawn. An update without `bids` keeps the price.
     const PRICE: &str = "CASE WHEN u.bids IS NULL THEN t.current_price ELSE u.current_price END";
     let won = |row: &AuctionUpdate| row.outcome?.won;
     let columns = Columns::of(&sets.auction_updates)?

@@ -19,7 +19,7 @@ fn posting(placed: &PlacedChange<'_>, posted: &Posted) -> PostingRow {
         seq: int(placed.seq),
         at: millis(placed.at),
         movement_id: posted.movement_id,
-        // As clients read it.
+        // The same name that clients see in JSON.
         movement: json(&posted.movement).trim_matches('"').to_owned(),
         person: posted.user.0,
         other_person: posted.with.map(|user| user.0),

@@ -28,7 +28,7 @@ fn plan_host(rows: &mut RowSets, changed: &HostChanged, version: i64) {
     }
 }
 
-/// How something stands at a log index.
+/// Plans a record's state as of the log index `version`.
 pub(crate) fn plan_record(rows: &mut RowSets, record: &Record, version: i64) {
     let data = json(&record.data());
     rows.records

@@ -3,7 +3,7 @@
 use crate::projections::rows::RowSets;
 use crate::projections::statement_builder::{Columns, Statement};
 
-/// A record is there once, as it stood last.
+/// Upserts the records. Each has one row, with its latest state.
 pub(crate) fn records(partition: i32, sets: &RowSets) -> Option<Statement> {
     let columns = Columns::of(&sets.records)?
         .partition(partition)

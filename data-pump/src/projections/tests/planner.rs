@@ -73,7 +73,7 @@ fn a_seat_that_is_held_and_let_go_within_a_batch_keeps_its_row() {
         seats_held(5, 31, &[7]),
     ]);
     assert_eq!(again.seat_updates[&(id(5), 7)].hold_id, Some(id(31)));
-    // It was held before: that it is free now is news.
+    // The seat was held before the batch, so its row must be updated to available.
     let returned = rows(vec![
         seats_expired(5, 29, &[7]),
         seats_held(5, 30, &[7]),

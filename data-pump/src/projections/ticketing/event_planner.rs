@@ -7,7 +7,7 @@ use uuid::Uuid;
 use crate::projections::rows::{EventEdit, EventRow, EventUpdate, RowSets, SeatRow};
 use crate::projections::values::{PlacedChange, count, digits, int, millis, text, version};
 
-/// The event and each of its seats, numbered as the grid numbers them.
+/// Plans the rows of a new event and its seats. Seat indexes match the grid's.
 pub(crate) fn plan_event(
     rows: &mut RowSets,
     placed: &PlacedChange<'_>,
@@ -53,7 +53,7 @@ pub(crate) fn move_event(
     rows.event_updates.insert(event_id, update);
 }
 
-/// `seats` are new or have another price, and ascend.
+/// `seats` lists the added or repriced seats, in ascending order.
 pub(crate) fn edit_event(
     rows: &mut RowSets,
     placed: &PlacedChange<'_>,
@@ -75,7 +75,7 @@ pub(crate) fn edit_event(
         };
         let key = (event_id, int(index));
         rows.edited_seats.insert(key, seat_row(key, seat, version));
-        // Its state is written after its price, and must not look out of date then.
+        // The seat's state is written after its price, and would be skipped if it had an older version.
         if let Some(update) = rows.seat_updates.get_mut(&key) {
             update.version = version;
         }

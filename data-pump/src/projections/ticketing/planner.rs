@@ -110,7 +110,7 @@ pub(crate) fn plan_box_office(
     }
 }
 
-/// Seats that nobody has: free from now on, or the house's, which is a hold without a buyer.
+/// Puts seats without a buyer on sale, or takes them off sale. A seat that is off sale is stored as `held` without a buyer.
 fn keep_seats(rows: &mut RowSets, event_id: Uuid, seats: &[u32], seat_use: SeatUse, version: i64) {
     let (state, kept) = match seat_use {
         SeatUse::OnSale => ("available", None),
@@ -126,7 +126,7 @@ fn keep_seats(rows: &mut RowSets, event_id: Uuid, seats: &[u32], seat_use: SeatU
     rows.seat_updates.extend(updates);
 }
 
-/// Seats of a hold that became tickets, with its buyer and what they were paid by.
+/// Plans a ticket for each seat of a paid hold, and marks the seats as sold.
 fn sell_seats(
     rows: &mut RowSets,
     placed: &PlacedChange<'_>,
@@ -139,7 +139,7 @@ fn sell_seats(
         let seat_index = int(ticket.seat);
         let ticket_id = Some(ticket.ticket_id.0);
         let sold = held_or_sold("sold", buyer, hold_id, ticket_id, version);
-        // What comes after it in the batch writes the row anew, whatever was before.
+        // This resets `was_available`, so a later change in the batch always rewrites the row.
         rows.seat_updates.insert((event_id, seat_index), sold);
         rows.tickets.push(TicketRow {
             event_id,
@@ -179,7 +179,7 @@ fn lengthen_hold(rows: &mut RowSets, key: (Uuid, Uuid), expires_at: Option<i64>,
     }
 }
 
-/// Tickets that are good no more, whose seats are free.
+/// Invalidates tickets and frees their seats.
 fn end_tickets(
     rows: &mut RowSets,
     event_id: Uuid,
@@ -208,7 +208,6 @@ fn end_tickets(
     }
 }
 
-/// A ticket that is good no more.
 fn end_ticket(rows: &mut RowSets, key: (Uuid, Uuid), ended: TicketEnded) {
     let is_it = |ticket: &TicketRow| (ticket.event_id, ticket.ticket_id) == key;
     match rows.tickets.iter().position(is_it) {
@@ -222,7 +221,7 @@ fn end_ticket(rows: &mut RowSets, key: (Uuid, Uuid), ended: TicketEnded) {
     }
 }
 
-/// A hold that has so many tickets left.
+/// Sets the number of tickets that a hold has left.
 fn leave_seats(rows: &mut RowSets, key: (Uuid, Uuid), seats: i32, version: i64) {
     let Some(hold) = rows.holds.get_mut(&key) else {
         let change = rows.hold_changes.entry(key).or_default();
@@ -236,8 +235,7 @@ fn leave_seats(rows: &mut RowSets, key: (Uuid, Uuid), seats: i32, version: i64) 
     }
 }
 
-/// Only a free seat is held, so what the batch finds of it, unless it has touched it already, is a row that
-/// says so.
+/// Only an available seat can be held. So if this batch has not touched a seat yet, its row must be `available`.
 fn hold_seats(rows: &mut RowSets, event_id: Uuid, seats: &[u32], held: SeatUpdate) {
     for seat in seats {
         let update = rows.seat_updates.entry((event_id, int(*seat)));
@@ -252,7 +250,7 @@ fn hold_seats(rows: &mut RowSets, event_id: Uuid, seats: &[u32], held: SeatUpdat
     }
 }
 
-/// A seat that was held and let go within the batch keeps its row as it is.
+/// Releases seats. A seat that was both held and released within the batch needs no update.
 fn let_seats_go(rows: &mut RowSets, event_id: Uuid, seats: &[u32], available: SeatUpdate) {
     for seat in seats {
         match rows.seat_updates.entry((event_id, int(*seat))) {
@@ -295,8 +293,8 @@ fn end_hold(rows: &mut RowSets, key: (Uuid, Uuid), end: HoldEnd) {
     }
 }
 
-/// What a batch says of one hold in two rows is of its last change in both: else the first that is written makes the other look
-/// out of date.
+/// Gives both updates of one hold the version of its latest change. Otherwise the first update could cause the second to be
+/// skipped as outdated.
 fn agree(rows: &mut RowSets, key: (Uuid, Uuid), version: i64) {
     let (end, change) = (&mut rows.hold_updates, &mut rows.hold_changes);
     if let (Some(end), Some(change)) = (end.get_mut(&key), change.get_mut(&key)) {

@@ -49,7 +49,7 @@ pub(crate) fn event_updates(sets: &RowSets) -> Option<Statement> {
     Some(columns.update("events"))
 }
 
-/// A free seat; `state` is the last of its columns.
+/// The columns of an available seat. `state` is added last, so that a caller can set its conflict policy.
 fn seat_columns<'a, I: ExactSizeIterator<Item = &'a SeatRow> + Clone>(
     rows: I,
 ) -> Option<Columns<I>> {
@@ -69,7 +69,7 @@ pub(crate) fn seats(rows: &[SeatRow], route: Route) -> Option<Statement> {
     Some(columns.insert("seats", route))
 }
 
-/// Those that are there get the price, and stay whose they are.
+/// Inserts new seats. Existing seats get the new price, and keep their state and buyer.
 pub(crate) fn edited_seats(rows: &[&SeatRow]) -> Option<Statement> {
     let columns = seat_columns(rows.iter().copied())?.over(OnConflict::Never);
     Some(columns.replace("seats", "WHERE t.version <= EXCLUDED.version"))
@@ -140,7 +140,7 @@ pub(crate) fn hold_changes(sets: &RowSets) -> Option<Statement> {
     Some(columns.update("holds"))
 }
 
-/// What good tickets and ended ones have alike. One that is replaced by itself keeps when and where it was sold.
+/// The columns shared by valid and ended tickets. Replacing a row with the same ticket keeps its sale time and log position.
 fn ticket_columns<'a, I: ExactSizeIterator + Clone>(
     columns: Columns<I>,
     ticket: impl Fn(I::Item) -> &'a TicketRow,
@@ -186,7 +186,7 @@ pub(crate) fn ticket_conflicts(sets: &RowSets) -> Option<Statement> {
     }))
 }
 
-/// Tickets that were never in the table of good ones.
+/// Inserts tickets that were sold and ended within one batch directly into `ended_tickets`.
 pub(crate) fn brief_tickets(sets: &RowSets) -> Option<Statement> {
     let columns = ticket_columns(Columns::of(&sets.brief_tickets)?, |(ticket, _)| ticket)
         .column("reason", |(_, ended)| ended.reason)
@@ -194,7 +194,7 @@ pub(crate) fn brief_tickets(sets: &RowSets) -> Option<Statement> {
     Some(columns.insert("ended_tickets", Route::Tolerant))
 }
 
-/// Moves tickets that are good no more to where they are remembered.
+/// Moves tickets that are no longer valid from `tickets` to `ended_tickets`.
 pub(crate) fn ticket_ends(sets: &RowSets) -> Option<Statement> {
     const NAMES: &str = "event_id, seat_index, ticket_id, hold_id, buyer, price, payment_reference, \
                          sold_at, log_index, seq, reason, ended_at";

@@ -1,6 +1,7 @@
 //! The report on shill bidding flags the right bidders of two sales with lots, and not the innocent ones that resemble them.
 //!
-//! Each sale has 30 lots: the first six are of seller 11, the others of seller 12. A person's paddle is their number.
+//! Each sale has 30 lots: the first six belong to seller 11, the others to seller 12. A user's paddle number equals their user
+//! ID.
 
 use processing_unit::domains::DomainChange;
 use processing_unit::{Change, Named};
@@ -13,29 +14,29 @@ use crate::reports::Selection;
 
 const SALES: [u128; 2] = [41, 42];
 const LOTS: u32 = 30;
-/// Who wins every lot that nobody else is said to win, and bids first for all.
+/// Bids first on every lot, and wins each lot that has no other designated winner.
 const DEALER: u32 = 100;
 
 fn euros(amount: usize) -> Value {
     json!({"amount": format!("{amount}.00"), "currency": "EUR"})
 }
 
-/// Who bids for a lot after the dealer, each above the one before, and who of them withdraws at once.
+/// The users who bid on a lot after the dealer, in ascending order of bids, and whether each withdraws immediately.
 fn bidders(sale: u128, lot: u32) -> Vec<(u32, bool)> {
     let (is_first, is_few) = (sale == SALES[0], lot <= 6);
     let wants = [
         // A shill, and a collector of the same seller's lots who wins them.
         (101, is_first && is_few),
         (102, !is_first && is_few),
-        // Loses as often, at the seller who has most lots anyway.
+        // Loses as often as the shill, but on lots of the seller who has most of the lots.
         (103, is_first && (7..=12).contains(&lot)),
-        // Withdraws twice, and once.
+        // One bidder withdraws twice, the other only once.
         (104, is_first && [13, 14].contains(&lot)),
         (105, is_first && lot == 15),
-        // Has money from the seller, and from somebody else.
+        // One bidder has received money from the seller, the other from another user.
         (106, is_first && lot == 16),
         (107, is_first && lot == 17),
-        // Three who share the lots out, and one who meets each of them.
+        // A ring of three who divide the lots, and one bidder who competes with each of them.
         (111, lot.is_multiple_of(3)),
         (112, lot % 3 == 1),
         (113, lot % 3 == 2),

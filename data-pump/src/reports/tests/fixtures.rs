@@ -1,4 +1,4 @@
-//! A sale and some auctions that are small enough to work every report out by hand.
+//! Ticket sales and auctions that are small enough to compute every report by hand.
 //!
 //! Times are seconds after nine o'clock. Users: hosts 1 and 2, bidders 101 to 104, buyers 901 to 904.
 //! Ticket n of hold h is h * 100 + n.
@@ -35,7 +35,7 @@ pub(crate) fn at(seconds: u64) -> Timestamp {
 
 type Entry = Arc<ChangeBatch<Change>>;
 
-/// A log that grows by an entry a change.
+/// A log with one entry per change.
 struct Log(Vec<Entry>);
 
 impl Log {
@@ -62,7 +62,7 @@ impl Log {
             event: Arc::new(NewEvent {
                 event_id: EventId(id(event)),
                 name: name.to_owned(),
-                // A spreadsheet would take that for a formula.
+                // A spreadsheet would treat this name as a formula.
                 artist: "=Sextet".to_owned(),
                 venue: "Old Hall".to_owned(),
                 starts_at: at(36_000 + event as u64 * 60),
@@ -116,7 +116,7 @@ impl Log {
         self.office(seconds, sold);
     }
 
-    /// Item n * 10 and auction n, begun at once.
+    /// Creates item n * 10 and auction n, and starts the auction immediately.
     fn open(&mut self, auction: u128, host: u128, description: &str, (start, end): (u64, u64)) {
         let (host, item_id) = (UserId(id(host)), ItemId(id(auction * 10)));
         let item = auction::Change::ItemCreated {
@@ -158,7 +158,7 @@ impl Log {
         self.auction(start, started);
     }
 
-    /// Bid number n of an auction is a * 100 + n; aliases are the bidders' last digits.
+    /// Bid n of auction a has the ID a * 100 + n. Aliases are the last digits of the bidders' IDs.
     fn bid(&mut self, seconds: u64, bid: u128, bidder: u128, euros: i64, bids: u32) {
         let placed = auction::Change::BidPlaced {
             auction_id: AuctionId(id(bid / 100)),
@@ -220,14 +220,14 @@ fn sold(bid: u128, winner: u128, euros: i64) -> Outcome {
 
 /// Event 5 sells four of its seven seats, event 6 none of its two.
 ///
-/// | hold | made at | seats | what became of it |
+/// | hold | created at | seats | outcome |
 /// |---|---|---|---|
 /// | 20, buyer 901 | 10 | 0 and 1 (A, 89.50 each) | paid at 40 |
 /// | 21, buyer 902 | 12 | 4 (B, 45.00) | paid at 72 |
-/// | 22, buyer 903 | 75 | 2 and 3 | given back at 100 |
-/// | 23, buyer 903 | 110 | 3 | ran out at 410 |
+/// | 22, buyer 903 | 75 | 2 and 3 | released at 100 |
+/// | 23, buyer 903 | 110 | 3 | expired at 410 |
 /// | 24, buyer 901 | 420 | 5 (B, 45.00) | paid at 430 |
-/// | 25, buyer 904 | 440 | 6 | runs until 740 |
+/// | 25, buyer 904 | 440 | 6 | active until 740 |
 fn sales(log: &mut Log) {
     let sections = vec![
         section("A", 8_950, &[("1", 2), ("2", 2)]),
@@ -255,11 +255,11 @@ fn sales(log: &mut Log) {
 
 /// Lots 1 to 3 are host 1's, lots 4 to 6 host 2's.
 ///
-/// * 101 and 102 answer each other four times in lot 1 and four times in lot 2.
-/// * 102 bids in all three lots of host 1 and in lot 4, and wins none.
-/// * 104 bids four times in the last 30 seconds of lot 3; 102 three times, and once as they begin.
-/// * 101 outbids 102 in lot 4 and withdraws. In lot 5 104 withdraws what outbid nobody, and then 103
-///   what outbid only that.
+/// * 101 and 102 outbid each other four times in lot 1 and four times in lot 2.
+/// * 102 bids on all three lots of host 1 and on lot 4, and wins none.
+/// * 104 bids four times in the last 30 seconds of lot 3. 102 bids three times in that window, and once exactly at its start.
+/// * 101 outbids 102 in lot 4 and withdraws. In lot 5, 104 withdraws the opening bid. Then 103 withdraws a bid whose only
+///   predecessor is that withdrawn bid.
 fn auctions(log: &mut Log) {
     log.open(
         31,
@@ -280,7 +280,7 @@ fn auctions(log: &mut Log) {
     log.auction(1_080, extended);
     log.end(1_300, 31, sold(3_105, 101, 140));
 
-    // It has an estimate of its own, so nobody reads what is said here.
+    // This auction has an estimate field, so the estimate in the description is ignored.
     log.open(32, 1, "Estimate: EUR 1.00", (1_900, 2_120));
     log.bid(2_000, 3_201, 102, 100, 1);
     log.bid(2_030, 3_202, 101, 150, 2);
@@ -311,7 +311,7 @@ fn auctions(log: &mut Log) {
     }
     log.end(3_070, 33, sold(3_308, 104, 160));
 
-    // An estimate in another currency is none.
+    // An estimate in another currency is ignored.
     log.open(34, 2, "Estimate: USD 90.00 to 120.00", (3_900, 4_300));
     log.bid(4_000, 3_401, 103, 100, 1);
     log.bid(4_010, 3_402, 102, 120, 2);
@@ -337,7 +337,7 @@ fn auctions(log: &mut Log) {
     log.bid(6_000, 3_601, 104, 50, 1);
 }
 
-/// Three come to the concert's room within a minute; one leaves, two get in, one of them buys.
+/// Three users join the concert's waiting room within a minute. One leaves, two are admitted, and one of those buys.
 fn waiting_room(log: &mut Log) {
     let event_id = EventId(id(5));
     let mut add_change = |seconds, change| log.add(seconds, Change::WaitingRoom(change));
@@ -378,7 +378,7 @@ fn waiting_room(log: &mut Log) {
     );
 }
 
-/// 50.00 paid in, 20.00 sent, and 5.00 that the other side has forgotten.
+/// A top-up of 50.00, a transfer of 20.00, and a transfer of 5.00 that is booked on one side only.
 fn wallets(log: &mut Log) {
     let euros = |minor| Money {
         minor,
@@ -428,8 +428,8 @@ fn wallets(log: &mut Log) {
     post(300, (803, Movement::Sent), (901, 903), (500, 2_500), sent);
 }
 
-/// Ten requests of one day, answered after one to ten seconds by 902, two of them solved after a minute; one of the next,
-/// which nobody has.
+/// Ten requests on one day, which user 902 answers after one to ten seconds. Two are solved after a minute. One unassigned
+/// request follows on the next day.
 fn desk(log: &mut Log) {
     let new_request = |number: u32, filed_at, assigned_to: Option<u128>| DeskRequest {
         request_id: id(950 + u128::from(number)),
@@ -473,7 +473,7 @@ fn desk(log: &mut Log) {
     add_request(90_000, new_request(11, 90_000, None));
 }
 
-/// Everything, in log order.
+/// All entries of the fixture, in log order.
 pub(crate) fn history() -> Vec<Entry> {
     let mut log = Log(Vec::new());
     sales(&mut log);
@@ -484,7 +484,7 @@ pub(crate) fn history() -> Vec<Entry> {
     log.0
 }
 
-/// A kind of request in an hour after nine o'clock: how many failed, and how many took up to so many
+/// Statistics for one kind of request in the given hour after nine o'clock: the failures, and a latency histogram in
 /// milliseconds.
 pub(crate) fn served(
     hour: i64,
@@ -500,7 +500,7 @@ pub(crate) fn served(
     (NINE_MS.saturating_add_signed(hour * 3_600_000), served)
 }
 
-/// What the gateways of nodes 1 and 2 served on two days.
+/// Writes two days of request statistics for the gateways of nodes 1 and 2.
 pub(crate) async fn serve(connection: &mut PgConnection) {
     let promised = ObjectiveSettings::default();
     let quicker = ObjectiveSettings {
@@ -528,7 +528,7 @@ pub(crate) async fn serve(connection: &mut PgConnection) {
                 served(1, "subscribe", 1, &[]),
             ],
         ),
-        // The hour went on, and its row is written again.
+        // A later update in the same hour rewrites the row.
         (1, &promised, vec![served(0, "place_bid", 1, &bids)]),
     ];
     for (node, promised, rows) in wrote {

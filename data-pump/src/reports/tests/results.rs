@@ -11,8 +11,8 @@ use crate::pump::WritePosition;
 use crate::pump::tests::fixtures::{TestDatabase, id};
 use crate::reports::{REPORTS, ReportError, Selection, run, write_csv};
 
-/// A database with the tables, the views and the whole history. Its connection is closed again, since
-/// some databases have one only.
+/// A database with the tables, the views and the whole history. The connection is closed afterwards, because the embedded
+/// database allows only one.
 pub(crate) async fn filled() -> Option<TestDatabase> {
     let database = TestDatabase::start().await?;
     let mut connection = database.migrated().await;
@@ -67,8 +67,8 @@ pub(crate) async fn filled() -> Option<TestDatabase> {
     Some(database)
 }
 
-/// A value as the expected rows below have it: `#5` for the id 5, `09:00:40` for a time of the day of
-/// the history, nothing for none.
+/// Abbreviates a value as in the expected rows below: `#5` for the ID 5, `09:00:40` for a time on the history's day, and an empty
+/// string for `NULL`.
 fn short(value: Option<&str>) -> String {
     let text = value.unwrap_or_default();
     if let Ok(id) = Uuid::parse_str(text) {
@@ -115,12 +115,12 @@ pub(crate) fn expected() -> BTreeMap<&'static str, Vec<&'static str>> {
             "||Lot 1|things|sold|5|||10.00|140.00|EUR|09:21:40|#101|#1|||#31",
         ],
     );
-    // The history has no sale with lots: see `shill_tests`, and the tests of `grid`.
+    // The history has no sale with lots: see the module `auctions`, and the tests of `grid`.
     let of_sales = REPORTS
         .iter()
         .filter(|report| report.by_sale && !report.by_auction);
     rows.extend(of_sales.map(|report| (report.name, Vec::new())));
-    // Refunds, fees and tax are in `refill::hall_tests`.
+    // Refunds, fees and tax are in `pump::refill::tests`.
     rows.insert(
         "counter_sales",
         vec!["2025-10-09|#2|Autumn concert|cash|1|1|45.00|0.00|0.00|EUR|#5"],
@@ -181,7 +181,7 @@ fn expected_service() -> Vec<&'static str> {
         "2025-10-09|place_bid|2000|1|99.950|10|30|30|9|99.549|yes\
          |99.9 % available, 99 % within 250 ms|1|10",
         "2025-10-09|subscribe|1|1|0.000||||0||no|99.9 % available, 99 % within 250 ms|-1|0",
-        // One gateway promised 100 ms, the other 99 percent.
+        // The strictest objectives apply: 100 ms from one gateway, 99 percent from the other.
         "2025-10-08|place_bid|100|0|100.000|100|250|500|10|90.000|no\
          |99.9 % available, 99 % within 100 ms|0|-9",
     ]
@@ -393,7 +393,7 @@ async fn every_report_says_what_was_worked_out_by_hand() {
     as_csv(&database).await;
 }
 
-/// The rest of the row are the moment of writing and the time since.
+/// Ignores the columns that vary: the time of the last write, and its age.
 fn lag_is_right(_: &TestDatabase, found: &[String]) {
     let [row] = found else {
         panic!("a row a partition: {found:?}");
@@ -406,7 +406,7 @@ fn lag_is_right(_: &TestDatabase, found: &[String]) {
     assert_eq!(values[5..], ["1", "#77"]);
 }
 
-/// Each narrowing that a report takes, against the rows of the whole.
+/// Checks each filter of each report against the unfiltered rows.
 async fn narrowed(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&str>>) {
     let by_event = Selection {
         event_id: Some(id(5)),
@@ -441,7 +441,7 @@ async fn narrowed(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&str>>)
             assert!(none.is_empty(), "{}: {none:?}", report.name);
         }
     }
-    // Exactly from the given moment on; sums up to a minute still count what was before.
+    // The time filter is inclusive. Running totals still include earlier minutes.
     let since = |seconds: i64| Selection {
         since_ms: Some(i64::try_from(NINE_MS).expect("this millennium") + seconds * 1_000),
         ..Selection::default()

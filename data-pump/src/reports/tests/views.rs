@@ -69,7 +69,7 @@ fn as_user(database: &TestDatabase, user: &str) -> String {
     format!("postgres://{user}@{rest}")
 }
 
-/// The SQLSTATE with which a statement is refused.
+/// The SQLSTATE with which a statement is rejected.
 async fn error_code(connection: &mut PgConnection, sql: &str) -> String {
     let outcome = sqlx::raw_sql(AssertSqlSafe(sql.to_owned()))
         .execute(connection)
@@ -126,7 +126,7 @@ async fn the_report_role_reads_every_report_and_nothing_else() {
             "{sql}: {code}"
         );
     }
-    // The default can be set aside; the privileges cannot.
+    // The role can override the read-only default, but not its privileges.
     reader
         .execute("SET default_transaction_read_only = off")
         .await
@@ -134,7 +134,7 @@ async fn the_report_role_reads_every_report_and_nothing_else() {
     for report in REPORTS {
         let delete = format!("DELETE FROM {}", report.view());
         let code = error_code(&mut reader, &delete).await;
-        // Views of more than one table cannot be written by anybody.
+        // Views over several tables are not updatable for any user.
         assert!([FORBIDDEN, "55000"].contains(&code.as_str()), "{code}");
     }
     for table in &tables {
@@ -196,7 +196,7 @@ async fn a_pump_that_may_not_make_roles_starts_and_says_what_to_do() {
         .await
         .expect("may read now");
 
-    // As every database was before PostgreSQL 15.
+    // This was the default before PostgreSQL 15.
     administrator
         .execute("GRANT CREATE ON SCHEMA public TO PUBLIC")
         .await
