@@ -28,7 +28,7 @@ fn sources(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// The top-level folders with crates, from the top down. A crate may use its own folder and those after it.
-const LAYERS: [&str; 12] = [
+const LAYERS: [&str; 13] = [
     "benches",
     "cli",
     "gateway",
@@ -40,11 +40,12 @@ const LAYERS: [&str; 12] = [
     "web",
     "config",
     "client",
+    "sdk",
     "testing",
 ];
 
 /// Crates that may use less than their layer allows, with the folders that they may use.
-const RESTRICTED: [(&str, &[&str]); 12] = [
+const RESTRICTED: [(&str, &[&str]); 14] = [
     // These two only talk to gateways, and build without consensus or a database driver.
     ("benches", &["cli/console", "grid/core", "client"]),
     ("cli/console", &["processing-unit"]),
@@ -57,12 +58,17 @@ const RESTRICTED: [(&str, &[&str]); 12] = [
         "integrations/plans",
         &["processing-unit", "integrations/sheets"],
     ),
-    ("processing-unit", &["grid/core"]),
+    (
+        "processing-unit",
+        &["grid/core", "processing-unit/deployed"],
+    ),
+    ("processing-unit/deployed", &["grid/core"]),
     ("grid/core", &[]),
     ("web", &[]),
     ("config", &[]),
-    // Users build it into their programs.
+    // Users build these into their programs.
     ("client", &[]),
+    ("sdk", &[]),
 ];
 
 fn manifest(folder: &str) -> toml::Table {
@@ -138,6 +144,7 @@ fn the_pure_crates_have_no_way_to_the_outside() {
         "bincode",
         "blake3",
         "bytes",
+        "deployed",
         "grid-core",
         "hashbrown",
         "rmp-serde",
@@ -145,10 +152,14 @@ fn the_pure_crates_have_no_way_to_the_outside() {
         "schemars",
         "serde",
         "serde_bytes",
+        "serde_json",
         "sha2",
         "smallvec",
         "thiserror",
         "uuid",
+        "wasm-encoder",
+        "wasmi",
+        "wasmparser",
         "xxhash-rust",
     ];
     let forbidden = [
@@ -160,7 +171,7 @@ fn the_pure_crates_have_no_way_to_the_outside() {
         "std::thread",
         "f64",
     ];
-    for folder in ["grid/core", "processing-unit"] {
+    for folder in ["grid/core", "processing-unit", "processing-unit/deployed"] {
         for dependency in dependencies(folder, "dependencies") {
             assert!(
                 harmless.contains(&dependency.as_str()),

@@ -37,6 +37,7 @@ use crate::ticketing::on_sale::Sales;
 use crate::ticketing::order::OrderSpace;
 use crate::ticketing::passes::PassSpace;
 use crate::ticketing::show::ShowSpace;
+use crate::units::UnitsSpace;
 use unread_messages::Unread;
 use uuid::Uuid;
 

@@ -38,6 +38,8 @@ pub const LEVEL_HALLS: u16 = 15;
 pub const LEVEL_BUDGETS: u16 = 16;
 /// Ownership needs the role, staff and bidders of one sale exclude each other, and accounts have a second factor and consent.
 pub const LEVEL_ACCESS: u16 = 17;
+/// Users deploy their own processing units.
+pub const LEVEL_UNITS: u16 = 18;
 
 /// The newest level that this build knows.
-pub(crate) const LEVEL_NEWEST: u16 = LEVEL_ACCESS;
+pub(crate) const LEVEL_NEWEST: u16 = LEVEL_UNITS;

@@ -9,6 +9,7 @@
 //! | [`payments`] | wallets, exchange rates |
 //! | [`accounts`] | users, login identifiers, mailboxes, gifts, follows |
 //! | [`desk`] | support requests |
+//! | [`units`] | the processing units that users deploy |
 //! | across areas | [`archive`], [`budget`], [`host`] |
 //!
 //! [`Unit`] combines them into the single [`grid_core::Space`] that a partition holds. It calls [`auctions::auction`],
@@ -25,7 +26,7 @@
 //! seat has two holders; no accepted bid is below the minimum; the highest valid bid wins, and the earlier one among equal bids; an
 //! item has at most one unfinished auction; a waiting room's order matches its published lottery; the wallet ledgers sum to zero.
 //!
-//! The crate reads no clock, draws no random numbers, and uses no network, files, SQL or JSON. Time and entropy come with the log
+//! The crate reads no clock, draws no random numbers, and uses no network, files or SQL. Time and entropy come with the log
 //! entry, and the crate's dependencies exclude the rest.
 
 mod feature_level;
@@ -50,6 +51,7 @@ pub mod payments;
 mod subject;
 pub mod ticketing;
 mod unit;
+pub mod units;
 
 pub use archive::unpacked::Unpacked;
 pub use common::named::Named;

@@ -39,6 +39,7 @@ use crate::ticketing::order::messages as order;
 use crate::ticketing::passes::messages as passes;
 use crate::ticketing::show::messages as show;
 use crate::ticketing::waiting_room::messages as waiting_room;
+use crate::units::messages as units;
 
 /// The context of the log entry that is being applied: its time and entropy, and the sink for change events.
 pub(crate) type Context<'a, 'b> = &'a mut ApplyContext<'b, Change>;

@@ -357,6 +357,10 @@ impl Space for Unit {
         reply
     }
 
+    fn is_transient(reply: &Reply) -> bool {
+        matches!(reply, Reply::Domain(Named(Ok(domains::Done::Units(reply)))) if reply.is_transient())
+    }
+
     fn deliver(&mut self, context: Context, message: &PartitionMessage) {
         self.domains.deliver(context, message);
     }
@@ -459,6 +463,10 @@ impl Space for Unit {
             domains::DomainQuery::Ended(question) => {
                 let answer = ended.slow_answer(question, (auctions, sales, orders))?;
                 Some(Box::new(move || wrapped(domains::Answer::Ended(answer()))))
+            }
+            domains::DomainQuery::Units(query) => {
+                let answer = self.domains.units.slow_answer(query)?;
+                Some(Box::new(move || wrapped(domains::Answer::Units(answer()))))
             }
             _ => None,
         }

@@ -196,7 +196,9 @@ async fn provide(client: GridClient<Unit>, provider: Rc<RefCell<Book>>) {
                     }
                     Some(Task::Mail(_) | Task::Push(_)) => write_result(&MailOutcome::Sent),
                     Some(Task::Passes(_)) => Vec::new(),
-                    Some(Task::Signal(_)) => write_result(&WebhookOutcome::Taken { status: 200 }),
+                    Some(Task::Signal(_) | Task::UnitWebhook(_)) => {
+                        write_result(&WebhookOutcome::Taken { status: 200 })
+                    }
                     None => continue,
                 };
                 let number = job.number;

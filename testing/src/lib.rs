@@ -1,5 +1,5 @@
-//! Reports tests that cannot run on this machine. Rust's test harness has no way to skip a test at run time, and hides the
-//! output of tests that pass.
+//! Support for the tests of all crates: stored WebAssembly modules, and a way to report a test that cannot run on this machine.
+//! Rust's test harness cannot skip a test at run time, and hides the output of tests that pass.
 
 use std::fmt::Arguments;
 use std::fs::OpenOptions;
@@ -34,4 +34,15 @@ pub fn report_skipped(reason: Arguments<'_>) {
         file.and_then(|mut file| file.write_all(line.as_bytes()))
             .expect("TEST_SKIPPED names a writable file");
     }
+}
+
+/// Modules that were built once from `examples/`. Tests deploy them without a WebAssembly toolchain, and pin their fuel, so do
+/// not rebuild them.
+pub mod modules {
+    /// `examples/counter`.
+    pub const COUNTER: &[u8] = include_bytes!("../modules/counter.wasm");
+    /// `examples/parking`.
+    pub const PARKING_1: &[u8] = include_bytes!("../modules/parking-1.wasm");
+    /// `examples/parking` with the feature `v2`.
+    pub const PARKING_2: &[u8] = include_bytes!("../modules/parking-2.wasm");
 }

@@ -96,6 +96,13 @@ pub trait Space: Default + Send + Sync + 'static {
         command: Self::Command,
     ) -> Self::Reply;
 
+    /// Whether a reply only asks the caller to try again later, and its command has had no effect that a retry could repeat. The
+    /// grid stores no idempotency record for it, so a retry with the same key runs the command.
+    fn is_transient(reply: &Self::Reply) -> bool {
+        let _ = reply;
+        false
+    }
+
     /// Migrates the state when the partition's feature level rises. Called once per partition and upgrade, with
     /// the previous level in `before`.
     fn follow_newer(&mut self, context: &mut ApplyContext<'_, Self::Change>, before: u16) {

@@ -155,6 +155,11 @@ pub trait Record {
     /// The record's primary key.
     fn key(&self) -> RecordKey;
 
+    /// Whether the object no longer exists, so that its row must be deleted.
+    fn is_deleted(&self) -> bool {
+        false
+    }
+
     /// The record's content, without its key.
     fn data(&self) -> impl Serialize
     where

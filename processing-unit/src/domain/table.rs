@@ -127,6 +127,16 @@ macro_rules! domains {
                 command host::SetHost => set(auctions, sales, saleroom, shows) -> host::HostSet | host::Rejection,
                 change host::HostChanged,
             }
+            units: UnitsSpace = Units {
+                command units::Command => apply() -> units::Reply,
+                query units::Query => query() -> units::Answer,
+                change units::Change,
+                message Units(units::Notice) => deliver(),
+                job UnitWebhook(units::UnitWebhook) => finish_webhook(),
+                record UnitRow(units::Row),
+                record Deployment(units::Deployment),
+                due next_deadline => fire_next(),
+            }
         }
     };
 }

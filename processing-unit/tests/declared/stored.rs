@@ -395,7 +395,7 @@ impl Life {
                 let result = write_result(&self.provider_says(number, &task));
                 JobUpdate::Done { number, result }
             }
-            Task::Signal(_) | Task::Push(_) => JobUpdate::Drop { number },
+            Task::Signal(_) | Task::Push(_) | Task::UnitWebhook(_) => JobUpdate::Drop { number },
             Task::Mail(_) | Task::Passes(_) => {
                 let outcomes = [
                     MailOutcome::Sent,

@@ -214,13 +214,15 @@ impl<S: Space> EntryApplier<'_, S> {
             false => IdempotencyRecords::remember,
         };
         let (now, encoded) = (self.context.now(), &self.outputs.replies[start..]);
-        remember(
-            self.idempotency,
-            record.key,
-            record.fingerprint,
-            now,
-            encoded,
-        );
+        if !S::is_transient(&reply) {
+            remember(
+                self.idempotency,
+                record.key,
+                record.fingerprint,
+                now,
+                encoded,
+            );
+        }
         self.collect()?;
         Ok(reply)
     }

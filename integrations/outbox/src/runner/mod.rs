@@ -205,7 +205,7 @@ impl Queues {
         let queue = match read_task(&job.body) {
             Some(Task::Mail(_)) => &mut self.mails,
             Some(Task::Push(_)) => &mut self.pushes,
-            Some(Task::Signal(_)) => &mut self.signals,
+            Some(Task::Signal(_) | Task::UnitWebhook(_)) => &mut self.signals,
             Some(Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task)) => match task {
                 payment::Task::Watch { .. } => &mut self.watches,
                 payment::Task::Refund { .. }
@@ -398,6 +398,7 @@ async fn attempt(
             after_writing(unless_stale(attempt, push.says.kind.is_passing(), age))
         }
         Some(Task::Signal(signal)) => deliver_webhook(outside, when, &signal).await,
+        Some(Task::UnitWebhook(job)) => deliver_webhook(outside, when, &job.webhook).await,
         Some(Task::Passes(event_id)) => match &outside.phones {
             None => Step::Done(Vec::new()),
             Some(phones) => match phones.notify(event_id).await {

@@ -1,0 +1,122 @@
+//! Finds the changes between two versions of a unit that would break its callers or its stored state.
+
+mod schema;
+
+use serde_json::Value;
+
+use crate::interface::{Audience, Item, Kind, Role};
+use crate::manifest::{EntityManifest, ItemManifest, Manifest};
+use schema::{Extra, accepts};
+
+/// The reasons why `new` cannot replace `old` safely; empty if it can.
+#[must_use]
+pub fn deployment_breaks(old: &Manifest, new: &Manifest) -> Vec<String> {
+    let mut breaks = Vec::new();
+    for before in &old.entities {
+        let Some(after) = new.entity(&before.name) else {
+            breaks.push(format!("the entity type `{}` is removed", before.name));
+            continue;
+        };
+        let mut found = state_breaks(before, after);
+        found.extend(
+            before
+                .items
+                .iter()
+                .filter_map(|item| item_break(item, after)),
+        );
+        breaks.extend(found.iter().map(|one| format!("{}: {one}", before.name)));
+    }
+    breaks
+}
+
+/// The reasons why `target` may be unable to read the state that `active` has written. Callers are not considered, because
+/// a rollback is meant to take new features away. The state machine checks the reverse migrations.
+#[must_use]
+pub fn rollback_breaks(active: &Manifest, target: &Manifest) -> Vec<String> {
+    let mut breaks = Vec::new();
+    for written in &active.entities {
+        let reader = target.entity(&written.name);
+        let Some(reader) = reader.filter(|one| one.state_version == written.state_version) else {
+            continue;
+        };
+        for (view, _, schema) in written.views() {
+            let mut views = reader.views();
+            if let Some((_, _, read)) = views.find(|(other, _, _)| *other == view)
+                && let Err(reason) = accepts(read, schema, Extra::Ignored)
+            {
+                breaks.push(format!(
+                    "{view}: the earlier version cannot read the state: {reason}"
+                ));
+            }
+        }
+    }
+    breaks
+}
+
+fn state_breaks(old: &EntityManifest, new: &EntityManifest) -> Vec<String> {
+    let (from, to) = (old.state_version, new.state_version);
+    if from != to {
+        let is_missing = new.interface().migrations(from, to).is_none();
+        let reason =
+            format!("the state version changes from {from} to {to}, but a migration is missing");
+        return is_missing.then_some(reason).into_iter().collect();
+    }
+    let check = |(view, collection, schema): (String, Option<&str>, &Value)| {
+        let label = collection.map_or("the state".to_owned(), |c| format!("the collection `{c}`"));
+        let reason = match new.views().find(|(other, _, _)| *other == view) {
+            Some((_, _, reader)) => accepts(reader, schema, Extra::Lost).err()?,
+            None => "it is removed".to_owned(),
+        };
+        Some(format!("{label} changes without a migration: {reason}"))
+    };
+    old.views().filter_map(check).collect()
+}
+
+fn item_break(old: &ItemManifest, entity: &EntityManifest) -> Option<String> {
+    let Item { kind, name, .. } = &old.item;
+    if matches!(kind, Kind::Collection | Kind::Migration) {
+        return None;
+    }
+    let is_successor = |new: &&ItemManifest| {
+        let is_kind =
+            new.item.kind == *kind || (*kind, new.item.kind) == (Kind::Query, Kind::Watch);
+        is_kind && new.item.name == *name
+    };
+    let reason = match entity.items.iter().find(is_successor) {
+        Some(new) => compare(old, new).err()?,
+        None => "it is removed".to_owned(),
+    };
+    Some(format!("{} `{name}`: {reason}", kind.name()))
+}
+
+fn compare(old: &ItemManifest, new: &ItemManifest) -> Result<(), String> {
+    let is_kept = |role: &&Role| {
+        let covers = |by: &Role| {
+            by == *role
+                || *by == Role::Anyone
+                || (*by == Role::User && **role != Role::Anyone)
+                || (*by, **role) == (Role::Manager, Role::Admin)
+        };
+        new.item.roles.iter().any(covers)
+    };
+    if let Some(role) = old.item.roles.iter().find(|role| !is_kept(role)) {
+        return Err(format!("the role {} loses access", role.name()));
+    }
+    match (old.item.audience, new.item.audience) {
+        (Audience::Exported, Audience::Watchers) => {
+            return Err("it is no longer exported".to_owned());
+        }
+        (Audience::Exported | Audience::Watchers, Audience::Private) => {
+            return Err("it becomes private".to_owned());
+        }
+        _ => {}
+    }
+    let input = |reason| format!("existing input would be rejected or ignored: {reason}");
+    let output = |reason| format!("its readers would get values that they do not expect: {reason}");
+    accepts(&new.input, &old.input, Extra::Lost).map_err(input)?;
+    accepts(&old.output, &new.output, Extra::Ignored).map_err(output)?;
+    match old.item.kind {
+        Kind::Timer | Kind::Message => accepts(&new.data, &old.data, Extra::Lost).map_err(input),
+        _ => accepts(&old.data, &new.data, Extra::Ignored).map_err(output),
+    }
+}

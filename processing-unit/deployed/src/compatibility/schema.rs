@@ -1,0 +1,283 @@
+//! Decides whether a reader's JSON Schema accepts every value that a writer's schema allows. In doubt the answer is no.
+
+use serde_json::{Map, Value};
+
+/// Nested alternatives can take exponential time, so the check gives up after this many comparisons.
+const STEPS_MAX: u32 = 100_000;
+const DEPTH_MAX: usize = 64;
+const TYPES: [&str; 6] = ["null", "boolean", "number", "string", "array", "object"];
+static ANY: Value = Value::Bool(true);
+
+/// The meaning of a field that the writer has and the reader does not know.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Extra {
+    Ignored,
+    /// An error: stored data or a caller's input would lose it.
+    Lost,
+}
+
+pub(super) fn accepts(reader: &Value, writer: &Value, extra: Extra) -> Result<(), String> {
+    if reader == writer {
+        return Ok(());
+    }
+    let mut check = Check {
+        roots: (reader, writer),
+        extra,
+        steps: 0,
+        open: Vec::new(),
+    };
+    check.schemas(reader, writer, "")
+}
+
+/// A schema with a single `type`, and without references or alternatives at its top.
+type Simple = Map<String, Value>;
+
+struct Check<'a> {
+    roots: (&'a Value, &'a Value),
+    extra: Extra,
+    steps: u32,
+    /// The comparisons in progress. Meeting one again means a recursive type.
+    open: Vec<(Value, Value)>,
+}
+
+fn at(path: &str, problem: &str) -> String {
+    match path.strip_prefix('.') {
+        Some(field) => format!("`{field}` {problem}"),
+        None => format!("the value{path} {problem}"),
+    }
+}
+
+impl Check<'_> {
+    fn step(&mut self, depth: usize) -> Result<(), String> {
+        self.steps += 1;
+        match self.steps > STEPS_MAX || depth > DEPTH_MAX {
+            true => Err("the schemas are too complex to compare".to_owned()),
+            false => Ok(()),
+        }
+    }
+
+    fn schemas(&mut self, reader: &Value, writer: &Value, path: &str) -> Result<(), String> {
+        if *reader == ANY || self.open.iter().any(|(r, w)| r == reader && w == writer) {
+            return Ok(());
+        }
+        let readers = self.alternatives(self.roots.0, reader, &Simple::new(), 0)?;
+        let writers = self.alternatives(self.roots.1, writer, &Simple::new(), 0)?;
+        self.open.push((reader.clone(), writer.clone()));
+        let result = writers.iter().try_for_each(|w| self.any(&readers, w, path));
+        self.open.pop();
+        result
+    }
+
+    fn any(&mut self, readers: &[Simple], writer: &Simple, path: &str) -> Result<(), String> {
+        let written = type_of(writer);
+        let mut reason = at(
+            path,
+            &format!("may be of type {written}, which does not fit"),
+        );
+        for reader in readers {
+            self.step(self.open.len())?;
+            if type_of(reader) == written || (type_of(reader), written) == ("number", "integer") {
+                match self.simple(reader, writer, path) {
+                    Ok(()) => return Ok(()),
+                    Err(found) => reason = found,
+                }
+            }
+        }
+        Err(reason)
+    }
+
+    /// Expands a schema into alternatives, each merged with the keywords in `outer`.
+    fn alternatives(
+        &mut self,
+        root: &Value,
+        schema: &Value,
+        outer: &Simple,
+        depth: usize,
+    ) -> Result<Vec<Simple>, String> {
+        self.step(depth)?;
+        let mut own = match schema {
+            Value::Bool(false) => return Ok(Vec::new()),
+            Value::Object(own) => merged(outer, own),
+            _ => outer.clone(),
+        };
+        own.remove("$defs");
+        if let Some(Value::String(reference)) = own.remove("$ref") {
+            let target = reference.strip_prefix('#').and_then(|to| root.pointer(to));
+            let target = target.ok_or_else(|| format!("{reference} leads nowhere"))?;
+            return self.alternatives(root, target, &own, depth + 1);
+        }
+        let choices =
+            if let Some(Value::Array(all)) = own.remove("oneOf").or_else(|| own.remove("anyOf")) {
+                all
+            } else if let Some(Value::Array(values)) = own.remove("enum") {
+                values
+                    .into_iter()
+                    .map(|value| single("const", value))
+                    .collect()
+            } else if let Some(value) = own.get("const") {
+                own.insert("type".to_owned(), type_of_value(value).into());
+                return Ok(vec![own]);
+            } else if own.get("type").is_some_and(Value::is_string) {
+                return Ok(vec![own]);
+            } else if let Some(Value::Array(types)) = own.remove("type") {
+                types.into_iter().map(|name| single("type", name)).collect()
+            } else {
+                TYPES.map(|name| single("type", name.into())).to_vec()
+            };
+        let mut all = Vec::new();
+        for choice in &choices {
+            all.extend(self.alternatives(root, choice, &own, depth + 1)?);
+        }
+        Ok(all)
+    }
+
+    fn simple(&mut self, reader: &Simple, writer: &Simple, path: &str) -> Result<(), String> {
+        if let Some(only) = reader.get("const") {
+            return match writer.get("const") {
+                Some(value) if value == only => Ok(()),
+                Some(value) => Err(at(path, &format!("may be {value}, which does not fit"))),
+                None => Err(at(path, "may have values that do not fit")),
+            };
+        }
+        match type_of(writer) {
+            "null" | "boolean" => Ok(()),
+            "integer" | "number" => {
+                let ((low, high), (from, to)) = (range(reader), range(writer));
+                let fits = low <= from && to <= high;
+                fits.then_some(())
+                    .ok_or_else(|| at(path, "may be out of range"))
+            }
+            "string" => restrictions(
+                reader,
+                writer,
+                &["pattern", "format", "minLength", "maxLength"],
+                path,
+            ),
+            "array" => self.arrays(reader, writer, path),
+            _ => self.objects(reader, writer, path),
+        }
+    }
+
+    fn arrays(&mut self, reader: &Simple, writer: &Simple, path: &str) -> Result<(), String> {
+        restrictions(
+            reader,
+            writer,
+            &["minItems", "maxItems", "uniqueItems"],
+            path,
+        )?;
+        let element = |schema: &Simple, index: usize| {
+            let listed = schema.get("prefixItems").and_then(|all| all.get(index));
+            listed.or(schema.get("items")).unwrap_or(&ANY).clone()
+        };
+        let listed = [reader, writer].map(|schema| list(schema, "prefixItems").len());
+        let path = format!("{path}[]");
+        (0..=listed[0].max(listed[1]))
+            .try_for_each(|i| self.schemas(&element(reader, i), &element(writer, i), &path))
+    }
+
+    fn objects(&mut self, reader: &Simple, writer: &Simple, path: &str) -> Result<(), String> {
+        restrictions(reader, writer, &["allOf", "patternProperties"], path)?;
+        let field = |name: &str| format!("{path}.{name}");
+        let mut required = list(reader, "required").iter();
+        if let Some(name) = required.find(|name| !list(writer, "required").contains(name)) {
+            let name = name.as_str().unwrap_or_default();
+            return Err(at(&field(name), "is required, but may be missing"));
+        }
+        let others = reader.get("additionalProperties");
+        let properties = writer.get("properties").and_then(Value::as_object);
+        for (name, written) in properties.into_iter().flatten() {
+            let known = reader.get("properties").and_then(|all| all.get(name));
+            match known.or(others) {
+                None if self.extra == Extra::Ignored => {}
+                None | Some(Value::Bool(false)) => {
+                    return Err(at(&field(name), "is unknown to the reader"));
+                }
+                Some(read) => self.schemas(read, written, &field(name))?,
+            }
+        }
+        match (others, writer.get("additionalProperties")) {
+            (_, None | Some(Value::Bool(false))) => Ok(()),
+            (None, _) if self.extra == Extra::Ignored => Ok(()),
+            (None, _) => Err(at(path, "may have fields that are unknown to the reader")),
+            (Some(read), Some(written)) => self.schemas(read, written, &field("*")),
+        }
+    }
+}
+
+fn single(keyword: &str, value: Value) -> Value {
+    Value::Object(Map::from_iter([(keyword.to_owned(), value)]))
+}
+
+/// The keywords of both schemas. Their properties and required fields are joined; otherwise `inner` wins.
+fn merged(outer: &Simple, inner: &Simple) -> Simple {
+    let mut both = outer.clone();
+    for (keyword, value) in inner {
+        match (keyword.as_str(), both.get_mut(keyword), value) {
+            ("properties", Some(Value::Object(known)), Value::Object(more)) => {
+                known.extend(more.clone())
+            }
+            ("required", Some(Value::Array(known)), Value::Array(more)) => {
+                known.extend(more.clone())
+            }
+            _ => drop(both.insert(keyword.clone(), value.clone())),
+        }
+    }
+    both
+}
+
+fn list<'a>(schema: &'a Simple, keyword: &str) -> &'a [Value] {
+    let values = schema.get(keyword).and_then(Value::as_array);
+    values.map_or(&[], Vec::as_slice)
+}
+
+fn type_of(schema: &Simple) -> &str {
+    let name = schema.get("type").and_then(Value::as_str);
+    name.unwrap_or_default()
+}
+
+fn type_of_value(value: &Value) -> &'static str {
+    match value {
+        Value::Null => "null",
+        Value::Bool(_) => "boolean",
+        Value::Number(number) if number.as_i128().is_some() => "integer",
+        Value::Number(_) => "number",
+        Value::String(_) => "string",
+        Value::Array(_) => "array",
+        Value::Object(_) => "object",
+    }
+}
+
+/// Each of these keywords must be absent in the reader, or equal in the writer.
+fn restrictions(
+    reader: &Simple,
+    writer: &Simple,
+    keywords: &[&str],
+    path: &str,
+) -> Result<(), String> {
+    let differs = |keyword: &&&str| {
+        reader
+            .get(**keyword)
+            .is_some_and(|r| writer.get(**keyword) != Some(r))
+    };
+    match keywords.iter().find(differs) {
+        Some(keyword) => Err(at(path, &format!("has a different `{keyword}`"))),
+        None => Ok(()),
+    }
+}
+
+/// The bounds of a number, from its format and its whole-number limits.
+fn range(schema: &Simple) -> (i128, i128) {
+    let bound = |keyword| schema.get(keyword)?.as_number()?.as_i128();
+    let (low, high) = match schema.get("format").and_then(Value::as_str) {
+        Some("int32" | "int") => (i32::MIN.into(), i32::MAX.into()),
+        Some("int64") => (i64::MIN.into(), i64::MAX.into()),
+        Some("uint32" | "uint") => (0, u32::MAX.into()),
+        Some("uint64" | "unix-millis") => (0, u64::MAX.into()),
+        _ => (i128::MIN, i128::MAX),
+    };
+    let only = bound("const");
+    (
+        only.or(bound("minimum")).unwrap_or(low),
+        only.or(bound("maximum")).unwrap_or(high),
+    )
+}

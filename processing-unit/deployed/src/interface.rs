@@ -1,0 +1,266 @@
+//! The part of a manifest that the state machine needs: names, kinds and roles, without schemas.
+
+use serde::{Deserialize, Serialize};
+
+/// A class of callers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[expect(missing_docs, reason = "the others are the roles of tokens")]
+pub enum Role {
+    /// Every caller whom the gateway admits.
+    Anyone,
+    /// Every authenticated caller.
+    User,
+    Bidder,
+    Buyer,
+    Host,
+    Manager,
+    Admin,
+    Cashier,
+    Steward,
+}
+
+impl Role {
+    /// Every role, in the order of their bits in [`Roles`].
+    pub const ALL: [Self; 9] = [
+        Self::Anyone,
+        Self::User,
+        Self::Bidder,
+        Self::Buyer,
+        Self::Host,
+        Self::Manager,
+        Self::Admin,
+        Self::Cashier,
+        Self::Steward,
+    ];
+
+    /// The role's name in manifests and tokens.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Anyone => "anyone",
+            Self::User => "user",
+            Self::Bidder => "bidder",
+            Self::Buyer => "buyer",
+            Self::Host => "host",
+            Self::Manager => "manager",
+            Self::Admin => "admin",
+            Self::Cashier => "cashier",
+            Self::Steward => "steward",
+        }
+    }
+}
+
+/// A caller's set of roles.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Roles(u16);
+
+impl Roles {
+    /// Whether the set contains the role.
+    #[must_use]
+    pub const fn has(self, role: Role) -> bool {
+        self.0 & (1 << role as u16) != 0
+    }
+}
+
+impl FromIterator<Role> for Roles {
+    fn from_iter<I: IntoIterator<Item = Role>>(roles: I) -> Self {
+        Self(roles.into_iter().fold(0, |set, r| set | 1 << r as u16))
+    }
+}
+
+/// The kinds of item in an entity type.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Kind {
+    /// A caller's write.
+    Command,
+    /// A caller's read.
+    Query,
+    /// The query that admits a subscriber, and returns the subscription's snapshot.
+    Watch,
+    /// The handler of a timer.
+    Timer,
+    /// The handler of a message from another entity.
+    Message,
+    /// Converts stored state between two state versions.
+    Migration,
+    /// Rows with keys.
+    Collection,
+    /// A change event.
+    Event,
+    /// An outgoing webhook.
+    Webhook,
+}
+
+impl Kind {
+    /// The kind's name in manifests.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Command => "command",
+            Self::Query => "query",
+            Self::Watch => "watch",
+            Self::Timer => "timer",
+            Self::Message => "message",
+            Self::Migration => "migration",
+            Self::Collection => "collection",
+            Self::Event => "event",
+            Self::Webhook => "webhook",
+        }
+    }
+
+    /// Whether clients call it.
+    #[must_use]
+    pub const fn has_callers(self) -> bool {
+        matches!(self, Self::Command | Self::Query | Self::Watch)
+    }
+}
+
+/// The receivers of an event, besides SQL and the audit trail.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Audience {
+    /// The entity's subscribers.
+    #[default]
+    Watchers,
+    /// The subscribers, and the exporter if its settings select the event.
+    Exported,
+    /// No others.
+    Private,
+}
+
+/// A handler or a data type of an entity type.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Item {
+    /// Its kind.
+    pub kind: Kind,
+    /// Unique among the entity type's items of this kind.
+    pub name: String,
+    /// A caller needs one of these.
+    #[serde(default)]
+    pub roles: Vec<Role>,
+    /// For an event.
+    #[serde(default)]
+    pub audience: Audience,
+    /// For a migration: the state versions from and to.
+    #[serde(default)]
+    pub versions: Option<(u32, u32)>,
+}
+
+impl Item {
+    /// Whether a caller with these roles may call the item.
+    ///
+    /// # Errors
+    /// A message that names the needed roles.
+    pub fn admit(&self, held: Roles) -> Result<(), String> {
+        if self.roles.iter().any(|role| held.has(*role)) {
+            return Ok(());
+        }
+        let needed: Vec<_> = self.roles.iter().map(|role| role.name()).collect();
+        Err(format!(
+            "`{}` needs the role {}",
+            self.name,
+            needed.join(" or ")
+        ))
+    }
+}
+
+/// One type of entity.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EntityType {
+    /// Unique in the unit.
+    pub name: String,
+    /// The version of its stored state. A change needs a migration.
+    pub state_version: u32,
+    /// The module is called with an index into this list.
+    pub items: Vec<Item>,
+}
+
+impl EntityType {
+    /// An item with its index.
+    #[must_use]
+    pub fn item(&self, kind: Kind, name: &str) -> Option<(usize, &Item)> {
+        let mut items = self.items.iter().enumerate();
+        items.find(|(_, item)| item.kind == kind && item.name == name)
+    }
+
+    /// The handler that a client means. A watch handler is also a query, and a subscription needs no name.
+    ///
+    /// # Errors
+    /// A message that lists the existing handlers.
+    pub fn handler(&self, kind: Kind, name: &str) -> Result<(usize, &Item), String> {
+        let is_kind =
+            |item: &Item| item.kind == kind || (kind == Kind::Query && item.kind == Kind::Watch);
+        let mut items = self.items.iter().enumerate();
+        let found =
+            items.find(|(_, item)| is_kind(item) && (item.name == name || kind == Kind::Watch));
+        found.ok_or_else(|| {
+            let known = self.items.iter().filter(|item| is_kind(item));
+            let known = listed(known.map(|item| item.name.as_str()));
+            match kind {
+                Kind::Watch => format!("`{}` has no watch handler", self.name),
+                _ => format!(
+                    "`{}` has no {} `{name}`; it has {known}",
+                    self.name,
+                    kind.name()
+                ),
+            }
+        })
+    }
+
+    /// The indexes of the migrations that lead from one state version to another, or `None` if a step is missing.
+    #[must_use]
+    pub fn migrations(&self, mut from: u32, to: u32) -> Option<Vec<usize>> {
+        let mut steps = Vec::new();
+        while from != to {
+            let next = if from < to { from + 1 } else { from - 1 };
+            let mut items = self.items.iter();
+            steps.push(items.position(|item| item.versions == Some((from, next)))?);
+            from = next;
+        }
+        Some(steps)
+    }
+}
+
+/// A module's entity types.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Interface {
+    /// The unit's name.
+    pub name: String,
+    /// The module is called with an index into this list.
+    pub entities: Vec<EntityType>,
+}
+
+impl Interface {
+    /// An entity type with its index.
+    ///
+    /// # Errors
+    /// A message that lists the existing types.
+    pub fn entity(&self, name: &str) -> Result<(usize, &EntityType), String> {
+        let mut all = self.entities.iter().enumerate();
+        all.find(|(_, entity)| entity.name == name).ok_or_else(|| {
+            let known = listed(self.entities.iter().map(|entity| entity.name.as_str()));
+            format!(
+                "`{}` has no entity type `{name}`; it has {known}",
+                self.name
+            )
+        })
+    }
+
+    /// The items of one kind in all entity types, each with the name of its type.
+    pub fn items(&self, kind: Kind) -> impl Iterator<Item = (&str, &Item)> {
+        self.entities.iter().flat_map(move |entity| {
+            let items = entity.items.iter().filter(move |item| item.kind == kind);
+            items.map(|item| (entity.name.as_str(), item))
+        })
+    }
+}
+
+fn listed<'a>(names: impl Iterator<Item = &'a str>) -> String {
+    let names: Vec<_> = names.map(|name| format!("`{name}`")).collect();
+    match names.is_empty() {
+        true => "none".to_owned(),
+        false => names.join(", "),
+    }
+}

@@ -1,0 +1,245 @@
+//! JSON from a module, checked and normalised before it enters the state.
+//!
+//! PostgreSQL must return exactly the value that the audit trail has hashed. Its `jsonb` rejects NUL and lone surrogates, drops
+//! duplicate fields and rewrites exponents, so the first three are errors here and exponents are written out. The scanner is our
+//! own because its output is replicated state, which must not change with a library's version.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use serde::ser::Error as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::value::RawValue;
+
+use crate::limits::JSON_DEPTH_MAX;
+
+/// Covers every double-precision number.
+const EXPONENT_MAX: u32 = 400;
+
+/// A valid JSON text. It is stored as a string, and embedded as it is in other JSON.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Json(Arc<str>);
+
+impl Json {
+    /// The value `null`.
+    #[must_use]
+    pub fn null() -> Self {
+        Self("null".into())
+    }
+
+    /// Checks a text, and removes its blanks and exponents.
+    ///
+    /// # Errors
+    /// The reason, as a phrase such as "is not valid JSON".
+    pub fn parse(bytes: &[u8], bytes_max: usize) -> Result<Self, String> {
+        let too_long = || format!("is longer than {bytes_max} bytes");
+        if bytes.len() > bytes_max {
+            return Err(too_long());
+        }
+        let mut scanner = Scanner {
+            rest: str::from_utf8(bytes).map_err(|_| "is not UTF-8")?,
+            out: String::with_capacity(bytes.len()),
+            bytes_max,
+        };
+        let scanned = scanner.value(0);
+        if scanner.out.len() > bytes_max {
+            return Err(too_long());
+        }
+        scanned?;
+        match scanner.peek() {
+            None => Ok(Self(scanner.out.into())),
+            Some(_) => Err(INVALID.to_owned()),
+        }
+    }
+
+    /// The text.
+    #[must_use]
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl Serialize for Json {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if !serializer.is_human_readable() {
+            return serializer.serialize_str(&self.0);
+        }
+        let raw: &RawValue = serde_json::from_str(&self.0).map_err(S::Error::custom)?;
+        raw.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Json {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(Self(match deserializer.is_human_readable() {
+            true => Box::<RawValue>::deserialize(deserializer)?.get().into(),
+            false => String::deserialize(deserializer)?.into(),
+        }))
+    }
+}
+
+const INVALID: &str = "is not valid JSON";
+
+type Scanned<T = ()> = Result<T, &'static str>;
+
+struct Scanner<'a> {
+    rest: &'a str,
+    out: String,
+    bytes_max: usize,
+}
+
+impl<'a> Scanner<'a> {
+    fn peek(&mut self) -> Option<u8> {
+        self.rest = self.rest.trim_start_matches([' ', '\t', '\n', '\r']);
+        self.rest.bytes().next()
+    }
+
+    /// Copies `token` if it comes next.
+    fn copy(&mut self, token: &str) -> bool {
+        self.peek();
+        let rest = self.rest.strip_prefix(token);
+        if let Some(rest) = rest {
+            self.rest = rest;
+            self.out.push_str(token);
+        }
+        rest.is_some()
+    }
+
+    fn expect(&mut self, token: &str) -> Scanned {
+        self.copy(token).then_some(()).ok_or(INVALID)
+    }
+
+    fn value(&mut self, depth: usize) -> Scanned {
+        if self.out.len() > self.bytes_max {
+            return Err(INVALID);
+        }
+        match self.peek().ok_or(INVALID)? {
+            b'{' | b'[' if depth == JSON_DEPTH_MAX => Err("is nested more than 32 levels deep"),
+            b'{' => self.object(depth + 1),
+            b'[' => self.list(("[", "]"), |scanner| scanner.value(depth + 1)),
+            b'"' => self.string().map(drop),
+            b't' => self.expect("true"),
+            b'f' => self.expect("false"),
+            b'n' => self.expect("null"),
+            _ => self.number(),
+        }
+    }
+
+    fn list(
+        &mut self,
+        (open, close): (&str, &str),
+        mut element: impl FnMut(&mut Self) -> Scanned,
+    ) -> Scanned {
+        self.expect(open)?;
+        if self.copy(close) {
+            return Ok(());
+        }
+        loop {
+            element(self)?;
+            if !self.copy(",") {
+                return self.expect(close);
+            }
+        }
+    }
+
+    fn object(&mut self, depth: usize) -> Scanned {
+        let mut names = Vec::new();
+        self.list(("{", "}"), |scanner| {
+            names.push(scanner.string()?);
+            scanner.expect(":")?;
+            scanner.value(depth)
+        })?;
+        names.sort_unstable();
+        match names.windows(2).any(|pair| pair[0] == pair[1]) {
+            true => Err("has an object with the same field twice"),
+            false => Ok(()),
+        }
+    }
+
+    fn string(&mut self) -> Scanned<Cow<'a, str>> {
+        if self.peek() != Some(b'"') {
+            return Err(INVALID);
+        }
+        let (mut end, mut has_escapes) = (1, false);
+        loop {
+            match self.rest.as_bytes().get(end).ok_or(INVALID)? {
+                b'"' => break,
+                b'\\' => (end, has_escapes) = (end + 2, true),
+                0..0x20 => return Err(INVALID),
+                _ => end += 1,
+            }
+        }
+        let quoted;
+        (quoted, self.rest) = self.rest.split_at(end + 1);
+        self.out.push_str(quoted);
+        if !has_escapes {
+            return Ok(Cow::Borrowed(&quoted[1..end]));
+        }
+        let text: String = serde_json::from_str(quoted).map_err(|_| INVALID)?;
+        match text.contains('\0') {
+            true => Err("has a NUL character, which PostgreSQL cannot store"),
+            false => Ok(Cow::Owned(text)),
+        }
+    }
+
+    /// Skips the next character if it is one of `options`, and returns it.
+    fn skip(&mut self, options: &[char]) -> Option<char> {
+        let next = self.rest.chars().next().filter(|c| options.contains(c))?;
+        self.rest = &self.rest[1..];
+        Some(next)
+    }
+
+    fn digits(&mut self) -> Scanned<&'a str> {
+        let count = self.rest.bytes().take_while(u8::is_ascii_digit).count();
+        let digits;
+        (digits, self.rest) = self.rest.split_at(count);
+        (count > 0).then_some(digits).ok_or(INVALID)
+    }
+
+    fn number(&mut self) -> Scanned {
+        let is_negative = self.skip(&['-']).is_some();
+        let whole = self.digits()?;
+        if whole.len() > 1 && whole.starts_with('0') {
+            return Err(INVALID);
+        }
+        let fraction = match self.skip(&['.']) {
+            Some(_) => self.digits()?,
+            None => "",
+        };
+        let (mut left, mut right) = (0, 0);
+        if self.skip(&['e', 'E']).is_some() {
+            let shift = match self.skip(&['+', '-']) {
+                Some('-') => &mut left,
+                _ => &mut right,
+            };
+            *shift = self.digits()?.parse().unwrap_or(u32::MAX);
+        }
+        if left.max(right) > EXPONENT_MAX
+            || whole.len() + fraction.len() > 2 * EXPONENT_MAX as usize
+        {
+            return Err("has a number beyond the range of double precision");
+        }
+        if is_negative && whole.bytes().chain(fraction.bytes()).any(|d| d != b'0') {
+            self.out.push('-');
+        }
+        if left == right {
+            self.push_decimal(whole, fraction);
+            return Ok(());
+        }
+        let (left, right) = (left as usize, right as usize);
+        let padding = right.saturating_sub(fraction.len());
+        let digits = [&"0".repeat(left), whole, fraction, &"0".repeat(padding)].concat();
+        let (whole, fraction) = digits.split_at(whole.len() + right);
+        let zeros = whole.bytes().take_while(|digit| *digit == b'0').count();
+        self.push_decimal(&whole[zeros.min(whole.len() - 1)..], fraction);
+        Ok(())
+    }
+
+    fn push_decimal(&mut self, whole: &str, fraction: &str) {
+        self.out.push_str(whole);
+        if !fraction.is_empty() {
+            self.out.push('.');
+            self.out.push_str(fraction);
+        }
+    }
+}

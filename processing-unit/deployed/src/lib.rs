@@ -1,0 +1,37 @@
+//! Deployed processing units: users' WebAssembly modules, run inside each partition's state machine.
+//!
+//! ```text
+//!   gateway:    .wasm file ──► module::prepare ──► Release ──► compatibility check ──► Command::Change
+//!   partition:  Command │ Notice │ deadline ──► Units ──► Program (wasmi) ──► buffered effects ──► Entry
+//! ```
+//!
+//! | module | content |
+//! |---|---|
+//! | [`module`] | validates a module, and adds the code that counts fuel and stack depth |
+//! | [`manifest`], [`compatibility`] | a module's description with JSON Schemas, and the check of a new version against the last |
+//! | `runtime` | runs one handler, and buffers its effects |
+//! | `state` | a partition's units and entities: deployment, migration, timers, messages and shares of time |
+//!
+//! The crate is pure: time and entropy come with the log entry. Outcomes do not depend on the interpreter's version, because
+//! the stored module counts its own fuel and stack depth. Every constant in [`limits`] decides outcomes, so changing one needs a
+//! new feature level.
+
+pub mod compatibility;
+mod interface;
+mod json;
+pub mod limits;
+pub mod manifest;
+mod messages;
+pub mod module;
+mod names;
+mod runtime;
+mod state;
+mod status;
+
+pub use interface::{Audience, EntityType, Interface, Item, Kind, Role, Roles};
+pub use json::Json;
+pub use messages::*;
+pub use names::{Address, check_name, homes, webhook_receiver};
+pub use runtime::Program;
+pub use state::{Entry, Units, View};
+pub use status::*;

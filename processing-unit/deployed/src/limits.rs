@@ -1,0 +1,78 @@
+//! The limits of deployed units. `docs/reference/units.md` lists them for users.
+
+/// The size of an uploaded module file, with debug information.
+pub const FILE_BYTES_MAX: usize = 8 << 20;
+/// The size of a stored module: without debug information, with the metering code.
+pub const MODULE_BYTES_MAX: usize = 2 << 20;
+/// The size of a manifest.
+pub const MANIFEST_BYTES_MAX: usize = 256 << 10;
+/// The number of units in a grid.
+pub const UNITS_MAX: usize = 32;
+/// The number of entity types in a unit.
+pub const ENTITY_TYPES_MAX: usize = 32;
+/// The number of handlers and data types in an entity type.
+pub const ITEMS_MAX: usize = 128;
+/// The number of consecutive rollbacks for which modules are kept.
+pub const ROLLBACKS_MAX: usize = 3;
+/// The number of a unit's modules that a partition may hold before further deployments are refused.
+pub const MODULES_MAX: usize = 16;
+
+/// The fuel of one call. A unit of fuel is about one instruction.
+pub const CALL_FUEL_MAX: u64 = 5_000_000;
+/// A migration's additional fuel for each byte of its entity.
+pub const MIGRATION_FUEL_PER_BYTE: u64 = 400;
+/// The fuel for writing the manifest.
+pub const DESCRIBE_FUEL_MAX: u64 = 200_000_000;
+/// A module's memory, in pages of 64 KiB.
+pub const MEMORY_PAGES_MAX: u64 = 256;
+/// The call stack, in values: each frame counts its locals, its operands and eight more.
+pub const STACK_VALUES_MAX: u32 = 32_768;
+
+/// The length of an entity's ID.
+pub const ID_BYTES_MAX: usize = 128;
+/// The length of the key of a row or a timer.
+pub const KEY_BYTES_MAX: usize = 256;
+/// A call's input, an event, or a webhook's data.
+pub const PAYLOAD_BYTES_MAX: usize = 16 << 10;
+/// A stored value, or a call's output.
+pub const VALUE_BYTES_MAX: usize = 64 << 10;
+/// The input of a timer or a message.
+pub const TASK_BYTES_MAX: usize = 4 << 10;
+/// The nesting of the JSON that a unit writes.
+pub const JSON_DEPTH_MAX: usize = 32;
+/// An entity's values and timers together, with [`ENTRY_OVERHEAD_BYTES`] for each.
+pub const ENTITY_BYTES_MAX: u64 = 256 << 10;
+/// The logical size of a value, timer or entity without its texts.
+pub const ENTRY_OVERHEAD_BYTES: u64 = 64;
+/// All entities of a unit in one partition.
+pub const UNIT_BYTES_MAX: u64 = 128 << 20;
+
+/// The events of one call.
+pub const CALL_EVENTS_MAX: usize = 256;
+/// The messages of one call, and its webhooks.
+pub const CALL_SENDS_MAX: usize = 64;
+/// The log lines of one call. Further lines are dropped.
+pub const CALL_LOGS_MAX: usize = 16;
+/// A log line or an error message. Longer ones are cut.
+pub const TEXT_BYTES_MAX: usize = 1 << 10;
+/// The log lines that a partition keeps for a unit. The oldest go first.
+pub const LOG_LINES_MAX: usize = 200;
+
+/// The timers and messages that one call may cause, directly or through each other, without a pause.
+pub const CHAIN_MAX: u32 = 4_096;
+/// A timer that is set at least this far ahead starts a new chain, in ms.
+pub const CHAIN_PAUSE_MS: u64 = 1_000;
+/// A unit's messages from one partition that are not handled yet. Commands may use half of them.
+pub const OPEN_MESSAGES_MAX: u32 = 512;
+/// A unit's undelivered webhooks in one partition.
+pub const OPEN_WEBHOOKS_MAX: u32 = 512;
+
+/// The fuel per ms that a unit's commands may use in one partition, and likewise its queries on one replica. This is about
+/// a sixth of a core.
+pub const CALLS_FUEL_PER_MS: u64 = 100_000;
+/// The same for its timers, messages and migrations together.
+pub const BACKGROUND_FUEL_PER_MS: u64 = 50_000;
+/// A unit may use its share this far in advance, in ms.
+pub const BURST_MS: u64 = 200;
+/// No further timer, message or migration starts in a log entry that has spent this much fuel on them.
+pub const ENTRY_BACKGROUND_FUEL_MAX: u64 = 2_000_000;

@@ -1,0 +1,46 @@
+//! Turns an uploaded file into a [`Release`]. A gateway does this once, before the log sees the module.
+
+mod meter;
+pub(crate) mod rewrite;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use sha2::{Digest as _, Sha256};
+
+use crate::limits::{FILE_BYTES_MAX, MODULE_BYTES_MAX};
+use crate::manifest::Manifest;
+use crate::messages::Release;
+use crate::runtime::Program;
+
+/// Validates a module, adds the metering code, and runs its `spacegrid_describe`. The release has no webhook URLs yet.
+///
+/// # Errors
+/// A message for the unit's author.
+pub fn prepare(file: &[u8]) -> Result<(Release, Manifest), String> {
+    if file.len() > FILE_BYTES_MAX {
+        return Err(format!(
+            "the file is larger than {} MiB: build it with --release",
+            FILE_BYTES_MAX >> 20
+        ));
+    }
+    let module = rewrite::rewrite(file)?;
+    if module.len() > MODULE_BYTES_MAX {
+        return Err(format!(
+            "the module has {} KiB of code and data, and the limit is {} KiB: build it with --release, or use fewer libraries",
+            module.len() >> 10,
+            MODULE_BYTES_MAX >> 10
+        ));
+    }
+    let program = Arc::new(Program::new(module));
+    let json = program.describe()?;
+    let manifest = Manifest::parse(&json)?;
+    let release = Release {
+        program,
+        digest: format!("{:x}", Sha256::digest(file)),
+        manifest: json,
+        interface: manifest.interface(),
+        webhooks: BTreeMap::new(),
+    };
+    Ok((release, manifest))
+}

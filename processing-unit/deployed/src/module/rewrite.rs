@@ -1,0 +1,249 @@
+//! Validates a module and rewrites its sections. The result has no custom sections, counts its own fuel and stack depth, and
+//! exports every mutable global so that the host can reset it.
+
+use wasm_encoder::{
+    CodeSection, ConstExpr, ExportKind, ExportSection, GlobalSection, GlobalType, RawSection,
+    ValType,
+};
+use wasmparser::{
+    BinaryReaderError, Encoding, ExportSectionReader, ExternalKind, GlobalSectionReader,
+    ImportSectionReader, Parser, Payload, TypeRef, ValidPayload, Validator, WasmFeatures,
+};
+
+use super::meter::{self, Counters};
+use crate::limits::MEMORY_PAGES_MAX;
+use crate::names::cut;
+
+/// The import module of version 1 of the module interface.
+pub(crate) const IMPORT_MODULE: &str = "spacegrid_v1";
+pub(crate) const MEMORY: &str = "memory";
+pub(crate) const CALL: &str = "spacegrid_call";
+pub(crate) const DESCRIBE: &str = "spacegrid_describe";
+/// The global with the remaining fuel, which is negative once it is exhausted.
+pub(crate) const FUEL: &str = "fuel";
+/// The global that says why the metering code has trapped: [`STOP_STACK`], [`STOP_MEMORY`], or 0.
+pub(crate) const STOP: &str = "stop";
+pub(crate) use meter::{STOP_MEMORY, STOP_STACK};
+
+const FUNCTIONS_MAX: u32 = 20_000;
+const GLOBALS_MAX: u32 = 64;
+const TABLE_ELEMENTS_MAX: u64 = 20_000;
+/// The parameters of a function or block type, and its results.
+const TYPE_VALUES_MAX: (usize, usize) = (64, 16);
+
+/// The features that compilers use by default. All are deterministic, given canonical NaNs.
+const FEATURES: WasmFeatures = WasmFeatures::WASM2.difference(WasmFeatures::SIMD);
+
+#[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
+pub(super) fn invalid(error: BinaryReaderError) -> String {
+    let message = error.to_string();
+    format!(
+        "the module is invalid, or uses an unsupported feature: {}",
+        cut(&message, 300)
+    )
+}
+
+fn at_most(count: impl Into<u64>, limit: impl Into<u64>, things: &str) -> Result<(), String> {
+    match (count.into(), limit.into()) {
+        (count, limit) if count > limit => Err(format!(
+            "the module has {count} {things}, and the limit is {limit}"
+        )),
+        _ => Ok(()),
+    }
+}
+
+#[derive(Default)]
+struct Rewriter {
+    out: wasm_encoder::Module,
+    globals: GlobalSection,
+    mutable_globals: Vec<u32>,
+    /// Known once the exports are written.
+    counters: Option<Counters>,
+    code: CodeSection,
+    functions_left: u32,
+}
+
+pub(super) fn rewrite(file: &[u8]) -> Result<Vec<u8>, String> {
+    if !file.starts_with(b"\0asm") {
+        return Err("the file is not a WebAssembly module: deploy the .wasm file that `cargo build --release --target \
+                    wasm32-unknown-unknown` writes"
+            .to_owned());
+    }
+    let mut validator = Validator::new_with_features(FEATURES);
+    let mut rewriter = Rewriter::default();
+    for payload in Parser::new(0).parse_all(file) {
+        let payload = payload.map_err(invalid)?;
+        if let Payload::Version {
+            encoding: Encoding::Component,
+            ..
+        } = payload
+        {
+            return Err("the file is a WebAssembly component: build a core module, for wasm32-unknown-unknown".to_owned());
+        }
+        match validator.payload(&payload).map_err(invalid)? {
+            ValidPayload::Func(function, body) => {
+                let counters = rewriter.counters.ok_or_else(|| missing_export(CALL))?;
+                rewriter.code.raw(&meter::meter(function, &body, counters)?);
+                rewriter.functions_left -= 1;
+                if rewriter.functions_left == 0 {
+                    rewriter.out.section(&rewriter.code);
+                }
+            }
+            _ => rewriter.section(file, &payload)?,
+        }
+    }
+    rewriter.counters.ok_or_else(|| missing_export(CALL))?;
+    Ok(rewriter.out.finish())
+}
+
+fn missing_export(name: &str) -> String {
+    format!(
+        "the module is not a Spacegrid unit: it does not export `{name}`. Declare the unit with the SDK's `unit!`"
+    )
+}
+
+impl Rewriter {
+    fn section(&mut self, file: &[u8], payload: &Payload<'_>) -> Result<(), String> {
+        match payload {
+            Payload::CustomSection(_) => return Ok(()),
+            Payload::GlobalSection(globals) => return self.read_globals(file, globals),
+            Payload::ExportSection(exports) => return self.write_exports(exports),
+            Payload::CodeSectionStart { count, .. } => {
+                self.functions_left = *count;
+                return Ok(());
+            }
+            Payload::StartSection { .. } => {
+                return Err("the module has a start function, which units cannot have".to_owned());
+            }
+            Payload::ImportSection(imports) => check_imports(imports)?,
+            Payload::FunctionSection(functions) => {
+                at_most(functions.count(), FUNCTIONS_MAX, "functions")?
+            }
+            Payload::TypeSection(types) => {
+                for function in types.clone().into_iter_err_on_gc_types() {
+                    let function = function.map_err(invalid)?;
+                    let (parameters, results) = TYPE_VALUES_MAX;
+                    at_most(
+                        function.params().len() as u64,
+                        parameters as u64,
+                        "parameters in one type",
+                    )?;
+                    at_most(
+                        function.results().len() as u64,
+                        results as u64,
+                        "results in one type",
+                    )?;
+                }
+            }
+            Payload::TableSection(tables) => {
+                at_most(tables.count(), 1_u32, "tables")?;
+                for table in tables.clone() {
+                    at_most(
+                        table.map_err(invalid)?.ty.initial,
+                        TABLE_ELEMENTS_MAX,
+                        "table elements",
+                    )?;
+                }
+            }
+            Payload::MemorySection(memories) => {
+                for memory in memories.clone() {
+                    let pages = memory.map_err(invalid)?.initial;
+                    at_most(
+                        pages * 64,
+                        MEMORY_PAGES_MAX * 64,
+                        "KiB of memory at its start",
+                    )?;
+                }
+            }
+            _ => {}
+        }
+        if let Some((id, range)) = payload.as_section() {
+            let data = &file[range];
+            self.out.section(&RawSection { id, data });
+        }
+        Ok(())
+    }
+
+    fn read_globals(
+        &mut self,
+        file: &[u8],
+        globals: &GlobalSectionReader<'_>,
+    ) -> Result<(), String> {
+        at_most(globals.count(), GLOBALS_MAX, "globals")?;
+        for (index, global) in (0..).zip(globals.clone().into_iter_with_offsets()) {
+            let (start, global) = global.map_err(invalid)?;
+            let end = global.init_expr.get_binary_reader().range().end;
+            self.globals.raw(&file[start..end]);
+            self.mutable_globals
+                .extend(global.ty.mutable.then_some(index));
+        }
+        Ok(())
+    }
+
+    /// Also writes the globals, which come just before the exports, with the counters appended.
+    fn write_exports(&mut self, original: &ExportSectionReader<'_>) -> Result<(), String> {
+        let mut add = |val_type, zero| {
+            let (mutable, shared) = (true, false);
+            self.globals.global(
+                GlobalType {
+                    val_type,
+                    mutable,
+                    shared,
+                },
+                &zero,
+            );
+            self.globals.len() - 1
+        };
+        let counters = Counters {
+            fuel: add(ValType::I64, ConstExpr::i64_const(0)),
+            depth: add(ValType::I32, ConstExpr::i32_const(0)),
+            stop: add(ValType::I32, ConstExpr::i32_const(0)),
+        };
+        let mut exports = ExportSection::new();
+        let needed = [
+            (CALL, ExternalKind::Func, ExportKind::Func),
+            (DESCRIBE, ExternalKind::Func, ExportKind::Func),
+            (MEMORY, ExternalKind::Memory, ExportKind::Memory),
+        ];
+        for (name, kind, written) in needed {
+            let mut all = original.clone().into_iter().flatten();
+            let found = all.find(|export| export.name == name && export.kind == kind);
+            exports.export(
+                name,
+                written,
+                found.ok_or_else(|| missing_export(name))?.index,
+            );
+        }
+        exports.export(FUEL, ExportKind::Global, counters.fuel);
+        exports.export(STOP, ExportKind::Global, counters.stop);
+        for index in self.mutable_globals.iter().chain([&counters.depth]) {
+            exports.export(&format!("global{index}"), ExportKind::Global, *index);
+        }
+        self.out.section(&self.globals).section(&exports);
+        self.counters = Some(counters);
+        Ok(())
+    }
+}
+
+fn check_imports(imports: &ImportSectionReader<'_>) -> Result<(), String> {
+    for import in imports.clone() {
+        let import = import.map_err(invalid)?;
+        let advice = match import.module {
+            IMPORT_MODULE if matches!(import.ty, TypeRef::Func(_)) => continue,
+            module if module.starts_with("wasi") => {
+                "Units have no WASI, because files, clocks and the network differ between replicas: build for wasm32-unknown-unknown"
+            }
+            module if module.starts_with("spacegrid_") && module != IMPORT_MODULE => {
+                "This grid supports version 1 of the module interface: upgrade the grid, or use its SDK"
+            }
+            _ => {
+                "A unit may import only the functions of `spacegrid_v1`: remove the library that needs this import"
+            }
+        };
+        let (module, name) = (cut(import.module, 64), cut(import.name, 64));
+        return Err(format!(
+            "the module imports {name:?} from {module:?}. {advice}"
+        ));
+    }
+    at_most(imports.count(), 64_u32, "imports")
+}

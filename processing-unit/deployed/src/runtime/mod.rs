@@ -1,0 +1,9 @@
+//! Runs one handler of a module on wasmi.
+
+mod frame;
+mod imports;
+mod program;
+
+pub(crate) use frame::{Effects, Frame, Inputs, Values, write_to};
+pub use program::Program;
+pub(crate) use program::Run;

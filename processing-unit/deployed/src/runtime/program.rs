@@ -1,0 +1,285 @@
+//! A stored module, with its compiled form and idle instances as caches. No outcome depends on those caches.
+
+use std::fmt;
+use std::sync::{Mutex, OnceLock};
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use wasmi::{
+    CompilationMode, Config, Engine, Global, Linker, Memory, Module, Store, TrapCode, TypedFunc,
+    Val,
+};
+
+use super::frame::{Effects, Frame};
+use super::imports::{self, Host};
+use crate::json::Json;
+use crate::limits::{DESCRIBE_FUEL_MAX, MEMORY_PAGES_MAX, STACK_VALUES_MAX};
+use crate::messages::{Cause, Failure, Outcome};
+use crate::module::rewrite::{CALL, DESCRIBE, FUEL, MEMORY, STOP, STOP_MEMORY, STOP_STACK};
+
+/// The host's own work for a call.
+const CALL_FUEL: u64 = 3_000;
+/// Resetting the memory costs one unit of fuel for this many bytes.
+const RESET_BYTES_PER_FUEL: usize = 32;
+/// Memory cannot shrink, so a call that has grown it pays for a new instance: one unit for this many bytes of the module.
+const INSTANCE_BYTES_PER_FUEL: usize = 8;
+/// One for the log, one for queries.
+const IDLE_INSTANCES_MAX: usize = 2;
+/// Instances with a larger initial memory are not kept.
+const IDLE_MEMORY_BYTES_MAX: usize = 2 << 20;
+
+/// A module with its metering code.
+pub struct Program {
+    bytes: Vec<u8>,
+    compiled: OnceLock<Result<Compiled, String>>,
+}
+
+struct Compiled {
+    module: Module,
+    linker: Linker<Host>,
+    idle: Mutex<Vec<Instance>>,
+}
+
+struct Instance {
+    store: Store<Host>,
+    call: TypedFunc<(u32, u32), ()>,
+    describe: TypedFunc<(), ()>,
+    memory: Memory,
+    fuel: Global,
+    stop: Global,
+    initial_globals: Vec<(Global, Val)>,
+    initial_memory: Vec<u8>,
+}
+
+/// The result of running a handler. The effects count only if the outcome is [`Outcome::Done`], except for the log lines.
+pub(crate) struct Run {
+    pub(crate) outcome: Outcome,
+    pub(crate) effects: Effects,
+    pub(crate) fuel: u64,
+}
+
+impl Program {
+    pub(crate) const fn new(bytes: Vec<u8>) -> Self {
+        Self {
+            bytes,
+            compiled: OnceLock::new(),
+        }
+    }
+
+    /// The size of the stored module, in bytes.
+    #[must_use]
+    pub const fn size(&self) -> usize {
+        self.bytes.len()
+    }
+
+    /// Compiles the module now, so that its first call need not.
+    pub fn warm_up(&self) {
+        // A call reports the error.
+        let _ = self.compiled();
+    }
+
+    fn compiled(&self) -> Result<&Compiled, String> {
+        let compiled = self
+            .compiled
+            .get_or_init(|| Compiled::new(&self.bytes).map_err(|e| e.to_string()));
+        compiled.as_ref().map_err(Clone::clone)
+    }
+
+    /// Returns the module's manifest.
+    pub(crate) fn describe(&self) -> Result<Json, String> {
+        let run = self.execute(None, Frame::default(), DESCRIBE_FUEL_MAX);
+        match run.outcome {
+            Outcome::Done(manifest) => Ok(manifest),
+            Outcome::Failed(Failure { message, .. })
+            | Outcome::Rejected { message, .. }
+            | Outcome::Unknown(message)
+            | Outcome::Busy(message) => {
+                Err(format!("the module cannot describe itself: {message}"))
+            }
+        }
+    }
+
+    /// Runs an item of the frame's entity type.
+    pub(crate) fn run(&self, item: usize, frame: Frame, fuel_max: u64) -> Run {
+        self.execute(Some((frame.entity as u32, item as u32)), frame, fuel_max)
+    }
+
+    fn execute(&self, handler: Option<(u32, u32)>, frame: Frame, fuel_max: u64) -> Run {
+        let started = self
+            .compiled()
+            .and_then(|compiled| Ok((compiled, compiled.instance()?)));
+        let (compiled, mut instance) = match started {
+            Ok(started) => started,
+            Err(error) => {
+                let failure = Failure::new(Cause::Interface, format!("it does not load: {error}"));
+                return Run {
+                    outcome: Outcome::Failed(failure),
+                    effects: Effects::default(),
+                    fuel: CALL_FUEL,
+                };
+            }
+        };
+        let mut run = instance.run(handler, frame, fuel_max);
+        run.fuel += CALL_FUEL + (instance.initial_memory.len() / RESET_BYTES_PER_FUEL) as u64;
+        if !instance.reset() {
+            let bytes = self.bytes.len() + 4 * instance.initial_memory.len();
+            run.fuel += (bytes / INSTANCE_BYTES_PER_FUEL) as u64;
+        } else if let Ok(mut idle) = compiled.idle.lock()
+            && idle.len() < IDLE_INSTANCES_MAX
+        {
+            idle.push(instance);
+        }
+        run
+    }
+}
+
+impl Compiled {
+    fn new(bytes: &[u8]) -> Result<Self, wasmi::Error> {
+        // The module's own limit must always come first, so the interpreter's limits are far above it.
+        let values = STACK_VALUES_MAX as usize;
+        let mut config = Config::default();
+        config
+            .compilation_mode(CompilationMode::Eager)
+            .set_max_recursion_depth(values)
+            .set_max_stack_height(values * 256);
+        // An engine never frees compiled code, so each module has its own.
+        let engine = Engine::new(&config);
+        Ok(Self {
+            module: Module::new(&engine, bytes)?,
+            linker: imports::linker(&engine)?,
+            idle: Mutex::default(),
+        })
+    }
+
+    fn instance(&self) -> Result<Instance, String> {
+        let idle = self.idle.lock().ok().and_then(|mut idle| idle.pop());
+        idle.map_or_else(|| self.instantiate().map_err(|e| e.to_string()), Ok)
+    }
+
+    fn instantiate(&self) -> Result<Instance, wasmi::Error> {
+        let mut store = Store::new(self.linker.engine(), Host::default());
+        let instance = self
+            .linker
+            .instantiate_and_start(&mut store, &self.module)?;
+        let missing = |name| wasmi::Error::new(format!("`{name}` is not exported"));
+        let global = |name| {
+            instance
+                .get_global(&store, name)
+                .ok_or_else(|| missing(name))
+        };
+        let (fuel, stop) = (global(FUEL)?, global(STOP)?);
+        let memory = instance
+            .get_memory(&store, MEMORY)
+            .ok_or_else(|| missing(MEMORY))?;
+        store.data_mut().exports = Some((memory, fuel));
+        let globals = instance.exports(&store).filter_map(|one| one.into_global());
+        Ok(Instance {
+            call: instance.get_typed_func(&store, CALL)?,
+            describe: instance.get_typed_func(&store, DESCRIBE)?,
+            initial_globals: globals.map(|one| (one, one.get(&store))).collect(),
+            initial_memory: memory.data(&store).to_vec(),
+            store,
+            memory,
+            fuel,
+            stop,
+        })
+    }
+}
+
+impl Instance {
+    fn run(&mut self, handler: Option<(u32, u32)>, frame: Frame, fuel_max: u64) -> Run {
+        let store = &mut self.store;
+        store.data_mut().frame = Some(frame);
+        let filled = self.fuel.set(&mut *store, Val::I64(fuel_max.cast_signed()));
+        let result = filled
+            .map_err(wasmi::Error::from)
+            .and_then(|()| match handler {
+                Some(handler) => self.call.call(&mut *store, handler),
+                None => self.describe.call(&mut *store, ()),
+            });
+        let left = self.fuel.get(&*store).i64().unwrap_or(-1);
+        let frame = store.data_mut().frame.take();
+        let (stopped, mut effects) = frame
+            .map(|one| (one.stopped, one.effects))
+            .unwrap_or_default();
+        let outcome = match (result, stopped) {
+            (_, Some(outcome)) => outcome,
+            (Ok(()), None) => Outcome::Done(effects.reply.take().unwrap_or_else(Json::null)),
+            (Err(_), None) if left < 0 => {
+                let text = format!(
+                    "the call used all of its {fuel_max} units of fuel: look for an endless loop, or split the work"
+                );
+                Outcome::Failed(Failure::new(Cause::Fuel, text))
+            }
+            (Err(error), None) => Outcome::Failed(self.trap(&error)),
+        };
+        Run {
+            outcome,
+            fuel: fuel_max - left.max(0).cast_unsigned() + effects.extra_fuel,
+            effects,
+        }
+    }
+
+    /// The texts are replicated, so they never quote the interpreter.
+    fn trap(&self, error: &wasmi::Error) -> Failure {
+        let text = match (self.stop.get(&self.store).i32(), error.as_trap_code()) {
+            (Some(STOP_STACK), _) => {
+                return Failure::new(
+                    Cause::Stack,
+                    "the call stack is too deep: look for endless recursion",
+                );
+            }
+            (Some(STOP_MEMORY), _) => {
+                let text = format!(
+                    "the call needs more than {} MiB of memory",
+                    MEMORY_PAGES_MAX / 16
+                );
+                return Failure::new(Cause::Memory, text);
+            }
+            (_, Some(TrapCode::UnreachableCodeReached)) => "the module reached `unreachable`",
+            (_, Some(TrapCode::MemoryOutOfBounds)) => {
+                "the module accessed memory out of bounds. In Rust this is usually a stack overflow: look for deep recursion or \
+                 large local variables"
+            }
+            (_, Some(TrapCode::IntegerDivisionByZero)) => "the module divided by zero",
+            _ => "the module ran an invalid instruction",
+        };
+        Failure::new(Cause::Trap, text)
+    }
+
+    /// Restores the state of a new instance. Returns false if the instance cannot be used again.
+    fn reset(&mut self) -> bool {
+        let memory = self.memory.data_mut(&mut self.store);
+        if memory.len() != self.initial_memory.len() || memory.len() > IDLE_MEMORY_BYTES_MAX {
+            return false;
+        }
+        memory.copy_from_slice(&self.initial_memory);
+        let mut globals = self.initial_globals.iter();
+        globals.all(|(global, value)| global.set(&mut self.store, value.clone()).is_ok())
+    }
+}
+
+impl fmt::Debug for Program {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Program({} bytes)", self.bytes.len())
+    }
+}
+
+impl PartialEq for Program {
+    fn eq(&self, other: &Self) -> bool {
+        self.bytes == other.bytes
+    }
+}
+
+impl Eq for Program {}
+
+impl Serialize for Program {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(&self.bytes)
+    }
+}
+
+impl<'de> Deserialize<'de> for Program {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        serde_bytes::deserialize(deserializer).map(Self::new)
+    }
+}

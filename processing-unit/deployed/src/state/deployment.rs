@@ -1,0 +1,379 @@
+//! Deployments, rollbacks and removals, as a two-phase protocol between partitions.
+//!
+//! ```text
+//!   Command::Change ──► coordinator ── Stage ──► each partition in turn ── Staged ──┐
+//!                            ├◄─────────────────────────────────────────────────────┘
+//!                            └── Activate ──► all partitions ── Activated ──► Change::Deployed
+//! ```
+//!
+//! The coordinator is the first partition. Its progress is replicated state and the steps are cross-partition messages, so a
+//! change survives any crash and needs no gateway to finish. Staging goes one partition at a time, so that the relay holds one
+//! copy of the module. A unit has one change at a time. Every step may be repeated.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::registry::{Purpose, Sweep, Unit};
+use super::versions::Versions;
+use super::{Entry, Units, Work};
+use crate::interface::{Kind, Role};
+use crate::json::Json;
+use crate::limits::UNITS_MAX;
+use crate::messages::{
+    Action, Activation, Change, ChangeRequest, Deployment, Notice, NoticeBody, Reply,
+};
+use crate::status::{HistoryEntry, Progress};
+
+const HISTORY_MAX: usize = 20;
+
+/// The coordinator's state of one unit.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Coordination {
+    pending: Option<Pending>,
+    pub(super) history: VecDeque<HistoryEntry>,
+    /// The last completed change, as SQL has it.
+    pub(super) last: Option<Deployment>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Pending {
+    epoch: u64,
+    action: Action,
+    by: Uuid,
+    homes: Vec<Uuid>,
+    /// The number of partitions, from the first, that have staged the change.
+    staged: usize,
+    activated: BTreeSet<Uuid>,
+}
+
+impl Pending {
+    /// The partitions whose answers are due.
+    fn waits_for(&self) -> Vec<usize> {
+        match self.staged < self.homes.len() {
+            true => vec![self.staged],
+            false => (0..self.homes.len())
+                .filter(|at| !self.activated.contains(&self.homes[*at]))
+                .collect(),
+        }
+    }
+}
+
+impl Coordination {
+    pub(super) fn progress(&self) -> Option<Progress> {
+        let pending = self.pending.as_ref()?;
+        Some(Progress {
+            epoch: pending.epoch,
+            action: pending.action.name().to_owned(),
+            digest: match &pending.action {
+                Action::Deploy(release) => Some(release.digest.clone()),
+                Action::Rollback | Action::Remove => None,
+            },
+            partitions: pending.homes.len() as u32,
+            staged: pending.staged as u32,
+            activated: pending.activated.len() as u32,
+            waits_for: pending
+                .waits_for()
+                .into_iter()
+                .map(|at| at as u32)
+                .collect(),
+        })
+    }
+}
+
+fn send(
+    entry: &mut dyn Entry,
+    (from, to): (Uuid, Uuid),
+    (unit, epoch): (&str, u64),
+    body: NoticeBody,
+) {
+    entry.send(
+        from,
+        to,
+        Notice {
+            unit: unit.to_owned(),
+            epoch,
+            body,
+        },
+    );
+}
+
+/// The roles that may watch each entity type.
+fn watchers(versions: &Versions) -> Vec<(String, Vec<Role>)> {
+    let active = versions.active().into_iter();
+    let handlers = active.flat_map(|(_, release)| release.interface.items(Kind::Watch));
+    handlers
+        .map(|(entity, item)| (entity.to_owned(), item.roles.clone()))
+        .collect()
+}
+
+impl Units {
+    pub(super) fn begin_change(&mut self, entry: &mut dyn Entry, request: ChangeRequest) -> Reply {
+        if let Err(reason) = self.check_change(&request) {
+            return Reply::Refused(reason);
+        }
+        let ChangeRequest {
+            unit: name,
+            homes,
+            action,
+            by,
+            ..
+        } = request;
+        self.registry.last_epoch += 1;
+        let epoch = self.registry.last_epoch;
+        let unit = self.add_unit(homes[0], (&name, epoch));
+        let activated = BTreeSet::new();
+        unit.coordination.get_or_insert_default().pending = Some(Pending {
+            epoch,
+            action,
+            by,
+            homes,
+            staged: 0,
+            activated,
+        });
+        self.with(entry, &name, |work| work.repeat_step());
+        Reply::Started { epoch }
+    }
+
+    fn check_change(&self, request: &ChangeRequest) -> Result<(), String> {
+        let name = &request.unit;
+        let unit = self.registry.units.get(name);
+        if let Some(pending) = unit.and_then(|unit| unit.coordination.as_ref()?.pending.as_ref()) {
+            return Err(format!(
+                "another change of `{name}` ({}) is under way: wait for it, and check `grid unit describe {name}`",
+                pending.action.name()
+            ));
+        }
+        if unit.map_or(0, |unit| unit.epoch) != request.expected_epoch {
+            return Err(format!(
+                "`{name}` was changed at the same time: check `grid unit describe {name}`, then try again"
+            ));
+        }
+        match (&request.action, unit) {
+            _ if request.homes.is_empty() => Err("the request names no partitions".to_owned()),
+            (Action::Deploy(release), _) if release.interface.name != *name => Err(format!(
+                "the module is the unit `{}`",
+                release.interface.name
+            )),
+            (Action::Deploy(_), None) if self.registry.units.len() >= UNITS_MAX => Err(format!(
+                "a grid has at most {UNITS_MAX} units: remove one first"
+            )),
+            (Action::Deploy(_), _) | (Action::Remove, Some(_)) => Ok(()),
+            (Action::Rollback, Some(unit)) => unit.versions.check_rollback(),
+            (Action::Rollback | Action::Remove, None) => {
+                Err(format!("no unit `{name}` is deployed"))
+            }
+        }
+    }
+
+    fn add_unit(&mut self, home: Uuid, (name, first_epoch): (&str, u64)) -> &mut Unit {
+        self.registry.home.get_or_insert(home);
+        self.local.entry(name.to_owned()).or_default();
+        let new = || {
+            Arc::new(Unit {
+                first_epoch,
+                ..Unit::default()
+            })
+        };
+        Arc::make_mut(
+            self.registry
+                .units
+                .entry(name.to_owned())
+                .or_insert_with(new),
+        )
+    }
+
+    fn forget(&mut self, name: &str) {
+        self.registry.units.remove(name);
+        self.local.remove(name);
+    }
+
+    pub(super) fn stage(
+        &mut self,
+        entry: &mut dyn Entry,
+        (coordinator, home): (Uuid, Uuid),
+        change: (&str, u64),
+        action: Action,
+    ) {
+        if let Action::Deploy(release) = &action {
+            entry.warm_up(Arc::clone(&release.program));
+        }
+        let unit = self.add_unit(home, change);
+        if change.1 > unit.epoch {
+            unit.staged = Some((change.1, action));
+        }
+        send(entry, (home, coordinator), change, NoticeBody::Staged);
+    }
+
+    pub(super) fn activate(
+        &mut self,
+        entry: &mut dyn Entry,
+        (coordinator, home): (Uuid, Uuid),
+        change: (&str, u64),
+    ) {
+        let is_removing = self.with(entry, change.0, |work| {
+            if let Some((_, action)) = work.unit.staged.take_if(|(epoch, _)| *epoch == change.1) {
+                work.unit.epoch = change.1;
+                work.switch(action, (coordinator, home));
+            }
+            matches!(
+                work.unit.sweep,
+                Some(Sweep {
+                    purpose: Purpose::Remove { .. },
+                    ..
+                })
+            )
+        });
+        // A removal is reported once the entities are deleted.
+        if is_removing != Some(true) {
+            send(entry, (home, coordinator), change, NoticeBody::Activated);
+        }
+    }
+
+    /// Reports a removal to the coordinator once the unit's last entity in this partition is deleted.
+    pub(super) fn finish_removal(&mut self, entry: &mut dyn Entry, name: &str) {
+        if let Some(unit) = self.registry.units.get_mut(name)
+            && let Some(Sweep {
+                purpose: Purpose::Remove { coordinator },
+                ..
+            }) = unit.sweep
+            && let Some(home) = self.registry.home
+            && self.entities.index(name).len() == 0
+        {
+            send(
+                entry,
+                (home, coordinator),
+                (name, unit.epoch),
+                NoticeBody::Activated,
+            );
+            match unit.coordination {
+                Some(_) => Arc::make_mut(unit).sweep = None,
+                None => self.forget(name),
+            }
+        }
+    }
+
+    pub(super) fn note_activated(
+        &mut self,
+        entry: &mut dyn Entry,
+        from: Uuid,
+        (name, epoch): (&str, u64),
+    ) {
+        let done = self.with(entry, name, |work| work.complete(from, epoch));
+        if done
+            .flatten()
+            .is_some_and(|action| action == Action::Remove)
+        {
+            self.forget(name);
+        }
+    }
+}
+
+impl Work<'_> {
+    /// In the coordinator: sends the messages whose answers are due.
+    pub(super) fn repeat_step(&mut self) {
+        let Some(pending) = self
+            .unit
+            .coordination
+            .as_ref()
+            .and_then(|all| all.pending.as_ref())
+        else {
+            return;
+        };
+        for partition in pending.waits_for() {
+            let body = match pending.staged < pending.homes.len() {
+                true => NoticeBody::Stage(pending.action.clone()),
+                false => NoticeBody::Activate,
+            };
+            let route = (pending.homes[0], pending.homes[partition]);
+            send(self.entry, route, (self.name, pending.epoch), body);
+        }
+    }
+
+    pub(super) fn note_staged(&mut self, from: Uuid, epoch: u64) {
+        if let Some(pending) = self
+            .unit
+            .coordination
+            .as_mut()
+            .and_then(|all| all.pending.as_mut())
+            && pending.epoch == epoch
+            && pending.homes.get(pending.staged) == Some(&from)
+        {
+            pending.staged += 1;
+            self.repeat_step();
+        }
+    }
+
+    fn switch(&mut self, action: Action, (coordinator, home): (Uuid, Uuid)) {
+        let unit = &mut *self.unit;
+        let watchers_before = watchers(&unit.versions);
+        unit.sweep = None;
+        match action {
+            Action::Deploy(release) => unit.versions.deploy(release),
+            Action::Rollback => unit.versions.roll_back(),
+            Action::Remove => {
+                unit.versions = Versions::default();
+                unit.inbox.clear();
+                unit.failed.clear();
+                unit.sweep = Some(Sweep {
+                    purpose: Purpose::Remove { coordinator },
+                    after: None,
+                });
+            }
+        }
+        unit.versions
+            .prune(self.entities.index(self.name).shapes.keys());
+        let watchers_now = watchers(&unit.versions);
+        self.entry.emit(Change::Activated(Activation {
+            home,
+            unit: self.name.to_owned(),
+            version: unit.versions.active().map(|(version, _)| version),
+            changes_watchers: watchers_before
+                .iter()
+                .any(|rule| !watchers_now.contains(rule)),
+        }));
+        self.resolve_failed(false);
+    }
+
+    /// In the coordinator: counts an activation, and returns the action if it was the last.
+    fn complete(&mut self, from: Uuid, epoch: u64) -> Option<Action> {
+        let coordination = self.unit.coordination.as_mut()?;
+        let pending = coordination
+            .pending
+            .as_mut()
+            .filter(|pending| pending.epoch == epoch)?;
+        pending.activated.insert(from);
+        let Pending {
+            action, by, homes, ..
+        } = coordination
+            .pending
+            .take_if(|pending| pending.waits_for().is_empty())?;
+        let active = self.unit.versions.active();
+        let deployment = Deployment {
+            home: homes[0],
+            unit: self.name.to_owned(),
+            version: active.map(|(version, _)| version),
+            action: action.name().to_owned(),
+            digest: active
+                .map(|(_, release)| release.digest.clone())
+                .unwrap_or_default(),
+            manifest: active.map_or_else(Json::null, |(_, release)| release.manifest.clone()),
+            by,
+        };
+        if coordination.history.len() == HISTORY_MAX {
+            coordination.history.pop_front();
+        }
+        coordination.history.push_back(HistoryEntry {
+            at: self.entry.now(),
+            action: deployment.action.clone(),
+            version: deployment.version.unwrap_or(0),
+            digest: deployment.digest.clone(),
+            by,
+        });
+        coordination.last = Some(deployment.clone());
+        self.entry.emit(Change::Deployed(deployment));
+        Some(action)
+    }
+}

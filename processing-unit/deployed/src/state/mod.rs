@@ -1,0 +1,143 @@
+//! A partition's deployed units.
+//!
+//! ```text
+//!   Units ─┬─ Registry (in the home slot) ── Unit ─┬─ Versions: modules, and the shapes of stored state
+//!          │                                       └─ shares, inbox, failed messages, logs
+//!          └─ Entities (in their own slots): values and timers, with an index for each unit
+//! ```
+//!
+//! Invariants: a handler's effects are committed together or not at all; an entity is migrated before any handler sees it; a
+//! message counts against its sender's quota until its handler has returned or an operator has discarded it.
+
+mod background;
+mod calls;
+mod deployment;
+mod entities;
+mod queries;
+mod registry;
+mod share;
+mod snapshot;
+mod versions;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use grid_core::Timestamp;
+use uuid::Uuid;
+
+use crate::messages::{Change, Command, Notice, NoticeBody, Reply, Webhook};
+use crate::runtime::Program;
+use entities::Entities;
+use queries::LocalState;
+use registry::{Registry, Unit};
+pub use snapshot::View;
+
+/// The log entry that is being applied: its time and entropy, and the sink for effects.
+pub trait Entry {
+    /// The entry's time.
+    fn now(&self) -> Timestamp;
+    /// The entry's next random number.
+    fn draw(&mut self) -> u128;
+    /// Reports fuel to the entry's work budget.
+    fn spend(&mut self, fuel: u64);
+    /// Emits a change event.
+    fn emit(&mut self, change: Change);
+    /// Whether the partition has room for more cross-partition messages.
+    fn may_send(&self) -> bool;
+    /// Sends a cross-partition message.
+    fn send(&mut self, from: Uuid, to: Uuid, notice: Notice);
+    /// Whether the outbox has room for more webhooks.
+    fn may_enqueue(&self) -> bool;
+    /// Adds a webhook to the outbox. Report its result with [`Units::finish_webhook`].
+    fn enqueue(&mut self, webhook: Webhook);
+    /// Calls [`Program::warm_up`] on another thread, or does nothing.
+    fn warm_up(&mut self, program: Arc<Program>);
+}
+
+/// All deployed units of one partition.
+#[derive(Debug, Default)]
+pub struct Units {
+    registry: Registry,
+    entities: Entities,
+    /// Derived: see [`Self::next_deadline`].
+    due: Option<Timestamp>,
+    /// Not replicated: the shares and failures of the queries that this replica answers.
+    local: BTreeMap<String, Arc<LocalState>>,
+}
+
+/// One unit while an entry is applied to it.
+struct Work<'a> {
+    entry: &'a mut dyn Entry,
+    name: &'a str,
+    unit: &'a mut Unit,
+    entities: &'a mut Entities,
+}
+
+impl Units {
+    /// Applies a command.
+    pub fn apply(&mut self, entry: &mut dyn Entry, command: Command) -> Reply {
+        let reply = match command {
+            Command::Call(call) => Reply::Called(self.call(entry, call)),
+            Command::Change(request) => self.begin_change(entry, *request),
+            Command::Failed { unit, discard, .. } => {
+                let found = self.with(entry, &unit, |work| {
+                    work.repeat_step();
+                    work.resolve_failed(discard)
+                });
+                Reply::Found(found.unwrap_or(0))
+            }
+        };
+        self.schedule();
+        reply
+    }
+
+    /// Handles a cross-partition message from the key `from` to the key `to`.
+    pub fn deliver(&mut self, entry: &mut dyn Entry, (from, to): (Uuid, Uuid), notice: Notice) {
+        let Notice { unit, epoch, body } = notice;
+        match body {
+            NoticeBody::Stage(action) => self.stage(entry, (from, to), (&unit, epoch), action),
+            NoticeBody::Activate => self.activate(entry, (from, to), (&unit, epoch)),
+            NoticeBody::Staged => {
+                drop(self.with(entry, &unit, |work| work.note_staged(from, epoch)))
+            }
+            NoticeBody::Activated => self.note_activated(entry, from, (&unit, epoch)),
+            NoticeBody::Message(message) => {
+                drop(self.with(entry, &unit, |work| work.receive(epoch, message)))
+            }
+            NoticeBody::Handled => {
+                drop(self.with(entry, &unit, |work| work.unit.note_handled(epoch)))
+            }
+        }
+        self.schedule();
+        // A message usually runs in the entry that delivers it.
+        if self.due.is_some_and(|due| due <= entry.now()) {
+            self.fire_next(entry);
+        }
+    }
+
+    /// Runs `work` on a unit, if the partition knows it.
+    fn with<T>(
+        &mut self,
+        entry: &mut dyn Entry,
+        name: &str,
+        work: impl FnOnce(&mut Work<'_>) -> T,
+    ) -> Option<T> {
+        let unit = Arc::make_mut(self.registry.units.get_mut(name)?);
+        let entities = &mut self.entities;
+        Some(work(&mut Work {
+            entry,
+            name,
+            unit,
+            entities,
+        }))
+    }
+
+    /// Checks the derived figures against the entities.
+    ///
+    /// # Errors
+    /// The first violated invariant.
+    pub fn check_invariants(&self) -> Result<(), String> {
+        self.entities
+            .check(|unit| self.registry.units.contains_key(unit))
+    }
+}

@@ -1,0 +1,38 @@
+//! A unit's share of its partition's time, as a leaky bucket of fuel.
+
+use grid_core::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use crate::limits::BURST_MS;
+
+/// This many busy shares get their full rates. More of them divide the same total.
+const BUSY_SHARES_MAX: u64 = 3;
+
+/// Holds the time by which all fuel that was spent so far is paid off.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Share {
+    paid_until_us: u64,
+}
+
+impl Share {
+    /// The time from which the next call may start.
+    pub(super) const fn ready_at(self) -> Timestamp {
+        Timestamp::from_millis((self.paid_until_us / 1_000).saturating_sub(BURST_MS))
+    }
+
+    pub(super) const fn wait_ms(self, now: Timestamp) -> u64 {
+        self.ready_at().millis_since(now)
+    }
+
+    /// Whether more than half of the burst is used.
+    pub(super) const fn is_busy(self, now: Timestamp) -> bool {
+        self.paid_until_us / 1_000 > now.as_millis() + BURST_MS / 2
+    }
+
+    /// `busy_shares` counts the partition's shares that are [busy](Self::is_busy).
+    pub(super) fn spend(&mut self, now: Timestamp, fuel: u64, fuel_per_ms: u64, busy_shares: u64) {
+        let weight = if self.is_busy(now) { busy_shares } else { 0 };
+        let cost_us = fuel * 1_000 * weight.max(BUSY_SHARES_MAX) / (fuel_per_ms * BUSY_SHARES_MAX);
+        self.paid_until_us = self.paid_until_us.max(now.as_millis() * 1_000) + cost_us;
+    }
+}

@@ -1,0 +1,239 @@
+//! A unit's versions in one partition, and the migrations between the shapes of its stored state.
+//!
+//! A *shape* is the form of an entity type's state. It is named by the version that introduced it, and each entity stores the name
+//! of its shape. State version numbers would not do: after a rollback, another deployment may use the same number for other data.
+//! Shapes form a tree, so an entity that has slept through a rollback is migrated back to the common ancestor, then forward.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::limits::ROLLBACKS_MAX;
+use crate::messages::Release;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Versions {
+    newest: u32,
+    /// The versions that rollbacks return to, then the active one.
+    line: Vec<Version>,
+    /// The modules of `line`, and those with migrations that entities still need.
+    modules: BTreeMap<u32, Arc<Release>>,
+    /// By entity type, then by name.
+    shapes: BTreeMap<String, BTreeMap<u32, Shape>>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Version {
+    number: u32,
+    /// The shape of each entity type, also of those that a forced deployment has dropped.
+    shapes: BTreeMap<String, u32>,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+struct Shape {
+    state_version: u32,
+    parent: Option<u32>,
+    /// The newest versions that can migrate from the parent, and back to it.
+    up_by: Option<u32>,
+    down_by: Option<u32>,
+}
+
+/// One migration handler.
+pub(super) struct Step {
+    pub(super) release: Arc<Release>,
+    pub(super) entity: usize,
+    pub(super) item: usize,
+}
+
+/// A move between a shape and its parent: the version that migrates, and the state versions from and to.
+type Edge = (Option<u32>, u32, u32);
+
+impl Versions {
+    fn release(&self, version: Option<&Version>) -> Option<(u32, &Arc<Release>)> {
+        let number = version?.number;
+        Some((number, self.modules.get(&number)?))
+    }
+
+    pub(super) fn active(&self) -> Option<(u32, &Arc<Release>)> {
+        self.release(self.line.last())
+    }
+
+    pub(super) fn previous(&self) -> Option<(u32, &Arc<Release>)> {
+        self.release(self.line.iter().nth_back(1))
+    }
+
+    pub(super) fn module_count(&self) -> usize {
+        self.modules.len()
+    }
+
+    /// The active shape of an entity type, with its state version.
+    pub(super) fn active_shape(&self, entity_type: &str) -> Option<(u32, u32)> {
+        let name = *self.line.last()?.shapes.get(entity_type)?;
+        Some((
+            name,
+            self.shapes.get(entity_type)?.get(&name)?.state_version,
+        ))
+    }
+
+    pub(super) fn deploy(&mut self, release: Arc<Release>) {
+        self.newest += 1;
+        let number = self.newest;
+        let mut own = self
+            .line
+            .last()
+            .map(|last| last.shapes.clone())
+            .unwrap_or_default();
+        for entity in &release.interface.entities {
+            let state_version = entity.state_version;
+            let shapes = self.shapes.entry(entity.name.clone()).or_default();
+            let parent = own.get(&entity.name).copied();
+            let is_same = |name: &u32| {
+                shapes
+                    .get(name)
+                    .is_some_and(|old| old.state_version == state_version)
+            };
+            let name = parent.filter(is_same).unwrap_or(number);
+            own.insert(entity.name.clone(), name);
+            let mut shape = shapes.get(&name).copied().unwrap_or(Shape {
+                state_version,
+                parent,
+                up_by: None,
+                down_by: None,
+            });
+            // A later version's migrations replace the earlier ones, so that a faulty migration can be fixed.
+            if let Some(before) = shape.parent.and_then(|parent| shapes.get(&parent)) {
+                let by = |from, to| entity.migrations(from, to).map(|_| number);
+                shape.up_by = by(before.state_version, state_version).or(shape.up_by);
+                shape.down_by = by(state_version, before.state_version).or(shape.down_by);
+            }
+            shapes.insert(name, shape);
+        }
+        self.modules.insert(number, release);
+        self.line.push(Version {
+            number,
+            shapes: own,
+        });
+        if self.line.len() > ROLLBACKS_MAX + 1 {
+            self.line.remove(0);
+        }
+    }
+
+    /// # Errors
+    /// The reason why a rollback is impossible. It is the same in every partition.
+    pub(super) fn check_rollback(&self) -> Result<(), String> {
+        let [.., target, active] = &self.line[..] else {
+            return Err(
+                "there is no earlier version to return to: deploy the version that you want"
+                    .to_owned(),
+            );
+        };
+        for (entity, to) in &target.shapes {
+            let from = active.shapes.get(entity).unwrap_or(to);
+            if let Some((_, from, to)) = self
+                .edges(entity, *from, *to)
+                .iter()
+                .find(|edge| edge.0.is_none())
+            {
+                return Err(format!(
+                    "version {} has no migration of `{entity}` from state version {from} back to {to}: deploy a version that has \
+                     one, or a fix that keeps state version {from}",
+                    active.number
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn roll_back(&mut self) {
+        if self.line.len() > 1 {
+            self.line.pop();
+        }
+    }
+
+    /// A shape and its ancestors.
+    fn lineage(&self, entity: &str, name: u32) -> Vec<(u32, Shape)> {
+        let shape = |name: u32| Some((name, *self.shapes.get(entity)?.get(&name)?));
+        std::iter::successors(shape(name), |(_, child)| shape(child.parent?)).collect()
+    }
+
+    /// The shapes from `from` up to the common ancestor, and from there down to `to`. Both lists include the ancestor.
+    fn path(&self, entity: &str, from: u32, to: u32) -> Option<[Vec<(u32, Shape)>; 2]> {
+        let (mut back, mut forward) = (self.lineage(entity, from), self.lineage(entity, to));
+        let (steps_back, steps_forward) =
+            back.iter().enumerate().find_map(|(index, (name, _))| {
+                Some((index, forward.iter().position(|(other, _)| other == name)?))
+            })?;
+        back.truncate(steps_back + 1);
+        forward.truncate(steps_forward + 1);
+        forward.reverse();
+        Some([back, forward])
+    }
+
+    fn edges(&self, entity: &str, from: u32, to: u32) -> Vec<Edge> {
+        let [back, forward] = self.path(entity, from, to).unwrap_or_default();
+        let edge =
+            |pair: &[(u32, Shape)], by| (by, pair[0].1.state_version, pair[1].1.state_version);
+        let back = back.windows(2).map(|pair| edge(pair, pair[0].1.down_by));
+        back.chain(forward.windows(2).map(|pair| edge(pair, pair[1].1.up_by)))
+            .collect()
+    }
+
+    /// The migrations from a shape to the active one. Those that a forced deployment has left out are skipped.
+    pub(super) fn steps(&self, entity: &str, from: u32) -> Vec<Step> {
+        let to = self.active_shape(entity).map_or(from, |(name, _)| name);
+        let steps = |(by, from, to): Edge| {
+            let release = self.modules.get(&by?)?;
+            let (entity, declared) = release.interface.entity(entity).ok()?;
+            let step = move |item| Step {
+                release: Arc::clone(release),
+                entity,
+                item,
+            };
+            Some(declared.migrations(from, to)?.into_iter().map(step))
+        };
+        self.edges(entity, from, to)
+            .into_iter()
+            .filter_map(steps)
+            .flatten()
+            .collect()
+    }
+
+    /// Drops the shapes and modules that no entity and no rollback needs. `stored` lists the shapes that entities have.
+    pub(super) fn prune<'a>(&mut self, stored: impl Iterator<Item = &'a (String, u32)>) {
+        let mut ends: Vec<(String, u32)> = stored.cloned().collect();
+        ends.extend(self.line.iter().flat_map(|version| version.shapes.clone()));
+        let mut shapes: BTreeSet<_> = ends.iter().cloned().collect();
+        let mut modules: BTreeSet<_> = self.line.iter().map(|version| version.number).collect();
+        for (entity, from) in &ends {
+            for to in self
+                .line
+                .iter()
+                .filter_map(|version| version.shapes.get(entity))
+            {
+                let path = self
+                    .path(entity, *from, *to)
+                    .into_iter()
+                    .flatten()
+                    .flatten();
+                shapes.extend(path.map(|(name, _)| (entity.clone(), name)));
+            }
+        }
+        for (entity, known) in &mut self.shapes {
+            known.retain(|name, _| shapes.contains(&(entity.clone(), *name)));
+            let has_parent = |shape: &&Shape| {
+                shape
+                    .parent
+                    .is_some_and(|parent| known.contains_key(&parent))
+            };
+            let linked = known.values().filter(has_parent);
+            modules.extend(
+                linked
+                    .flat_map(|shape| [shape.up_by, shape.down_by])
+                    .flatten(),
+            );
+        }
+        self.shapes.retain(|_, known| !known.is_empty());
+        self.modules.retain(|number, _| modules.contains(number));
+    }
+}

@@ -1,0 +1,116 @@
+//! Declares the messages of deployed units to the table of domains.
+
+use deployed::{Address, Audience};
+pub(crate) use deployed::{Answer, Change, Command, Deployment, Notice, Query, Reply, Row};
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::desk::webhook::Webhook;
+use crate::domain::message::{self, ChangeKind, JobKind, RecordKey};
+use crate::feature_level::LEVEL_UNITS;
+use crate::ids::UserId;
+
+/// The kind of topic that carries the events of one entity of a unit.
+pub const TOPIC: &str = "unit";
+/// The kind of the records that hold entities' values.
+pub const ROW_RECORD: &str = "unit_row";
+/// The kind of the records that hold each unit's active version and manifest.
+pub const DEPLOYMENT_RECORD: &str = "unit";
+
+/// The outbox job of a unit's webhook.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnitWebhook {
+    /// The sending entity.
+    pub from: Address,
+    /// The unit's epoch when it sent the webhook.
+    pub epoch: u64,
+    /// The declared name.
+    pub name: String,
+    /// The request to send.
+    pub webhook: Webhook,
+}
+
+impl message::Task for UnitWebhook {
+    fn kind(&self) -> JobKind {
+        JobKind::Signal
+    }
+}
+
+impl message::Command for Command {
+    fn entity(&self, _: UserId) -> Uuid {
+        self.key()
+    }
+
+    fn since(&self) -> u16 {
+        LEVEL_UNITS
+    }
+
+    /// Units have byte limits of their own.
+    fn adds(&self) -> bool {
+        false
+    }
+}
+
+impl message::Query for Query {
+    fn entity(&self, _: UserId) -> Uuid {
+        self.key()
+    }
+}
+
+impl message::Notice for Notice {
+    fn since(&self) -> u16 {
+        LEVEL_UNITS
+    }
+}
+
+impl message::ChangeEvent for Change {
+    fn kind(&self) -> ChangeKind {
+        match self {
+            Self::Stored(row) => ChangeKind::logged("unit_stored", row.of.key),
+            Self::Event(event) if event.audience == Audience::Private => {
+                ChangeKind::logged("unit_event", event.of.key)
+            }
+            Self::Event(event) => ChangeKind::public("unit_event", (TOPIC, event.of.key)),
+            Self::Activated(activation) => ChangeKind::logged("unit_activated", activation.home),
+            Self::Deployed(deployment) => ChangeKind::logged("unit_deployed", deployment.home),
+        }
+    }
+}
+
+impl message::Record for Row {
+    type Change = Change;
+
+    fn after(change: &Change) -> Option<Self> {
+        match change {
+            Change::Stored(row) => Some(row.clone()),
+            _ => None,
+        }
+    }
+
+    fn key(&self) -> RecordKey {
+        RecordKey::new(ROW_RECORD, self.of.key, &self.key)
+    }
+
+    fn is_deleted(&self) -> bool {
+        self.is_deleted
+    }
+}
+
+impl message::Record for Deployment {
+    type Change = Change;
+
+    fn after(change: &Change) -> Option<Self> {
+        match change {
+            Change::Deployed(deployment) => Some(deployment.clone()),
+            _ => None,
+        }
+    }
+
+    fn key(&self) -> RecordKey {
+        RecordKey::new(DEPLOYMENT_RECORD, self.home, &self.unit)
+    }
+
+    fn is_deleted(&self) -> bool {
+        self.version.is_none()
+    }
+}

@@ -1,0 +1,8 @@
+//! The domain that carries all deployed units. The crate `deployed-units` has the logic, and this module re-exports it.
+
+pub(crate) mod messages;
+mod space;
+
+pub use deployed::*;
+pub use messages::{DEPLOYMENT_RECORD, ROW_RECORD, TOPIC, UnitWebhook};
+pub use space::UnitsSpace;

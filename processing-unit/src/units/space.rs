@@ -1,0 +1,177 @@
+//! Connects the deployed units to the partition's log entry, relay, outbox and snapshots.
+
+use std::sync::Arc;
+
+use deployed::{Answer, Change, Command, Entry, Notice, Program, Query, Reply, Units, View};
+use grid_core::relay::outbox::OutboxJob;
+use grid_core::{CodecError, PartitionMessage, Slot, SlowAnswer, Timestamp};
+use uuid::Uuid;
+
+use super::messages::UnitWebhook;
+use crate::common::slots::SlotsView;
+use crate::desk::webhook::{Webhook, WebhookOutcome};
+use crate::domain::Domain;
+use crate::domain::records::RecordPage;
+use crate::ids::Actor;
+use crate::messages::{Context, Record, Rejection, Task, enqueue_job, write};
+use crate::moment::Moment;
+
+/// A step of the entry's work budget takes about as long as this much fuel.
+const FUEL_PER_STEP: u64 = 2;
+
+/// All deployed units of a partition.
+#[derive(Debug, Default)]
+pub struct UnitsSpace(Units);
+
+struct CurrentEntry<'a, 'b>(Context<'a, 'b>);
+
+impl Entry for CurrentEntry<'_, '_> {
+    fn now(&self) -> Timestamp {
+        self.0.now()
+    }
+
+    fn draw(&mut self) -> u128 {
+        self.0.draw()
+    }
+
+    fn spend(&mut self, fuel: u64) {
+        self.0.spend(fuel / FUEL_PER_STEP);
+    }
+
+    fn emit(&mut self, change: Change) {
+        self.0.emit(change);
+    }
+
+    fn may_send(&self) -> bool {
+        self.0.may_request()
+    }
+
+    fn send(&mut self, from: Uuid, to: Uuid, notice: Notice) {
+        write(self.0, (from, to), notice);
+    }
+
+    fn may_enqueue(&self) -> bool {
+        self.0.may_open_minor_job()
+    }
+
+    fn enqueue(&mut self, sent: deployed::Webhook) {
+        let at = Moment(self.0.now());
+        let webhook = Webhook {
+            receiver: deployed::webhook_receiver(&sent.from.unit, &sent.name),
+            body: sent.body(&at.to_string()),
+            kind: sent.kind(),
+            url: sent.url,
+            number: sent.number,
+            at,
+        };
+        let key = sent.from.key;
+        let job = UnitWebhook {
+            from: sent.from,
+            epoch: sent.epoch,
+            name: sent.name,
+            webhook,
+        };
+        enqueue_job(self.0, key, &Task::UnitWebhook(job));
+    }
+
+    fn warm_up(&mut self, program: Arc<Program>) {
+        self.0.prepare(move || program.warm_up());
+    }
+}
+
+impl UnitsSpace {
+    /// A unit's rejections are part of its reply, which also carries the cost of the call.
+    pub(crate) fn apply(
+        &mut self,
+        context: Context,
+        _: Actor,
+        command: Command,
+    ) -> Result<Reply, Rejection> {
+        Ok(self.0.apply(&mut CurrentEntry(context), command))
+    }
+
+    pub(crate) fn deliver(&mut self, context: Context, message: &PartitionMessage, notice: Notice) {
+        self.0.deliver(
+            &mut CurrentEntry(context),
+            (message.from, message.to),
+            notice,
+        );
+    }
+
+    pub(crate) fn finish_webhook(
+        &mut self,
+        context: Context,
+        _: &OutboxJob,
+        job: &UnitWebhook,
+        outcome: Option<&WebhookOutcome>,
+    ) {
+        let error = match outcome {
+            Some(WebhookOutcome::Taken { .. }) => None,
+            Some(WebhookOutcome::Refused { reason, .. }) => Some(reason.as_str()),
+            None => Some("an operator dropped it"),
+        };
+        let sent = (&job.from, job.epoch, job.name.as_str());
+        self.0
+            .finish_webhook(&mut CurrentEntry(context), sent, error);
+    }
+
+    pub(crate) const fn next_deadline(&self) -> Option<Timestamp> {
+        self.0.next_deadline()
+    }
+
+    pub(crate) fn fire_next(&mut self, context: Context) {
+        self.0.fire_next(&mut CurrentEntry(context));
+    }
+
+    /// Answers a query in the caller's thread.
+    #[must_use]
+    pub fn query(&self, query: &Query) -> Answer {
+        self.0.query(query)
+    }
+
+    pub(crate) fn slow_answer(&self, query: &Query) -> Option<SlowAnswer<Answer>> {
+        self.0.slow_answer(query)
+    }
+}
+
+impl SlotsView for View {
+    fn slots(&self) -> Vec<Slot> {
+        Self::slots(self)
+    }
+
+    fn has(&self, slot: Slot) -> bool {
+        Self::has(self, slot)
+    }
+
+    fn encode_slot(&self, slot: Slot, out: &mut Vec<u8>) -> Result<(), CodecError> {
+        Self::encode_slot(self, slot, out)
+    }
+}
+
+impl Domain for UnitsSpace {
+    fn view(&self) -> Box<dyn SlotsView> {
+        Box::new(self.0.view())
+    }
+
+    fn restore_slot<'a>(&mut self, _: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
+        self.0.restore_slot(bytes)
+    }
+
+    /// Units have byte limits of their own.
+    fn bytes_of(&self, _: Slot, _: Uuid) -> u64 {
+        0
+    }
+
+    fn records(&self, slot: Slot, page: &mut RecordPage) {
+        for deployment in self.0.deployments(slot) {
+            page.add(|| Record::Deployment(deployment.clone()));
+        }
+        for row in self.0.rows(slot) {
+            page.add(|| Record::UnitRow(row()));
+        }
+    }
+
+    fn check_invariants(&self) -> Result<(), String> {
+        self.0.check_invariants()
+    }
+}
