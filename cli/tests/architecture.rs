@@ -209,7 +209,7 @@ fn no_domain_knows_the_list_of_them() {
     let above = above.map(|name| folder.join(format!("{name}.rs")));
     for path in sources(&folder) {
         let text = fs::read_to_string(&path).expect("a source file");
-        for list in ["crate::domains", "crate::unit"] {
+        for list in ["crate::domains", "crate::unit::"] {
             let is_named = text.contains(list) && !above.contains(&path);
             assert!(!is_named, "{} names {list}", path.display());
         }

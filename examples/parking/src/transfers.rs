@@ -71,7 +71,9 @@ pub fn receive_offer(garage: &mut Garage, context: &mut Context, offer: Offer) -
         reservation_id,
         reservation,
     } = offer;
-    let is_accepted = garage.check_room().is_ok();
+    // A reservation that returns by way of a third garage can overtake the decision about its departure.
+    let is_still_here = context.get::<Reservation>(&reservation_id).is_some();
+    let is_accepted = !is_still_here && garage.check_room().is_ok();
     if is_accepted {
         context.put(&reservation_id, &reservation);
         garage.add(Status::Confirmed);

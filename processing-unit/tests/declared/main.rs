@@ -11,4 +11,5 @@ mod restores;
 mod stored;
 mod test_grid;
 mod ticketing;
+mod units;
 mod unread_messages;

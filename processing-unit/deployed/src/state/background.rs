@@ -22,7 +22,8 @@ use crate::runtime::Inputs;
 const STEP_FUEL: u64 = 1_000;
 /// A handler that has found a queue full runs again after this long, in ms.
 const PAUSE_MS: u64 = 200;
-/// A message counts as failed after this many pauses for the message quota, so that no cycle of full queues blocks an inbox.
+/// After this many pauses in which the message quota has stayed full, messages that need it count as failed. Thus no
+/// cycle of full queues blocks an inbox.
 const PAUSES_MAX: u32 = 150;
 
 #[derive(Clone, Copy)]
@@ -200,16 +201,12 @@ impl Work<'_> {
     pub(super) fn receive(&mut self, epoch: u64, message: Arc<UnitMessage>) {
         let is_removed = self.unit.epoch > 0 && self.unit.versions.active().is_none();
         if epoch >= self.unit.first_epoch && !is_removed {
-            self.unit.inbox.push_back(Received {
-                epoch,
-                message,
-                pauses: 0,
-            });
+            self.unit.inbox.push_back(Received { epoch, message });
         }
     }
 
     fn handle_message(&mut self) -> Option<u64> {
-        let mut received = self.unit.inbox.pop_front()?;
+        let received = self.unit.inbox.pop_front()?;
         let message = Arc::clone(&received.message);
         let (outcome, fuel) = self.run_logged(Task {
             to: &message.to,
@@ -225,8 +222,10 @@ impl Work<'_> {
         });
         match outcome {
             Outcome::Done(_) | Outcome::Rejected { .. } => self.acknowledge(&received),
-            Outcome::Busy(reason) if received.pauses < PAUSES_MAX => {
-                received.pauses += u32::from(reason == MESSAGES_FULL);
+            Outcome::Busy(reason)
+                if reason != MESSAGES_FULL || self.unit.inbox_pauses < PAUSES_MAX =>
+            {
+                self.unit.inbox_pauses += u32::from(reason == MESSAGES_FULL);
                 self.unit.inbox_paused_until = self.entry.now() + PAUSE_MS;
                 self.unit.inbox.push_front(received);
             }
@@ -239,7 +238,7 @@ impl Work<'_> {
         Some(fuel)
     }
 
-    fn acknowledge(&mut self, Received { epoch, message, .. }: &Received) {
+    fn acknowledge(&mut self, Received { epoch, message }: &Received) {
         let notice = Notice {
             unit: self.name.to_owned(),
             epoch: *epoch,
@@ -270,10 +269,7 @@ impl Work<'_> {
         for received in std::mem::take(&mut self.unit.failed).into_iter().rev() {
             match discard {
                 true => self.acknowledge(&received),
-                false => self.unit.inbox.push_front(Received {
-                    pauses: 0,
-                    ..received
-                }),
+                false => self.unit.inbox.push_front(received),
             }
         }
         found

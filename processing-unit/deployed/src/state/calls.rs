@@ -88,12 +88,12 @@ impl Handler {
     }
 }
 
-/// Returns a migrated copy of an entity, and adds the cost to `fuel`.
+/// Returns a migrated copy of an entity, and adds the cost to `fuel` and the migrations' lines to `logs`.
 pub(super) fn migrated(
     entity: &Entity,
     (steps, shape): (&[Step], (u32, u32)),
     inputs: &Inputs,
-    fuel: &mut u64,
+    (fuel, logs): (&mut u64, &mut Vec<String>),
 ) -> Result<Entity, Failure> {
     let mut entity = entity.clone();
     let inputs = Inputs {
@@ -112,6 +112,7 @@ pub(super) fn migrated(
         let fuel_max = CALL_FUEL_MAX + MIGRATION_FUEL_PER_BYTE * entity.bytes();
         let run = release.program.run(*item, frame, fuel_max);
         *fuel += run.fuel;
+        logs.extend(run.effects.logs);
         for (key, value) in &run.effects.writes {
             entity.write(key, value.as_ref());
         }
@@ -248,7 +249,23 @@ impl Work<'_> {
             entropy: self.entry.draw(),
             ..Inputs::default()
         };
-        let new = migrated(old, (&steps, shape), &inputs, fuel)?;
+        let mut lines = Vec::new();
+        let new = migrated(old, (&steps, shape), &inputs, (fuel, &mut lines));
+        let version = self
+            .unit
+            .versions
+            .active()
+            .map_or(0, |(version, _)| version);
+        let source = LogSource {
+            at: inputs.now,
+            version,
+            entity: address,
+            handler: "migration",
+        };
+        for line in lines {
+            self.unit.logs.push(source, false, &line);
+        }
+        let new = new?;
         let deleted = old
             .values
             .keys()

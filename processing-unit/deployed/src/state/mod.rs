@@ -94,23 +94,24 @@ impl Units {
     /// Handles a cross-partition message from the key `from` to the key `to`.
     pub fn deliver(&mut self, entry: &mut dyn Entry, (from, to): (Uuid, Uuid), notice: Notice) {
         let Notice { unit, epoch, body } = notice;
+        let is_message = matches!(body, NoticeBody::Message(_));
         match body {
             NoticeBody::Stage(action) => self.stage(entry, (from, to), (&unit, epoch), action),
             NoticeBody::Activate => self.activate(entry, (from, to), (&unit, epoch)),
             NoticeBody::Staged => {
-                drop(self.with(entry, &unit, |work| work.note_staged(from, epoch)))
+                self.with(entry, &unit, |work| work.note_staged(from, epoch));
             }
             NoticeBody::Activated => self.note_activated(entry, from, (&unit, epoch)),
             NoticeBody::Message(message) => {
-                drop(self.with(entry, &unit, |work| work.receive(epoch, message)))
+                self.with(entry, &unit, |work| work.receive(epoch, message));
             }
             NoticeBody::Handled => {
-                drop(self.with(entry, &unit, |work| work.unit.note_handled(epoch)))
+                self.with(entry, &unit, |work| work.unit.note_handled(epoch));
             }
         }
         self.schedule();
         // A message usually runs in the entry that delivers it.
-        if self.due.is_some_and(|due| due <= entry.now()) {
+        if is_message && self.due.is_some_and(|due| due <= entry.now()) {
             self.fire_next(entry);
         }
     }

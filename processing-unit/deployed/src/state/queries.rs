@@ -65,10 +65,13 @@ impl CapturedQuery {
         }
         let mut fuel = 0;
         let current = match entity {
-            Some(old) if old.shape != handler.shape.0 => {
-                migrated(&old, (&migrations, handler.shape), &inputs, &mut fuel)
-                    .map(|new| Some(Arc::new(new)))
-            }
+            Some(old) if old.shape != handler.shape.0 => migrated(
+                &old,
+                (&migrations, handler.shape),
+                &inputs,
+                (&mut fuel, &mut Vec::new()),
+            )
+            .map(|new| Some(Arc::new(new))),
             entity => Ok(entity),
         };
         let outcome = current.map_or_else(Outcome::Failed, |entity| {

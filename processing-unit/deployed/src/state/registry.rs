@@ -53,6 +53,8 @@ pub(super) struct Unit {
     pub(super) inbox: VecDeque<Received>,
     /// The first message of the inbox waits for room in a queue until then.
     pub(super) inbox_paused_until: Timestamp,
+    /// How often it has waited for the message quota since the quota last gained room.
+    pub(super) inbox_pauses: u32,
     /// Messages whose handlers have failed.
     pub(super) failed: Vec<Received>,
     /// Messages from this partition that are not handled yet.
@@ -72,6 +74,7 @@ impl Unit {
     pub(super) fn note_handled(&mut self, epoch: u64) {
         if epoch >= self.first_epoch {
             self.open_messages = self.open_messages.saturating_sub(1);
+            self.inbox_pauses = 0;
         }
     }
 }
@@ -81,8 +84,6 @@ pub(super) struct Received {
     /// The sender's epoch. The message waits until this partition has reached it.
     pub(super) epoch: u64,
     pub(super) message: Arc<UnitMessage>,
-    /// How often its handler has found the message quota full.
-    pub(super) pauses: u32,
 }
 
 /// A pass over all of a unit's entities, in the order of their keys.

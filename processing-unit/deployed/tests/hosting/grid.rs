@@ -1,0 +1,372 @@
+//! Three partitions with a relay and a clock that the test controls. Each partition has a twin that is restored from a snapshot
+//! whenever the test asks, and must produce the same results ever after.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use deployed_units::{
+    Action, Address, Answer, Call, Called, Cause, Change, ChangeRequest, Command, Description,
+    Entry, Kind, LogLine, Notice, Outcome, Program, Query, Reply, Role, Roles, UnitStatus, Units,
+    Webhook, homes, module,
+};
+use grid_core::{SlotLayout, Timestamp};
+use serde_json::Value;
+use uuid::Uuid;
+
+pub(crate) const USER: Uuid = Uuid::from_u128(7);
+
+#[derive(Clone, Debug, Default, PartialEq)]
+struct Outputs {
+    now: Timestamp,
+    drawn: u128,
+    changes: Vec<Change>,
+    sent: Vec<(Uuid, Uuid, Notice)>,
+    webhooks: Vec<Webhook>,
+}
+
+impl Entry for Outputs {
+    fn now(&self) -> Timestamp {
+        self.now
+    }
+
+    fn draw(&mut self) -> u128 {
+        self.drawn += 1;
+        self.drawn
+    }
+
+    fn spend(&mut self, _: u64) {}
+
+    fn emit(&mut self, change: Change) {
+        self.changes.push(change);
+    }
+
+    fn may_send(&self) -> bool {
+        true
+    }
+
+    fn send(&mut self, from: Uuid, to: Uuid, notice: Notice) {
+        self.sent.push((from, to, notice));
+    }
+
+    fn may_enqueue(&self) -> bool {
+        true
+    }
+
+    fn enqueue(&mut self, webhook: Webhook) {
+        self.webhooks.push(webhook);
+    }
+
+    fn warm_up(&mut self, _: Arc<Program>) {}
+}
+
+pub(crate) struct Grid {
+    layout: SlotLayout,
+    homes: Vec<Uuid>,
+    partitions: Vec<[Units; 2]>,
+    relay: VecDeque<(Uuid, Uuid, Notice)>,
+    drawn: u128,
+    /// A partition that gets no messages.
+    pub(crate) cut_off: Option<usize>,
+    pub(crate) now: Timestamp,
+    pub(crate) roles: Roles,
+    pub(crate) changes: Vec<Change>,
+    pub(crate) webhooks: Vec<Webhook>,
+}
+
+fn encoded(units: &Units) -> Vec<Vec<u8>> {
+    let view = units.view();
+    let encode = |slot| {
+        let mut bytes = Vec::new();
+        view.encode_slot(slot, &mut bytes).unwrap();
+        bytes
+    };
+    view.slots().into_iter().map(encode).collect()
+}
+
+pub(crate) fn release(file: &[u8]) -> Action {
+    let (mut release, _) = module::prepare(file).unwrap();
+    release
+        .webhooks
+        .insert("full".to_owned(), "https://example.com/".to_owned());
+    Action::Deploy(Arc::new(release))
+}
+
+pub(crate) trait Expect {
+    fn done(self) -> Value;
+    fn failed(self, cause: Cause) -> String;
+}
+
+impl Expect for Called {
+    #[track_caller]
+    fn done(self) -> Value {
+        match self.outcome {
+            Outcome::Done(output) => serde_json::from_str(output.as_str()).unwrap(),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    #[track_caller]
+    fn failed(self, cause: Cause) -> String {
+        match self.outcome {
+            Outcome::Failed(failure) if failure.cause == cause => failure.message,
+            other => panic!("expected {cause:?}: {other:?}"),
+        }
+    }
+}
+
+impl Grid {
+    pub(crate) fn new() -> Self {
+        let layout = SlotLayout::new(3).unwrap();
+        Self {
+            layout,
+            homes: homes(layout),
+            partitions: layout.iter().map(|_| Default::default()).collect(),
+            relay: VecDeque::new(),
+            drawn: 0,
+            cut_off: None,
+            now: Timestamp::from_millis(1_000_000),
+            roles: Role::ALL.into_iter().collect(),
+            changes: Vec::new(),
+            webhooks: Vec::new(),
+        }
+    }
+
+    pub(crate) fn with(file: &[u8]) -> Self {
+        let mut grid = Self::new();
+        grid.deploy(file);
+        grid
+    }
+
+    fn partition_of(&self, key: Uuid) -> usize {
+        self.layout.partition_of(key).0 as usize
+    }
+
+    /// The entity `prefix` + a number, in this partition.
+    pub(crate) fn entity_in(&self, prefix: &str, partition: usize) -> String {
+        let mut names = (0..).map(|number| format!("{prefix}{number}"));
+        names
+            .find(|name| self.partition_of(Address::parse(name).unwrap().key) == partition)
+            .unwrap()
+    }
+
+    fn apply<T: PartialEq + std::fmt::Debug>(
+        &mut self,
+        key: Uuid,
+        step: impl Fn(&mut Units, &mut dyn Entry) -> T,
+    ) -> T {
+        let partition = self.partition_of(key);
+        let start = Outputs {
+            now: self.now,
+            drawn: self.drawn,
+            ..Outputs::default()
+        };
+        let [(result, outputs, due), twin] = self.partitions[partition].each_mut().map(|units| {
+            let mut outputs = start.clone();
+            (step(units, &mut outputs), outputs, units.next_deadline())
+        });
+        assert_eq!((&result, &outputs, due), (&twin.0, &twin.1, twin.2));
+        self.drawn = outputs.drawn;
+        self.changes.extend(outputs.changes);
+        self.relay.extend(outputs.sent);
+        self.webhooks.extend(outputs.webhooks);
+        result
+    }
+
+    /// Checks the invariants, compares the twins' snapshots, and restores each twin from its snapshot.
+    pub(crate) fn check(&mut self) {
+        for [units, twin] in &mut self.partitions {
+            units.check_invariants().unwrap();
+            let snapshot = encoded(units);
+            assert!(snapshot == encoded(twin));
+            *twin = Units::default();
+            for slot in snapshot.iter().rev() {
+                assert!(twin.restore_slot(slot).unwrap().is_empty());
+            }
+            assert_eq!(twin.next_deadline(), units.next_deadline());
+        }
+    }
+
+    /// Delivers one message. Returns false if none can be delivered.
+    pub(crate) fn deliver_one(&mut self) -> bool {
+        let mut waiting = self.relay.iter();
+        let next = waiting.position(|(_, to, _)| Some(self.partition_of(*to)) != self.cut_off);
+        let Some((from, to, notice)) = next.and_then(|at| self.relay.remove(at)) else {
+            return false;
+        };
+        self.apply(to, |units, entry| {
+            units.deliver(entry, (from, to), notice.clone())
+        });
+        true
+    }
+
+    pub(crate) fn lose_messages(&mut self) {
+        self.relay.clear();
+    }
+
+    /// Delivers messages and fires deadlines for this long.
+    pub(crate) fn run_for(&mut self, ms: u64) {
+        let end = self.now + ms;
+        loop {
+            while self.deliver_one() {}
+            let deadlines = self.partitions.iter().zip(&self.homes);
+            let next = deadlines
+                .filter_map(|([units, _], home)| Some((units.next_deadline()?, *home)))
+                .min();
+            let Some((at, home)) = next.filter(|(at, _)| *at <= end) else {
+                break;
+            };
+            self.now = self.now.max(at);
+            self.apply(home, |units, entry| units.fire_next(entry));
+        }
+        self.now = end;
+    }
+
+    pub(crate) fn begin(&mut self, unit: &str, action: Action) -> Result<(), String> {
+        let expected_epoch = self.describe(unit).map_or(0, |now| now.epoch);
+        self.begin_at(unit, expected_epoch, action)
+    }
+
+    pub(crate) fn begin_at(
+        &mut self,
+        unit: &str,
+        expected_epoch: u64,
+        action: Action,
+    ) -> Result<(), String> {
+        let (unit, homes) = (unit.to_owned(), self.homes.clone());
+        match self.send(&Command::Change(Box::new(ChangeRequest {
+            unit,
+            homes,
+            expected_epoch,
+            action,
+            by: USER,
+        }))) {
+            Reply::Refused(reason) => Err(reason),
+            _ => Ok(()),
+        }
+    }
+
+    /// Completes a change, without running the sweep that follows it.
+    pub(crate) fn change(&mut self, unit: &str, action: Action) -> Result<(), String> {
+        self.begin(unit, action)?;
+        while self.deliver_one() {}
+        self.check();
+        Ok(())
+    }
+
+    pub(crate) fn deploy(&mut self, file: &[u8]) {
+        let action = release(file);
+        let Action::Deploy(deployed) = action.clone() else {
+            unreachable!()
+        };
+        self.change(&deployed.interface.name, action).unwrap();
+    }
+
+    fn send(&mut self, command: &Command) -> Reply {
+        self.apply(command.key(), |units, entry| {
+            units.apply(entry, command.clone())
+        })
+    }
+
+    fn call(&self, entity: &str, name: &str, input: &Value) -> Call {
+        Call {
+            to: Address::parse(entity).unwrap(),
+            name: name.to_owned(),
+            input: input.to_string(),
+            caller: Some(USER),
+            roles: self.roles,
+        }
+    }
+
+    #[expect(clippy::needless_pass_by_value, reason = "for `json!`")]
+    pub(crate) fn command(&mut self, entity: &str, name: &str, input: Value) -> Called {
+        match self.send(&Command::Call(self.call(entity, name, &input))) {
+            Reply::Called(called) => called,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    pub(crate) fn resolve_failed(&mut self, unit: &str, discard: bool) {
+        for home in self.homes.clone() {
+            self.send(&Command::Failed {
+                home,
+                unit: unit.to_owned(),
+                discard,
+            });
+        }
+    }
+
+    pub(crate) fn finish_webhooks(&mut self, error: Option<&str>) {
+        for sent in std::mem::take(&mut self.webhooks) {
+            self.apply(sent.from.key, |units, entry| {
+                units.finish_webhook(entry, (&sent.from, sent.epoch, &sent.name), error)
+            });
+        }
+    }
+
+    fn ask(&self, query: &Query) -> Answer {
+        self.partitions[self.partition_of(query.key())][0].query(query)
+    }
+
+    #[expect(clippy::needless_pass_by_value, reason = "for `json!`")]
+    pub(crate) fn query(&self, entity: &str, name: &str, input: Value) -> Called {
+        match self.ask(&Query::Call {
+            call: self.call(entity, name, &input),
+            kind: Kind::Query,
+            now: self.now,
+        }) {
+            Answer::Call(called) => called,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    pub(crate) fn describe(&self, unit: &str) -> Option<Description> {
+        match self.ask(&Query::Describe {
+            home: self.homes[0],
+            unit: unit.to_owned(),
+        }) {
+            Answer::Describe(found) => found.map(|found| *found),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    /// Summed over all units and partitions.
+    pub(crate) fn status(&self) -> UnitStatus {
+        let mut total = UnitStatus::default();
+        for home in &self.homes {
+            let Answer::Status(all) = self.ask(&Query::Status { home: *home }) else {
+                unreachable!()
+            };
+            all.iter().for_each(|one| total.add(one));
+        }
+        total
+    }
+
+    pub(crate) fn errors(&self, unit: &str) -> Vec<String> {
+        let lines = self.homes.iter().flat_map(|home| {
+            match self.ask(&Query::Logs {
+                home: *home,
+                unit: unit.to_owned(),
+            }) {
+                Answer::Logs(lines) => lines,
+                other => panic!("{other:?}"),
+            }
+        });
+        lines
+            .filter(|line| line.is_error)
+            .map(|line: LogLine| line.text)
+            .collect()
+    }
+
+    /// A stored value; `Null` if there is none.
+    pub(crate) fn stored(&self, entity: &str, key: &str) -> Value {
+        let address = Address::parse(entity).unwrap();
+        let units = &self.partitions[self.partition_of(address.key)][0];
+        let mut rows = units
+            .rows(grid_core::Slot::of(address.key))
+            .map(|row| row());
+        let row = rows.find(|row| row.of == address && row.key == key);
+        row.map_or(Value::Null, |row| {
+            serde_json::from_str(row.value.as_str()).unwrap()
+        })
+    }
+}

@@ -1,0 +1,12 @@
+//! Tests of the host, on a grid of three partitions in one thread.
+
+#![allow(clippy::unwrap_used, reason = "helpers of tests")]
+
+mod background;
+mod compatibility;
+mod deployment;
+mod grid;
+mod json;
+mod limits;
+mod modules;
+mod script;
