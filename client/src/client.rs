@@ -6,22 +6,27 @@
 //! A request is resent with the same idempotency key until its deadline, so it is executed at most once. Each update is
 //! delivered to the caller once and in order, even across reconnections.
 
+mod units;
+
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::Map;
+use serde_json::{Map, Value};
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use tokio_tungstenite::tungstenite::Utf8Bytes;
 use uuid::Uuid;
 
+pub use self::units::AnyUpdate;
 use crate::backoff::Backoff;
 use crate::error::Error;
 use crate::gateways::Gateways;
+use crate::identity::{Authenticator, Identity};
 use crate::message::{Incoming, Request, Topic, read};
 use crate::socket::{Socket, SocketError};
-use crate::subscription::Subscription;
+use crate::subscription::{Subscription, UPDATES_MAX};
+use crate::unit_subscriptions::UnitSubscriptions;
 use crate::update::{Bid, Event, Hold, Place, Ticket, Update};
 
 /// How long a request is retried, unless the caller sets another deadline.
@@ -32,9 +37,6 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(12);
 const SILENCE_MAX: Duration = Duration::from_secs(30);
 /// The gateway's limit for one connection.
 const SUBSCRIPTIONS_MAX: usize = 256;
-/// Capacity of the update queue. On overflow the queue is cleared, and the next call of `next_update` resubscribes from
-/// the last cursor. It is larger than a gateway's longest replay, so the client always makes progress.
-const UPDATES_MAX: usize = 8_192;
 
 /// One user's connection to a grid. It reconnects, retries requests and resumes subscriptions automatically.
 ///
@@ -43,7 +45,7 @@ const UPDATES_MAX: usize = 8_192;
 pub struct Client {
     gateways: Gateways,
     gateway: usize,
-    user: Uuid,
+    authenticator: Authenticator,
     deadline: Duration,
     socket: Option<Socket>,
     backoff: Backoff,
@@ -51,6 +53,7 @@ pub struct Client {
     next_id: u64,
     subscriptions: Vec<Subscription>,
     updates: VecDeque<Update>,
+    units: UnitSubscriptions,
 }
 
 /// The response of [`Client::call_partial`].
@@ -76,8 +79,8 @@ struct Tickets {
 struct EmptyReply {}
 
 impl Client {
-    /// Connects as `user` to one of the gateways, chosen at random. Connecting and each later request have a deadline
-    /// of 30 seconds.
+    /// Connects as `user` to one of the gateways, chosen at random. They must be in the `trusted` authentication mode.
+    /// Connecting and each later request have a deadline of 30 seconds.
     pub async fn connect(gateways: Gateways, user: Uuid) -> Result<Self, Error> {
         Self::connect_within(gateways, user, DEADLINE_DEFAULT).await
     }
@@ -86,6 +89,20 @@ impl Client {
     pub async fn connect_within(
         gateways: Gateways,
         user: Uuid,
+        deadline: Duration,
+    ) -> Result<Self, Error> {
+        Self::connect_as_within(gateways, Identity::trusted(user), deadline).await
+    }
+
+    /// Like [`Self::connect`], with any identity, such as a token.
+    pub async fn connect_as(gateways: Gateways, identity: Identity) -> Result<Self, Error> {
+        Self::connect_as_within(gateways, identity, DEADLINE_DEFAULT).await
+    }
+
+    /// Like [`Self::connect_as`], with a custom deadline for connecting and for each later request.
+    pub async fn connect_as_within(
+        gateways: Gateways,
+        identity: Identity,
         deadline: Duration,
     ) -> Result<Self, Error> {
         // Request IDs are also idempotency keys, which are scoped to the user. A random start keeps the user's other
@@ -100,7 +117,7 @@ impl Client {
         let mut client = Self {
             gateway: first as usize,
             gateways,
-            user,
+            authenticator: Authenticator::new(identity),
             deadline,
             socket: None,
             backoff: Backoff::default(),
@@ -108,8 +125,9 @@ impl Client {
             next_id: first,
             subscriptions: Vec::new(),
             updates: VecDeque::new(),
+            units: UnitSubscriptions::default(),
         };
-        client.request::<EmptyReply>(Request::Ping).await?;
+        client.ping().await?;
         Ok(client)
     }
 
@@ -204,11 +222,7 @@ impl Client {
         updates_per_s: Option<f64>,
     ) -> Result<(), Error> {
         self.remove_subscription(topic);
-        if self.subscriptions.len() >= SUBSCRIPTIONS_MAX {
-            return Err(Error::TooManySubscriptions {
-                max: SUBSCRIPTIONS_MAX,
-            });
-        }
+        self.check_subscription_limit()?;
         let subscription = Subscription::new(topic, updates_per_s);
         self.subscriptions.push(subscription);
         let opened = self.open(topic).await;
@@ -226,26 +240,51 @@ impl Client {
             .map(drop)
     }
 
-    /// Waits for the next update of any subscription. Without a subscription, no update ever arrives. After a retryable
-    /// error the subscriptions remain in place, so call again.
+    /// Waits for the next update of any [`Topic`]. Without a subscription, no update ever arrives. After a retryable
+    /// error or a rejected token the subscriptions remain in place, so call again.
     ///
     /// This method is cancel safe: dropping the future loses no update.
     pub async fn next_update(&mut self) -> Result<Update, Error> {
         loop {
-            if let Some(update) = self.updates.pop_front() {
-                if update.event.ends_waiting() {
-                    self.remove_subscription(update.topic);
-                } else if let Some(subscription) = self.subscription(update.topic) {
-                    subscription.mark_delivered(&update);
-                }
+            if let Some(update) = self.take_update() {
                 return Ok(update);
             }
-            let closed = self.subscriptions.iter().find(|topic| !topic.is_open);
-            match closed.map(|subscription| subscription.topic) {
+            match self.closed_topic() {
                 Some(topic) => self.open(topic).await?,
                 None => self.listen().await?,
             }
         }
+    }
+
+    /// Takes the next update from the queue, and advances its subscription's cursor.
+    fn take_update(&mut self) -> Option<Update> {
+        let update = self.updates.pop_front()?;
+        if update.event.ends_waiting() {
+            self.remove_subscription(update.topic);
+        } else if let Some(subscription) = self.subscription(update.topic) {
+            subscription.mark_delivered(&update);
+        }
+        Some(update)
+    }
+
+    fn closed_topic(&self) -> Option<Topic> {
+        let closed = self.subscriptions.iter().find(|topic| !topic.is_open);
+        closed.map(|subscription| subscription.topic)
+    }
+
+    fn check_subscription_limit(&self) -> Result<(), Error> {
+        if self.subscriptions.len() + self.units.count() >= SUBSCRIPTIONS_MAX {
+            return Err(Error::TooManySubscriptions {
+                max: SUBSCRIPTIONS_MAX,
+            });
+        }
+        Ok(())
+    }
+
+    /// Whether a subscription survives this error of its request. Without a socket, the gateway has rejected the
+    /// connection, not the subscription.
+    fn keeps_subscription(&self, error: &Error) -> bool {
+        error.is_retryable() || self.socket.is_none()
     }
 
     fn subscription(&mut self, topic: Topic) -> Option<&mut Subscription> {
@@ -272,6 +311,12 @@ impl Client {
         serde_json::from_str(&reply).map_err(|_| Error::Nonsense)
     }
 
+    async fn ping(&mut self) -> Result<(), Error> {
+        let pong: Value = self.request(Request::Ping).await?;
+        self.authenticator.on_pong(&pong);
+        Ok(())
+    }
+
     async fn open(&mut self, topic: Topic) -> Result<(), Error> {
         loop {
             let id = self.new_id();
@@ -281,7 +326,7 @@ impl Client {
             let text = subscription.subscribe_request(id);
             let reply = match self.send_with_retries(id, text, false).await {
                 Ok(reply) => reply,
-                Err(error) if error.is_retryable() => return Err(error),
+                Err(error) if self.keeps_subscription(&error) => return Err(error),
                 Err(error) => {
                     // The gateway may have rejected the cursor. Try again without it, to get a snapshot.
                     let subscription = self.subscription(topic);
@@ -318,12 +363,18 @@ impl Client {
         let until = Instant::now() + self.deadline;
         let mut is_in_doubt = false;
         let mut last = Error::Unreachable(SocketError::TimedOut);
-        while Instant::now() < until {
+        let mut failed_gateways = 0;
+        while Instant::now() < until && failed_gateways < self.gateways.count() {
             let attempt = self.attempt(id, &text, &mut is_in_doubt);
             match timeout_at(until, attempt).await {
                 Ok(Ok(reply)) => {
                     self.backoff.reset();
                     return Ok(reply);
+                }
+                // An invalid certificate or a rejected token may be the fault of one gateway.
+                Ok(Err(error)) if self.socket.is_none() && error.is_permanent() => {
+                    failed_gateways += 1;
+                    last = error;
                 }
                 Ok(Err(error)) if !error.is_retryable() => return Err(error),
                 Ok(Err(error)) => {
@@ -353,7 +404,19 @@ impl Client {
         is_in_doubt: &mut bool,
     ) -> Result<String, Error> {
         self.ensure_connected().await?;
+        if self.authenticator.has_expired() {
+            // The gateway has probably closed the connection. A ping finds out, and leaves no command in doubt.
+            let id = self.new_id();
+            let pong = self.send_once(id, &Request::Ping.write(id).into()).await?;
+            let pong = serde_json::from_str(&pong).unwrap_or_default();
+            self.authenticator.on_pong(&pong);
+        }
         *is_in_doubt = true;
+        self.send_once(id, text).await
+    }
+
+    /// Sends a request on the current connection, and disconnects if no response arrives.
+    async fn send_once(&mut self, id: u64, text: &Utf8Bytes) -> Result<String, Error> {
         let answer = timeout(RESPONSE_TIMEOUT, self.exchange(id, text)).await;
         let lost = match answer {
             Ok(Ok(answer)) => return answer,
@@ -377,10 +440,7 @@ impl Client {
             socket.send(text.clone()).await?;
         }
         loop {
-            let Some(socket) = &mut self.socket else {
-                return Err(SocketError::Closed);
-            };
-            let message = socket.receive().await?;
+            let message = self.receive().await?;
             match read(&message) {
                 Incoming::Reply { id: of, data } if of == id => return Ok(Ok(data.to_owned())),
                 Incoming::Refused {
@@ -405,13 +465,25 @@ impl Client {
         }
     }
 
+    /// Waits for the next message, and meanwhile renews the token when it is due.
+    async fn receive(&mut self) -> Result<Utf8Bytes, SocketError> {
+        loop {
+            let socket = self.socket.as_mut().ok_or(SocketError::Closed)?;
+            let token = tokio::select! {
+                biased;
+                token = self.authenticator.next_token() => token,
+                message = socket.receive() => return message,
+            };
+            self.next_id += 1;
+            let request = self.authenticator.renewal_request(self.next_id, &token);
+            socket.send(request.into()).await?;
+        }
+    }
+
     /// Reads one message, or pings the gateway if the connection stays silent.
     async fn listen(&mut self) -> Result<(), Error> {
         self.ensure_connected().await?;
-        let Some(socket) = &mut self.socket else {
-            return Ok(());
-        };
-        match timeout(SILENCE_MAX, socket.receive()).await {
+        match timeout(SILENCE_MAX, self.receive()).await {
             Ok(Ok(message)) => {
                 self.handle_message(&message, &read(&message));
             }
@@ -419,15 +491,13 @@ impl Client {
                 tracing::debug!(%error, "a connection was lost");
                 self.disconnect(None);
             }
-            Err(_) => {
-                self.request::<EmptyReply>(Request::Ping).await?;
-            }
+            Err(_) => self.ping().await?,
         }
         Ok(())
     }
 
-    /// Queues a topic update, or handles a `goodbye`. Returns the ID of the subscribe request that the message answers,
-    /// if any.
+    /// Queues an update, or handles a `goodbye` or the response to a token renewal. Returns the ID of the subscribe
+    /// request that the message answers, if any.
     fn handle_message(&mut self, message: &str, incoming: &Incoming<'_>) -> Option<u64> {
         let (id, topic, cursor, epoch) = match incoming {
             Incoming::Told {
@@ -437,10 +507,19 @@ impl Client {
                 epoch,
             } => (*id, *topic, *cursor, *epoch),
             Incoming::Goodbye { retry_after } => {
+                self.authenticator.on_goodbye(message);
                 self.disconnect(Some(*retry_after));
                 return None;
             }
-            _ => return None,
+            Incoming::Reply { id, .. } => {
+                self.authenticator.on_response(*id, Ok(()));
+                return None;
+            }
+            Incoming::Refused { id, code, .. } => {
+                self.authenticator.on_response(*id, Err(*code));
+                return None;
+            }
+            Incoming::Other => return self.units.handle_message(message),
         };
         if !self.subscription(topic)?.on_response(id, epoch) {
             return None;
@@ -466,16 +545,24 @@ impl Client {
             return Ok(());
         }
         sleep_until(self.reconnect_at).await;
-        match Socket::open(self.gateways.authority(self.gateway), self.user).await {
+        // Boxed, to keep the futures of all requests small.
+        match Box::pin(self.open_socket()).await {
             Ok(socket) => {
                 self.socket = Some(socket);
                 Ok(())
             }
             Err(error) => {
                 self.disconnect(None);
-                Err(Error::Unreachable(error))
+                Err(error)
             }
         }
+    }
+
+    async fn open_socket(&mut self) -> Result<Socket, Error> {
+        let credentials = self.authenticator.credentials().await?;
+        let authority = self.gateways.authority(self.gateway);
+        let opened = Socket::connect(authority, self.gateways.tls(self.gateway), credentials).await;
+        opened.map_err(Error::from_handshake)
     }
 
     /// Drops the connection. The next attempt uses the next gateway, after `retry_after` or a backoff delay.
@@ -485,6 +572,7 @@ impl Client {
         self.reconnect_at =
             Instant::now() + retry_after.unwrap_or_else(|| self.backoff.next_delay());
         self.discard_updates();
+        self.units.discard_updates();
     }
 
     /// Clears the update queue and marks all subscriptions for reopening, so the gateway resends the cleared updates.

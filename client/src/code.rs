@@ -1,5 +1,8 @@
 //! The protocol's error codes and their classification.
 
+pub(crate) const UNIT_REJECTED: &str = "unit_rejected";
+pub(crate) const UNIT_FAILED: &str = "unit_failed";
+
 /// The reason why a gateway rejected a request. `docs/reference/protocol.md` describes each code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "docs/reference/protocol.md has the table")]

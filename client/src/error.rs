@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::code::Code;
+use crate::code::{Code, UNIT_FAILED, UNIT_REJECTED};
 use crate::gateways::BadAddress;
 use crate::socket::SocketError;
 
@@ -13,7 +13,7 @@ use crate::socket::SocketError;
 pub enum Error {
     /// The grid rejected the request. If [`Code::is_overload`] is true, the request was not executed and can be sent
     /// again later.
-    #[error("{}: {message}", code.as_str())]
+    #[error("{}: {message}", code_name(*code, detail))]
     Refused {
         /// The machine-readable reason.
         code: Code,
@@ -24,7 +24,7 @@ pub enum Error {
         /// The delay before a retry, if the gateway specified one.
         retry_after: Option<Duration>,
     },
-    /// No gateway responded in time. The request was not executed.
+    /// No gateway responded in time, a TLS handshake failed, or the token source failed. The request was not executed.
     #[error("no gateway answers: {0}")]
     Unreachable(#[source] SocketError),
     /// The deadline passed, and the request may or may not have been executed. Check the current state before repeating
@@ -55,5 +55,59 @@ impl Error {
             Self::Unreachable(_) => true,
             _ => false,
         }
+    }
+
+    /// The unit's own error code, such as `full`, if a deployed unit has rejected the call.
+    #[must_use]
+    pub fn unit_rejection(&self) -> Option<&str> {
+        self.reason(UNIT_REJECTED)
+    }
+
+    /// The cause, such as `fuel` or `panic`, if a deployed unit's code has failed. The call changed nothing.
+    #[must_use]
+    pub fn unit_failure(&self) -> Option<&str> {
+        self.reason(UNIT_FAILED)
+    }
+
+    fn reason(&self, name: &str) -> Option<&str> {
+        match self {
+            Self::Refused { code, detail, .. } if code_name(*code, detail) == name => {
+                detail["reason"].as_str()
+            }
+            _ => None,
+        }
+    }
+
+    /// Converts the failure to open a connection. An HTTP status 401 or 403 becomes a rejection.
+    pub(crate) fn from_handshake(error: SocketError) -> Self {
+        let (code, body) = match error.http_response() {
+            Some((401, body)) => (Code::Unauthenticated, body),
+            Some((403, body)) => (Code::Forbidden, body),
+            _ => return Self::Unreachable(error),
+        };
+        // The body is incomplete if it did not arrive together with the headers.
+        let problem: Value = serde_json::from_slice(body).unwrap_or_default();
+        let fallback = "the gateway rejected the connection: check the token and the address";
+        Self::Refused {
+            code,
+            message: problem["detail"].as_str().unwrap_or(fallback).to_owned(),
+            detail: problem["data"].clone(),
+            retry_after: None,
+        }
+    }
+
+    /// Whether another attempt at the same gateway would fail alike.
+    pub(crate) fn is_permanent(&self) -> bool {
+        match self {
+            Self::Unreachable(error) => error.is_misconfigured(),
+            _ => !self.is_retryable(),
+        }
+    }
+}
+
+fn code_name(code: Code, detail: &Value) -> &str {
+    match (code, detail["code"].as_str()) {
+        (Code::Other, Some(name @ (UNIT_REJECTED | UNIT_FAILED))) => name,
+        _ => code.as_str(),
     }
 }

@@ -1,41 +1,87 @@
 //! Gateway addresses.
 
-/// A gateway address that does not start with `http://`, or an empty list of addresses.
+use crate::tls::{BadCertificate, Roots};
+
+/// A gateway address without a known scheme, or an empty list of addresses.
 #[derive(Debug, thiserror::Error)]
-#[error("{0}: a gateway's address begins with http://")]
+#[error("{0}: a gateway's address begins with http://, https://, ws:// or wss://")]
 pub struct BadAddress(pub String);
 
 /// The gateways of one grid. Each of them can serve any request.
 #[derive(Clone, Debug)]
 pub struct Gateways {
-    authorities: Vec<String>,
+    addresses: Vec<Address>,
+    roots: Roots,
+}
+
+#[derive(Clone, Debug)]
+struct Address {
+    /// The host and the port.
+    authority: String,
+    uses_tls: bool,
+}
+
+impl Address {
+    fn parse(url: &str) -> Option<Self> {
+        let (scheme, rest) = url.split_once("://")?;
+        let (uses_tls, default_port) = match scheme {
+            "http" | "ws" => (false, 80),
+            "https" | "wss" => (true, 443),
+            _ => return None,
+        };
+        let authority = rest.trim_end_matches('/');
+        let has_port = authority.contains(':') && !authority.ends_with(']');
+        Some(Self {
+            authority: match has_port {
+                true => authority.to_owned(),
+                false => format!("{authority}:{default_port}"),
+            },
+            uses_tls,
+        })
+    }
 }
 
 impl Gateways {
-    /// Parses one or more addresses, such as `http://127.0.0.1:7700`.
+    /// Parses one or more addresses, such as `http://127.0.0.1:7700` or `https://tickets.example`. With `https://` and
+    /// `wss://`, the client uses TLS and trusts the system's certificate authorities.
     pub fn new<T: AsRef<str>>(urls: impl IntoIterator<Item = T>) -> Result<Self, BadAddress> {
-        let authority = |url: T| {
-            let url = url.as_ref();
-            url.strip_prefix("http://")
-                .map(|authority| authority.trim_end_matches('/').to_owned())
-                .ok_or_else(|| BadAddress(url.to_owned()))
+        let parse = |url: T| {
+            Address::parse(url.as_ref()).ok_or_else(|| BadAddress(url.as_ref().to_owned()))
         };
-        let authorities: Vec<String> = urls.into_iter().map(authority).collect::<Result<_, _>>()?;
-        if authorities.is_empty() {
+        let addresses: Vec<Address> = urls.into_iter().map(parse).collect::<Result<_, _>>()?;
+        if addresses.is_empty() {
             return Err(BadAddress("nothing".to_owned()));
         }
-        Ok(Self { authorities })
+        Ok(Self {
+            addresses,
+            roots: Roots::System,
+        })
+    }
+
+    /// Trusts only the certificate authorities in `pem`, the content of a PEM file, instead of the system's.
+    pub fn with_ca(self, pem: impl AsRef<[u8]>) -> Result<Self, BadCertificate> {
+        let roots = Roots::from_pem(pem.as_ref())?;
+        Ok(Self { roots, ..self })
     }
 
     /// The host and port of the gateway at index `number`, modulo the number of gateways.
     #[must_use]
     pub fn authority(&self, number: usize) -> &str {
-        &self.authorities[number % self.authorities.len()]
+        &self.address(number).authority
     }
 
     /// The number of gateways, at least one.
     #[must_use]
     pub fn count(&self) -> usize {
-        self.authorities.len()
+        self.addresses.len()
+    }
+
+    /// The trusted certificate authorities, if this gateway uses TLS.
+    pub(crate) fn tls(&self, number: usize) -> Option<&Roots> {
+        self.address(number).uses_tls.then_some(&self.roots)
+    }
+
+    fn address(&self, number: usize) -> &Address {
+        &self.addresses[number % self.addresses.len()]
     }
 }

@@ -1,4 +1,4 @@
-//! A Rust client for Spacegrid gateways: auctions, seats and waiting rooms over one WebSocket.
+//! A Rust client for Spacegrid gateways: auctions, seats, waiting rooms and deployed units over one WebSocket.
 //!
 //! ```no_run
 //! use spacegrid_client::{Client, Event, Gateways, Topic, Uuid};
@@ -32,29 +32,53 @@
 //! Programs that need thousands of connections can use the low-level API instead: [`Socket`], [`Request`] and [`read`]
 //! keep no session state.
 //!
+//! # TLS, tokens and deployed units
+//!
+//! ```no_run
+//! use serde_json::{Value, json};
+//! use spacegrid_client::{Client, Gateways, Identity};
+//!
+//! # async fn run() -> Result<(), Box<dyn std::error::Error>> {
+//! let gateways = Gateways::new(["https://grid.example"])?.with_ca(std::fs::read("ca.crt")?)?;
+//! let identity = Identity::token_source(|| tokio::fs::read_to_string("token"));
+//! let mut client = Client::connect_as(gateways, identity).await?;
+//!
+//! let visits = "counter/counter/visits";
+//! client.subscribe_unit(visits).await?;
+//! let _: Value = client.unit_command(visits, "add", &json!({"amount": 1})).await?;
+//! println!("{:?}", client.next_unit_update().await?);
+//! # Ok(())
+//! # }
+//! ```
+//!
 //! # Limitations
 //!
-//! * The client does not log in. It sends a user ID, so it needs gateways in the `trusted` authentication mode.
-//! * It does not support TLS.
-//! * It runs no background task, so the socket is only read during a call. A gateway closes a connection after a minute
-//!   of silence, and the next call reconnects.
+//! * The socket is only read, and a token only renewed, during a call. A gateway closes a connection after a minute of
+//!   silence or when its token expires, and the next call reconnects.
+//! * The crate `tungstenite` logs all traffic, including tokens, at the level `trace`.
 
 mod backoff;
 mod client;
 mod code;
 mod error;
 mod gateways;
+mod identity;
 mod message;
 mod socket;
 mod subscription;
+mod tls;
+mod unit_subscriptions;
 mod update;
 
-pub use client::{Client, PartialList};
+pub use client::{AnyUpdate, Client, PartialList};
 pub use code::Code;
 pub use error::Error;
 pub use gateways::{BadAddress, Gateways};
+pub use identity::Identity;
 pub use message::{Incoming, Request, Topic, read};
 pub use socket::{SUBPROTOCOL, Socket, SocketError};
+pub use tls::BadCertificate;
+pub use unit_subscriptions::UnitUpdate;
 pub use update::{
     Auction, Bid, Event, Hold, Money, Outcome, Place, Sale, SectionCounts, SectionSnapshot,
     Snapshot, Ticket, Update,

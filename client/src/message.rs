@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use uuid::Uuid;
 
-use crate::code::Code;
+use crate::code::{Code, UNIT_FAILED, UNIT_REJECTED};
 
 /// Initial buffer size, enough for most requests.
 const REQUEST_BYTES: usize = 256;
@@ -68,6 +68,7 @@ pub enum Incoming<'a> {
 /// The message and details of a rejection. They stay unparsed, because most programs only need the code.
 #[derive(Clone, Copy, Debug)]
 pub struct RejectionText<'a> {
+    code: &'a str,
     message: Option<&'a RawValue>,
     detail: Option<&'a RawValue>,
 }
@@ -79,10 +80,16 @@ impl RejectionText<'_> {
             .unwrap_or_default()
     }
 
+    /// The details. [`Code`] cannot get new variants, so the code of a unit's error is added as the field `code`.
     pub(crate) fn detail(&self) -> serde_json::Value {
-        self.detail
+        let mut detail: serde_json::Value = self
+            .detail
             .and_then(|raw| serde_json::from_str(raw.get()).ok())
-            .unwrap_or_default()
+            .unwrap_or_default();
+        if let (UNIT_REJECTED | UNIT_FAILED, Some(fields)) = (self.code, detail.as_object_mut()) {
+            fields.insert("code".to_owned(), self.code.into());
+        }
+        detail
     }
 }
 
@@ -133,6 +140,7 @@ pub fn read(text: &str) -> Incoming<'_> {
             code: Code::named(envelope.code.unwrap_or_default()),
             retry_after: retry(envelope.detail),
             text: RejectionText {
+                code: envelope.code.unwrap_or_default(),
                 message: envelope.message,
                 detail: envelope.detail,
             },

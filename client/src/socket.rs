@@ -1,8 +1,10 @@
 //! A single WebSocket to a gateway. Its buffers are small, because a program may open thousands.
 
 use std::time::Duration;
+use std::{fmt, io};
 
 use futures_util::{SinkExt, StreamExt};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::http::HeaderValue;
@@ -10,6 +12,9 @@ use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{Error, Message, Utf8Bytes};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 use uuid::Uuid;
+
+use crate::identity::Credentials;
+use crate::tls::{self, Roots};
 
 /// The WebSocket subprotocol, which includes the protocol version.
 pub const SUBPROTOCOL: &str = "grid.v1.json";
@@ -22,9 +27,9 @@ pub enum SocketError {
     /// A WebSocket error: the gateway violated the protocol, or the connection was lost.
     #[error("{0}")]
     Broken(#[source] Box<Error>),
-    /// An I/O error, such as a refused TCP connection.
+    /// An I/O error, such as a refused TCP connection or an invalid certificate.
     #[error("{0}")]
-    Io(#[from] std::io::Error),
+    Io(#[from] io::Error),
     /// The gateway did not respond in time.
     #[error("no answer in time")]
     TimedOut,
@@ -42,12 +47,49 @@ impl From<Error> for SocketError {
     }
 }
 
+impl SocketError {
+    /// The status and the body, if the server answered the handshake with an HTTP error.
+    pub(crate) fn http_response(&self) -> Option<(u16, &[u8])> {
+        match self {
+            Self::Unreachable(cause) => cause.http_response(),
+            Self::Broken(cause) => match &**cause {
+                Error::Http(response) => {
+                    let body = response.body().as_deref().unwrap_or_default();
+                    Some((response.status().as_u16(), body))
+                }
+                _ => None,
+            },
+            _ => None,
+        }
+    }
+
+    pub(crate) fn is_misconfigured(&self) -> bool {
+        match self {
+            Self::Unreachable(cause) => cause.is_misconfigured(),
+            Self::Io(cause) => tls::is_misconfigured(cause),
+            _ => false,
+        }
+    }
+}
+
+/// A TCP connection, with or without TLS.
+trait Transport: AsyncRead + AsyncWrite + Unpin + Send + Sync {}
+
+impl<T: AsyncRead + AsyncWrite + Unpin + Send + Sync> Transport for T {}
+
 /// An open connection to a gateway. It does not reconnect or retry.
-#[derive(Debug)]
-pub struct Socket(WebSocketStream<TcpStream>);
+pub struct Socket(WebSocketStream<Box<dyn Transport>>);
+
+/// Omits the buffers, which may contain a token.
+impl fmt::Debug for Socket {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Socket").finish_non_exhaustive()
+    }
+}
 
 impl Socket {
-    /// Connects as `user` to `authority`, a host and port such as `127.0.0.1:7700`. Times out after five seconds.
+    /// Connects as `user` to `authority`, a host and port such as `127.0.0.1:7700`, without TLS. Times out after five
+    /// seconds.
     pub async fn open(authority: &str, user: Uuid) -> Result<Self, SocketError> {
         Self::open_with_roles(authority, user, "").await
     }
@@ -59,17 +101,42 @@ impl Socket {
         user: Uuid,
         roles: &str,
     ) -> Result<Self, SocketError> {
+        Self::connect(authority, None, Credentials::User { id: user, roles }).await
+    }
+
+    pub(crate) async fn connect(
+        authority: &str,
+        tls: Option<&Roots>,
+        credentials: Credentials<'_>,
+    ) -> Result<Self, SocketError> {
         let opening = async {
             let stream = TcpStream::connect(authority).await?;
             stream.set_nodelay(true)?;
-            let address = format!("ws://{authority}/v1/ws?user_id={user}");
+            let (scheme, stream): (_, Box<dyn Transport>) = match tls {
+                // The handshake's state is large, and would be part of every request's future.
+                Some(roots) => {
+                    let handshake = Box::pin(roots.connect(authority, stream));
+                    ("wss", Box::new(handshake.await?))
+                }
+                None => ("ws", Box::new(stream)),
+            };
+            let (query, header, value) = match credentials {
+                Credentials::User { id, roles } => {
+                    (format!("?user_id={id}"), "x-roles", roles.to_owned())
+                }
+                Credentials::Token(token) => {
+                    (String::new(), "authorization", format!("Bearer {token}"))
+                }
+            };
+            let address = format!("{scheme}://{authority}/v1/ws{query}");
             let mut request = address.into_client_request()?;
             let protocol = HeaderValue::from_static(SUBPROTOCOL);
             request
                 .headers_mut()
                 .insert("sec-websocket-protocol", protocol);
-            if let Ok(roles) = HeaderValue::from_str(roles) {
-                request.headers_mut().insert("x-roles", roles);
+            if let Ok(mut value) = HeaderValue::try_from(value) {
+                value.set_sensitive(true);
+                request.headers_mut().insert(header, value);
             }
             let config = WebSocketConfig::default()
                 .read_buffer_size(BUFFER_BYTES)

@@ -6,6 +6,10 @@
 use crate::message::{Request, Topic};
 use crate::update::Update;
 
+/// Capacity of an update queue. On overflow the queue is cleared, and its subscriptions are reopened from their last
+/// cursors. It is larger than a gateway's longest replay, so the client always makes progress.
+pub(crate) const UPDATES_MAX: usize = 8_192;
+
 #[derive(Debug)]
 pub(crate) struct Subscription {
     pub(crate) topic: Topic,

@@ -11,7 +11,8 @@ export default defineConfig(
     rules: { eqeqeq: "error" },
   },
   { files: ["**/tests/**/*.js"], languageOptions: { globals: globals.browser } },
-  { files: ["scripts/**/*.js"], languageOptions: { globals: globals.node } },
+  { files: ["examples/*/page/*.js"], languageOptions: { globals: globals.browser } },
+  { files: ["scripts/**/*.js", "client/npm/*.js"], languageOptions: { globals: globals.node } },
   { files: ["scripts/peers/**/*.js"], languageOptions: { globals: { Bun: "readonly" } } },
   {
     files: ["web/**/*.js"],

@@ -113,7 +113,8 @@ export interface Identity {
   query(baseUrl: string): Promise<Record<string, string>>;
 }
 export function trusted(userId: string): Identity;
-export function bearer(token: () => Promise<string>, fetchFunction?: typeof fetch): Identity;
+/** For mode `token`: a fixed token, or a function that is called for each connection and each HTTP request. */
+export function bearer(token: string | (() => Promise<string>), fetchFunction?: typeof fetch): Identity;
 export function newKey(): string;
 
 export interface SpacegridOptions {
@@ -122,7 +123,7 @@ export interface SpacegridOptions {
   identity?: Identity;
   /** The deadline for requests that do not set their own. Defaults to 15 s. */
   deadlineMs?: number;
-  /** The WebSocket class of the `ws` package, for runtimes without a global one (Node.js before 22). */
+  /** The WebSocket class. Defaults to the global one; in Node.js, the npm package uses that of `ws`. */
   WebSocket?: any;
   fetch?: typeof fetch;
 }
@@ -145,7 +146,7 @@ export interface ClientEvents {
   /** Emitted when `isLive` changes. */
   live: { isLive: boolean };
   goodbye: { reason: string; retry_after_ms: number };
-  /** An error outside any request: a SpacegridError, or an error thrown by the identity. */
+  /** An error outside any request: a SpacegridError, an error thrown by the identity, or in Node.js the cause of a failed connection. */
   error: Error;
 }
 
@@ -508,8 +509,42 @@ export interface SaleEvents {
 /** See `watchSale`. */
 export type SaleHandlers = Handlers<SaleHead, SaleEvents>;
 
+/** The types of a deployed unit's entity. Pass your own description to `Spacegrid.entity` to have calls and events checked. */
+export interface EntityTypes {
+  commands: Record<string, { input: any; output: any }>;
+  queries: Record<string, { input: any; output: any }>;
+  /** The output of the entity's `watch` query. */
+  state: any;
+  events: Record<string, any>;
+}
+
+/** An event that an entity has emitted. Testing `name` narrows the type of `data`. */
+export type EntityEvent<Types extends EntityTypes = EntityTypes> = {
+  [Name in keyof Types["events"] & string]: { entity: string; name: Name; data: Types["events"][Name] };
+}[keyof Types["events"] & string];
+
+export interface EntityHandlers<Types extends EntityTypes = EntityTypes> extends Pick<Handlers<Types["state"], unknown>, "onSnapshot" | "onResumed" | "onError"> {
+  /** Receives each event once, in order. */
+  onEvent?(event: EntityEvent<Types>, message: Message): void;
+}
+
+/** An entity of a deployed unit. If the unit rejects a call, the error's `code` is `unit_rejected`, and `detail.reason` has the unit's own code. */
+export interface Entity<Types extends EntityTypes = EntityTypes> {
+  /** Runs a command and returns its output. For a command without input, pass `{}`. */
+  command<Name extends keyof Types["commands"] & string>(
+    name: Name, input: Types["commands"][Name]["input"], options?: CommandOptions,
+  ): Promise<Types["commands"][Name]["output"]>;
+  /** Runs a query and returns its output. For a query without input, pass `{}`. */
+  query<Name extends keyof Types["queries"] & string>(
+    name: Name, input: Types["queries"][Name]["input"], options?: RequestOptions,
+  ): Promise<Types["queries"][Name]["output"]>;
+  watch(handlers: EntityHandlers<Types>): Subscription;
+}
+
 export class Spacegrid {
   constructor(options?: SpacegridOptions);
+  /** The gateway's URL. */
+  readonly url: string;
   readonly status: Status;
   /** Whether the data from all subscriptions is known to be current. If not, display it as stale. */
   readonly isLive: boolean;
@@ -535,6 +570,8 @@ export class Spacegrid {
   watchShow(eventId: string, handlers: ShowHandlers): Subscription;
   /** Subscribes to all lots of a sale. Snapshots contain no lots: after each snapshot, fetch the lots on display, and keep the state with the higher `step`. */
   watchSale(saleId: string, handlers: SaleHandlers): Subscription;
+  /** Gets a handle for an entity of a deployed unit, such as `counter/counter/visits`. It sends no request. */
+  entity<Types extends EntityTypes = EntityTypes>(entity: string): Entity<Types>;
   /** Makes one of the calls that calls.d.ts lists. */
   call<Name extends keyof Calls>(name: Name, data: Calls[Name]["sent"], options?: CommandOptions): Promise<Calls[Name]["answer"]>;
   placeBid(auctionId: string, amount: string | Money, options?: CommandOptions): Promise<BidReply>;

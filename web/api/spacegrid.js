@@ -30,10 +30,10 @@
  * @typedef {{type: string, id?: string | number | null, auction_id?: string, event_id?: string, topic?: string, topic_id?: string, cursor?: string,
  *   epoch?: string, timestamp?: number, data: any, code: string, message: string, detail?: Detail}} Told
  * @typedef {{type: string, key?: string, [field: string]: unknown}} Request
- * @typedef {{auction_id?: string, event_id?: string, topic?: string, topic_id?: string}} Topic by which fields messages name it
+ * @typedef {{auction_id?: string, event_id?: string, topic?: string, topic_id?: string, entity?: string}} Topic by which fields messages name it
  * @typedef {{seats?: string[], quantity?: number, section?: string, pass?: string, [more: string]: unknown}} Choice
  * @typedef {{message: Request, attempt: number, until: number, retry?: number, timer?: number,
- *   lastError: SpacegridError | null, answer: (data: any) => void, fail: (error: SpacegridError) => void}} Waiting
+ *   isSent?: boolean, lastError: SpacegridError | null, answer: (data: any) => void, fail: (error: SpacegridError) => void}} Waiting
  */
 
 /** The WebSocket subprotocol. */
@@ -196,12 +196,12 @@ export function trusted(userId) {
 
 /**
  * An identity for mode `token`.
- * @param {() => Promise<string>} token gives a token that is valid now
+ * @param {string | (() => Promise<string>)} token gives a token that is valid now
  * @param {typeof fetch} [fetchFunction]
  * @returns {Identity}
  */
 export function bearer(token, fetchFunction = (...all) => fetch(...all)) {
-  const headers = async () => ({ Authorization: `Bearer ${await token()}` });
+  const headers = async () => ({ Authorization: `Bearer ${typeof token === "string" ? token : await token()}` });
   return {
     headers,
     // A browser cannot set headers on a WebSocket: it shows a ticket that is good for one connection.
@@ -209,7 +209,7 @@ export function bearer(token, fetchFunction = (...all) => fetch(...all)) {
       const response = await fetchFunction(`${baseUrl}/v1/ws-tickets`, { method: "POST", headers: await headers() });
       const body = await readJson(response);
       if (!response.ok) {
-        throw errorOf(body?.code ?? "internal", body?.detail ?? "no ticket for the connection", { status: response.status });
+        throw errorOf(body?.code ?? "internal", body?.detail ?? "no ticket for the connection", { status: response.status, detail: body?.data });
       }
       return { ticket: body.ticket };
     },
@@ -255,7 +255,7 @@ function backoffMs(attempt) {
 const clockLeadMs = () => Date.now() - performance.now();
 
 /** What is the same for all messages of a topic. @param {Topic} topic */
-const nameOf = ({ auction_id, event_id, topic, topic_id }) => [auction_id, event_id, topic, topic_id].join();
+const nameOf = ({ auction_id, event_id, topic, topic_id, entity }) => [auction_id, event_id, topic, topic_id, entity].join();
 
 /** What one subscription needs to go on after a cut. */
 class Subscription {
@@ -276,6 +276,8 @@ class Subscription {
     /** Whether everything was told since the connection began. */
     this.isCurrent = false;
     this.requestId = "";
+    /** For a unit's entity: the topic ID, which only the first response connects to its name. @type {string | undefined} */
+    this.topicId = undefined;
     this.attempt = 0;
   }
 
@@ -468,6 +470,21 @@ export class Spacegrid {
     return this._subscribe({ topic: "saleroom", topic_id: saleId }, handlers);
   }
 
+  /** Gets a handle for an entity of a deployed unit. @type {Declared["entity"]} */
+  entity(entity) {
+    return {
+      command: (name, input, options) => this._command({ type: "unit_command", data: { entity, name, input } }, options),
+      query: (name, input, options) => this._command({ type: "unit_query", data: { entity, name, input } }, options),
+      watch: (handlers) =>
+        this._subscribe({ topic: "unit", entity }, {
+          onSnapshot: (state, message) => handlers.onSnapshot?.(state, message),
+          onEvent: (type, event, message) => type === "unit_event" && handlers.onEvent?.(event, message),
+          onResumed: (mode) => handlers.onResumed?.(mode),
+          onError: (error) => handlers.onError?.(error),
+        }),
+    };
+  }
+
   /** Does one of the things that `calls.d.ts` lists. @type {Declared["call"]} */
   call(name, data, options) {
     return this._command({ type: name, data: options?.partial ? { ...data, partial: true } : data }, options);
@@ -594,6 +611,7 @@ export class Spacegrid {
         message: { ...message, id },
         attempt: 0,
         until: performance.now() + deadlineMs,
+        isSent: this._status === "open",
         lastError: null,
         answer: (data) => {
           end();
@@ -698,9 +716,20 @@ export class Spacegrid {
     }
   }
 
+  /** Finds the subscription for a message of a unit's entity, and learns its topic ID. @param {Told} message */
+  _unitSubscription({ id, topic_id }) {
+    for (const subscription of this._subscriptions.values()) {
+      if (id ? subscription.requestId === id : subscription.topicId === topic_id) {
+        subscription.topicId = topic_id;
+        return subscription;
+      }
+    }
+    return undefined;
+  }
+
   /** @param {Told} message */
   _topicMessage(message) {
-    const subscription = this._subscriptions.get(nameOf(message));
+    const subscription = message.topic === "unit" ? this._unitSubscription(message) : this._subscriptions.get(nameOf(message));
     if (!subscription) {
       return;
     }
@@ -775,6 +804,10 @@ export class Spacegrid {
       socket = new this._WebSocket(address, [SUBPROTOCOL]);
     } catch (error) {
       if (!this._isClosed) {
+        if (error instanceof Unauthenticated) {
+          // A request that was already sent may have run, so it waits for its deadline or for a valid token.
+          [...this._waiting.values()].filter((waiting) => !waiting.isSent).forEach((waiting) => waiting.fail(error));
+        }
         this._emit("error", /** @type {Error} */ (error));
         this._connectLater();
       }
@@ -801,7 +834,12 @@ export class Spacegrid {
       }
     });
     // What went wrong is not told to pages; `close` follows.
-    socket.addEventListener("error", () => {});
+    socket.addEventListener("error", (event) => {
+      // Node.js reports the cause, such as an invalid certificate.
+      if (isCurrent() && "error" in event && event.error instanceof Error) {
+        this._emit("error", event.error);
+      }
+    });
   }
 
   _opened() {
@@ -815,6 +853,7 @@ export class Spacegrid {
     }
     for (const waiting of this._waiting.values()) {
       clearTimeout(waiting.retry);
+      waiting.isSent = true;
       this._send(waiting.message);
     }
     this._ping();

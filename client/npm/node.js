@@ -1,0 +1,22 @@
+/** The package's entry point in Node.js. It uses the WebSocket of `ws`, because Node.js 20 has no global one. */
+/** @import { SpacegridOptions } from "./spacegrid.js" */
+import { WebSocket } from "ws";
+import { Spacegrid as Portable } from "./spacegrid.js";
+
+export * from "./spacegrid.js";
+
+class NodeSocket extends WebSocket {
+  /** @param {string} address @param {string[]} protocols */
+  constructor(address, protocols) {
+    super(address, protocols);
+    // Closing a socket during its handshake emits an error. Without a listener, that error would end the process.
+    this.on("error", () => {});
+  }
+}
+
+export class Spacegrid extends Portable {
+  /** @param {SpacegridOptions} [options] */
+  constructor(options = {}) {
+    super({ ...options, WebSocket: options.WebSocket ?? NodeSocket });
+  }
+}

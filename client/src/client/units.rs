@@ -1,0 +1,138 @@
+//! Commands, queries and subscriptions for the entities of deployed units.
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::json;
+
+use super::Client;
+use crate::error::Error;
+use crate::message::Request;
+use crate::unit_subscriptions::UnitUpdate;
+use crate::update::Update;
+
+/// The result of [`Client::next_any_update`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum AnyUpdate {
+    /// An update of an auction, an event or a waiting room.
+    BuiltIn(Update),
+    /// An update of a deployed unit's entity.
+    Unit(UnitUpdate),
+}
+
+#[derive(Serialize)]
+struct UnitCall<'a, I> {
+    entity: &'a str,
+    name: &'a str,
+    input: &'a I,
+}
+
+impl Client {
+    /// Runs a command on an entity, such as `counter/counter/visits`, and returns its output. For a command without input,
+    /// pass `&()`. [`Error::unit_rejection`] returns the unit's own error code.
+    pub async fn unit_command<T: DeserializeOwned>(
+        &mut self,
+        entity: &str,
+        name: &str,
+        input: &impl Serialize,
+    ) -> Result<T, Error> {
+        let call = UnitCall {
+            entity,
+            name,
+            input,
+        };
+        self.call("unit_command", &call).await
+    }
+
+    /// Runs a query on an entity, and returns its output.
+    pub async fn unit_query<T: DeserializeOwned>(
+        &mut self,
+        entity: &str,
+        name: &str,
+        input: &impl Serialize,
+    ) -> Result<T, Error> {
+        let call = UnitCall {
+            entity,
+            name,
+            input,
+        };
+        let data = serde_json::to_string(&call).map_err(|_| Error::Nonsense)?;
+        let request = Request::Call {
+            name: "unit_query",
+            data: &data,
+        };
+        let id = self.new_id();
+        let reply = self.send_with_retries(id, request.write(id), false).await?;
+        serde_json::from_str(&reply).map_err(|_| Error::Nonsense)
+    }
+
+    /// Subscribes to an entity. [`Self::next_unit_update`] then returns its current state, followed by each event.
+    pub async fn subscribe_unit(&mut self, entity: &str) -> Result<(), Error> {
+        self.units.remove(entity);
+        self.check_subscription_limit()?;
+        self.units.add(entity);
+        let opened = self.open_unit(entity).await;
+        if opened.is_err() {
+            self.units.remove(entity);
+        }
+        opened
+    }
+
+    /// Ends the subscription to an entity.
+    pub async fn unsubscribe_unit(&mut self, entity: &str) -> Result<(), Error> {
+        self.units.remove(entity);
+        let id = self.new_id();
+        let request = json!({"type": "unsubscribe", "id": id, "topic": "unit", "entity": entity});
+        let reply = self.send_with_retries(id, request.to_string(), false).await;
+        reply.map(drop)
+    }
+
+    /// Like [`Self::next_update`], for the subscriptions to entities. It is cancel safe too.
+    pub async fn next_unit_update(&mut self) -> Result<UnitUpdate, Error> {
+        loop {
+            if let Some(update) = self.units.take_update() {
+                return Ok(update);
+            }
+            match self.units.closed() {
+                Some(entity) => self.open_unit(&entity).await?,
+                None => self.listen().await?,
+            }
+        }
+    }
+
+    /// Waits for the next update of either kind of subscription. This method is cancel safe.
+    pub async fn next_any_update(&mut self) -> Result<AnyUpdate, Error> {
+        loop {
+            if let Some(update) = self.take_update() {
+                return Ok(AnyUpdate::BuiltIn(update));
+            }
+            if let Some(update) = self.units.take_update() {
+                return Ok(AnyUpdate::Unit(update));
+            }
+            match (self.closed_topic(), self.units.closed()) {
+                (Some(topic), _) => self.open(topic).await?,
+                (None, Some(entity)) => self.open_unit(&entity).await?,
+                (None, None) => self.listen().await?,
+            }
+        }
+    }
+
+    async fn open_unit(&mut self, entity: &str) -> Result<(), Error> {
+        loop {
+            let id = self.new_id();
+            let Some(text) = self.units.subscribe_request(entity, id) else {
+                return Ok(());
+            };
+            match self.send_with_retries(id, text, false).await {
+                Ok(_) => return Ok(()),
+                Err(error) if self.keeps_subscription(&error) => return Err(error),
+                // The gateway may have rejected the cursor. Try again without it, to get a snapshot.
+                Err(_) if self.units.clear_cursor(entity) => {}
+                Err(error) => {
+                    self.units.remove(entity);
+                    return Err(error);
+                }
+            }
+        }
+    }
+}

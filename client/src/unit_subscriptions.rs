@@ -1,0 +1,184 @@
+//! Subscriptions to the entities of deployed units, and their queue of updates.
+//!
+//! A request names an entity, but later messages carry only a topic ID. The first response connects the two.
+
+use std::collections::VecDeque;
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use crate::subscription::UPDATES_MAX;
+
+/// An update of a deployed unit's entity.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum UnitUpdate {
+    /// Sent when a subscription starts, and whenever missed events cannot be replayed individually.
+    Snapshot {
+        /// The entity, as `unit/type/id`.
+        entity: String,
+        /// The output of the entity's `watch` query.
+        state: Value,
+    },
+    /// An event that the entity has emitted.
+    Event {
+        /// The entity, as `unit/type/id`.
+        entity: String,
+        /// The event's declared name.
+        name: String,
+        /// The event's payload.
+        data: Value,
+    },
+}
+
+impl UnitUpdate {
+    /// The entity, as `unit/type/id`.
+    #[must_use]
+    pub fn entity(&self) -> &str {
+        match self {
+            Self::Snapshot { entity, .. } | Self::Event { entity, .. } => entity,
+        }
+    }
+}
+
+/// A cursor, with the epoch in which it is valid.
+#[derive(Debug)]
+struct Position {
+    cursor: String,
+    epoch: Option<String>,
+}
+
+#[derive(Debug, Default)]
+struct Subscription {
+    entity: String,
+    request_id: Option<u64>,
+    /// Known while the subscription is open.
+    topic_id: Option<Uuid>,
+    epoch: Option<String>,
+    /// The position of the last update that the caller received.
+    delivered: Option<Position>,
+}
+
+#[derive(Deserialize)]
+struct Message {
+    #[serde(rename = "type")]
+    kind: String,
+    id: Option<u64>,
+    topic_id: Uuid,
+    cursor: Option<String>,
+    epoch: Option<String>,
+    #[serde(default)]
+    data: Value,
+}
+
+#[derive(Deserialize)]
+struct Event {
+    name: String,
+    #[serde(default)]
+    data: Value,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct UnitSubscriptions {
+    all: Vec<Subscription>,
+    updates: VecDeque<(UnitUpdate, Option<Position>)>,
+}
+
+impl UnitSubscriptions {
+    pub(crate) fn count(&self) -> usize {
+        self.all.len()
+    }
+
+    pub(crate) fn add(&mut self, entity: &str) {
+        self.all.push(Subscription {
+            entity: entity.to_owned(),
+            ..Subscription::default()
+        });
+    }
+
+    pub(crate) fn remove(&mut self, entity: &str) {
+        self.all.retain(|other| other.entity != entity);
+        self.updates.retain(|(update, _)| update.entity() != entity);
+    }
+
+    /// The entity of a subscription that must be reopened.
+    pub(crate) fn closed(&self) -> Option<String> {
+        let closed = self.all.iter().find(|one| one.topic_id.is_none());
+        closed.map(|subscription| subscription.entity.clone())
+    }
+
+    /// Serialises a request that resumes after the last delivered update.
+    pub(crate) fn subscribe_request(&mut self, entity: &str, id: u64) -> Option<String> {
+        let subscription = self.find(entity)?;
+        subscription.request_id = Some(id);
+        let mut request = json!({"type": "subscribe", "id": id, "topic": "unit", "entity": entity});
+        if let Some(Position { cursor, epoch }) = &subscription.delivered {
+            request["from"] = json!(cursor);
+            if let Some(epoch) = epoch {
+                request["epoch"] = json!(epoch);
+            }
+        }
+        Some(request.to_string())
+    }
+
+    /// Makes the next subscribe request start from a snapshot. Returns whether there was a cursor.
+    pub(crate) fn clear_cursor(&mut self, entity: &str) -> bool {
+        let subscription = self.find(entity);
+        subscription.is_some_and(|one| one.delivered.take().is_some())
+    }
+
+    /// Queues the message's update. Returns the ID of the subscribe request that the message answers, if any.
+    pub(crate) fn handle_message(&mut self, text: &str) -> Option<u64> {
+        let message: Message = serde_json::from_str(text).ok()?;
+        let subscription = self.all.iter_mut().find(|one| match message.id {
+            Some(_) => one.request_id == message.id,
+            None => one.topic_id == Some(message.topic_id),
+        })?;
+        subscription.topic_id = Some(message.topic_id);
+        if message.epoch.is_some() {
+            subscription.epoch = message.epoch;
+        }
+        let entity = subscription.entity.clone();
+        let update = match message.kind.as_str() {
+            "snapshot" => UnitUpdate::Snapshot {
+                entity,
+                state: message.data,
+            },
+            "unit_event" => {
+                let Event { name, data } = serde_json::from_value(message.data).ok()?;
+                UnitUpdate::Event { entity, name, data }
+            }
+            _ => return message.id,
+        };
+        let epoch = subscription.epoch.clone();
+        let position = message.cursor.map(|cursor| Position { cursor, epoch });
+        if self.updates.len() < UPDATES_MAX {
+            self.updates.push_back((update, position));
+        } else {
+            self.discard_updates();
+        }
+        message.id
+    }
+
+    /// Takes the next update from the queue, and advances its subscription's cursor.
+    pub(crate) fn take_update(&mut self) -> Option<UnitUpdate> {
+        let (update, position) = self.updates.pop_front()?;
+        if let (Some(subscription), Some(position)) = (self.find(update.entity()), position) {
+            subscription.delivered = Some(position);
+        }
+        Some(update)
+    }
+
+    /// Clears the queue and marks all subscriptions for reopening, so the gateway resends the cleared updates.
+    pub(crate) fn discard_updates(&mut self) {
+        self.updates.clear();
+        for subscription in &mut self.all {
+            subscription.topic_id = None;
+        }
+    }
+
+    fn find(&mut self, entity: &str) -> Option<&mut Subscription> {
+        self.all.iter_mut().find(|one| one.entity == entity)
+    }
+}
