@@ -4,6 +4,7 @@
 . ./scripts/database.sh
 
 websockets_version=17.4
+wasm_target=wasm32-unknown-unknown
 
 # Installs Debian packages, if that is possible without asking for a password.
 install_packages() {
@@ -19,9 +20,18 @@ install_packages() {
             apt-get install -y -qq --no-install-recommends "$@" >/dev/null
 }
 
+# The examples need it. Where rustup cannot add it, conda-forge's Rust builds them.
+install_wasm_target() {
+    [[ ! -d "$(rustc --print target-libdir --target "$wasm_target")" ]] || return 0
+    rustup target add "$wasm_target" 2>/dev/null && return
+    local place="$PWD/target/wasm-rust"
+    [[ -x "$place/bin/cargo" ]] || micromamba create -q -y -p "$place" -c conda-forge rust=1.96 "rust-std-$wasm_target=1.96" >&2 || return
+    export TEST_WASM_TOOLCHAIN="$place/bin"
+}
+
 # A tool that cannot be installed is no error here: the tests that need it report themselves as skipped.
 install_test_tools() {
-    PATH="$PATH:/usr/sbin:$PWD/target/nginx/usr/sbin"
+    PATH="$PATH:/usr/sbin:$PWD/target/nginx/usr/sbin:$PWD/target/nats-server/usr/sbin"
     local tool missing=()
     for tool in ip:iproute2 nft:nftables node:nodejs openssl:openssl prlimit:util-linux python3:python3; do
         command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
@@ -31,11 +41,14 @@ install_test_tools() {
     have_postgres || missing+=(postgresql)
     ((${#missing[@]} == 0)) || install_packages "${missing[@]}" || echo "cannot install ${missing[*]}" >&2
 
-    # nginx is unpacked, because installing it would start a server.
-    if ! command -v nginx >/dev/null; then
-        mkdir -p target/nginx
-        (cd target/nginx && apt-get download -qq nginx && dpkg --extract nginx_*.deb .) || echo "cannot download nginx" >&2
-    fi
+    # These packages are unpacked, because installing them would start a server.
+    for tool in nginx nats-server; do
+        command -v "$tool" >/dev/null && continue
+        mkdir -p "target/$tool"
+        (cd "target/$tool" && apt-get download -qq "$tool" && dpkg --extract "$tool"_*.deb .) || echo "cannot download $tool" >&2
+    done
+
+    install_wasm_target || echo "cannot install Rust's target $wasm_target" >&2
 
     # Debian 12's package is too old for the sample client.
     export PYTHONPATH="$PWD/target/python${PYTHONPATH:+:$PYTHONPATH}"

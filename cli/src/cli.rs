@@ -14,7 +14,7 @@ use crate::commands::sql::{replay, report};
 use crate::commands::storage::{backup, restore, snapshot};
 use crate::commands::ticketing::{event, waiting_room};
 use crate::commands::tools::{call, completions, load, manual, sample};
-use crate::commands::{audit, import, pump, up};
+use crate::commands::{audit, export, import, pump, units, up};
 use crate::context::GlobalArgs;
 use crate::failure::EXIT_CODES;
 
@@ -59,6 +59,9 @@ pub(crate) enum Command {
     /// Show, pause or resume the data pump, which writes to the database, and handle dead letters
     #[command(subcommand)]
     Pump(pump::PumpCommand),
+    /// Show the exporter, which publishes change events to NATS JetStream
+    #[command(subcommand)]
+    Export(export::ExportCommand),
     /// Verify that the database was not tampered with, and create proofs of single changes
     #[command(subcommand)]
     Audit(audit::AuditCommand),
@@ -79,6 +82,9 @@ pub(crate) enum Command {
     /// Revoke a user's sessions
     #[command(subcommand)]
     Session(session::SessionCommand),
+    /// Create, deploy and inspect your own processing units
+    #[command(subcommand)]
+    Unit(units::UnitCommand),
     /// Import a venue, auction lots or exchange rates from a file
     #[command(subcommand)]
     Import(import::ImportCommand),
@@ -110,7 +116,7 @@ pub(crate) enum Command {
     Errands(outbox::OutboxCommand),
     /// List the SQL reports, or run one
     Report(report::ReportArgs),
-    /// Replay the history of an auction, event or sale step by step
+    /// Replay the history of an auction, an event, a sale or a unit's entity step by step
     Replay(replay::ReplayArgs),
     /// Run a load test, then check that nothing was lost or sold twice
     #[command(disable_help_flag = true)]
@@ -147,6 +153,7 @@ impl Command {
         match self {
             Self::Up(_) | Self::Gateway(_) | Self::Restore(_) | Self::Certs(_) => false,
             Self::Node(command) => !command.runs_a_node(),
+            Self::Unit(command) => !matches!(command, units::UnitCommand::New { .. }),
             Self::Backup(command) => !matches!(command, backup::BackupCommand::Restore(_)),
             _ => true,
         }

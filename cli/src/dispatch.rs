@@ -2,8 +2,8 @@
 
 use crate::cli::Command;
 use crate::commands::{
-    accounts, auctions, audit, cluster, import, operations, pump, security, server, sql, storage,
-    ticketing, tools, up,
+    accounts, auctions, audit, cluster, export, import, operations, pump, security, server, sql,
+    storage, ticketing, tools, units, up,
 };
 use crate::context::Context;
 
@@ -31,6 +31,7 @@ async fn dispatch(context: Context, command: Command) -> anyhow::Result<()> {
         Command::Entities(args) => operations::entities::run(&context, args).await,
         Command::Partition(command) => cluster::partition::run(&context, command).await,
         Command::Pump(command) => pump::run(&context, command).await,
+        Command::Export(command) => export::run(&context, command).await,
         Command::Audit(command) => audit::run(&context, command).await,
         Command::Snapshot(command) => storage::snapshot::run(&context, command).await,
         Command::Backup(command) => storage::backup::run(context, command).await,
@@ -38,6 +39,7 @@ async fn dispatch(context: Context, command: Command) -> anyhow::Result<()> {
         Command::Certs(command) => security::certs::run(&context, command),
         Command::Token(command) => security::token::run(&context, command),
         Command::Session(command) => accounts::session::run(&context, command).await,
+        Command::Unit(command) => units::run(&context, command).await,
         Command::Import(command) => import::run(&context, command).await,
         Command::Sample(command) => tools::sample::run(context.output, command),
         Command::Event(command) => ticketing::event::run(&context, command).await,

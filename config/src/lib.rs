@@ -9,6 +9,7 @@
 mod aliases;
 mod branding;
 mod edge;
+mod export;
 mod gateway_tls;
 mod identity;
 mod load;
@@ -24,6 +25,7 @@ mod webhooks;
 
 pub use branding::{BrandingSettings, Colour};
 pub use edge::EdgeSettings;
+pub use export::ExportSettings;
 pub use gateway_tls::GatewayTlsSettings;
 pub use identity::{
     DefaultRole, IdentityMode, IdentitySettings, LoginToken, Network, ProtectedRole, TENANT,

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::branding::BrandingSettings;
 use crate::edge::EdgeSettings;
+use crate::export::ExportSettings;
 use crate::gateway_tls::GatewayTlsSettings;
 use crate::identity::IdentitySettings;
 use crate::load::ConfigError;
@@ -40,6 +41,8 @@ pub struct Settings {
     pub gateway: GatewaySettings,
     /// This node's data pump.
     pub pump: PumpSettings,
+    /// The exporter of change events to NATS JetStream.
+    pub export: ExportSettings,
     /// Payment providers.
     pub payments: PaymentSettings,
     /// Outgoing email.
@@ -444,6 +447,7 @@ impl Settings {
         let mistake = mistake.or_else(|| gateway.house.mistake());
         let mistake = mistake.or_else(|| self.payments.mistake());
         let mistake = mistake.or_else(|| self.mail.mistake());
+        let mistake = mistake.or_else(|| self.export.mistake());
         let mistake = mistake.or_else(|| self.signals.mistake());
         if let Some((setting, rule)) = mistake.or_else(|| gateway.tls.mistake()) {
             let setting = setting.to_owned();

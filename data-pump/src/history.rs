@@ -1,4 +1,4 @@
-//! Reads the full history of one auction, event or sale with lots from the database.
+//! Reads the full history of one auction, event, sale with lots or entity of a deployed unit from the database.
 //!
 //! ```text
 //!   changes ─────────────┐
@@ -24,13 +24,16 @@ use async_recursion::async_recursion as boxed;
 use futures_util::TryStreamExt;
 use grid_core::{PartitionId, Timestamp};
 use processing_unit::Change;
-use sqlx::{Connection, Executor, PgConnection};
+use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection};
 use uuid::Uuid;
 
 use crate::database::{Address, explain};
 
 /// All queries share one read-only snapshot. JIT is off, because compiling would take longer than most of the queries.
 const SESSION: &str = "SET jit = off; BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY";
+
+/// The condition of the index `changes_of_unit_entities`.
+const OF_UNITS: &str = "AND kind IN ('unit_stored', 'unit_event')";
 
 /// Why a history cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -91,6 +94,31 @@ pub struct StoredHistory {
     reach: HistoryReach,
     /// The first and last log index that may have changes of the entity.
     life: (i64, i64),
+    is_of_unit: bool,
+}
+
+async fn connect(database_url: &str) -> Result<PgConnection, HistoryError> {
+    let address = Address::parse(database_url)?;
+    let mut connection = address.connect("spacegrid-replay").await?;
+    connection.execute(SESSION).await?;
+    let has_schema: bool =
+        sqlx::query_scalar("SELECT to_regclass('dead_letter_dropped') IS NOT NULL")
+            .fetch_one(&mut connection)
+            .await?;
+    match has_schema {
+        true => Ok(connection),
+        false => Err(HistoryError::NoSchema),
+    }
+}
+
+impl HistoryReach {
+    fn from_checkpoint((grid_id, partition, applied_index): (Uuid, i32, i64)) -> Self {
+        Self {
+            grid_id,
+            partition: PartitionId(u32::try_from(partition).unwrap_or(0)),
+            upto_index: u64::try_from(applied_index).unwrap_or(0),
+        }
+    }
 }
 
 impl StoredHistory {
@@ -100,16 +128,7 @@ impl StoredHistory {
     /// See [`HistoryError`].
     #[boxed]
     pub async fn open(database_url: &str, entity: Uuid) -> Result<Option<Self>, HistoryError> {
-        let address = Address::parse(database_url)?;
-        let mut connection = address.connect("spacegrid-replay").await?;
-        connection.execute(SESSION).await?;
-        let has_schema: bool =
-            sqlx::query_scalar("SELECT to_regclass('dead_letter_dropped') IS NOT NULL")
-                .fetch_one(&mut connection)
-                .await?;
-        if !has_schema {
-            return Err(HistoryError::NoSchema);
-        }
+        let mut connection = connect(database_url).await?;
         let found: Option<(Uuid, i32, i64)> = sqlx::query_as(
             "SELECT c.grid_id, c.partition, c.applied_index FROM pump_checkpoint c WHERE c.partition = (
                  SELECT partition FROM auctions WHERE auction_id = $1
@@ -122,7 +141,7 @@ impl StoredHistory {
         .bind(entity)
         .fetch_optional(&mut connection)
         .await?;
-        let Some((grid_id, partition, applied_index)) = found else {
+        let Some(checkpoint) = found else {
             return Ok(None);
         };
         // An entity has no changes before its creation. An auction has none after its end, unless its row has a later version. If
@@ -150,15 +169,41 @@ impl StoredHistory {
         Ok(Some(Self {
             connection,
             entity,
-            reach: HistoryReach {
-                grid_id,
-                partition: PartitionId(u32::try_from(partition).unwrap_or(0)),
-                upto_index: u64::try_from(applied_index).unwrap_or(0),
-            },
+            reach: HistoryReach::from_checkpoint(checkpoint),
             life: (
                 begin.or(first).unwrap_or(0),
                 end.max(last).unwrap_or(i64::MAX),
             ),
+            is_of_unit: false,
+        }))
+    }
+
+    /// Like [`Self::open`], for the entity of a deployed unit with this partition key. The entity may have been deleted.
+    ///
+    /// # Errors
+    /// See [`HistoryError`].
+    #[boxed]
+    pub async fn open_of_unit(
+        database_url: &str,
+        entity: Uuid,
+    ) -> Result<Option<Self>, HistoryError> {
+        let mut connection = connect(database_url).await?;
+        let found = sqlx::query_as(AssertSqlSafe(format!(
+            "SELECT grid_id, partition, applied_index FROM pump_checkpoint WHERE partition = (
+                 SELECT partition FROM changes WHERE entity = $1 {OF_UNITS}
+                 UNION ALL SELECT partition FROM dead_letter WHERE entity = $1
+                 UNION ALL SELECT partition FROM dead_letter_dropped WHERE entity = $1
+                 LIMIT 1)"
+        )))
+        .bind(entity)
+        .fetch_optional(&mut connection)
+        .await?;
+        Ok(found.map(|checkpoint| Self {
+            connection,
+            entity,
+            reach: HistoryReach::from_checkpoint(checkpoint),
+            life: (0, i64::MAX),
+            is_of_unit: true,
         }))
     }
 
@@ -176,17 +221,18 @@ impl StoredHistory {
         mut self,
         mut take: impl FnMut(StoredChange) -> ControlFlow<()>,
     ) -> Result<(), HistoryError> {
+        let kinds = if self.is_of_unit { OF_UNITS } else { "" };
         // A `seat_sold_twice` dead letter is only a note: its change is also in `changes`.
-        let mut rows = sqlx::query_as::<_, (i64, i32, i64, String)>(
+        let mut rows = sqlx::query_as::<_, (i64, i32, i64, String)>(AssertSqlSafe(format!(
             "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM (
                  SELECT log_index, seq, at, payload::text AS payload FROM changes
-                 WHERE entity = $1 AND partition = $2 AND log_index BETWEEN $3 AND $4
+                 WHERE entity = $1 AND partition = $2 AND log_index BETWEEN $3 AND $4 {kinds}
                  UNION ALL SELECT log_index, seq, at, payload FROM dead_letter
                  WHERE entity = $1 AND partition = $2 AND reason <> 'seat_sold_twice'
                  UNION ALL SELECT log_index, seq, at, payload FROM dead_letter_dropped
                  WHERE entity = $1 AND partition = $2 AND reason <> 'seat_sold_twice'
              ) AS of_entity ORDER BY log_index, seq",
-        )
+        )))
         .bind(self.entity)
         .bind(i32::try_from(self.reach.partition.0).unwrap_or(i32::MAX))
         .bind(self.life.0)

@@ -6,12 +6,14 @@ mod changes;
 mod money;
 mod rows;
 
+pub use crate::projections::rows::UNIT_RECORD_KINDS;
+pub use crate::projections::stored_json;
 pub use changes::SaleTotals;
 pub use money::{SaleOff, WrittenMoney};
 pub use rows::{WrittenBid, WrittenEvent, WrittenHold, WrittenItem, WrittenSeat, as_written};
 
 use async_recursion::async_recursion as boxed;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
@@ -80,14 +82,15 @@ read_by_name! {
 }
 
 read_by_name! {
-    /// A row of `records`: an entity's current state. The grid lists its records in the same form.
-    #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    /// A row of `records`: an entity's current state.
+    #[derive(Clone, Debug, PartialEq, Eq)]
     #[expect(missing_docs, reason = "plain names")]
     pub struct WrittenRecord {
         pub kind: String,
         pub entity: Uuid,
         pub part: String,
-        pub data: serde_json::Value,
+        /// JSON as text, because parsing it would round the numbers of deployed units.
+        pub data: String,
     }
 }
 
@@ -323,7 +326,7 @@ impl Verifier {
     #[boxed]
     pub async fn records(&mut self, partition: u32) -> Result<Vec<WrittenRecord>, sqlx::Error> {
         sqlx::query_as(
-            "SELECT kind, entity, part, data FROM records
+            "SELECT kind, entity, part, data::text AS data FROM records
              WHERE partition = $1 AND (kind NOT IN ('order', 'sale_rules', 'show')
                                        OR entity NOT IN (SELECT entity FROM archived WHERE partition = $1))",
         )

@@ -179,6 +179,16 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="ChangesParked"}', value: 1}]}
 
+  - name: a broker that is down, and a gap afterwards
+    interval: 1m
+    input_series:
+      - {series: 'pump_export_lag_seconds{partition="0"}', values: '0+60x10 0x10'}
+      - {series: 'pump_export_gaps_total{partition="0"}', values: '0x10 1x10'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m}
+      - {expr: *firing, eval_time: 9m, exp_samples: [{labels: '{alertname="ExportBehind"}', value: 1}]}
+      - {expr: *firing, eval_time: 15m, exp_samples: [{labels: '{alertname="ExportGap"}', value: 1}]}
+
   - name: a provider that is away, and refunds with it
     interval: 1m
     input_series:
@@ -216,6 +226,17 @@ tests:
       - {series: 'grid_errands_stuck{kind="refund"}', values: '3x30'}
     promql_expr_test:
       - {expr: *firing, eval_time: 25m, exp_samples: [{labels: '{alertname="ErrandsStuck"}', value: 1}]}
+
+  - name: a unit's timer that fails, a change of leader, and a retry
+    interval: 1m
+    input_series:
+      - {series: 'grid_unit_failed_tasks{partition="0", unit="parking", instance="a"}', values: '0x4 1x4 stale'}
+      - {series: 'grid_unit_failed_tasks{partition="0", unit="parking", instance="b"}', values: '_x10 1x4 0x5'}
+      - {series: 'grid_unit_failed_tasks{partition="0", unit="counter", instance="a"}', values: '0x9 stale'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m, exp_samples: []}
+      - {expr: *firing, eval_time: 10m, exp_samples: [{labels: '{alertname="UnitTasksFailed"}', value: 1}]}
+      - {expr: *firing, eval_time: 18m, exp_samples: []}
 
   - name: a payment that was given up
     interval: 1m

@@ -69,6 +69,14 @@ groups:
           summary: "An entity of partition {{ $labels.partition }} has used {{ $value | humanizePercentage }} of its byte budget."
           description: "`grid entities` names it. At 100 % it rejects additions. See reference/limits.md, Watching and raising a budget."
 
+      - alert: UnitTasksFailed
+        expr: sum by (unit) (max by (unit, partition) (grid_unit_failed_tasks)) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} timers and messages of the unit {{ $labels.unit }} have failed."
+          description: "`grid unit logs {{ $labels.unit }}` has the errors. Deploy a fix, or run `grid unit retry` or `grid unit discard`. See operating/operations.md, Doctor's findings."
+
   - name: machines
     rules:
       - alert: LogNotWritable
@@ -149,6 +157,21 @@ groups:
         annotations:
           summary: "The database has refused {{ $value }} changes of partition {{ $labels.partition }}."
           description: "`grid pump dlq list` shows them. See operating/database.md, Dead letters."
+
+      - alert: ExportBehind
+        expr: max by (partition) (pump_export_lag_seconds) > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The export of partition {{ $labels.partition }} to JetStream is {{ $value | humanizeDuration }} behind."
+          description: "`grid export status` shows the error. See guides/change-feed.md, Monitor the export."
+
+      - alert: ExportGap
+        expr: sum by (partition) (increase(pump_export_gaps_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The JetStream stream lacks events of partition {{ $labels.partition }}."
+          description: "Consumers should reload the current state. See guides/change-feed.md, Gaps."
 
   - name: money-and-mail
     rules:

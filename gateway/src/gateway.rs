@@ -23,6 +23,7 @@ use crate::api::ticketing::documents::google::{GoogleWallet, IntroducesEvents};
 use crate::api::ticketing::documents::mails::{self, MailContent};
 use crate::api::ticketing::documents::phones::{self, PassUpdate};
 use crate::api::ticketing::waiting_room::{self, Lobby};
+use crate::api::units::Catalog;
 use crate::body_budget::BodyBudget;
 use crate::calls::CALLS;
 use crate::connection::accept::Door;
@@ -182,6 +183,7 @@ impl Gateway {
         let hub = Hub::new((&grid, &edge, &metrics), &tasks, seat_interval_ms);
         let places = Arc::new(Semaphore::new(settings.connections_max));
         let shared = Arc::new(Shared {
+            units: Catalog::new(grid.layout),
             grid,
             hub,
             edge,

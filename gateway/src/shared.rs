@@ -13,6 +13,7 @@ use crate::admin::{AdminAccess, AdminToken, JobProgressSource};
 use crate::api::payments::providers::TakesPayments;
 use crate::api::ticketing::documents::google::GoogleWallet;
 use crate::api::ticketing::waiting_room::Lobby;
+use crate::api::units::Catalog;
 use crate::body_budget::BodyBudget;
 use crate::connection::{Admission, Connections, Readiness};
 use crate::edge::Edge;
@@ -72,6 +73,7 @@ pub(crate) struct Shared {
     /// Queues uploaded pictures for processing.
     pub(crate) picture_uploads: PictureUploads,
     pub(crate) picture_cache: PictureCache,
+    pub(crate) units: Catalog,
 }
 
 impl Shared {

@@ -4369,6 +4369,19 @@ export type UndoLetIn = {
   ticket_id: string;
 };
 
+/** A call to an entity of a deployed unit. */
+export type UnitCall = {
+  /** The entity, as `unit/type/id`. */
+  entity: string;
+  /** Its input; `{}` by default. In a URL it is JSON text. */
+  input?: unknown;
+  /** The name of the command or query. */
+  name: string;
+};
+
+/** The handler's output: any JSON value, as the unit's own document describes it. */
+export type UnitOutput = unknown;
+
 /** A waiting room's public state. */
 export type WaitingRoom = {
   admitted: number;
@@ -4531,7 +4544,7 @@ export type WriteNote = {
 };
 
 /** The code of a rejection. */
-export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "entity_full" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up";
+export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "entity_full" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "unit_rejected" | "unit_failed" | "deployment_refused";
 
 /** The request and the response of each call, by its released name. */
 export interface Calls {
@@ -4869,6 +4882,8 @@ export interface Calls {
   top_up: { sent: TopUp; answer: Payment };
   transfer: { sent: Transfer; answer: Moved };
   undo_let_in: { sent: UndoLetIn; answer: Admission };
+  unit_command: { sent: UnitCall; answer: UnitOutput };
+  unit_query: { sent: UnitCall; answer: UnitOutput };
   waiting_order: { sent: {
   /** The `next` value of the previous page. */
   after?: string | null;

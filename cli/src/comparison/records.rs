@@ -3,20 +3,66 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use data_pump::verify::{Verifier, WrittenRecord};
-use serde_json::Value;
+use data_pump::verify::{UNIT_RECORD_KINDS, Verifier, stored_json};
+use serde::Deserialize;
+use serde_json::value::RawValue;
 use uuid::Uuid;
 
+use super::fields::Fields;
 use super::{EXAMPLES_MAX, RETRY_PAUSE, database};
 use crate::api::Api;
 use crate::status::cluster::ClusterStatus;
 
-/// By kind, entity and part.
-type Records = BTreeMap<(String, Uuid, String), Value>;
+/// The longest part of a record that a message quotes. A unit's value can have 64 KiB.
+const QUOTED_BYTES_MAX: usize = 1_000;
 
-fn by_key(rows: Vec<WrittenRecord>) -> Records {
-    let keyed = |row: WrittenRecord| ((row.kind, row.entity, row.part), row.data);
-    rows.into_iter().map(keyed).collect()
+/// Canonical JSON by kind, entity and part. Texts are compared, because parsing would round the numbers of deployed units.
+type Records = BTreeMap<(String, Uuid, String), String>;
+
+pub(crate) async fn records_in_grid(api: &Api, partition: u32) -> anyhow::Result<Records> {
+    #[derive(Deserialize)]
+    struct Listed {
+        kind: String,
+        entity: Uuid,
+        part: String,
+        data: Box<RawValue>,
+    }
+    let path = format!("/admin/v1/partitions/{partition}/records");
+    let rows = api.list::<Listed>(&path).await?.into_iter();
+    let keyed = rows.map(|row| {
+        (
+            (row.kind, row.entity, row.part),
+            stored_json(row.data.get()),
+        )
+    });
+    Ok(keyed.collect())
+}
+
+pub(crate) async fn records_in_sql(
+    verifier: &mut Verifier,
+    partition: u32,
+) -> anyhow::Result<Records> {
+    let rows = verifier.records(partition).await;
+    let rows = rows.map_err(|error| database(&error))?.into_iter();
+    let keyed = rows.map(|row| ((row.kind, row.entity, row.part), stored_json(&row.data)));
+    Ok(keyed.collect())
+}
+
+/// Selects the records of deployed units, each as one field.
+pub(crate) fn of_units(records: Records) -> Fields {
+    records
+        .into_iter()
+        .filter(|((kind, ..), _)| UNIT_RECORD_KINDS.contains(&kind.as_str()))
+        .map(|((kind, entity, part), data)| (format!("{kind} {entity} {part}"), data))
+        .collect()
+}
+
+/// Shortens a record's JSON for a message.
+pub(crate) fn abridged(json: &str) -> String {
+    match json.split_at(json.floor_char_boundary(QUOTED_BYTES_MAX)) {
+        (whole, "") => whole.to_owned(),
+        (start, _) => format!("{start}…"),
+    }
 }
 
 /// Compares the records of all partitions until they are equal or time is up. Returns what differs.
@@ -28,10 +74,8 @@ pub(crate) async fn compare_records(
     let mut all = Vec::new();
     for partition in ClusterStatus::fetch(api).await?.partitions() {
         loop {
-            let list = format!("/admin/v1/partitions/{partition}/records");
-            let grid = by_key(api.list(&list).await?);
-            let sql = verifier.records(partition).await;
-            let sql = by_key(sql.map_err(|error| database(&error))?);
+            let grid = records_in_grid(api, partition).await?;
+            let sql = records_in_sql(verifier, partition).await?;
             if grid == sql || Instant::now() > deadline {
                 all.extend(differences(&grid, &sql));
                 break;
@@ -46,12 +90,12 @@ pub(crate) async fn compare_records(
 fn differences(grid: &Records, sql: &Records) -> Vec<String> {
     let keys: std::collections::BTreeSet<_> = grid.keys().chain(sql.keys()).collect();
     // Rules that were set to nothing have a row, and are as none to the grid.
-    let says_something = |value: &&Value| value.as_object().is_none_or(|fields| !fields.is_empty());
+    let says_something = |json: &&String| *json != "{}";
     let different = keys.into_iter().filter(|key| {
         grid.get(*key).filter(says_something) != sql.get(*key).filter(says_something)
     });
     let different: Vec<_> = different.collect();
-    let say = |value: Option<&Value>| value.map_or("missing".to_owned(), ToString::to_string);
+    let say = |json: Option<&String>| json.map_or("missing".to_owned(), |json| abridged(json));
     let told = different.iter().take(EXAMPLES_MAX).map(|key| {
         let (kind, entity, part) = key;
         let (grid, sql) = (say(grid.get(*key)), say(sql.get(*key)));
@@ -69,15 +113,13 @@ fn differences(grid: &Records, sql: &Records) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
     fn what_is_missing_or_other_is_told_by_name() {
         let key = |part: &str| ("wallet".to_owned(), Uuid::nil(), part.to_owned());
-        let grid = Records::from([(key("EUR"), json!(1)), (key("USD"), json!(2))]);
-        let sql = Records::from([(key("EUR"), json!(1)), (key("JPY"), json!(3))]);
+        let grid = Records::from([(key("EUR"), "1".to_owned()), (key("USD"), "2".to_owned())]);
+        let sql = Records::from([(key("EUR"), "1".to_owned()), (key("JPY"), "3".to_owned())]);
         let told = differences(&grid, &sql);
         assert_eq!(told.len(), 2);
         assert!(
@@ -85,7 +127,7 @@ mod tests {
             "{told:?}"
         );
         assert_eq!(differences(&grid, &grid), [] as [String; 0]);
-        let unset = Records::from([(key("rules"), json!({}))]);
+        let unset = Records::from([(key("rules"), "{}".to_owned())]);
         assert_eq!(differences(&Records::new(), &unset), [] as [String; 0]);
     }
 }

@@ -138,6 +138,8 @@ pub(crate) fn healthy() -> Observations {
             examples: Vec::new(),
         },
         unread: Vec::new(),
+        units: None,
+        earlier_units: None,
     };
     for id in NODES {
         set_writers(&mut observed, id, writers());

@@ -11,7 +11,9 @@ use grid::{NodeReport, NodeStatus, health};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::observations::{DatabaseObservation, GatewayAnswer, NodeObservation, Observations};
+use super::observations::{
+    DatabaseObservation, GatewayAnswer, NodeObservation, Observations, UnitListing,
+};
 use crate::api::{Api, Problem, RequestError};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -22,6 +24,8 @@ use crate::supervise::start_failure_in;
 const GATEWAY_WAIT: Duration = Duration::from_secs(4);
 /// How long the database may take.
 const DATABASE_WAIT: Duration = Duration::from_secs(5);
+/// The pause between two listings of the units. A change or a migration without progress in this time is reported.
+const PROGRESS_WAIT: Duration = Duration::from_secs(2);
 /// Dead-lettered changes that are counted, and described.
 const DEAD_LETTERS_MAX: u32 = 1_000;
 const EXAMPLES_MAX: usize = 3;
@@ -81,7 +85,10 @@ pub(crate) async fn gather(context: &Context) -> anyhow::Result<Observations> {
     let removed = fetch_from_any::<Members>(&api, &probes, "/admin/v1/members").await;
     let removed = removed.map_or_else(BTreeSet::new, Members::removed);
     // Gateways of earlier builds know of none.
-    let unread = fetch_from_any(&api, &probes, "/admin/v1/letters/unread").await;
+    let (unread, (earlier_units, units)) = tokio::join!(
+        fetch_from_any(&api, &probes, "/admin/v1/letters/unread"),
+        list_units(&api, &probes)
+    );
     // Nodes whose gateways were not named, but that others know of.
     let more = known_gateways(cluster.as_ref(), &probes);
     probes.extend(probe_all(&api, more).await);
@@ -137,6 +144,8 @@ pub(crate) async fn gather(context: &Context) -> anyhow::Result<Observations> {
         nodes,
         database,
         unread: unread.unwrap_or_default(),
+        units,
+        earlier_units,
     })
 }
 
@@ -226,6 +235,23 @@ async fn fetch_from_any<T: DeserializeOwned>(
         }
     }
     None
+}
+
+/// An earlier and the latest listing of the deployed units. It lists twice only if a unit has unfinished work.
+async fn list_units(
+    api: &Api,
+    probes: &[GatewayProbe],
+) -> (Option<UnitListing>, Option<UnitListing>) {
+    let list = || fetch_from_any::<UnitListing>(api, probes, "/admin/v1/units");
+    let first = list().await;
+    if !first.as_ref().is_some_and(UnitListing::has_unfinished_work) {
+        return (None, first);
+    }
+    tokio::time::sleep(PROGRESS_WAIT).await;
+    match list().await {
+        None => (None, first),
+        second => (first, second),
+    }
 }
 
 async fn probe_database(url: Option<String>) -> DatabaseObservation {

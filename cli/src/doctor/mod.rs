@@ -26,6 +26,7 @@ mod pumps;
 mod replicas;
 mod services;
 mod setup;
+mod units;
 
 use grid::health::HealthState;
 
@@ -45,6 +46,7 @@ pub(crate) fn examine(observed: &Observations) -> Vec<Finding> {
     audit::check(observed, &mut findings);
     payments::check(observed, &mut findings);
     messaging::check(observed, &mut findings);
+    units::check(observed, &mut findings);
     setup::check(observed, &mut findings);
     services::check(observed, &mut findings);
     unexplained(observed, &mut findings);

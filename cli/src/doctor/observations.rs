@@ -7,6 +7,7 @@ use grid::NodeStatus;
 use grid::health::GridHealth;
 use grid_core::PartitionId;
 use processing_unit::domains::UnreadMessages;
+use processing_unit::units::{Progress, UnitStatus};
 use serde::Deserialize;
 
 use crate::status::cluster::{self, AttachedPump};
@@ -69,6 +70,31 @@ pub(crate) struct UndecodedMessages {
     pub(crate) unread: Vec<UnreadMessages>,
 }
 
+/// A deployed unit in the response of `GET /admin/v1/units`.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct ListedUnit {
+    /// Summed over the partitions that answered.
+    pub(crate) status: UnitStatus,
+    pub(crate) fullest_partition_bytes: u64,
+    pub(crate) pending: Option<Progress>,
+}
+
+/// The response of `GET /admin/v1/units`.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct UnitListing {
+    pub(crate) units: Vec<ListedUnit>,
+    /// The partitions that did not answer.
+    pub(crate) unreachable: Vec<u32>,
+}
+
+impl UnitListing {
+    /// Whether a change or a migration is unfinished.
+    pub(crate) fn has_unfinished_work(&self) -> bool {
+        let mut units = self.units.iter();
+        units.any(|unit| unit.pending.is_some() || unit.status.unmigrated > 0)
+    }
+}
+
 /// Everything.
 #[derive(Clone, Debug)]
 pub(crate) struct Observations {
@@ -80,6 +106,10 @@ pub(crate) struct Observations {
     pub(crate) database: DatabaseObservation,
     /// Cross-partition messages of a newer feature level that wait to be read.
     pub(crate) unread: Vec<UndecodedMessages>,
+    /// The deployed units; `None` if no gateway lists them, as with older builds.
+    pub(crate) units: Option<UnitListing>,
+    /// A listing from a few seconds earlier, which shows whether unfinished work makes progress.
+    pub(crate) earlier_units: Option<UnitListing>,
 }
 
 impl Observations {

@@ -1,4 +1,4 @@
-//! Replays the history of an auction, event or sale step by step.
+//! Replays the history of an auction, event or sale step by step. The module `unit` renders the entities of deployed units.
 //!
 //! ```text
 //!   database ──┐                      ┌─► wire     the messages that subscribers received
@@ -24,12 +24,14 @@ mod sample;
 mod seats;
 mod source;
 mod text;
+mod unit;
 mod wire;
 
 pub(crate) use entries::Entry;
 pub(crate) use picture::Picture;
 pub(crate) use source::{HistorySources, SourceChoice};
 pub(crate) use text::{Text, alias_of};
+pub(crate) use unit::{UnitFormat, UnitHistory};
 pub(crate) use wire::Wire;
 
 /// Where a history's entries go, in the log's order.

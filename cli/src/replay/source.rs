@@ -46,6 +46,8 @@ pub(crate) struct HistorySources {
     pub(crate) needs_database: bool,
     /// The grid's gateways, if they are known.
     pub(crate) api: Option<Api>,
+    /// Whether the ID is the partition key of a deployed unit's entity.
+    pub(crate) is_of_unit: bool,
 }
 
 /// What was read.
@@ -75,6 +77,16 @@ impl HistorySources {
             self.read_grid(id, reach, bar, &mut entries, &mut came)
                 .await?;
         }
+        // Every address of a unit's entity is valid, so only an empty history reveals a typo.
+        if self.is_of_unit && entries.is_empty() {
+            let mut reasons = vec!["no change of this entity was found; check its name".to_owned()];
+            reasons.append(&mut came.notes);
+            return Err(Failure::Refused {
+                code: "not_found".to_owned(),
+                message: reasons.join("; "),
+            }
+            .into());
+        }
         if came.database_upto.is_none() && came.grid_upto.is_none() {
             let why = came.notes.join("; ");
             return Err(Failure::Refused {
@@ -98,7 +110,7 @@ impl HistorySources {
         let Some(url) = &self.database_url else {
             return Ok(None);
         };
-        match read_stored(url, id, bar, entries).await {
+        match read_stored(url, (id, self.is_of_unit), bar, entries).await {
             Ok(Some(reach)) => Ok(Some(reach)),
             Ok(None) => {
                 came.notes.push("the database has nothing of it".to_owned());
@@ -131,6 +143,11 @@ impl HistorySources {
             grid_id: reach.map(|reach| reach.grid_id),
             after_index: reach.map_or(0, |reach| reach.upto_index),
             upto_index: None,
+            selection: if self.is_of_unit {
+                "of=unit"
+            } else {
+                "facts=all"
+            },
         };
         match reading.read(api, id, bar, entries).await {
             Ok(()) => came.grid_upto = reading.upto_index,
@@ -143,6 +160,15 @@ impl HistorySources {
                 Some(Failure::Refused { code, message }) if code == "not_found" => {
                     came.notes.push(format!("the grid says: {message}"));
                 }
+                Some(Failure::Refused { code, .. })
+                    if code == "log_too_short"
+                        && self.is_of_unit
+                        && self.database_url.is_some()
+                        && entries.is_empty() =>
+                {
+                    came.notes
+                        .push("the grid's log lacks its beginning".to_owned());
+                }
                 _ => return Err(error),
             },
         }
@@ -152,11 +178,15 @@ impl HistorySources {
 
 async fn read_stored(
     url: &str,
-    id: Uuid,
+    (id, is_of_unit): (Uuid, bool),
     bar: &ProgressBar,
     entries: &mut Entries<'_>,
 ) -> Result<Option<HistoryReach>, HistoryError> {
-    let Some(history) = StoredHistory::open(url, id).await? else {
+    let history = match is_of_unit {
+        true => StoredHistory::open_of_unit(url, id).await?,
+        false => StoredHistory::open(url, id).await?,
+    };
+    let Some(history) = history else {
         return Ok(None);
     };
     let reach = history.reach();
@@ -187,6 +217,8 @@ struct LogReader {
     after_index: u64,
     /// Where the log ended when it was last asked for.
     upto_index: Option<u64>,
+    /// The query parameter that selects the changes.
+    selection: &'static str,
 }
 
 impl LogReader {
@@ -223,8 +255,8 @@ impl LogReader {
         entries: &mut Entries<'_>,
     ) -> Interruption {
         let path = format!(
-            "/admin/v1/history/{id}?facts=all&after={}",
-            self.after_index
+            "/admin/v1/history/{id}?{}&after={}",
+            self.selection, self.after_index
         );
         let mut answer = match api.open(&path).await {
             Ok(response) => Lines::new(response),
@@ -406,6 +438,7 @@ mod tests {
             database_url: None,
             needs_database: false,
             api: Some(api),
+            is_of_unit: false,
         };
         let bar = ProgressBar::hidden();
         let mut came = ReadSummary::default();

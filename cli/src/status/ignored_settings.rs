@@ -162,7 +162,13 @@ fn unused(circumstances: Circumstances<'_>) -> Vec<IgnoredSetting> {
     } = circumstances;
     let data_dir = &configured.node.data_dir;
     // Key prefixes, whether they are unused, the reason, and the alternative to removing the setting.
-    let rules: [(&[&str], bool, &str, &str); 5] = [
+    let rules: [(&[&str], bool, &str, &str); 6] = [
+        (
+            &["export."],
+            !effective.export.is_enabled(),
+            "no broker is configured",
+            "set export.nats_urls",
+        ),
         (
             &["pump.", "node.pump_backlog_"],
             !circumstances.has_database,

@@ -100,6 +100,20 @@ pub(super) const SECTIONS: &[Section] = &[
         },
     },
     Section {
+        title: "Deployed units",
+        of_gateways: false,
+        metrics: metrics! {
+            Gauge Count grid_unit_version [each partition unit] "the unit's active version; 0 before its first activation and during its removal"
+            Gauge Count grid_unit_entities [each partition unit] "entities that have a value or a timer"
+            Gauge Bytes grid_unit_bytes [each partition unit] "the logical size of those entities; the limit is 128 MiB in each partition"
+            Gauge Count grid_unit_unmigrated_entities [each partition unit] "entities that still need a migration"
+            Gauge Count grid_unit_timers [each partition unit] "timers that have not fired yet"
+            Gauge Count grid_unit_waiting_messages [each partition unit] "received messages that wait for their handler"
+            Gauge Count grid_unit_failed_tasks [each partition unit] "timers and messages whose handlers failed; they wait for a deployment or an operator"
+            Gauge Count grid_unit_waiting_webhooks [each partition unit] "webhooks that are not delivered yet"
+        },
+    },
+    Section {
         title: "Writes",
         of_gateways: false,
         metrics: metrics! {
@@ -206,6 +220,10 @@ pub(super) const SECTIONS: &[Section] = &[
             Counter Count pump_archive_gaps_total [partition] "gaps in the archive"
             Counter Count pump_audit_roots_total [partition] "signed roots of the audit trail"
             Counter Count pump_served_hours_dropped_total [] "hours that the service-level report lacks"
+            Gauge Seconds pump_export_lag_seconds [partition] "on the leader, the time since the JetStream stream was last known to be complete"
+            Counter Count pump_export_events_total [partition] "events that the exporter has published"
+            Counter Count pump_export_retries_total [partition] "errors after which the exporter resumed from the stream"
+            Counter Count pump_export_gaps_total [partition] "ranges of the log whose events could not be exported"
         },
     },
     Section {
@@ -214,6 +232,8 @@ pub(super) const SECTIONS: &[Section] = &[
         metrics: metrics! {
             Counter Count gateway_requests_total [each type code] "requests; `http_operator` are operators, probes and metrics"
             Histogram Seconds gateway_request_seconds [each type] "how long they took"
+            Counter Count grid_unit_calls_total [each unit kind outcome] "calls to deployed units through this gateway: `command` or `query`, and `ok`, `rejected`, `failed` or `busy`"
+            Counter Count grid_unit_fuel_total [each unit] "the fuel of those calls, without timers and messages"
             Gauge Count gateway_connections [] "clients that are connected"
             Counter Count gateway_refused_connections_total [] "connections rejected at the connection limit"
             Counter Count gateway_slow_disconnects_total [] "clients disconnected for reading too slowly"

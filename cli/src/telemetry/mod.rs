@@ -13,6 +13,7 @@ mod manual;
 mod node_gauges;
 mod process_gauges;
 mod stale;
+mod unit_gauges;
 
 use std::time::Duration;
 

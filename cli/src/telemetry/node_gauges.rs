@@ -1,4 +1,4 @@
-//! A node's gauges that are computed on each scrape: those of the grid, of sales, and of outbox jobs.
+//! A node's gauges that are computed on each scrape: those of the grid, of sales, of outbox jobs, and of deployed units.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -9,8 +9,8 @@ use outbox::{OutsideService, OutsideServices, Progress};
 use processing_unit::ticketing::box_office::SaleTotals;
 use processing_unit::{Currency, Unit};
 
-use super::catalogue;
 use super::stale::LocalReplicas;
+use super::{catalogue, unit_gauges};
 
 /// See the module.
 pub(crate) struct NodeGauges {
@@ -55,7 +55,7 @@ impl NodeGauges {
             gauge!("pump_lag_bytes", "partition" => partition).set(0.0);
         }
         let holds_map = self.client.holders(META).contains(&status.node_id);
-        LocalReplicas::of(&status, holds_map)
+        LocalReplicas::of(&status, holds_map, unit_gauges::publish(&self.client))
     }
 
     fn publish_sales(&self) {

@@ -21,10 +21,12 @@ use reqwest::Method;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use test_support::modules::COUNTER;
 use uuid::Uuid;
 
 use crate::free_ports::free_ports;
 use crate::support::{Client, Grid, closed_port, person, text, wait_for};
+use crate::units::try_deploy;
 
 /// The user who made the stored responses, unless their path names another.
 const MANAGER: &str = "8723c113-5ec9-5a7c-995e-f70a06f50c8e";
@@ -543,7 +545,16 @@ async fn what_released_builds_stored_opens_whole_and_goes_on() {
             (status["can_finish"] == true).then_some(())
         })
         .await;
+        let early = try_deploy(&grid, COUNTER, &[]);
+        assert!(
+            early.json.to_string().contains("grid upgrade finish"),
+            "{early:?}"
+        );
         grid.run(&["upgrade", "finish"]).done();
+        wait_for("units can be deployed", async || {
+            (try_deploy(&grid, COUNTER, &[]).code == 0).then_some(())
+        })
+        .await;
         everything_is_there(&grid, &release).await;
         secrets_still_work(&grid, &release).await;
         let verdict = grid.run(&["verify", "--no-database"]).done();

@@ -5,11 +5,12 @@
 //! It has keys sorted by code point, no whitespace, the shortest escapes, and unchanged integers. Python produces the same text
 //! with `json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False)`.
 //!
-//! Fractions and exponents are deliberately not normalised, because changes contain none.
+//! Numbers are copied digit by digit. Only deployed units write fractions, and their exponents are already written out. `jsonb`
+//! preserves such a number with its trailing zeros, but a parser that converts it to floating point does not.
 
 use std::borrow::Cow;
 
-/// More deeply nested values are rejected. Changes are only a few levels deep.
+/// More deeply nested values are rejected. A unit's value has at most 32 levels, and its change adds four.
 const DEPTH_MAX: usize = 64;
 
 /// Returns the canonical form of a JSON text, or `None` if the text is invalid, has a duplicate key, or is nested more than 64
@@ -24,6 +25,33 @@ pub fn canonical_json(json: &str) -> Option<String> {
     scanner.value(&mut out, 0)?;
     scanner.skip_blanks();
     (scanner.next == json.len()).then_some(out)
+}
+
+/// Lays out a JSON text without blanks, such as a canonical one, on indented lines. Numbers keep all their digits.
+#[must_use]
+pub fn indented_json(json: &str) -> String {
+    let mut out = String::with_capacity(2 * json.len());
+    let (mut depth, mut is_in_string, mut is_escaped) = (0_usize, false, false);
+    let mut previous = ' ';
+    for next in json.chars() {
+        if is_in_string {
+            is_in_string = is_escaped || next != '"';
+            is_escaped = !is_escaped && next == '\\';
+        } else {
+            let (opened, closes) = (matches!(previous, '{' | '['), matches!(next, '}' | ']'));
+            depth = (depth + usize::from(opened)).saturating_sub(closes.into());
+            if opened != closes || previous == ',' {
+                out.push('\n');
+                out.push_str(&"  ".repeat(depth.min(DEPTH_MAX)));
+            } else if previous == ':' {
+                out.push(' ');
+            }
+            is_in_string = next == '"';
+        }
+        out.push(next);
+        previous = next;
+    }
+    out
 }
 
 struct Scanner<'a> {
@@ -250,6 +278,8 @@ pub(super) mod tests {
             let plain = canonical_json(&value.to_string());
             let pretty = canonical_json(&serde_json::to_string_pretty(&value).expect("JSON"));
             prop_assert_eq!(&plain, &pretty);
+            let compact = value.to_string();
+            prop_assert_eq!(indented_json(&compact), serde_json::to_string_pretty(&value).expect("JSON"));
             let read: Value = serde_json::from_str(&plain.clone().expect("JSON")).expect("JSON");
             prop_assert_eq!(read, value);
             prop_assert_eq!(canonical_json(plain.as_deref().expect("JSON")), plain.clone());

@@ -28,8 +28,9 @@ mod verify;
 #[cfg(test)]
 mod tests;
 
-pub use canonical::canonical_json;
+pub use canonical::{canonical_json, indented_json};
 pub use change::AuditedChange;
+pub(crate) use hash::sha256;
 pub use hash::{Hash, from_hex, to_hex};
 pub use key::{AuditKey, AuditPublicKey, KeyFormatError, Signature};
 pub use proof::{CheckedProof, Proof, ProofChange, ProofError, ProofRoot, Subject, prove};

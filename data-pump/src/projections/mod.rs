@@ -19,3 +19,5 @@ pub(crate) mod statements;
 mod tests;
 mod ticketing;
 mod values;
+
+pub use values::stored_json;

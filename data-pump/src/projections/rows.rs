@@ -8,10 +8,14 @@ use std::collections::BTreeMap;
 
 use processing_unit::auctions::auction::Estimate;
 use processing_unit::domains::RecordKey;
+use processing_unit::units;
 use uuid::Uuid;
 
 /// A time, in milliseconds since the Unix epoch, within what the database can hold.
 pub(crate) type Millis = i64;
+
+/// The kinds of records that the grid can delete. Its memory holds all records of these kinds, because none is archived.
+pub const UNIT_RECORD_KINDS: [&str; 2] = [units::ROW_RECORD, units::DEPLOYMENT_RECORD];
 
 /// The rows of a batch, in the order in which the writer writes the sets.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -255,8 +259,8 @@ pub(crate) struct TicketRow {
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct RecordRow {
-    /// JSON without NUL characters.
-    pub(crate) data: String,
+    /// JSON without NUL characters. `None` deletes the row.
+    pub(crate) data: Option<String>,
     pub(crate) version: i64,
 }
 

@@ -76,6 +76,7 @@ pub(crate) async fn apply(
         applied.conflicts = fetch(connection, ticketing::ticket_conflicts(sets)).await?;
     }
     inserted += execute(connection, records::records(partition, sets)).await?;
+    let deleted = execute(connection, records::deletions(sets)).await?;
     inserted += execute(connection, payments::postings(partition, sets)).await?;
     let wanted = sets.auction_updates.len()
         + sets.bid_withdrawals.len()
@@ -95,7 +96,7 @@ pub(crate) async fn apply(
     updated += execute(connection, ticketing::hold_updates(sets)).await?;
     updated += execute(connection, ticketing::hold_changes(sets)).await?;
     updated += execute(connection, ticketing::event_updates(sets)).await?;
-    applied.rows = inserted + written + updated;
+    applied.rows = inserted + written + updated + deleted;
     applied.missing = (wanted as u64).saturating_sub(updated);
     Ok(applied)
 }

@@ -57,28 +57,20 @@ pub(crate) fn without_nul(text: &str) -> Cow<'_, str> {
 
 /// Serialises a value to canonical JSON without NUL characters. The value can be deserialised from it.
 pub(super) fn json<T: serde::Serialize>(value: &T) -> String {
-    let mut json = serde_json::to_string(value).unwrap_or_else(|_| "null".to_owned());
-    if json.contains("\\u0000") {
-        json = match serde_json::from_str(&json) {
-            Ok(mut value) => {
-                clean(&mut value);
-                value.to_string()
-            }
-            Err(_) => "null".to_owned(),
-        };
-    }
-    canonical_json(&json).unwrap_or(json)
+    stored_json(&serde_json::to_string(value).unwrap_or_else(|_| "null".to_owned()))
 }
 
-fn clean(value: &mut serde_json::Value) {
-    match value {
-        serde_json::Value::String(text) => {
-            if let Cow::Owned(clean) = without_nul(text) {
-                *text = clean;
-            }
-        }
-        serde_json::Value::Array(values) => values.iter_mut().for_each(clean),
-        serde_json::Value::Object(fields) => fields.values_mut().for_each(clean),
-        _ => {}
+/// Converts a JSON text to its stored form: canonical, with U+FFFD for each NUL character. Numbers keep all their digits.
+#[must_use]
+pub fn stored_json(json: &str) -> String {
+    const NUL: &str = r"\u0000";
+    const BACKSLASH: &str = r"\\";
+    let mut json = Cow::Borrowed(json);
+    if json.contains(NUL) {
+        // After an escaped backslash, `u0000` is ordinary text.
+        let pieces = json.split(BACKSLASH);
+        let pieces: Vec<_> = pieces.map(|piece| piece.replace(NUL, "\u{fffd}")).collect();
+        json = Cow::Owned(pieces.join(BACKSLASH));
     }
+    canonical_json(&json).unwrap_or_else(|| json.into_owned())
 }

@@ -6,14 +6,14 @@ use std::time::Duration;
 /// Delays that double up to a maximum. Each is shortened by up to half at random, so that partition writers that failed together
 /// do not retry together.
 #[derive(Debug)]
-pub(super) struct Backoff {
+pub(crate) struct Backoff {
     min_ms: u64,
     max_ms: u64,
     next_ms: u64,
 }
 
 impl Backoff {
-    pub(super) fn new(min_ms: u64, max_ms: u64) -> Self {
+    pub(crate) fn new(min_ms: u64, max_ms: u64) -> Self {
         let min_ms = min_ms.max(1);
         Self {
             min_ms,
@@ -22,14 +22,14 @@ impl Backoff {
         }
     }
 
-    pub(super) fn next(&mut self) -> Duration {
+    pub(crate) fn next(&mut self) -> Duration {
         let wait_ms = self.next_ms;
         self.next_ms = wait_ms.saturating_mul(2).min(self.max_ms);
         let random = RandomState::new().hash_one(wait_ms);
         Duration::from_millis(wait_ms - random % (wait_ms / 2 + 1))
     }
 
-    pub(super) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.next_ms = self.min_ms;
     }
 }

@@ -20,7 +20,7 @@ use super::error::WriteError;
 use crate::columns::{log_index, partition_number};
 use crate::database::{Verdict, judge, sqlstate};
 use crate::projections::planner::{PlacedChange, plan};
-use crate::projections::rows::WriteOutcome;
+use crate::projections::rows::{UNIT_RECORD_KINDS, WriteOutcome};
 use crate::projections::statements::{self, Route};
 
 /// The most changes in one retry transaction. The partition's pump is blocked while it runs.
@@ -437,7 +437,16 @@ async fn write(
     .bind(seqs)
     .execute(&mut *attempt)
     .await?;
-    match statements::apply(&mut attempt, partition, &plan(changes), Route::Tolerant).await {
+    // A unit may have deleted a record within a gap, which leaves no later change to retry. The refill has the newer state.
+    let gap_end: Option<i64> =
+        sqlx::query_scalar("SELECT filled_index FROM pump_checkpoint WHERE partition = $1")
+            .bind(partition)
+            .fetch_optional(&mut *attempt)
+            .await?;
+    let mut rows = plan(changes);
+    rows.records
+        .retain(|key, row| Some(row.version) > gap_end || !UNIT_RECORD_KINDS.contains(&key.kind));
+    match statements::apply(&mut attempt, partition, &rows, Route::Tolerant).await {
         Ok(applied) => {
             // Record a seat sold twice, as the original write would have done.
             let mut dead_lettering =

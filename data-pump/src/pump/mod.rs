@@ -7,7 +7,7 @@
 //! The pump never delays other consumers of changes. The log is its queue, so it does not buffer changes during a database outage,
 //! and a throttled writer reads ahead only a bounded amount.
 
-mod backoff;
+pub(crate) mod backoff;
 mod checkpoint_poll;
 mod claim;
 mod clock;
@@ -33,9 +33,10 @@ mod shared;
 mod signing;
 mod snapshot_archiver;
 mod status;
-mod thread;
+pub(crate) mod thread;
 mod trail;
 mod transaction;
+mod view_keeper;
 
 #[cfg(test)]
 pub(crate) mod tests;
@@ -49,7 +50,7 @@ use async_recursion::async_recursion as boxed;
 use grid::GridClient;
 use grid_config::{ObjectiveSettings, PumpSettings};
 use processing_unit::Unit;
-use tokio::sync::{Mutex, watch};
+use tokio::sync::{Mutex, Notify, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use uuid::Uuid;
 
@@ -164,6 +165,7 @@ impl Pump {
             audit_key: options.audit_key,
             stop: stopped,
             active_writers: AtomicUsize::new(0),
+            units_changed: Notify::new(),
         });
         let mut writers = JoinSet::new();
         let mut receivers = Vec::new();
@@ -173,6 +175,7 @@ impl Pump {
             writers.spawn(PartitionWriter::new(Arc::clone(&shared), partition, status).run());
         }
         writers.spawn(months::keep_months(Arc::clone(&shared)));
+        writers.spawn(view_keeper::run(Arc::clone(&shared)));
         let deposits = options.client.deposits();
         writers.spawn(service_stats::deposits::keep_deposited(
             Arc::clone(&shared),

@@ -34,6 +34,7 @@ use super::shared::{Shared, acquire};
 use super::signing::RootSchedule;
 use super::status::WriterStatus;
 use super::transaction::WritePosition;
+use super::view_keeper::affects_views;
 use crate::archive::unmark_drained;
 use crate::database::AccessError;
 use crate::projections::rows::WriteOutcome;
@@ -306,6 +307,9 @@ impl PartitionWriter {
         let opened = settle(lease, opened).await;
         if opened.is_err() {
             shared.forget_schema();
+        } else if self.partition.0 == 0 {
+            // The first partition records deployments. Its previous session may have ended just after writing one.
+            shared.units_changed.notify_one();
         }
         opened
     }
@@ -399,6 +403,9 @@ impl PartitionWriter {
             let (written, read) = read_while(write, reader, &mut ahead, ahead_max).await;
             let written = settle(lease, written).await?;
             let took = started.elapsed();
+            if changes.iter().any(|placed| affects_views(placed.change)) {
+                shared.units_changed.notify_one();
+            }
             self.confirmed_index = Some(place.applied_index);
             self.note(place.applied_index, &written, took);
             unwritten = unwritten.saturating_sub(changes.len());

@@ -7,7 +7,7 @@ use grid::GridClient;
 use grid_config::PumpSettings;
 use grid_core::StateHash;
 use processing_unit::Unit;
-use tokio::sync::{Mutex, watch};
+use tokio::sync::{Mutex, Notify, watch};
 use uuid::Uuid;
 
 use super::connections::{ACQUIRE_WAIT, Connections, Lease, WRITE_WAIT};
@@ -43,6 +43,8 @@ pub(super) struct Shared {
     pub(super) stop: watch::Receiver<bool>,
     /// The number of writers whose partition this node leads.
     pub(super) active_writers: AtomicUsize,
+    /// Wakes the task that updates the views of deployed units.
+    pub(super) units_changed: Notify,
 }
 
 impl Shared {

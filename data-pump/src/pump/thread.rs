@@ -7,12 +7,12 @@ use tokio::runtime::{Builder, Handle, Runtime};
 
 /// A runtime that runs the pump's tasks until it is dropped.
 #[derive(Debug)]
-pub(super) struct PumpThread(Option<Runtime>);
+pub(crate) struct PumpThread(Option<Runtime>);
 
 impl PumpThread {
     /// # Errors
     /// The operating system's error if the thread cannot be created.
-    pub(super) fn start() -> std::io::Result<Self> {
+    pub(crate) fn start() -> std::io::Result<Self> {
         let runtime = Builder::new_multi_thread()
             .worker_threads(1)
             .thread_name("pump")
@@ -21,7 +21,7 @@ impl PumpThread {
         Ok(Self(Some(runtime)))
     }
 
-    pub(super) fn handle(&self) -> &Handle {
+    pub(crate) fn handle(&self) -> &Handle {
         match &self.0 {
             Some(runtime) => runtime.handle(),
             None => unreachable!("the runtime is taken only when this is dropped"),

@@ -25,4 +25,4 @@ pub use query::{
     ColumnKind, REPORT_ROWS_MAX, ReportColumn, ReportError, ReportTable, Selection, run, write_csv,
 };
 pub use role::{REPORT_ROLE, RoleState};
-pub(crate) use role::{ensure_role, grant_views};
+pub(crate) use role::{ensure_role, grant_views, role_exists};

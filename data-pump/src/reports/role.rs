@@ -1,4 +1,4 @@
-//! `grid_report`: the database role that may read the report views and nothing else.
+//! `grid_report`: the database role that may read the report views and the views of deployed units, and nothing else.
 //!
 //! Roles belong to the server, not to one database, and the pump's user may lack the privilege to create one. That is not an
 //! error: the log shows the statement that an administrator must run, and the next start grants access to the views.
@@ -40,7 +40,7 @@ pub(crate) async fn ensure_role(connection: &mut PgConnection) -> Result<bool, s
     let mut attempt = connection.begin().await?;
     let create = format!(
         "{}; ALTER ROLE {REPORT_ROLE} SET default_transaction_read_only = on;
-         COMMENT ON ROLE {REPORT_ROLE} IS 'may read the views report_…, and nothing else'",
+         COMMENT ON ROLE {REPORT_ROLE} IS 'may read the views report_… and those of deployed units, and nothing else'",
         create_statement()
     );
     let made = sqlx::raw_sql(AssertSqlSafe(create))
@@ -70,7 +70,7 @@ fn create_statement() -> String {
     format!("CREATE ROLE {REPORT_ROLE} LOGIN")
 }
 
-async fn role_exists(connection: &mut PgConnection) -> Result<bool, sqlx::Error> {
+pub(crate) async fn role_exists(connection: &mut PgConnection) -> Result<bool, sqlx::Error> {
     sqlx::query_scalar("SELECT EXISTS (SELECT FROM pg_roles WHERE rolname = $1)")
         .bind(REPORT_ROLE)
         .fetch_one(connection)
@@ -90,7 +90,7 @@ pub(crate) async fn grant_views(
     let views: Vec<String> = REPORTS.iter().map(super::Report::view).collect();
     // Names are resolved through the search path, as in the migrations.
     let granted = format!(
-        "GRANT SELECT ON {} TO {REPORT_ROLE};
+        "GRANT SELECT ON {}, deployed_units, unit_events TO {REPORT_ROLE};
          GRANT EXECUTE ON FUNCTION major_units(bigint, smallint) TO {REPORT_ROLE}",
         views.join(", ")
     );

@@ -41,6 +41,7 @@ const FILES: &[(&str, &str)] = files![
     "0032_saleroom",
     "0033_halls",
     "0034_seat_limits",
+    "0035_units",
 ];
 
 pub(super) static MIGRATOR: LazyLock<Migrator> = LazyLock::new(|| {

@@ -1,4 +1,4 @@
-//! Everything that happened to one auction, event or sale with lots, from the log, as it comes.
+//! Everything that happened to one auction, event, sale with lots or entity of a deployed unit, from the log, as it comes.
 //!
 //! The log is read on a thread that gives way to all others, by one request a node at a time; the next
 //! is asked to come again. What has been read waits for the client in a few chunks, and a client that
@@ -36,7 +36,8 @@ const HISTORY_CHUNKS_MAX: usize = 4;
 const HISTORY_STALL_TIMEOUT_MS: u64 = 30_000;
 
 /// Tells the changes of the auction or event after the log entry `?after=`, or from the first on. With `?facts=all` those
-/// of its orders, doors and rules are among them.
+/// of its orders, doors and rules are among them. With `?of=unit` the ID is the partition key of a unit's entity, which
+/// need not exist any more.
 pub(super) async fn history(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
@@ -44,15 +45,18 @@ pub(super) async fn history(
 ) -> Result<Response, Problem> {
     let id = http::id(&id)?;
     let after = after_index(uri.query().unwrap_or_default())?;
-    let has_all = uri
-        .query()
-        .is_some_and(|query| query.split('&').any(|pair| pair == "facts=all"));
+    let has = |wanted| {
+        uri.query()
+            .is_some_and(|query| query.split('&').any(|pair| pair == wanted))
+    };
+    let is_of_unit = has("of=unit");
+    let has_all = is_of_unit || has("facts=all");
     let Ok(turn) = Arc::clone(&shared.admin()?.history_turn).try_acquire_owned() else {
         let text = "this node reads another history just now";
         let retry_after_ms = shared.edge.chance.retry_after_ms();
         return Err(Failure::later(ErrorCode::Overloaded, text, retry_after_ms).into());
     };
-    let upto = position_of(&shared.grid, id).await?;
+    let upto = position_of(&shared.grid, id, is_of_unit).await?;
     let (sender, receiver) = mpsc::channel(HISTORY_CHUNKS_MAX);
     let job = Arc::clone(&shared);
     shared.tasks.spawn_until_stop(async move {
@@ -88,16 +92,16 @@ fn after_index(query: &str) -> Result<u64, Failure> {
     })
 }
 
-/// The log position at which the auction or event is known to exist, after every acknowledged write.
-async fn position_of(grid: &Grid, id: Uuid) -> Result<Cursor, Failure> {
+/// The log position at which the auction or event is known to exist, after every acknowledged write. For a
+/// unit's entity, this is the position of its partition.
+async fn position_of(grid: &Grid, id: Uuid, is_of_unit: bool) -> Result<Cursor, Failure> {
     let partition = grid.layout.partition_of(id);
     let query = auction::Query::Auction {
         auction_id: AuctionId(id),
     };
     let read = Read::Linearizable;
-    if let (auction::Answer::Auction(Some(_)), reflected) =
-        grid.query_auctions(partition, query, read).await?
-    {
+    let (answer, reflected) = grid.query_auctions(partition, query, read).await?;
+    if is_of_unit || matches!(answer, auction::Answer::Auction(Some(_))) {
         return Ok(reflected.position);
     }
     let query = box_office::Query::Overview {

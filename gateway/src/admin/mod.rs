@@ -23,6 +23,7 @@ pub(crate) mod routes;
 mod sessions;
 mod status;
 mod token;
+pub(crate) mod units;
 
 pub(crate) use access::AdminAccess;
 pub use history_line::{HistoryChange, HistoryEnd, HistoryLine};

@@ -6,10 +6,11 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use grid::Read;
 use processing_unit::auctions::auction;
-use processing_unit::domains::{self, DomainQuery};
+use processing_unit::domains::{self, DomainQuery, Record};
 use processing_unit::ticketing::box_office::{self, HoldState, SeatIndex};
 use processing_unit::{Answer, AuctionId, EventId, ItemId, Named, Query};
 use serde::Serialize;
+use serde_json::value::{RawValue, to_raw_value};
 use uuid::Uuid;
 
 use crate::api::auctions;
@@ -136,7 +137,24 @@ struct RecordView {
     kind: &'static str,
     entity: Uuid,
     part: String,
-    data: serde_json::Value,
+    data: Box<RawValue>,
+}
+
+impl RecordView {
+    fn of(record: &Record) -> serde_json::Result<Self> {
+        let data = match record {
+            // A detour through `Value` would round a unit's numbers.
+            Record::UnitRow(_) | Record::Deployment(_) => to_raw_value(&record.data()),
+            _ => to_raw_value(&calls::plain(&record.data())),
+        };
+        let key = record.key();
+        Ok(Self {
+            kind: key.kind,
+            entity: key.entity,
+            part: key.part,
+            data: data?,
+        })
+    }
 }
 
 /// The start of a page of records: a slot, and after a dot how many of its records were on earlier pages.
@@ -177,17 +195,10 @@ pub(super) async fn records(
         }
         _ => return Err(Failure::unexpected("records were asked for").into()),
     };
-    let records = records.into_iter().map(|record| {
-        let key = record.key();
-        RecordView {
-            kind: key.kind,
-            entity: key.entity,
-            part: key.part,
-            data: calls::plain(&record.data()),
-        }
-    });
+    let records = records.iter().filter(|record| !record.is_deleted());
+    let records: Result<Vec<_>, _> = records.map(RecordView::of).collect();
     let page = Page {
-        items: records.collect(),
+        items: records.map_err(|_| Failure::unexpected("a record is not valid JSON"))?,
         next: next.map(|(slot, skip)| match skip {
             0 => slot.to_string(),
             _ => format!("{slot}.{skip}"),

@@ -7,7 +7,7 @@ use axum::routing::{get, post};
 
 use super::{
     clock, ended, feature_level, history, members, messages, operate, outbox, people, sessions,
-    status,
+    status, units,
 };
 use crate::shared::Shared;
 
@@ -48,6 +48,10 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
         .route("/feature-level/raise", post(feature_level::follow_newest))
         .route("/clock/confirm", post(clock::confirm))
         .route("/sessions/{user}/revoke", post(sessions::revoke))
+        .route("/units", get(units::list).post(units::changes::deploy))
+        .route("/units/{unit}", get(units::describe))
+        .route("/units/{unit}/logs", get(units::logs))
+        .route("/units/{unit}/{action}", post(units::changes::change))
         // The released paths of some routes above.
         .route("/errands", get(outbox::list))
         .route("/errands/{partition}/{number}/{step}", post(outbox::step))

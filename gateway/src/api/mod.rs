@@ -7,3 +7,4 @@ pub(crate) mod desk;
 pub(crate) mod management;
 pub(crate) mod payments;
 pub(crate) mod ticketing;
+pub(crate) mod units;

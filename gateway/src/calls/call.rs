@@ -155,7 +155,7 @@ impl Call {
 
     /// Like [`Self::new`], with a `read` that handles only the request forms that can reach the call. Each form compiles
     /// its own copy of the deserialiser of `S`.
-    pub(super) fn with_reader<I, S, A, F>(
+    pub(crate) fn with_reader<I, S, A, F>(
         name: &'static str,
         (method, path): (Method, &'static str),
         who: Who,
@@ -442,7 +442,8 @@ impl Call {
     }
 }
 
-fn written(answer: &impl Answer, unread: Vec<String>) -> Result<Answered, Failure> {
+fn written(answer: &impl Answer, mut unread: Vec<String>) -> Result<Answered, Failure> {
+    unread.extend_from_slice(answer.ignored());
     let mut json = Vec::with_capacity(ANSWER_BYTES);
     serde_json::to_writer(&mut json, answer.view())
         .map_err(|_| Failure::new(ErrorCode::Internal, "the answer cannot be written"))?;

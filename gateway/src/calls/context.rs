@@ -106,6 +106,11 @@ pub(crate) trait Answer {
     /// The response body.
     fn view(&self) -> &impl Serialize;
 
+    /// The fields of the request that the handler, rather than the request's type, has found to be unknown.
+    fn ignored(&self) -> &[String] {
+        &[]
+    }
+
     /// See [`Self::IS_POSITIONED`].
     fn reflected(&self) -> Option<Reflected> {
         None

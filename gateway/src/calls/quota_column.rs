@@ -4,7 +4,7 @@
 use crate::quotas::{Meter, Quota};
 
 /// Each quota with the names of its calls.
-const COLUMN: [(Quota, &str); 12] = [
+const COLUMN: [(Quota, &str); 13] = [
     (Quota::DeskRequest, "file_request"),
     (Quota::DeskMessage, "write_message"),
     (Quota::PriceCode, "hold_seats choose_prices"),
@@ -36,6 +36,8 @@ const COLUMN: [(Quota, &str); 12] = [
          confirm_hold release_hold leave_seats look_again give_back end_payment withdraw_gift take_gift read_news \
          cancel_request mark_read",
     ),
+    // A unit's share of time and its byte limits bound its commands.
+    (Quota::Commands, "unit_command"),
     // Only an entity's staff can use these. A stranger's attempt leaves one rejected log entry.
     (
         Quota::Commands,

@@ -10,7 +10,7 @@ use crate::api::payments::wallets;
 use crate::api::ticketing::{self, waiting_room};
 use crate::api::ticketing::{orders, shows};
 use crate::api::{archive, auctions};
-use crate::api::{desk, management};
+use crate::api::{desk, management, units};
 
 /// All calls. The generated API documents and the metrics depend on their order.
 pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
@@ -33,6 +33,7 @@ pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
         shows::calls(),
         ticketing::plans::calls(),
         management::calls(),
+        units::calls(),
     ];
     let mut calls: Vec<Call> = tables.into_iter().flatten().collect();
     for (number, call) in calls.iter_mut().enumerate() {

@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use grid::CommandClass;
+use processing_unit::units;
 use serde::Serialize;
 use serde_json::json;
 
 use super::session::Session;
 use super::work;
+use crate::api::units::subscription;
 use crate::calls::{Who, watched};
 use crate::convert::now;
 use crate::failure::Failure;
@@ -57,10 +59,12 @@ impl Session {
                 from,
                 epoch,
                 pace,
+                entity,
             } => {
                 let topic = topic.of(self.caller.user.0);
                 let past = ResumeRequest { from, epoch };
-                self.subscribe(envelope.id, (topic, pace), past);
+                let watch = entity.map(|entity| Box::new(subscription(*entity, &self.caller)));
+                self.subscribe(envelope.id, (topic, pace, watch), past);
             }
             Request::Unsubscribe { topic } => {
                 let topic = topic.of(self.caller.user.0);
@@ -111,7 +115,7 @@ impl Session {
             Request::Subscribe {
                 topic: Topic::Declared(kind, _),
                 ..
-            } => {
+            } if *kind != units::TOPIC => {
                 let who = watched(kind).map_or(Who::Known, |kind| kind.who);
                 (
                     Action {
@@ -152,7 +156,7 @@ impl Session {
     fn subscribe(
         &mut self,
         id: Option<Box<str>>,
-        (topic, pace): (Topic, Pace),
+        (topic, pace, watch): (Topic, Pace, Option<Box<units::Call>>),
         past: ResumeRequest,
     ) {
         let Some(generation) = self.outlet.begin(topic) else {
@@ -167,6 +171,7 @@ impl Session {
             outlet: Arc::clone(&self.outlet),
             request_id: id,
             pace,
+            watch,
         };
         let shared = Arc::clone(&self.shared);
         let work = work::subscribe(shared, subscriber, topic, past, generation);

@@ -12,6 +12,7 @@ use uuid::Uuid;
 use crate::admin::ended::Archive;
 use crate::admin::members::{MemberBody, ReplicasBody};
 use crate::admin::operate::Target;
+use crate::admin::units::changes;
 use crate::api::auctions;
 use crate::api::ticketing;
 use crate::api::ticketing::documents::phones::{Device, Logs};
@@ -38,7 +39,7 @@ fn act<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<T, Failure> {
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// By a name that is fit for a folder.
-pub(crate) const BODIES: [(&str, Decoder); 25] = [
+pub(crate) const BODIES: [(&str, Decoder); 26] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Purpose::Create)?;
         drop(auctions::new_item(Uuid::nil(), body));
@@ -91,6 +92,9 @@ pub(crate) const BODIES: [(&str, Decoder); 25] = [
     ("archive", |bytes| act::<Archive>(bytes).map(drop)),
     ("member", |bytes| act::<MemberBody>(bytes).map(drop)),
     ("replicas", |bytes| act::<ReplicasBody>(bytes).map(drop)),
+    ("unit_change", |bytes| {
+        act::<changes::Options>(bytes).map(drop)
+    }),
 ];
 
 #[cfg(test)]

@@ -137,7 +137,7 @@ pub(crate) fn allows(action: Action, caller: Option<&Caller>, guests_may_watch: 
 }
 
 /// The routes under `/v1/` that are not calls.
-const ADDRESSES: [(Method, &str, Action); 18] = [
+const ADDRESSES: [(Method, &str, Action); 22] = [
     (Method::GET, "/v1/login", Action::SEE_PUBLIC),
     (Method::POST, "/v1/login/tokens", Action::SEE_PUBLIC),
     (Method::POST, "/v1/guests", Action::SEE_PUBLIC),
@@ -166,6 +166,10 @@ const ADDRESSES: [(Method, &str, Action); 18] = [
     ),
     (Method::GET, "/v1/me/{what}", Action::OWN_HOLDINGS),
     (Method::GET, "/v1/route", Action::SEE_PUBLIC),
+    (Method::GET, "/v1/units", Action::WATCH),
+    (Method::GET, "/v1/units/{unit}", Action::WATCH),
+    (Method::GET, "/v1/units/{unit}/openapi.json", Action::WATCH),
+    (Method::GET, "/v1/units/{unit}/asyncapi.json", Action::WATCH),
     (Method::POST, "/v1/pictures", Action::ADD_PICTURE),
     // An `<img>` sends no token, and only users who may see a lot learn its picture IDs.
     (Method::GET, "/v1/pictures/{picture_id}", Action::SEE_PUBLIC),

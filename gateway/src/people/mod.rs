@@ -35,7 +35,7 @@ mod origin;
 pub(crate) mod profile;
 mod pushes;
 mod revocation;
-mod roles;
+pub(crate) mod roles;
 pub(crate) mod second_factor;
 pub(crate) mod sessions;
 mod tokens;

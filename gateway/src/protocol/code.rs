@@ -9,6 +9,7 @@ pub(crate) fn own_codes() -> Vec<&'static str> {
     [
         &[QUOTA_EXCEEDED][..],
         &processing_unit::domains::REJECTION_CODES,
+        &crate::api::units::CODES,
     ]
     .concat()
 }

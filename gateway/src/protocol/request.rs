@@ -1,5 +1,6 @@
 //! What a client sends over a WebSocket.
 
+use processing_unit::units::{self, Address};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use uuid::Uuid;
@@ -26,6 +27,8 @@ pub(crate) enum Request {
         /// The history that `from` is of.
         epoch: Option<String>,
         pace: Pace,
+        /// For a topic of a deployed unit.
+        entity: Option<Box<Address>>,
     },
     Unsubscribe {
         topic: Topic,
@@ -114,6 +117,9 @@ struct Fields<'a> {
     #[serde(borrow)]
     topic: Option<Text<'a>>,
     topic_id: Option<Uuid>,
+    /// Raw, because other messages may have a field of this name with any value.
+    #[serde(borrow)]
+    entity: Option<&'a RawValue>,
     #[serde(borrow)]
     data: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -184,6 +190,7 @@ impl Fields<'_> {
         let request = match self.kind.as_str() {
             "subscribe" => Request::Subscribe {
                 topic: self.topic()?,
+                entity: self.entity()?.map(Box::new),
                 from: self.from.map(Text::into_string),
                 epoch: self.epoch.map(Text::into_string),
                 pace: self
@@ -216,11 +223,23 @@ impl Fields<'_> {
         Ok((self.key.map(Text::into_string), request))
     }
 
+    fn entity(&self) -> Result<Option<Address>, String> {
+        let is_of_unit = self.topic.as_ref().map(Text::as_str) == Some(units::TOPIC);
+        let parse = |raw: &RawValue| {
+            Address::parse(&serde_json::from_str::<String>(raw.get()).unwrap_or_default())
+        };
+        self.entity.filter(|_| is_of_unit).map(parse).transpose()
+    }
+
     fn topic(&self) -> Result<Topic, String> {
         let named = self.topic.as_ref().map(Text::as_str);
         match (self.auction_id, self.event_id, named) {
             (Some(id), None, None) => Ok(Topic::Auction(id)),
             (None, Some(id), None) => Ok(Topic::Event(id)),
+            (None, None, Some(units::TOPIC)) => {
+                let key = self.entity()?.map(|entity| entity.key).or(self.topic_id);
+                Ok(Topic::Declared(units::TOPIC, required(key, "entity")?))
+            }
             (None, None, Some(name)) => {
                 let known = calls::watched(name).ok_or("unknown `topic`")?;
                 let id = known.about(self.topic_id);

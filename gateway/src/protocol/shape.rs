@@ -60,7 +60,11 @@ pub(crate) fn check(json: &[u8]) -> Result<(), ShapeError> {
 }
 
 /// A body as text, if it is UTF-8 and passes [`check`].
-pub(crate) fn harmless(bytes: Vec<u8>) -> Result<String, Failure> {
+pub(crate) fn harmless(mut bytes: Vec<u8>) -> Result<String, Failure> {
+    // Windows tools save JSON with a byte order mark, which RFC 8259 lets a parser ignore.
+    if bytes.starts_with("\u{feff}".as_bytes()) {
+        bytes.drain(..3);
+    }
     check(&bytes).map_err(|error| Failure::bad_request(error.to_string()))?;
     String::from_utf8(bytes).map_err(|_| Failure::bad_request("the body is no UTF-8"))
 }

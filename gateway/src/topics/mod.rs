@@ -35,6 +35,7 @@ mod stream;
 mod subscribe;
 mod subscribers;
 mod subscription;
+mod units;
 
 pub(crate) use hub::Hub;
 pub(crate) use outlet::{EndReason, Outlet};

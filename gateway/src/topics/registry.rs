@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use grid_core::{ChangeBatch, Cursor, PartitionId};
-use processing_unit::{Change, Currency, UserId};
+use processing_unit::{Change, Currency, UserId, units};
 use uuid::Uuid;
 
 use super::outlet::{EndReason, Outlet};
@@ -27,6 +27,7 @@ use super::seats::EventTopic;
 use super::stream::{self, Snapshot, Stream};
 use super::subscribers::{Audience, SubscriberKey, Subscribers};
 use super::subscription::Delivery;
+use super::units::changes_watchers;
 use crate::protocol::pace::Pace;
 use crate::protocol::topic::Topic;
 
@@ -215,11 +216,26 @@ impl Registry {
                 };
                 match change {
                     Change::BoxOffice(change) => self.dispatch_box_office(change, cursor),
+                    _ if changes_watchers(change) => self.end_unit_subscriptions(),
                     _ => self.dispatch_each(change, cursor, batch.at.as_millis()),
                 }
             }
         }
         self.advance(batch.index);
+    }
+
+    /// Their clients resume, and so are admitted again.
+    fn end_unit_subscriptions(&mut self) {
+        let is_of_unit = |topic: &Topic| matches!(topic, Topic::Declared(units::TOPIC, _));
+        for (_, stream) in self
+            .streams
+            .iter_mut()
+            .filter(|(topic, _)| is_of_unit(topic))
+        {
+            for outlet in stream.subscribers.take_out_others(|_| false) {
+                outlet.end(EndReason::Resync);
+            }
+        }
     }
 
     /// What is to be delivered, in this order.

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use grid_core::Cursor;
-use processing_unit::domains::Audience;
-use processing_unit::{Change, Currency, Named};
+use processing_unit::domains::{Audience, DomainChange};
+use processing_unit::{Change, Currency, Named, units};
 
 use super::messages::auction_message;
 use super::outlet::EndReason;
@@ -14,6 +14,7 @@ use super::price::Price;
 use super::ring::{Ring, RingEvent};
 use super::subscribers::{SubscriberKey, Subscribers};
 use super::subscription::{Delivery, IfSlow};
+use super::units::event_message;
 use crate::api::auctions;
 use crate::calls::plain;
 use crate::protocol::message;
@@ -131,6 +132,15 @@ pub(super) fn ring_event(
                 shared: delivery(false)?,
                 own: auctions::owner(change).map(|owner| (owner, delivery(true))),
                 price: Price::of(change, currency, at_ms),
+            })
+        }
+        Change::Domain(Named(change))
+            if let DomainChange::Units(units::Change::Event(event)) = &**change =>
+        {
+            Some(RingEvent {
+                shared: delivery(&event_message(event, topic, cursor, at_ms)),
+                own: None,
+                price: None,
             })
         }
         Change::Domain(Named(fact)) => {

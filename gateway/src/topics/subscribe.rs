@@ -13,7 +13,7 @@ use grid::Read;
 use grid_core::Cursor;
 use processing_unit::auctions::auction::{Actor, AuctionView};
 use processing_unit::ticketing::box_office::{self, Answer};
-use processing_unit::{AuctionId, Change, Currency, EventId, UserId};
+use processing_unit::{AuctionId, Change, Currency, EventId, UserId, units};
 use uuid::Uuid;
 
 use super::board::Board;
@@ -66,6 +66,8 @@ pub(crate) struct Subscriber {
     pub(crate) outlet: Arc<Outlet>,
     pub(crate) request_id: Option<Box<str>>,
     pub(crate) pace: Pace,
+    /// For a topic of a deployed unit: the call that admits the subscriber.
+    pub(crate) watch: Option<Box<units::Call>>,
 }
 
 impl Subscriber {
@@ -95,6 +97,7 @@ impl Hub {
         match topic {
             Topic::Auction(id) => self.open_auction(subscriber, id, past).await,
             Topic::Event(id) => self.open_event(subscriber, id, past).await,
+            Topic::Declared(units::TOPIC, _) => self.open_unit(subscriber, topic, past).await,
             Topic::Declared(kind, _) => self.open_declared(subscriber, (topic, kind), past).await,
         }
     }
@@ -142,6 +145,35 @@ impl Hub {
         let head = self.head(subscriber, topic, Pace::AsItComes);
         // How one's own stands says all that one may have missed.
         let past = if topic.is_own() { Past::Unasked } else { past };
+        let missed = |seen| self.missed((topic, None), seen, registered, subscriber);
+        let mut messages = match self.resume(head, past, missed).await? {
+            Resumed::Told(opening) => return Ok(opening),
+            Resumed::Anew(messages) => messages,
+        };
+        messages.push(message::snapshot(head, &data, position, now().as_millis()));
+        Ok(Opening {
+            messages,
+            live_after: position,
+        })
+    }
+
+    async fn open_unit(
+        &self,
+        subscriber: &Subscriber,
+        topic: Topic,
+        past: Past,
+    ) -> Result<Opening, Failure> {
+        let missing = || Failure::bad_request("`entity` is missing: write it as unit/type/id");
+        let watch = subscriber.watch.as_deref().ok_or_else(missing)?;
+        let registered = self.registry_of(topic.id()).register(
+            (topic, None),
+            (subscriber.key, Pace::AsItComes),
+            false,
+            Arc::clone(&subscriber.outlet),
+        );
+        // A resuming client is admitted again, too.
+        let (data, position) = super::units::snapshot(&self.grid, watch, registered).await?;
+        let head = self.head(subscriber, topic, Pace::AsItComes);
         let missed = |seen| self.missed((topic, None), seen, registered, subscriber);
         let mut messages = match self.resume(head, past, missed).await? {
             Resumed::Told(opening) => return Ok(opening),

@@ -3,8 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use data_pump::audit::Proof;
-use serde_json::{Value, json};
+use data_pump::audit::{CheckedProof, Proof, indented_json};
+use serde::Serialize;
+use serde_json::value::RawValue;
 
 use super::{KeyArgs, time};
 use crate::common::cause::Cause;
@@ -21,6 +22,14 @@ pub(crate) struct CheckArgs {
     key: KeyArgs,
 }
 
+#[derive(Serialize)]
+struct Document<'a> {
+    ok: bool,
+    checked: &'a CheckedProof,
+    /// Not parsed, because that would round the numbers of deployed units.
+    payload: Option<&'a RawValue>,
+}
+
 /// Checks it.
 pub(super) fn run(context: &Context, args: &CheckArgs) -> anyhow::Result<()> {
     let keys = args.key.keys(context)?;
@@ -32,8 +41,11 @@ pub(super) fn run(context: &Context, args: &CheckArgs) -> anyhow::Result<()> {
         .map_err(|error| Failure::BadInput(format!("{}: {error}", args.file.display())))?;
     let proof = Proof::parse(&text).map_err(Cause::failure)?;
     let checked = proof.check(&keys).map_err(Cause::failure)?;
-    let payload: Value = serde_json::from_str(&checked.fact.payload).unwrap_or(Value::Null);
-    let document = json!({ "ok": true, "checked": checked, "payload": payload });
+    let document = Document {
+        ok: true,
+        checked: &checked,
+        payload: serde_json::from_str(&checked.fact.payload).ok(),
+    };
     context.output.result(&document, || {
         let fact = &checked.fact;
         format!(
@@ -47,7 +59,7 @@ pub(super) fn run(context: &Context, args: &CheckArgs) -> anyhow::Result<()> {
             fact.seq,
             time(checked.signed_at_ms),
             checked.key_id,
-            serde_json::to_string_pretty(&payload).unwrap_or_default()
+            indented_json(&fact.payload)
         )
     })
 }

@@ -1,12 +1,16 @@
 //! `grid pump dlq`: what the database refused.
 
+use std::collections::BTreeMap;
+
 use clap::{ArgGroup, Args, Subcommand};
+use data_pump::audit::indented_json;
 use data_pump::pump::{
     ChangePlace, DeadLetterFilter, DeadLetteredChange, DeadLetteredEntity, Dropped, OperatorError,
     RetryOutcome,
 };
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
+use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::operator;
@@ -177,12 +181,14 @@ async fn show(context: &Context, args: &ShowArgs) -> anyhow::Result<()> {
         .await
         .map_err(Cause::failure)?;
     operator.close().await;
-    let payload: Value =
-        serde_json::from_str(&change.payload).unwrap_or_else(|_| json!(change.payload));
-    let mut document = serde_json::to_value(&change)?;
-    document["payload"] = payload.clone();
+    // The payload is not parsed, because that would round the numbers of deployed units.
+    let mut document: BTreeMap<String, Box<RawValue>> =
+        serde_json::from_str(&serde_json::to_string(&change)?)?;
+    if let Ok(payload) = RawValue::from_string(change.payload.clone()) {
+        document.insert("payload".to_owned(), payload);
+    }
     context.output.result(&document, || {
-        let pretty = serde_json::to_string_pretty(&payload).unwrap_or_default();
+        let pretty = indented_json(&change.payload);
         format!(
             "{} {} of {}\nwhy: {} {}\nerror: {}\nrefused {} times\n{pretty}",
             place(&change),

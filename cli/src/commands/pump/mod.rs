@@ -7,6 +7,7 @@ mod dead_letters;
 mod pauses;
 mod refill;
 mod resync;
+mod resync_units;
 mod status;
 
 use clap::Subcommand;

@@ -9,7 +9,7 @@
 //! mismatch is reported only if it is identical in [`ROUNDS`] rounds, so a seat that was held and then released is not reported.
 //!
 //! A repair replays the entity's changes if they are complete, which affects only that entity. Otherwise it refills the entity's
-//! whole partition from the grid's memory (see [`refill`]).
+//! whole partition from the grid's memory (see [`refill`]). The rows of deployed units are compared by partition.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -22,11 +22,13 @@ use serde::Serialize;
 use uuid::Uuid;
 
 use super::refill::{self, Fill};
+use super::resync_units::UnitDifference;
 use crate::api::Api;
 use crate::commands::sql::database::DatabaseArgs;
 use crate::common::cause::Cause;
 use crate::comparison::entities::{ComparedCounts, entities};
 use crate::comparison::fields::{Differences, Fields, different, in_grid, in_sql};
+use crate::comparison::records::{of_units, records_in_grid, records_in_sql};
 use crate::comparison::{await_written, database};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -91,6 +93,15 @@ struct Document {
     /// Number of fields that changed during every round, and so could not be compared.
     busy: usize,
     differences: Vec<Difference>,
+    unit_differences: Vec<UnitDifference>,
+}
+
+/// The rows that one comparison covers.
+#[derive(Clone, Copy, Debug)]
+enum Subject {
+    Entity(EntityKind, Uuid),
+    /// All rows of deployed units in this partition.
+    Units(u32),
 }
 
 /// The result of comparing one entity.
@@ -175,6 +186,7 @@ impl Comparison<'_> {
             compared: ComparedCounts::of(&wanted),
             busy: 0,
             differences: Vec::new(),
+            unit_differences: Vec::new(),
         };
         if document.fills.iter().any(|fill| !fill.filled) {
             document.ok = false;
@@ -188,7 +200,7 @@ impl Comparison<'_> {
             .output
             .bar(wanted.len() as u64, "sales, auctions and items");
         for (kind, entity) in wanted {
-            let look = self.compare(kind, entity).await?;
+            let look = self.compare(Subject::Entity(kind, entity)).await?;
             document.busy += look.busy.len();
             if !look.found.is_empty() {
                 let difference = self.treat(kind, entity, &look).await?;
@@ -198,6 +210,11 @@ impl Comparison<'_> {
             bar.inc(1);
         }
         bar.finish_and_clear();
+        if self.args.entity.is_none() {
+            for partition in ClusterStatus::fetch(&self.api).await?.partitions() {
+                self.resync_units(partition, &mut document).await?;
+            }
+        }
         document.fills.append(&mut self.late_fills);
         Ok(document)
     }
@@ -247,21 +264,45 @@ impl Comparison<'_> {
         Ok(())
     }
 
-    async fn compare(
+    /// Compares a partition's rows of deployed units. With `--repair`, refills the partition if they differ.
+    async fn resync_units(
         &mut self,
-        kind: EntityKind,
-        entity: Uuid,
-    ) -> anyhow::Result<EntityComparison> {
-        let before = in_grid(&self.api, kind, entity).await?;
-        if before == self.in_sql(kind, entity).await? {
+        partition: u32,
+        document: &mut Document,
+    ) -> anyhow::Result<()> {
+        let compared = self.compare(Subject::Units(partition)).await?;
+        document.busy += compared.busy.len();
+        if compared.found.is_empty() {
+            return Ok(());
+        }
+        let filter = DeadLetterFilter {
+            partition: Some(partition),
+            entity: None,
+        };
+        let blocked = self.operator().await?.dead_lettered_entities(filter).await;
+        self.release().await;
+        let is_blocked = !blocked.map_err(Cause::failure)?.is_empty();
+        let mut difference = UnitDifference::new(partition, &compared.found, is_blocked);
+        if self.args.repair && !is_blocked {
+            self.fill_partitions(&[partition]).await?;
+            difference.left = Some(self.compare(Subject::Units(partition)).await?.found.len());
+        }
+        document.ok &= difference.left == Some(0);
+        document.unit_differences.push(difference);
+        Ok(())
+    }
+
+    async fn compare(&mut self, subject: Subject) -> anyhow::Result<EntityComparison> {
+        let before = self.in_grid(subject).await?;
+        if before == self.in_sql(subject).await? {
             return Ok(EntityComparison::default());
         }
         let mut look: Option<EntityComparison> = None;
         for _ in 0..ROUNDS {
-            let before = in_grid(&self.api, kind, entity).await?;
+            let before = self.in_grid(subject).await?;
             self.await_database().await?;
-            let sql = self.in_sql(kind, entity).await?;
-            let after = in_grid(&self.api, kind, entity).await?;
+            let sql = self.in_sql(subject).await?;
+            let after = self.in_grid(subject).await?;
             self.verifier.pause().await;
             let now = EntityComparison::new(&before, &sql, &after);
             let agreed = match &look {
@@ -321,7 +362,12 @@ impl Comparison<'_> {
         }
         self.release().await;
         if difference.remade.is_some() {
-            difference.left = Some(self.compare(kind, entity).await?.found.len());
+            difference.left = Some(
+                self.compare(Subject::Entity(kind, entity))
+                    .await?
+                    .found
+                    .len(),
+            );
         }
         let Some(layout) = self.layout.filter(|_| difference.left != Some(0)) else {
             return Ok(());
@@ -332,7 +378,12 @@ impl Comparison<'_> {
             self.fill_partitions(&[partition]).await?;
         }
         difference.filled = true;
-        difference.left = Some(self.compare(kind, entity).await?.found.len());
+        difference.left = Some(
+            self.compare(Subject::Entity(kind, entity))
+                .await?
+                .found
+                .len(),
+        );
         Ok(())
     }
 
@@ -353,9 +404,22 @@ impl Comparison<'_> {
         }
     }
 
-    async fn in_sql(&mut self, kind: EntityKind, entity: Uuid) -> anyhow::Result<Fields> {
-        let facts = in_sql(&mut self.verifier, kind, entity).await;
-        Ok(facts.map_err(|error| database(&error))?)
+    async fn in_grid(&self, subject: Subject) -> anyhow::Result<Fields> {
+        match subject {
+            Subject::Entity(kind, id) => in_grid(&self.api, kind, id).await,
+            Subject::Units(partition) => records_in_grid(&self.api, partition).await.map(of_units),
+        }
+    }
+
+    async fn in_sql(&mut self, subject: Subject) -> anyhow::Result<Fields> {
+        let verifier = &mut self.verifier;
+        match subject {
+            Subject::Entity(kind, id) => {
+                let fields = in_sql(verifier, kind, id).await;
+                Ok(fields.map_err(|error| database(&error))?)
+            }
+            Subject::Units(partition) => records_in_sql(verifier, partition).await.map(of_units),
+        }
     }
 }
 
@@ -371,8 +435,11 @@ fn text(document: &Document) -> String {
             document.busy
         ));
     }
+    text.extend(document.unit_differences.iter().map(UnitDifference::text));
     if document.differences.is_empty() {
-        text.push_str("SQL says what the grid says");
+        if document.unit_differences.is_empty() {
+            text.push_str("SQL says what the grid says");
+        }
         return text;
     }
     let mut rows = table(["kind", "entity", "facts that differ", "for example", "done"]);

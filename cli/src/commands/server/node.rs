@@ -22,7 +22,7 @@ use uuid::Uuid;
 use super::gateway::public_url;
 use super::gateway_tls;
 use super::node_database;
-use super::node_pump::{NodePump, PURCHASES, attach_pump, purchases, served};
+use super::node_pump::{NodePump, PURCHASES, attach_pump, purchases, served, start_exporter};
 use super::outbox_runner::OutboxRunner;
 use super::payment_providers::take_payments;
 use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
@@ -336,6 +336,7 @@ fn pumping(
     (archive_key, audit_key): (ArchiveKey, Option<AuditKey>),
 ) -> NodePump {
     NodePump {
+        exporter: start_exporter(&client, &settings.export, !args.no_database),
         client,
         grid_id: args.grid_id,
         settings: settings.pump.clone(),
@@ -368,6 +369,8 @@ fn outcome(end: StopReason, was_removed: bool, node_id: u64) -> anyhow::Result<(
 /// The configuration with the command line's overrides, and the settings that cannot take effect.
 fn settings(args: &NodeArgs) -> Result<(Settings, IgnoredSettings), Failure> {
     let configured = grid_config::load(args.config.as_deref())
+        .map_err(|error| Failure::Usage(error.to_string()))?;
+    data_pump::export::check(&configured.export)
         .map_err(|error| Failure::Usage(error.to_string()))?;
     let mut settings = configured.clone();
     // The partition count of an existing grid is fixed. The node reports a damaged directory when it starts.

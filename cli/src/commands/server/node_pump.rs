@@ -1,17 +1,19 @@
-//! Starts a node's data pump once the database is known, and connects the pump to the gateway's data.
+//! Starts a node's exporter, starts its data pump once the database is known, and connects the pump to the gateway's data.
 
 use std::path::PathBuf;
 
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
+use data_pump::export::Exporter;
 use data_pump::pump::{Pump, PumpOptions, Purchase, ServedRequests, WriterStatus};
 use gateway::Gateway;
 use grid::GridClient;
-use grid_config::{ObjectiveSettings, PumpSettings};
+use grid_config::{ExportSettings, ObjectiveSettings, PumpSettings};
 use processing_unit::Unit;
 use uuid::Uuid;
 
 use super::pump_checkpoints;
+use crate::commands::export::ATTACHED_EXPORT;
 use crate::status::cluster::{ATTACHED_PUMP, AttachedPump};
 use crate::supervise::DatabaseAddress;
 
@@ -34,6 +36,8 @@ pub(crate) struct NodePump {
     /// The node's own.
     pub(crate) directory: PathBuf,
     pub(crate) running: Option<Pump>,
+    /// Runs until it is dropped.
+    pub(crate) exporter: Option<Exporter>,
 }
 
 impl NodePump {
@@ -48,6 +52,9 @@ impl NodePump {
         if self.running.is_some() {
             tracing::warn!("a database is in use already; another one is ignored");
             return;
+        }
+        if let Some(exporter) = &self.exporter {
+            exporter.use_database(&database.url);
         }
         let started = Pump::start(PumpOptions {
             client: self.client.clone(),
@@ -74,6 +81,25 @@ impl NodePump {
             Err(error) => tracing::error!(%error, "there is no pump"),
         }
     }
+}
+
+/// Starts the exporter if a broker is configured, and adds its status to the node's.
+pub(crate) fn start_exporter(
+    client: &GridClient<Unit>,
+    settings: &ExportSettings,
+    expects_database: bool,
+) -> Option<Exporter> {
+    if !settings.is_enabled() {
+        return None;
+    }
+    let exporter = Exporter::start(client.clone(), settings, expects_database)
+        .inspect_err(|error| tracing::error!(%error, "the node runs without its exporter"))
+        .ok()?;
+    let statuses = exporter.status_reader();
+    client.attach(ATTACHED_EXPORT, move || {
+        serde_json::to_value(statuses()).unwrap_or_default()
+    });
+    Some(exporter)
 }
 
 /// Gives the sums of how a gateway served its clients.

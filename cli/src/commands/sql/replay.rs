@@ -1,5 +1,5 @@
-//! `grid replay`: an auction or a sale told again, as text, as its subscribers' messages, or as a
-//! picture.
+//! `grid replay`: the history of an auction, an event, a sale or a unit's entity, as text, as its subscribers' messages, or as
+//! a picture.
 
 use std::fs::File;
 use std::io::{BufWriter, IsTerminal, Write};
@@ -12,6 +12,7 @@ use gateway::NoBeginning;
 use grid_core::Timestamp;
 use indicatif::ProgressBar;
 use processing_unit::UserId;
+use processing_unit::units::Address;
 use serde_json::json;
 use uuid::Uuid;
 
@@ -19,14 +20,16 @@ use super::database;
 use crate::common::moment::Moment;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::replay::{Entry, HistorySources, Picture, Renderer, SourceChoice, Text, Wire};
+use crate::replay::{
+    Entry, HistorySources, Picture, Renderer, SourceChoice, Text, UnitFormat, UnitHistory, Wire,
+};
 
 /// `grid replay`
 #[derive(Debug, Args)]
 pub(crate) struct ReplayArgs {
-    /// ID of the auction, event or sale with lots
-    #[arg(value_name = "ID")]
-    id: Uuid,
+    /// ID of the auction, event or sale with lots; or UNIT/TYPE/ID for an entity of a deployed unit
+    #[arg(value_name = "ID", value_parser = Subject::parse)]
+    subject: Subject,
     /// For a sale, show only this lot and its invoices; lots are numbered in the order they were added
     #[arg(long, value_name = "N")]
     lot: Option<u32>,
@@ -42,7 +45,7 @@ pub(crate) struct ReplayArgs {
     /// Write to this file instead of standard output; required for svg
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Include data that only the host and staff may see: user IDs, the reserve, payment references
+    /// Include data that only the host and staff may see: user IDs, the reserve, payment references, a unit's stored values
     #[arg(long)]
     private: bool,
     /// With json: show the messages as this user received them, with their own bids marked
@@ -54,6 +57,33 @@ pub(crate) struct ReplayArgs {
     /// Database URL [default: DATABASE_URL, or the running grid's database]
     #[arg(long, value_name = "URL")]
     database_url: Option<String>,
+}
+
+/// The entity whose history is replayed.
+#[derive(Clone, Debug)]
+struct Subject {
+    /// Its ID in `changes`.
+    id: Uuid,
+    /// Set for an entity of a deployed unit.
+    address: Option<Address>,
+}
+
+impl Subject {
+    fn parse(text: &str) -> Result<Self, String> {
+        if let Ok(id) = text.parse() {
+            return Ok(Self { id, address: None });
+        }
+        if !text.contains('/') {
+            return Err(
+                "expected a UUID, or UNIT/TYPE/ID such as counter/counter/visits".to_owned(),
+            );
+        }
+        let address = Address::parse(text)?;
+        Ok(Self {
+            id: address.key,
+            address: Some(address),
+        })
+    }
 }
 
 /// The output format of a replay.
@@ -76,7 +106,10 @@ impl Format {
             None if context.output.json => Self::Json,
             None => Self::Text,
         };
-        let wrong = if format == Self::Svg && args.out.is_none() {
+        let is_of_unit = args.subject.address.is_some();
+        let wrong = if is_of_unit && (format == Self::Svg || args.lot.is_some()) {
+            "a unit's entity has no picture and no lots: use --format text or json, without --lot"
+        } else if format == Self::Svg && args.out.is_none() {
             "--format svg: name the picture's file with --out FILE.svg"
         } else if format != Self::Json && args.viewer.is_some() {
             "--as is for --format json; the others show everybody by their alias, or by --private"
@@ -137,12 +170,20 @@ pub(crate) async fn run(context: &Context, args: ReplayArgs) -> anyhow::Result<(
     let sources = sources(context, &args)?;
     let out = Destination::open(args.out.as_deref())?;
     let viewer = args.viewer.map(UserId);
-    let mut renderer: Box<dyn Renderer> = match format {
-        Format::Json => Box::new(Wire::new(viewer, out.writer()?)),
-        Format::Text => {
+    let mut renderer: Box<dyn Renderer> = match (&args.subject.address, format) {
+        (Some(entity), _) => {
+            let format = match (format, args.private) {
+                (Format::Json, _) => UnitFormat::Messages,
+                (_, true) => UnitFormat::PrivateText,
+                (_, false) => UnitFormat::Text,
+            };
+            Box::new(UnitHistory::new(entity.clone(), format, out.writer()?))
+        }
+        (None, Format::Json) => Box::new(Wire::new(viewer, out.writer()?)),
+        (None, Format::Text) => {
             Box::new(Text::new(args.private, out.writer()?).of_one_lot(args.lot.is_some()))
         }
-        Format::Svg => Box::new(Picture::new(args.private, out.writer()?)),
+        (None, Format::Svg) => Box::new(Picture::new(args.private, out.writer()?)),
     };
     let bar = if out.is_terminal() {
         ProgressBar::hidden()
@@ -156,7 +197,7 @@ pub(crate) async fn run(context: &Context, args: ReplayArgs) -> anyhow::Result<(
         beginning.get_or_insert(entry.at);
         part.render(&mut *renderer, &entry)
     };
-    let read = sources.read(args.id, &bar, &mut take).await;
+    let read = sources.read(args.subject.id, &bar, &mut take).await;
     let too_early =
         beginning.filter(|beginning| part.until.is_some_and(|until| until < *beginning));
     if let Some(beginning) = too_early {
@@ -196,7 +237,7 @@ pub(crate) async fn run(context: &Context, args: ReplayArgs) -> anyhow::Result<(
         return Ok(());
     };
     let document = json!({
-        "id": args.id, "out": file, "told": told, "database_upto_index": came.database_upto,
+        "id": args.subject.id, "out": file, "told": told, "database_upto_index": came.database_upto,
         "grid_upto_index": came.grid_upto, "notes": came.notes,
     });
     context.output.result(&document, || {
@@ -252,6 +293,7 @@ fn sources(context: &Context, args: &ReplayArgs) -> anyhow::Result<HistorySource
         needs_database: api.is_none() || args.database_url.is_some(),
         database_url,
         api,
+        is_of_unit: args.subject.address.is_some(),
     })
 }
 

@@ -6,8 +6,10 @@ use std::io::Read as _;
 
 use clap::Args;
 use gateway::calls::{self, CALLS, Call, Who};
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
+use super::call_unit::{self, UnitCall};
 use crate::api::escape;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -19,8 +21,10 @@ const INPUT_BYTES_MAX: u64 = 1 << 20;
 /// `grid call`
 #[derive(Debug, Args)]
 pub(crate) struct CallArgs {
-    /// Name of the call; omit it to list all calls
+    /// Name of the call, or a deployed unit's entity as UNIT/TYPE/ID; omit it to list all calls
     name: Option<String>,
+    /// The entity's command or query; omit it to list them
+    handler: Option<String>,
     /// Request body as JSON; `-` reads it from standard input
     #[arg(long = "with", value_name = "JSON", allow_hyphen_values = true)]
     with: Option<String>,
@@ -36,6 +40,19 @@ pub(crate) async fn run(context: &Context, args: CallArgs) -> anyhow::Result<()>
     let Some(name) = &args.name else {
         return list(context);
     };
+    if name.contains('/') {
+        let call = UnitCall {
+            entity: name,
+            name: args.handler.as_deref(),
+            input: (!args.describe).then(|| input(&args)).transpose()?,
+            key: args.key.as_deref(),
+        };
+        return call_unit::run(context, call).await;
+    }
+    if let Some(extra) = &args.handler {
+        let advice = "give the input with --with, or write a unit's entity as UNIT/TYPE/ID";
+        return Err(Failure::Usage(format!("unexpected argument {extra}: {advice}")).into());
+    }
     let call = calls::named(name).ok_or_else(|| {
         let names: Vec<_> = CALLS.iter().map(Call::standard_name).collect();
         Failure::Usage(format!(
@@ -50,20 +67,7 @@ pub(crate) async fn run(context: &Context, args: CallArgs) -> anyhow::Result<()>
             .result(&schema, || description(call, &schema));
     }
     let api = context.api()?;
-    let mut sent = {
-        let text = match args.with.as_deref() {
-            Some("-") => {
-                let mut text = String::new();
-                let mut input = std::io::stdin().lock().take(INPUT_BYTES_MAX);
-                input.read_to_string(&mut text)?;
-                text
-            }
-            Some(text) => text.to_owned(),
-            None => "{}".to_owned(),
-        };
-        let sent = serde_json::from_str::<Value>(&text);
-        sent.map_err(|error| Failure::Usage(format!("--with is no JSON: {error}")))?
-    };
+    let mut sent: Value = input(&args)?;
     let path = address(call, &mut sent)?;
     let answer: Value = match call.is_command() {
         true => {
@@ -74,6 +78,18 @@ pub(crate) async fn run(context: &Context, args: CallArgs) -> anyhow::Result<()>
     };
     let text = || serde_json::to_string_pretty(&answer).unwrap_or_default();
     context.output.result(&answer, text)
+}
+
+/// The JSON of `--with`.
+fn input<T: DeserializeOwned>(args: &CallArgs) -> anyhow::Result<T> {
+    let mut text = args.with.as_deref().unwrap_or("{}").to_owned();
+    if text == "-" {
+        text.clear();
+        let mut input = std::io::stdin().lock().take(INPUT_BYTES_MAX);
+        input.read_to_string(&mut text)?;
+    }
+    let sent = serde_json::from_str(&text);
+    Ok(sent.map_err(|error| Failure::Usage(format!("--with is no JSON: {error}")))?)
 }
 
 /// Builds the released path, moving its parameters out of the request body.

@@ -35,6 +35,13 @@ impl Scrape {
         value.map_or(0.0, |value| value.parse().expect("a number"))
     }
 
+    /// The values of the series whose lines start with `prefix`.
+    pub(crate) fn values(&self, prefix: &str) -> Vec<f64> {
+        let lines = self.text.lines().filter(|line| line.starts_with(prefix));
+        let values = lines.filter_map(|line| line.rsplit(' ').next()?.parse().ok());
+        values.collect()
+    }
+
     /// The names that have a line of a kind, `HELP` or `TYPE`.
     fn names(&self, kind: &str) -> BTreeSet<String> {
         let begins = format!("# {kind} ");
@@ -51,7 +58,7 @@ fn root() -> PathBuf {
 }
 
 /// The metrics of the manual's tables, with the values of a label where they are fixed words.
-fn described() -> BTreeMap<String, Vec<String>> {
+pub(super) fn described() -> BTreeMap<String, Vec<String>> {
     let manual =
         std::fs::read_to_string(root().join("docs/reference/metrics.md")).expect("the manual");
     let rows = manual.lines().filter_map(|line| {
@@ -68,7 +75,7 @@ fn described() -> BTreeMap<String, Vec<String>> {
 }
 
 /// Has promtool look at what is exported, where it is there.
-fn check(reading: &Scrape) {
+pub(super) fn check(reading: &Scrape) {
     let unpacked = root().join(PROMTOOL);
     let promtool = match unpacked.exists() {
         true => unpacked,
@@ -103,7 +110,9 @@ async fn everything_that_the_manual_names_is_exported_from_the_first_reading_on_
     grid.post(&confirm, person(1), paid).await;
     grid.post(&holds, person(2), wanted).await;
 
-    let described = described();
+    let mut described = described();
+    // These need a deployed unit: see `unit_health`.
+    described.retain(|name, _| !name.starts_with("grid_unit_"));
     let names: BTreeSet<_> = described.keys().cloned().collect();
     let (mut exported, mut held, mut sold, mut price) = (BTreeSet::new(), 0.0, 0.0, 0.0);
     for node in 0..3 {

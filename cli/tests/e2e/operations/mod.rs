@@ -11,3 +11,4 @@ pub(crate) mod metrics;
 pub(crate) mod operators;
 pub(crate) mod service_outages;
 pub(crate) mod tracing;
+pub(crate) mod unit_health;

@@ -56,9 +56,10 @@ pub(crate) struct Outcome {
     pub(crate) errors: String,
 }
 
-/// The built binary, independent of the developer's environment.
+/// The built binary, or the one in `TEST_GRID`, independent of the developer's environment.
 pub(crate) fn grid_command() -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_grid"));
+    let other = std::env::var("TEST_GRID");
+    let mut command = Command::new(other.as_deref().unwrap_or(env!("CARGO_BIN_EXE_grid")));
     command.env_remove("DATABASE_URL").env_remove("RUST_LOG");
     // Tests start hundreds of nodes. Parsing the machine's root certificates, which no test needs, and zeroing huge pages
     // would take half of each start.

@@ -39,7 +39,7 @@ pub(crate) struct Nodes {
     environment: Vec<(String, String)>,
 }
 
-fn free_address() -> SocketAddr {
+pub(crate) fn free_address() -> SocketAddr {
     let ports = free_ports(1).expect("a free port");
     (Ipv4Addr::LOCALHOST, ports[0]).into()
 }

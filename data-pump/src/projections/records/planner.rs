@@ -30,7 +30,7 @@ fn plan_host(rows: &mut RowSets, changed: &HostChanged, version: i64) {
 
 /// Plans a record's state as of the log index `version`.
 pub(crate) fn plan_record(rows: &mut RowSets, record: &Record, version: i64) {
-    let data = json(&record.data());
+    let data = (!record.is_deleted()).then(|| json(&record.data()));
     rows.records
         .insert(record.key(), RecordRow { data, version });
 }

@@ -68,6 +68,12 @@ impl PartitionWriter {
         self.come_to(&mut place, story.index(), stop).await?;
         let total = story.total();
         let shared = Arc::clone(&self.shared);
+        if let Some(end) = interrupted(term, leadership, stop) {
+            return Ok(end);
+        }
+        let mut lease = acquire(&shared).await?;
+        let begun = tokio::time::timeout(WRITE_WAIT, place.begin_refill(&mut lease, total)).await;
+        settle(lease, begun).await?;
         while let Some(batch) = story.next_batch(shared.settings.batch_changes_max) {
             if let Some(end) = interrupted(term, leadership, stop) {
                 return Ok(end);

@@ -9,8 +9,13 @@ use super::state_rows::Batch;
 use crate::archive::Passage;
 use crate::columns::{log_index, partition_number};
 use crate::database::{Verdict, judge, sqlstate};
+use crate::projections::rows::UNIT_RECORD_KINDS;
 use crate::projections::statements::{self, Route};
 
+const MARK_PROGRESS: &str =
+    "UPDATE pump_checkpoint SET refill_done = $5, refill_total = $6, updated_at = now()
+     WHERE partition = $1 AND grid_id = $2 AND epoch = $3 AND applied_index = $4
+           AND paused_at IS NULL AND refill_asked_at IS NOT NULL";
 /// Deletes the bids of auctions `$1` that the grid does not have at log index `$2`.
 const OTHERS_OF_AUCTIONS: [&str; 1] =
     ["DELETE FROM bids WHERE auction_id = ANY($1) AND version < $2"];
@@ -26,6 +31,13 @@ const OTHERS_OF_EVENTS: [&str; 3] = [
                            WHERE s.event_id = t.event_id AND s.seat_index = t.seat_index
                                  AND s.ticket_id = t.ticket_id AND s.version <= $2)",
 ];
+
+/// Makes all of a partition's unit records older than log index `$2`. A refill then overwrites even those with an edited version.
+const AGE_UNIT_RECORDS: &str = "UPDATE records SET version = $2 - 1
+     WHERE partition = $1 AND version >= $2 AND kind = ANY($3)";
+/// Deletes the unit records that the refill at log index `$2` has not written, because the grid has deleted them.
+const OTHER_UNIT_RECORDS: &str =
+    "DELETE FROM records WHERE partition = $1 AND version < $2 AND kind = ANY($3)";
 
 impl WritePosition {
     /// Advances to `new_index` without the changes in between. Records the gap in the audit trail and the checkpoint row.
@@ -61,6 +73,36 @@ impl WritePosition {
         Ok(())
     }
 
+    /// Prepares the records of units, so that [`Self::end_refill`] can recognise those that the grid no longer has.
+    pub(super) async fn begin_refill(
+        &self,
+        connection: &mut PgConnection,
+        total: u64,
+    ) -> Result<(), WriteError> {
+        let mut transaction = connection.begin().await?;
+        self.mark(&mut transaction, MARK_PROGRESS, (0, total))
+            .await?;
+        self.change_unit_records(&mut transaction, AGE_UNIT_RECORDS)
+            .await?;
+        transaction.commit().await?;
+        Ok(())
+    }
+
+    async fn change_unit_records(
+        &self,
+        connection: &mut PgConnection,
+        statement: &'static str,
+    ) -> Result<(), WriteError> {
+        sqlx::query(statement)
+            .bind(partition_number(self.partition))
+            .bind(log_index(self.applied_index))
+            .bind(UNIT_RECORD_KINDS.as_slice())
+            .execute(connection)
+            .await
+            .map_err(refused)?;
+        Ok(())
+    }
+
     /// Writes rows with the state at the current position, overwriting existing rows.
     pub(super) async fn fill(
         &self,
@@ -69,14 +111,8 @@ impl WritePosition {
         total: u64,
     ) -> Result<(), WriteError> {
         let mut transaction = connection.begin().await?;
-        self.mark(
-            &mut transaction,
-            "UPDATE pump_checkpoint SET refill_done = $5, refill_total = $6, updated_at = now()
-             WHERE partition = $1 AND grid_id = $2 AND epoch = $3 AND applied_index = $4
-                   AND paused_at IS NULL AND refill_asked_at IS NOT NULL",
-            (batch.told, total),
-        )
-        .await?;
+        self.mark(&mut transaction, MARK_PROGRESS, (batch.told, total))
+            .await?;
         let partition = partition_number(self.partition);
         statements::apply(&mut transaction, partition, &batch.rows, Route::Replace)
             .await
@@ -96,7 +132,7 @@ impl WritePosition {
         Ok(())
     }
 
-    /// Marks the refill request as completed.
+    /// Deletes the records of units that the grid no longer has, and marks the refill request as completed.
     pub(super) async fn end_refill(
         &self,
         connection: &mut PgConnection,
@@ -112,6 +148,8 @@ impl WritePosition {
             (total, total),
         )
         .await?;
+        self.change_unit_records(&mut transaction, OTHER_UNIT_RECORDS)
+            .await?;
         transaction.commit().await?;
         Ok(())
     }

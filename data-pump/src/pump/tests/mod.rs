@@ -5,4 +5,5 @@ mod dead_letters;
 pub(crate) mod fixtures;
 mod months;
 mod service_stats;
+pub(crate) mod units;
 mod writer;

@@ -1,5 +1,6 @@
 //! The messages of calls and topics in `asyncapi.json`.
 
+use processing_unit::units;
 use serde_json::{Map, Value, json};
 
 use super::schemas::{ApiSchemas, Event, MARK, Topic, forget_declared};
@@ -29,7 +30,8 @@ pub(super) fn amend(described: &ApiSchemas, document: &mut Value) {
         assert!(messages[name].is_null(), "{name} is described by hand too");
         messages[name] = message.clone();
     }
-    let topics: Value = WATCHED.iter().map(|topic| topic.name).collect();
+    let topics = WATCHED.iter().map(|topic| topic.name);
+    let topics: Value = topics.chain([units::TOPIC]).collect();
     for at in [
         "/subscribe/payload",
         "/unsubscribe/payload",
@@ -148,19 +150,25 @@ fn event(event: &Event) -> Value {
 }
 
 fn snapshot(described: &ApiSchemas) -> Value {
-    let kinds = described.snapshots.iter().map(|(topic, data)| {
-        let mut payload = of_topic("snapshot", *topic, data, &["cursor", "timestamp"]);
-        let epoch = "Identifies the history that cursors belong to. Send it with `from`.";
-        require(
-            &mut payload,
-            "epoch",
-            json!({"type": "string", "description": epoch}),
-        );
-        let pace = "The maximum rate of merged updates, if the subscriber requested them.";
-        payload["properties"]["updates_per_s"] = json!({"type": "number", "description": pace});
-        payload["properties"]["id"] = id();
-        payload
-    });
+    // Each unit's own document describes its snapshots.
+    let of_units = (Topic::Named(units::TOPIC), json!({}));
+    let kinds = described
+        .snapshots
+        .iter()
+        .chain([&of_units])
+        .map(|(topic, data)| {
+            let mut payload = of_topic("snapshot", *topic, data, &["cursor", "timestamp"]);
+            let epoch = "Identifies the history that cursors belong to. Send it with `from`.";
+            require(
+                &mut payload,
+                "epoch",
+                json!({"type": "string", "description": epoch}),
+            );
+            let pace = "The maximum rate of merged updates, if the subscriber requested them.";
+            payload["properties"]["updates_per_s"] = json!({"type": "number", "description": pace});
+            payload["properties"]["id"] = id();
+            payload
+        });
     let summary = "The topic's complete state. Later events are changes to it.";
     json!({MARK: true, "summary": summary, "payload": {"oneOf": kinds.collect::<Vec<_>>()}})
 }

@@ -4,15 +4,17 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{FromRequest, FromRequestParts, MatchedPath, RawPathParams, Request, State};
-use axum::http::{Method, Uri};
+use axum::http::{Method, Uri, request};
 use axum::response::Response;
 use axum::routing::{MethodFilter, on};
 use grid::Read;
+use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
 use uuid::Uuid;
 
 use super::answer::answered;
 use super::extract::{Body, fresh, idempotency_key, identified};
-use super::problem::Problem;
+use super::problem::{Problem, no_method};
+use crate::api::units::routes as units;
 use crate::calls::{CALLS, Call, LargeRequest, Parts, Price, Requester, Sent};
 use crate::failure::Failure;
 use crate::people::{Caller, PeerAddress};
@@ -21,7 +23,9 @@ use crate::protocol::text::Text;
 use crate::shared::Shared;
 
 pub(super) fn routes() -> Router<Arc<Shared>> {
-    CALLS.iter().fold(Router::new(), |router, call| {
+    let of_units = on(MethodFilter::GET.or(MethodFilter::POST), serve_unit);
+    let router = Router::new().route(units::HANDLER_PATH, of_units);
+    CALLS.iter().fold(router, |router, call| {
         let method = MethodFilter::try_from(call.method.clone()).unwrap_or(MethodFilter::POST);
         let methods = match call.takes_put {
             true => method.or(MethodFilter::PUT),
@@ -37,6 +41,9 @@ pub(super) fn routes() -> Router<Arc<Shared>> {
 /// The call that a request is, once it is routed.
 pub(super) fn call_of(request: &Request) -> Option<&'static Call> {
     let pattern = request.extensions().get::<MatchedPath>()?.as_str();
+    if pattern == units::HANDLER_PATH {
+        return units::call_of(request.method());
+    }
     let is_its = |call: &&Call| match *request.method() {
         Method::HEAD => call.method == Method::GET,
         Method::PUT => call.takes_put,
@@ -61,22 +68,61 @@ pub(super) fn price(call: Option<&Call>, uri: &Uri) -> u64 {
     price.of(Sent::Query(uri))
 }
 
-async fn serve(
-    shared: Arc<Shared>,
-    call: &'static Call,
-    request: Request,
-) -> Result<Response, Problem> {
-    let (mut parts, body) = request.into_parts();
-    let nobody = || {
+fn caller_and_key(
+    shared: &Shared,
+    call: &Call,
+    parts: &request::Parts,
+) -> Result<(Caller, Option<String>), Failure> {
+    let anonymous = || {
         let peer = parts.extensions.get::<PeerAddress>().copied();
         Caller::guest(
             Uuid::nil(),
             shared.identity.address_of(peer, &parts.headers),
         )
     };
-    let caller = identified(&parts).unwrap_or_else(nobody);
     let key = call.is_command().then(|| idempotency_key(&parts.headers));
-    let key = key.transpose()?.flatten();
+    Ok((
+        identified(parts).unwrap_or_else(anonymous),
+        key.transpose()?.flatten(),
+    ))
+}
+
+/// Serves a unit's handler at its own path, as the call that it stands for.
+async fn serve_unit(
+    State(shared): State<Arc<Shared>>,
+    request: Request,
+) -> Result<Response, Problem> {
+    let call = call_of(&request).ok_or_else(no_method)?;
+    let (mut parts, body) = request.into_parts();
+    let (caller, key) = caller_and_key(&shared, call, &parts)?;
+    let path = RawPathParams::from_request_parts(&mut parts, &()).await;
+    let path = path.map_err(|_| Failure::bad_request("the path is not UTF-8"))?;
+    let path: Vec<_> = path.iter().map(|(_, part)| part.to_owned()).collect();
+    let uri = parts.uri.clone();
+    let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
+    let unread = body.unread();
+    let body = match call.is_command() {
+        true => Some(harmless(body.bytes(PAYLOAD_BYTES_MAX).await?)?),
+        false => None,
+    };
+    let json = units::request_of(&shared, &path, &uri, body).await?;
+    let by = Requester {
+        caller,
+        key: key.as_deref(),
+    };
+    let sent = (&Parts::default(), Sent::Data(&json));
+    let done = call.begin((&shared, by), sent, Read::Linearizable)?.await?;
+    unread.note(done.unread);
+    Ok(answered(call.status, done.json, None))
+}
+
+async fn serve(
+    shared: Arc<Shared>,
+    call: &'static Call,
+    request: Request,
+) -> Result<Response, Problem> {
+    let (mut parts, body) = request.into_parts();
+    let (caller, key) = caller_and_key(&shared, call, &parts)?;
     let read = match call.is_positioned {
         true => fresh(&parts.uri)?,
         false => Read::Linearizable,

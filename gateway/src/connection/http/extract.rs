@@ -182,6 +182,11 @@ impl Body {
         parsing.await.map_err(failed)?
     }
 
+    /// Reads a file. The caller bounds the number of such reads at a time.
+    pub(crate) async fn bytes(self, limit: usize) -> Result<Vec<u8>, Failure> {
+        self.start_reading(limit).await?.finish().await
+    }
+
     /// Reads a JSON body as text.
     pub(crate) async fn text(self) -> Result<String, Failure> {
         self.parse(Ok).await

@@ -14,6 +14,7 @@ use uuid::Uuid;
 use super::calls::{call_of, price};
 use super::problem::{Problem, no_method};
 use crate::admin::routes::PREFIX;
+use crate::api::units::routes::HANDLER_PATH;
 use crate::calls::{CALLS, Call};
 use crate::failure::Failure;
 use crate::people::authorisation::{self, Ruling};
@@ -68,6 +69,7 @@ async fn identified(
     let ruling = match call {
         Some(call) => Ruling::For(call.action),
         None if CALLS.iter().any(|call| call.has_path(pattern.as_str())) => Ruling::NoMethod,
+        None if pattern.as_str() == HANDLER_PATH => Ruling::NoMethod,
         None => authorisation::ruling(&request.method, pattern.as_str()),
     };
     let action = match ruling {

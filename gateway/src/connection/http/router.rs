@@ -13,8 +13,8 @@ use axum::routing::{any, get};
 use super::problem::{Problem, no_method};
 use super::{calls, identify, limit, observe, probes, route};
 use crate::api::payments::webhooks;
-use crate::api::ticketing;
 use crate::api::ticketing::documents::{counter, downloads, mails, phones};
+use crate::api::{ticketing, units};
 use crate::connection::upgrade::upgrade;
 use crate::failure::Failure;
 use crate::pages::Pages;
@@ -39,6 +39,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .merge(counter::routes())
         .route("/v1/events/{id}/layout", get(ticketing::map::show))
         .merge(calls::routes())
+        .merge(units::routes::routes())
         .merge(webhooks::routes())
         .merge(mails::routes())
         .merge(phones::routes())

@@ -571,6 +571,7 @@ async fn every_described_address_answers_as_described() {
     walk.tickets().await;
     walk.desk().await;
     walk.accounts().await;
+    walk.units().await;
     walk.probes_and_pages().await;
     walk.operators(&auction, &event).await;
     let described = walk.document.map("/paths").iter();

@@ -9,4 +9,5 @@ mod routes;
 mod saleroom;
 mod shows;
 mod socket;
+mod units;
 mod walk;

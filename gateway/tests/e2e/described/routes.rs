@@ -54,6 +54,7 @@ fn every_route_is_described_and_every_description_has_a_route() {
     routes_under(&source, &mut routes);
     routes.extend(CALLS.iter().flat_map(Call::paths).map(str::to_owned));
     routes.extend(pages());
+    routes.insert("/v1/units/{unit}/{entity}/{entity_id}/{name}".to_owned());
     // One a format of tickets.
     routes.extend(
         ["qr", "pdf", "ics", "pkpass", "google-wallet"]

@@ -53,7 +53,7 @@ impl Talk {
     }
 
     /// The next message of a type; it and those before it are as described.
-    async fn expect_message(&mut self, client: &mut Client, kind: &str) -> Value {
+    pub(super) async fn expect_message(&mut self, client: &mut Client, kind: &str) -> Value {
         loop {
             let message = client.expect().await;
             self.check(&message);
@@ -555,6 +555,7 @@ async fn every_described_message_is_as_described() {
     talk.at_length(&grid).await;
     talk.wallets(&grid).await;
     talk.accounts(&grid).await;
+    talk.units(&grid).await;
     let mut client = grid.connect(person(1)).await;
     client.assert_alive().await;
     for what in ["events", "auctions", "tickets", "orders", "bids"] {

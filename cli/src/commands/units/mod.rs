@@ -1,0 +1,99 @@
+//! `grid unit`: creates, deploys and inspects processing units.
+
+mod changes;
+mod listings;
+mod logs;
+mod new;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use processing_unit::units::check_name;
+
+use crate::context::Context;
+
+/// `grid unit`
+#[derive(Debug, Subcommand)]
+pub(crate) enum UnitCommand {
+    /// Create a Rust project for a unit, with a counter to start from and a copy of the SDK
+    New {
+        /// Name of the unit, and of the new folder
+        #[arg(value_parser = name)]
+        name: String,
+    },
+    /// Deploy a unit, or a new version of one, without a restart
+    Deploy(DeployArgs),
+    /// List the deployed units with their figures
+    List,
+    /// Show a unit's handlers, SQL views, webhooks and versions
+    Describe(Named),
+    /// Show a unit's log lines and failures
+    Logs(logs::LogsArgs),
+    /// Return to the version before the active one. A migration needs its reverse migration
+    Rollback {
+        #[command(flatten)]
+        unit: Named,
+        /// Roll back even if the earlier version may be unable to read the state
+        #[arg(long)]
+        force: bool,
+    },
+    /// Delete a unit with all its entities, timers and messages. Its history stays in the database
+    Remove(Destructive),
+    /// Run a unit's failed timers, messages and migrations again
+    Retry(Named),
+    /// Drop a unit's failed timers and messages
+    Discard(Destructive),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Named {
+    /// Name of the unit
+    #[arg(value_parser = name)]
+    name: String,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Destructive {
+    #[command(flatten)]
+    unit: Named,
+    /// Do not ask for confirmation
+    #[arg(long)]
+    yes: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct DeployArgs {
+    /// The .wasm file, or a project folder with a release build [default: the current folder]
+    path: Option<PathBuf>,
+    /// Where a declared webhook goes; an empty URL turns it off. Later versions keep the URL
+    #[arg(long, value_name = "NAME=URL", value_parser = webhook)]
+    webhook: Vec<String>,
+    /// Deploy even if the version would break existing callers or state
+    #[arg(long)]
+    force: bool,
+}
+
+fn name(text: &str) -> Result<String, String> {
+    check_name(text).map(|()| text.to_owned())
+}
+
+fn webhook(text: &str) -> Result<String, String> {
+    let (hook, _) = text.split_once('=').ok_or("write it as NAME=URL")?;
+    check_name(hook).map(|()| text.to_owned())
+}
+
+pub(crate) async fn run(context: &Context, command: UnitCommand) -> anyhow::Result<()> {
+    match command {
+        UnitCommand::New { name } => new::run(context.output, &name),
+        UnitCommand::Deploy(args) => changes::deploy(context, args).await,
+        UnitCommand::List => listings::list(context).await,
+        UnitCommand::Describe(unit) => listings::describe(context, &unit.name).await,
+        UnitCommand::Logs(args) => logs::run(context, args).await,
+        UnitCommand::Rollback { unit, force } => {
+            changes::roll_back(context, &unit.name, force).await
+        }
+        UnitCommand::Remove(args) => changes::remove(context, args).await,
+        UnitCommand::Retry(unit) => changes::retry(context, &unit.name).await,
+        UnitCommand::Discard(args) => changes::discard(context, args).await,
+    }
+}

@@ -1,0 +1,155 @@
+//! Turns change events into CloudEvents 1.0, in the structured mode of the NATS binding.
+//!
+//! An entity's ID is a user's text, so it appears only in the JSON body. Subjects and headers consist of checked names and numbers.
+
+use std::fmt;
+
+use bytes::Bytes;
+use grid_core::{Cursor, Timestamp};
+use processing_unit::domains::DomainChange;
+use processing_unit::units::{self, Audience};
+use processing_unit::{Change, Moment};
+use serde::Serialize;
+use uuid::Uuid;
+
+use super::builtin;
+use super::error::ExportError;
+use super::selection::Selection;
+use super::status::Gap;
+
+/// The event that informs consumers of lost events. It needs no selection.
+const GAP_TYPE: &str = "export.gap";
+
+/// The `id` of a CloudEvent and its `Nats-Msg-Id`: `grid:partition:index:seq`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct EventId {
+    pub(super) grid_id: Uuid,
+    pub(super) cursor: Cursor,
+}
+
+impl EventId {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let (grid_id, cursor) = text.split_once(':')?;
+        Some(Self {
+            grid_id: grid_id.parse().ok()?,
+            cursor: cursor.parse().ok()?,
+        })
+    }
+}
+
+impl fmt::Display for EventId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let cursor = self.cursor;
+        let (partition, index, seq) = (cursor.partition.0, cursor.index, cursor.seq);
+        write!(f, "{}:{partition}:{index}:{seq}", self.grid_id)
+    }
+}
+
+/// An encoded event.
+#[derive(Debug)]
+pub(super) struct Message {
+    pub(super) id: EventId,
+    pub(super) at: Timestamp,
+    /// `prefix.partition.type`.
+    pub(super) subject: String,
+    pub(super) body: Bytes,
+}
+
+#[derive(Serialize)]
+struct CloudEvent<'a, D> {
+    specversion: &'static str,
+    id: String,
+    source: String,
+    r#type: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    subject: Option<&'a str>,
+    time: Moment,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    partitionkey: Option<Uuid>,
+    sequence: String,
+    datacontenttype: &'static str,
+    data: D,
+}
+
+/// Selects and encodes the events of one grid.
+#[derive(Debug)]
+pub(super) struct Encoder {
+    pub(super) grid_id: Uuid,
+    pub(super) subject_prefix: String,
+    pub(super) selection: Selection,
+    /// Older events are skipped.
+    pub(super) since_ms: u64,
+}
+
+/// CloudEvents forbids Unicode's noncharacters in attributes. An ID has no control characters, which are forbidden too.
+fn is_noncharacter(character: char) -> bool {
+    let code = u32::from(character);
+    (0xFDD0..=0xFDEF).contains(&code) || code & 0xFFFE == 0xFFFE
+}
+
+impl Encoder {
+    /// `None` if the change is not exportable, or not selected.
+    pub(super) fn encode(
+        &self,
+        place: (Cursor, Timestamp),
+        change: &Change,
+    ) -> Result<Option<Message>, ExportError> {
+        if place.1.as_millis() < self.since_ms {
+            return Ok(None);
+        }
+        if let Change::Domain(change) = change
+            && let DomainChange::Units(units::Change::Event(event)) = &*change.0
+        {
+            let of = &event.of;
+            let name = format!("unit.{}.{}.{}", of.unit, of.entity, event.name);
+            if event.audience != Audience::Exported || !self.selection.has(&name) {
+                return Ok(None);
+            }
+            let address = of.to_string().replace(is_noncharacter, "\u{FFFD}");
+            let message = self.message(place, &name, Some((&address, of.key)), &event.data);
+            return message.map(Some);
+        }
+        let selected = builtin::exportable(change).filter(|(name, ..)| self.selection.has(name));
+        let message = selected.map(|(name, entity, data)| {
+            self.message(place, name, Some((&entity.to_string(), entity)), data)
+        });
+        message.transpose()
+    }
+
+    /// The event that stands for a gap. Its `cursor` is the end of the gap's last entry, which no change event has.
+    pub(super) fn gap(&self, cursor: Cursor, gap: Gap) -> Result<Message, ExportError> {
+        let now = Timestamp::from_millis(super::status::now_ms());
+        self.message((cursor, now), GAP_TYPE, None, gap)
+    }
+
+    fn message(
+        &self,
+        (cursor, at): (Cursor, Timestamp),
+        name: &str,
+        entity: Option<(&str, Uuid)>,
+        data: impl Serialize,
+    ) -> Result<Message, ExportError> {
+        let (grid_id, partition) = (self.grid_id, cursor.partition.0);
+        let id = EventId { grid_id, cursor };
+        let event = CloudEvent {
+            specversion: "1.0",
+            id: id.to_string(),
+            source: format!("/spacegrid/{grid_id}/{partition}"),
+            r#type: format!("spacegrid.{name}"),
+            subject: entity.map(|(subject, _)| subject),
+            time: Moment(at),
+            partitionkey: entity.map(|(_, key)| key),
+            sequence: format!("{:020}-{:010}", cursor.index, cursor.seq),
+            datacontenttype: "application/json",
+            data,
+        };
+        let body = serde_json::to_vec(&event)
+            .map_err(|error| ExportError::Encoding(format!("{id}: {error}")))?;
+        Ok(Message {
+            id,
+            at,
+            subject: format!("{}.{partition}.{name}", self.subject_prefix),
+            body: body.into(),
+        })
+    }
+}

@@ -1,0 +1,127 @@
+//! The status and the lag of each partition's export.
+
+use std::fmt;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use grid::GridClient;
+use grid_core::PartitionId;
+use processing_unit::Unit;
+use serde::{Deserialize, Serialize};
+
+use super::checkpoint::Checkpoint;
+
+/// What a partition's exporter is doing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ExportState {
+    /// Finding the position to resume from, or waiting for a replay of the log.
+    Starting,
+    /// Publishing from the change feed.
+    Running,
+    /// Publishing from the database, because the log no longer has the events.
+    CatchingUp,
+    /// Retrying after an error.
+    Failing,
+}
+
+impl fmt::Display for ExportState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Starting => "starting",
+            Self::Running => "running",
+            Self::CatchingUp => "catching_up",
+            Self::Failing => "failing",
+        })
+    }
+}
+
+/// A range of log entries whose events the stream may lack for good.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Gap {
+    /// The first entry.
+    pub first_index: u64,
+    /// The last entry.
+    pub last_index: u64,
+}
+
+/// The export of one partition, as its leader reports it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExportStatus {
+    /// The partition's number.
+    pub partition: u32,
+    /// What the exporter is doing.
+    pub state: ExportState,
+    /// The log index that the export has reached; `None` until this node has reached the broker.
+    pub exported_index: Option<u64>,
+    /// The applied entries after that index.
+    pub behind_entries: Option<u64>,
+    /// The time since the stream was last known to be complete.
+    pub behind_ms: u64,
+    /// The newest gap.
+    pub last_gap: Option<Gap>,
+    /// The reason for the state `failing`.
+    pub last_error: Option<String>,
+}
+
+pub(super) fn now_ms() -> u64 {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH);
+    now.map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX))
+}
+
+/// The state that a partition's task shares with the status and the metrics.
+#[derive(Debug)]
+pub(super) struct Progress {
+    partition: PartitionId,
+    /// `None` while another node leads.
+    pub(super) state: Option<ExportState>,
+    pub(super) checkpoint: Option<Checkpoint>,
+    /// The stream has all events up to this time.
+    pub(super) complete_at_ms: u64,
+    pub(super) last_error: Option<String>,
+}
+
+impl Progress {
+    pub(super) fn new(partition: PartitionId) -> Self {
+        Self {
+            partition,
+            state: None,
+            checkpoint: None,
+            complete_at_ms: now_ms(),
+            last_error: None,
+        }
+    }
+
+    /// `None` while another node leads.
+    pub(super) fn status(&self, client: &GridClient<Unit>) -> Option<ExportStatus> {
+        let state = self.state?;
+        let position = self.checkpoint.map(|checkpoint| checkpoint.position);
+        // A position inside an entry does not cover that entry.
+        let exported_index =
+            position.map(|at| at.index.saturating_sub(u64::from(at.seq != u32::MAX)));
+        let behind_entries = exported_index
+            .zip(client.applied_index(self.partition))
+            .map(|(exported, applied)| applied.saturating_sub(exported));
+        Some(ExportStatus {
+            partition: self.partition.0,
+            state,
+            exported_index,
+            behind_entries,
+            behind_ms: match (state, behind_entries) {
+                (ExportState::Running, Some(0)) => 0,
+                _ => now_ms().saturating_sub(self.complete_at_ms),
+            },
+            last_gap: self.checkpoint.and_then(|checkpoint| checkpoint.last_gap),
+            last_error: self.last_error.clone(),
+        })
+    }
+
+    /// Publishes the lag, which is 0 while another node leads.
+    pub(super) fn measure(&mut self, client: &GridClient<Unit>) {
+        let behind_ms = self.status(client).map_or(0, |status| status.behind_ms);
+        if behind_ms == 0 {
+            self.complete_at_ms = now_ms();
+        }
+        metrics::gauge!("pump_export_lag_seconds", "partition" => self.partition.to_string())
+            .set(behind_ms as f64 / 1_000.0);
+    }
+}

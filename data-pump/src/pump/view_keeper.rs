@@ -1,0 +1,89 @@
+//! The background task that keeps the [views of deployed units](crate::unit_views) up to date.
+//!
+//! It runs when the first partition's writer starts a session or has written a deployment. It also runs periodically, for
+//! changes that bypass that writer: a retried dead letter, a dropped view, or a report role that was created later. It takes a
+//! connection for one step at a time, so writers wait for one short lock timeout at most.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use processing_unit::domains::DomainChange;
+use processing_unit::{Change, Named, units};
+
+use super::connections::WRITE_WAIT;
+use super::shared::Shared;
+use crate::database::within;
+use crate::unit_views::{self, StepError};
+
+/// The interval between periodic runs, and the longest pause before a retry.
+const CHECK_INTERVAL: Duration = Duration::from_secs(30);
+/// The pause before the first retry. It doubles with each further one.
+const FIRST_RETRY_PAUSE: Duration = Duration::from_millis(250);
+
+/// Whether the change completes a deployment, a rollback or a removal.
+pub(super) fn affects_views(change: &Change) -> bool {
+    matches!(change, Change::Domain(Named(change))
+        if matches!(**change, DomainChange::Units(units::Change::Deployed(_))))
+}
+
+pub(super) async fn run(shared: Arc<Shared>) {
+    let keeping = async {
+        let (mut pause, mut retry_pause) = (CHECK_INTERVAL, FIRST_RETRY_PAUSE);
+        let mut logged = BTreeSet::new();
+        loop {
+            let woken = tokio::time::timeout(pause, shared.units_changed.notified()).await;
+            if woken.is_ok() {
+                retry_pause = FIRST_RETRY_PAUSE;
+            }
+            if shared.active_writers.load(Ordering::Relaxed) == 0 {
+                pause = CHECK_INTERVAL;
+                continue;
+            }
+            let is_done = shared.has_schema()
+                && reconcile(&shared, &mut logged)
+                    .await
+                    .inspect_err(|error| tracing::debug!(%error, "the views of units wait"))
+                    .unwrap_or(false);
+            (pause, retry_pause) = match is_done {
+                true => (CHECK_INTERVAL, FIRST_RETRY_PAUSE),
+                false => (retry_pause, CHECK_INTERVAL.min(retry_pause * 2)),
+            };
+        }
+    };
+    shared.until_stopped(keeping).await;
+}
+
+/// Applies all steps, and returns whether each succeeded. `logged` holds the previous run's failures, which are not logged again.
+async fn reconcile(
+    shared: &Shared,
+    logged: &mut BTreeSet<(String, String)>,
+) -> Result<bool, sqlx::Error> {
+    let mut lease = shared.connections.acquire().await?;
+    let steps = within(WRITE_WAIT, unit_views::plan(&mut lease)).await?;
+    lease.release().await;
+    let mut failures = BTreeSet::new();
+    for step in steps {
+        let mut lease = shared.connections.acquire().await?;
+        match within(WRITE_WAIT, step.apply(&mut lease)).await {
+            Ok(()) => tracing::info!(view = %step, "a unit's SQL view is updated"),
+            Err(StepError::Overtaken) => {
+                lease.release().await;
+                return Ok(false);
+            }
+            Err(error @ StepError::Database(sqlx::Error::Database(_))) => {
+                let failure = (step.to_string(), error.to_string());
+                if !logged.contains(&failure) {
+                    tracing::warn!(view = %step, %error, "a unit's SQL view cannot be updated yet; the pump keeps trying");
+                }
+                failures.insert(failure);
+            }
+            // Dropping the lease closes its connection.
+            Err(StepError::Database(error)) => return Err(error),
+        }
+        lease.release().await;
+    }
+    *logged = failures;
+    Ok(logged.is_empty())
+}

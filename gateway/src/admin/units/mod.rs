@@ -1,0 +1,157 @@
+//! The operators' routes for deployed units: their status and logs here, and changes in [`changes`].
+
+pub(crate) mod changes;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Path, State};
+use axum::response::Response;
+use futures_util::future::join_all;
+use grid::Read;
+use processing_unit::LEVEL_UNITS;
+use processing_unit::units::{self, Answer, Description, LogLine, Progress, Query, UnitStatus};
+use serde::Serialize;
+use uuid::Uuid;
+
+use crate::api::units::query;
+use crate::connection::http::{Problem, ok};
+use crate::failure::Failure;
+use crate::shared::Shared;
+
+/// A partition that takes longer is reported as unreachable.
+const PARTITION_WAIT: Duration = Duration::from_secs(3);
+/// The log lines in one response, over all partitions.
+const LOG_LINES_MAX: usize = 1_000;
+
+/// Sends a query to every partition. Returns the answers with their partitions' numbers, and the numbers of the others.
+async fn query_all(shared: &Shared, to: impl Fn(Uuid) -> Query) -> (Vec<(u32, Answer)>, Vec<u32>) {
+    let ask = |home: &Uuid| {
+        tokio::time::timeout(
+            PARTITION_WAIT,
+            query(&shared.grid, to(*home), Read::Linearizable),
+        )
+    };
+    let (mut answers, mut unreachable) = (Vec::new(), Vec::new());
+    for (partition, result) in (0..).zip(join_all(shared.units.homes.iter().map(ask)).await) {
+        match result {
+            Ok(Ok((answer, _))) => answers.push((partition, answer)),
+            _ => unreachable.push(partition),
+        }
+    }
+    (answers, unreachable)
+}
+
+/// The coordinator's description of a unit.
+async fn description(shared: &Shared, unit: &str) -> Result<Option<Description>, Failure> {
+    units::check_name(unit).map_err(Failure::bad_request)?;
+    let (home, unit) = (shared.units.homes[0], unit.to_owned());
+    match query(
+        &shared.grid,
+        Query::Describe { home, unit },
+        Read::Linearizable,
+    )
+    .await?
+    {
+        (Answer::Describe(found), _) => Ok(found.map(|found| *found)),
+        _ => Err(Failure::unexpected("a unit's description was expected")),
+    }
+}
+
+async fn existing(shared: &Shared, unit: &str) -> Result<Description, Failure> {
+    let found = description(shared, unit).await?;
+    found.ok_or_else(|| {
+        Failure::not_found(format!(
+            "no unit `{unit}` is deployed: see `grid unit list`"
+        ))
+    })
+}
+
+#[derive(Default, Serialize)]
+struct Listed {
+    /// Summed over the partitions that have answered.
+    status: UnitStatus,
+    fullest_partition_bytes: u64,
+    pending: Option<Progress>,
+}
+
+async fn statuses(shared: &Shared) -> (BTreeMap<String, Listed>, Vec<u32>) {
+    let mut units: BTreeMap<String, Listed> = BTreeMap::new();
+    if shared.grid.client.feature_level() < LEVEL_UNITS {
+        return (units, Vec::new());
+    }
+    let (answers, unreachable) = query_all(shared, |home| Query::Status { home }).await;
+    for (_, answer) in answers {
+        let Answer::Status(statuses) = answer else {
+            continue;
+        };
+        for status in statuses {
+            let listed = units.entry(status.unit.clone()).or_default();
+            listed.fullest_partition_bytes = listed.fullest_partition_bytes.max(status.bytes);
+            listed.status.add(&status);
+            listed.status.version = listed.status.version.or(status.version);
+            listed.status.unit = status.unit;
+        }
+    }
+    (units, unreachable)
+}
+
+pub(super) async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+    #[derive(Serialize)]
+    struct List {
+        units: Vec<Listed>,
+        unreachable: Vec<u32>,
+    }
+
+    let (mut units, unreachable) = statuses(&shared).await;
+    if !unreachable.contains(&0) {
+        for (name, listed) in &mut units {
+            listed.pending = description(&shared, name)
+                .await?
+                .and_then(|found| found.pending);
+        }
+    }
+    ok(&List {
+        units: units.into_values().collect(),
+        unreachable,
+    })
+}
+
+pub(super) async fn describe(
+    State(shared): State<Arc<Shared>>,
+    Path(unit): Path<String>,
+) -> Result<Response, Problem> {
+    ok(&existing(&shared, &unit).await?)
+}
+
+pub(super) async fn logs(
+    State(shared): State<Arc<Shared>>,
+    Path(unit): Path<String>,
+) -> Result<Response, Problem> {
+    #[derive(Serialize)]
+    struct Logs {
+        /// Each with its partition's number, oldest first.
+        lines: Vec<(u32, LogLine)>,
+        unreachable: Vec<u32>,
+    }
+
+    units::check_name(&unit).map_err(Failure::bad_request)?;
+    let (answers, unreachable) = query_all(&shared, |home| Query::Logs {
+        home,
+        unit: unit.clone(),
+    })
+    .await;
+    let mut lines = Vec::new();
+    for (partition, answer) in answers {
+        if let Answer::Logs(found) = answer {
+            lines.extend(found.into_iter().map(|line| (partition, line)));
+        }
+    }
+    if lines.is_empty() && !unreachable.contains(&0) {
+        existing(&shared, &unit).await?;
+    }
+    lines.sort_by_key(|(partition, line)| (line.at, *partition, line.number));
+    lines.drain(..lines.len().saturating_sub(LOG_LINES_MAX));
+    ok(&Logs { lines, unreachable })
+}

@@ -1,0 +1,13 @@
+//! The API of deployed units: their commands and queries, and their descriptions. `admin/units.rs` deploys them.
+
+mod calls;
+mod catalog;
+mod documents;
+mod outcomes;
+pub(crate) mod routes;
+
+pub(crate) use calls::{calls, subscription};
+pub(crate) use catalog::{Catalog, query};
+#[cfg(test)]
+pub(crate) use outcomes::CODES;
+pub(crate) use outcomes::{DEPLOYMENT_REFUSED, output_of};
