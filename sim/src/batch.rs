@@ -31,6 +31,7 @@ pub(crate) fn run_here(arguments: &Run, seed: u64) -> io::Result<bool> {
         plant(bug)?;
         // The planted bugs are in consensus and messaging, which the other commands load harder.
         plan.has_market = false;
+        plan.has_unit = false;
     }
     if arguments.trace.is_some() {
         simulation::trace_to_memory();

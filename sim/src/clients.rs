@@ -20,10 +20,12 @@ use crate::requests::{Operation, Request, Result as Ended, Ticket};
 
 mod halls;
 mod market;
+pub(crate) mod parking;
 mod shows;
 
 use market::Market;
 pub use market::Reached;
+use parking::Parking;
 use shows::{HeldSeats, OwedRefund, Shows};
 
 /// Pauses between requests of one client, in simulated milliseconds.
@@ -117,6 +119,7 @@ pub(crate) struct Clients {
     random: Random,
     shows: Shows,
     market: Option<Market>,
+    parking: Option<Parking>,
     clients: Vec<Client>,
     waiting: BTreeMap<Ticket, usize>,
     /// Requests that were sent to a second node as well; nobody waits for their answers, which must be
@@ -166,6 +169,7 @@ impl Clients {
             counts: Counts::default(),
             shows,
             market,
+            parking: plan.has_unit.then(|| Parking::new(plan, layout)),
         };
         for (key, command) in creations {
             let partition = layout.partition_of(key);
@@ -189,6 +193,11 @@ impl Clients {
     pub(crate) fn is_settled(&self) -> bool {
         let idle = |client: &Client| matches!(client.state, State::Idle { .. });
         self.clients.iter().all(idle) && self.given_up.is_empty() && self.to_create.is_empty()
+    }
+
+    /// Describes the deployed unit's unfinished work, if the run has a unit.
+    pub(crate) fn unsettled_unit(&self, history: &History) -> Option<String> {
+        self.parking.as_ref()?.unsettled(history)
     }
 
     fn command(&mut self, partition: PartitionId, command: Command, floor: u64) -> Job {
@@ -215,7 +224,9 @@ impl Clients {
             let client = &mut self.clients[number];
             let idle = State::Idle { until_ms: now_ms };
             let job = match std::mem::replace(&mut client.state, idle) {
-                State::Idle { until_ms } if until_ms <= now_ms => self.next_job(number, history),
+                State::Idle { until_ms } if until_ms <= now_ms => {
+                    self.next_job(number, history, now_ms)
+                }
                 State::Retry { job, at_ms } if at_ms <= now_ms => Some(job),
                 other => {
                     self.clients[number].state = other;
@@ -266,8 +277,24 @@ impl Clients {
         }
     }
 
-    fn next_job(&mut self, number: usize, history: &History) -> Option<Job> {
+    /// The operator's changes go on after the faults are healed, so that every run completes all of them.
+    fn next_unit_job(&mut self, number: usize, history: &History, now_ms: u64) -> Option<Job> {
+        let parking = self.parking.as_mut()?;
+        let (key, command) = match parking.change(history, now_ms) {
+            Some(change) => change,
+            None if self.is_closing => return None,
+            None => parking.call(self.clients[number].user)?,
+        };
+        let partition = self.layout.partition_of(key);
+        let floor = history.get(partition).map_or(0, |log| log.acknowledged);
+        Some(self.command(partition, command, floor))
+    }
+
+    fn next_job(&mut self, number: usize, history: &History, now_ms: u64) -> Option<Job> {
         if let Some(job) = self.to_create.pop() {
+            return Some(job);
+        }
+        if let Some(job) = self.next_unit_job(number, history, now_ms) {
             return Some(job);
         }
         if self.is_closing {
@@ -409,6 +436,11 @@ impl Clients {
         check(history, &run_event)?;
         self.acknowledged(number, history, executed.position);
         self.remember_hold(number, &job, &executed.reply);
+        if let (Some(parking), Operation::Execute(request)) = (&mut self.parking, &job.operation)
+            && !job.is_repeat
+        {
+            parking.note_reply(&request.command, &executed.reply);
+        }
         if !job.is_repeat && !self.is_closing && self.random.chance(REPEAT_PERCENT) {
             job.is_repeat = true;
             job.is_certain = false;

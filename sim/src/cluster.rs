@@ -24,6 +24,9 @@ const LATENCY_MIN: Duration = Duration::from_millis(1);
 /// How long a message takes when only that is asked for.
 const LATENCY_USUAL: Duration = Duration::from_millis(2);
 
+/// The size of WAL segments in a run with a deployed unit, whose entries carry modules.
+const UNIT_SEGMENT_BYTES: u64 = 4 << 20;
+
 /// A running cluster.
 pub(crate) struct Cluster<'a> {
     plan: Plan,
@@ -40,6 +43,9 @@ impl Cluster<'_> {
     /// Starts all nodes of a plan.
     pub(crate) fn start(plan: &Plan) -> Self {
         simulation::begin(plan.seed);
+        if plan.has_unit {
+            simulation::set_segment_bytes(UNIT_SEGMENT_BYTES);
+        }
         let sim = turmoil::Builder::new()
             .rng_seed(plan.seed)
             .tick_duration(Duration::from_millis(STEP_MS))

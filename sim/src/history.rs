@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use grid_core::{
-    ChangeBatch, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState, StateHash, Timestamp,
+    ChangeBatch, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState, Space as _,
+    StateHash, Timestamp,
 };
 use processing_unit::ticketing::box_office::{self, TicketEnd};
+use processing_unit::units::{self, UnitStatus};
 use processing_unit::{Change, Reply, Unit};
 
 /// An entry of the log with what it brought about.
@@ -143,6 +145,14 @@ impl History {
     }
 }
 
+/// Whether the command changed nothing and left no idempotency record, so that a retry is applied.
+pub(crate) fn is_transient(outcome: &Outcome<Reply>) -> bool {
+    match outcome {
+        Outcome::Reply { reply, .. } => Unit::is_transient(reply),
+        outcome => matches!(outcome, Outcome::Deferred),
+    }
+}
+
 impl Log {
     /// What the rules make of it.
     #[must_use]
@@ -156,17 +166,29 @@ impl Log {
         self.entries.keys().next_back().copied().unwrap_or(0)
     }
 
-    /// The reply that the rules gave to a key first, and where.
+    /// Answers a query about deployed units from the reference state.
     #[must_use]
-    pub(crate) fn first_outcome(&self, key: IdempotencyKey) -> Option<(u64, &Outcome<Reply>)> {
-        let index = *self.places.get(&key.0)?.first()?;
-        Some((index, self.outcome_at(index, key)?))
+    pub(crate) fn query_units(&self, query: &units::Query) -> units::Answer {
+        self.reference.space().domains().units.query(query)
     }
 
-    /// What the rules say to a key at an index, first.
+    /// The status of each deployed unit in the reference state.
     #[must_use]
-    pub(crate) fn outcome_at(&self, index: u64, key: IdempotencyKey) -> Option<&Outcome<Reply>> {
-        self.outcomes_at(index, key).next()
+    pub(crate) fn unit_statuses(&self) -> Vec<UnitStatus> {
+        let home = uuid::Uuid::nil();
+        match self.query_units(&units::Query::Status { home }) {
+            units::Answer::Status(statuses) => statuses,
+            _ => Vec::new(),
+        }
+    }
+
+    /// The first outcome of a key that is not [transient](is_transient), with its index.
+    #[must_use]
+    pub(crate) fn first_outcome(&self, key: IdempotencyKey) -> Option<(u64, &Outcome<Reply>)> {
+        self.places.get(&key.0)?.iter().find_map(|index| {
+            let mut outcomes = self.outcomes_at(*index, key);
+            Some((*index, outcomes.find(|outcome| !is_transient(outcome))?))
+        })
     }
 
     /// Everything that the rules say to a key at an index: a retry may be in the same batch.

@@ -42,5 +42,6 @@ mod requests;
 mod run;
 
 pub use clients::Reached;
+pub use invariants::UnitCounts;
 pub use plan::Plan;
 pub use run::{Outcome, Summary, run};

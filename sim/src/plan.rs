@@ -23,6 +23,8 @@ pub struct Plan {
     pub has_pump: bool,
     /// Whether clients also use sales with lots, accounts, archiving and small byte budgets. Every fifth seed does.
     pub has_market: bool,
+    /// Whether clients also deploy and call the parking example. Every seed that ends in 3 does.
+    pub has_unit: bool,
     /// What goes wrong in one order only, in place of faults by chance.
     pub story: Option<Story>,
     /// Which faults happen. Each run has a part of them only: together they would hide each other.
@@ -107,17 +109,21 @@ impl Plan {
         if faults.membership || faults.wiped_disks {
             faults.bit_flips = false;
         }
+        let has_unit = seed % 10 == 3;
+        // Transfers between garages should cross partitions.
+        let partitions_min = if has_unit { 2 } else { 1 };
         let plan = Self {
             seed,
             story: None,
             nodes: if random.chance(70) { 3 } else { 5 },
-            partitions: random.between(1, 3) as u32,
+            partitions: random.between(1, 3).max(partitions_min) as u32,
             clients: random.between(3, 8) as usize,
             safety_ms: random.between(10_000, 20_000),
             snapshot_every_entries: random.between(10, 200),
             feed_bytes_max: random.between(1_000, 60_000) as usize,
             has_pump: random.chance(50),
             has_market: seed.is_multiple_of(5),
+            has_unit,
             faults,
         };
         Story::of(seed).map_or(plan.clone(), |story| plan.with(story))

@@ -54,6 +54,10 @@ pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, changes: &[String], json: 
             "logins": summary.reached.logins,
             "archived": summary.reached.archived,
             "brought_back": summary.reached.brought_back,
+            "unit_deployments": summary.unit.deployments,
+            "unit_migrations": summary.unit.migrations,
+            "unit_expiries": summary.unit.expiries,
+            "unit_transfers": summary.unit.transfers,
             "violation": wrong,
         });
         println!("{line}");

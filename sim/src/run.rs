@@ -1,7 +1,8 @@
 //! One run: things break, then all is healed and must converge.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use grid::simulation::{self, Observation, WALL_EPOCH_MS};
 use grid::{ClusterMap, META, ReplicaRole};
@@ -11,7 +12,7 @@ use crate::clients::{Clients, Reached};
 use crate::cluster::{Cluster, STEP_MS};
 use crate::faults::Faults;
 use crate::history::History;
-use crate::invariants::{Invariants, ReplicaState, RunEvent, Violation};
+use crate::invariants::{Invariants, ReplicaState, RunEvent, UnitCounts, Violation};
 use crate::node::Stopped;
 use crate::plan::Plan;
 use crate::requests::{Operation, Request};
@@ -50,6 +51,8 @@ pub struct Summary {
     pub displaced: u64,
     /// The rare outcomes of a run with a market.
     pub reached: Reached,
+    /// The figures of a run with a deployed unit.
+    pub unit: UnitCounts,
 }
 
 /// How a run ended.
@@ -89,6 +92,7 @@ struct Run<'a> {
     faults: Faults,
     history: History,
     invariants: Invariants,
+    unit_counts: Rc<Cell<UnitCounts>>,
     /// How far each node's feed is.
     fed: BTreeMap<(u64, PartitionId), u64>,
     steps: u64,
@@ -108,13 +112,15 @@ pub fn run(plan: &Plan) -> Outcome {
         return Outcome::Failed { violation, summary };
     };
     let cluster = Cluster::start(plan);
-    let invariants = Invariants::new(layout, cluster.provider());
+    let unit_counts = Rc::default();
+    let invariants = Invariants::new(layout, cluster.provider(), Rc::clone(&unit_counts));
     let mut run = Run {
         cluster,
         clients: Clients::new(plan, layout),
         faults: Faults::new(plan),
         history: History::default(),
         invariants,
+        unit_counts,
         fed: BTreeMap::new(),
         steps: 0,
         plan: plan.clone(),
@@ -143,6 +149,7 @@ impl Run<'_> {
             queries: counts.queries,
             unknown: counts.unknown,
             reached: counts.reached,
+            unit: self.unit_counts.get(),
             faults: self.faults.count(),
             displaced: self.history.displaced(),
         }
@@ -448,7 +455,7 @@ impl Run<'_> {
                 return Some(format!("partition {partition} has no leader"));
             }
         }
-        None
+        self.clients.unsettled_unit(&self.history)
     }
 
     fn settle(&mut self) -> Result<(), Violation> {

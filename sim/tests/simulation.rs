@@ -52,3 +52,19 @@ fn the_market_reaches_budgets_invoices_logins_and_the_archive() {
         );
     }
 }
+
+#[test]
+fn a_deployed_unit_runs_through_an_upgrade_and_a_rollback() {
+    let (passed, text) = simulate(&["run", "--seed", "3", "--json"]);
+    assert!(passed, "{text}");
+    let run: serde_json::Value = serde_json::from_str(&text).expect("one line of JSON");
+    assert_eq!(run["unit_deployments"], 3, "{run}");
+    for figure in [
+        "unit_migrations",
+        "unit_expiries",
+        "unit_transfers",
+        "faults",
+    ] {
+        assert!(run[figure].as_u64() > Some(0), "no {figure}: {run}");
+    }
+}

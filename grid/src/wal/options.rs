@@ -2,14 +2,16 @@
 
 use std::path::PathBuf;
 
-const SEGMENT_BYTES: u64 = if cfg!(feature = "sim") {
-    // Small, so that a simulated log rotates often.
-    256 << 10
-} else {
-    64 << 20
-};
+#[cfg(feature = "sim")]
+use crate::platform::simulated::segment_bytes;
+
 /// The default size of a node's cache of recent entries.
 const CACHE_BYTES_MAX: usize = 64 << 20;
+
+#[cfg(not(feature = "sim"))]
+const fn segment_bytes() -> u64 {
+    64 << 20
+}
 
 /// The settings for opening a WAL.
 #[derive(Clone, Debug)]
@@ -40,7 +42,7 @@ impl Default for WalOptions {
             node_id: 0,
             has_manifest: false,
             sync: true,
-            segment_bytes: SEGMENT_BYTES,
+            segment_bytes: segment_bytes(),
             cache_bytes_max: CACHE_BYTES_MAX,
             keep_free_bytes: 0,
         }

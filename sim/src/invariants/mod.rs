@@ -13,6 +13,7 @@ mod node_failures;
 mod once;
 mod one_leader;
 mod one_owner;
+mod parking;
 mod prices;
 mod rejected_commands;
 mod replicas_agree;
@@ -20,7 +21,7 @@ mod seats_and_bids;
 mod state_time;
 mod tickets;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use grid_core::SlotLayout;
@@ -30,13 +31,18 @@ use crate::provider::Book;
 use check::Invariant;
 pub use check::Violation;
 pub(crate) use check::{ReplicaState, RunEvent};
+pub use parking::UnitCounts;
 
 /// All invariants of a run.
 pub(crate) struct Invariants(Vec<Box<dyn Invariant>>);
 
 impl Invariants {
-    /// `provider` holds the simulated payment provider's records.
-    pub(crate) fn new(layout: SlotLayout, provider: Rc<RefCell<Book>>) -> Self {
+    /// `provider` holds the simulated payment provider's records. `unit_counts` receives the figures of the deployed unit.
+    pub(crate) fn new(
+        layout: SlotLayout,
+        provider: Rc<RefCell<Book>>,
+        unit_counts: Rc<Cell<UnitCounts>>,
+    ) -> Self {
         Self(vec![
             Box::new(replicas_agree::ReplicasAgree::default()),
             Box::new(durability::Durability),
@@ -50,6 +56,7 @@ impl Invariants {
             Box::new(one_owner::OneOwner::default()),
             Box::new(money::Money { layout }),
             Box::new(tickets::Tickets { layout, provider }),
+            Box::new(parking::Parking::new(unit_counts)),
             Box::new(domain_state::DomainState),
             Box::new(state_time::StateTime::default()),
             Box::new(node_failures::NodeFailures),

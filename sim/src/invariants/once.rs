@@ -1,12 +1,12 @@
-//! Once: whatever comes under a key a second time is answered with the first reply and changes
-//! nothing.
+//! Invariant `once`: a retry with the same idempotency key gets the first reply and changes nothing. Attempts that were deferred,
+//! or that a deployed unit could not take yet, do not count.
 
 use std::collections::BTreeSet;
 
 use grid_core::Outcome;
 
 use super::check::{Invariant, RunEvent};
-use crate::history::History;
+use crate::history::{History, is_transient};
 
 /// See the module.
 pub(super) struct Once;
@@ -29,6 +29,11 @@ impl Invariant for Once {
             let first = history
                 .get(entry.partition)
                 .and_then(|log| log.first_outcome(*key));
+            let is_new = first.is_none_or(|(index, _)| index == entry.index);
+            let is_deferred = matches!(outcome, Outcome::Deferred);
+            if is_deferred || (is_transient(outcome) && is_new && !carried_out.contains(key)) {
+                continue;
+            }
             let (first_index, first) = first.ok_or_else(|| format!("{place} is unknown"))?;
             let (Outcome::Reply { reply, replayed }, Outcome::Reply { reply: before, .. }) =
                 (outcome, first)

@@ -75,6 +75,7 @@ struct World {
     trace: u64,
     lines: Option<Vec<String>>,
     planted: Option<String>,
+    segment_bytes: Option<u64>,
 }
 
 thread_local! {
@@ -104,6 +105,16 @@ pub fn begin(seed: u64) {
             ..World::default()
         }
     });
+}
+
+/// Sets the size of WAL segments for this run. A log entry may take half of a segment.
+pub fn set_segment_bytes(bytes: u64) {
+    with(|world| world.segment_bytes = Some(bytes));
+}
+
+/// Small by default, so that a simulated log rotates often.
+pub(crate) fn segment_bytes() -> u64 {
+    with(|world| world.segment_bytes).unwrap_or(256 << 10)
 }
 
 /// Returns the next value of the seeded random number generator that all nodes share.
