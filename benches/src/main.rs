@@ -27,6 +27,7 @@ mod harness;
 mod payments;
 mod pump;
 mod ticketing;
+mod units;
 
 use std::process::ExitCode;
 

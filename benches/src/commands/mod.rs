@@ -11,6 +11,7 @@ mod pump_loads;
 mod rush;
 mod scenarios;
 mod transfers;
+mod units;
 mod watch;
 mod year;
 
@@ -42,6 +43,7 @@ use pump_loads::{DatabaseAwayArgs, PumpFaultsArgs, PumpLagArgs};
 use rush::RushArgs;
 use scenarios::{FaultsArgs, RecoveryArgs, RestartArgs, ScaleArgs, SnapshotArgs};
 use transfers::TransfersArgs;
+use units::UnitsArgs;
 use watch::{BareWriterArgs, StormArgs, WatchArgs, WatchSaleArgs, WatchersArgs};
 use year::YearArgs;
 
@@ -60,6 +62,9 @@ pub(crate) enum LoadCommand {
     Bidding(BiddingArgs),
     /// Measure bidding alone, and next to the most expensive reads: lists and resumed subscriptions
     Neighbours(NeighboursArgs),
+    /// Compare the processor time of a deployed counter with that of a hold, and measure ticket sales next to a unit that
+    /// exhausts its fuel (needs the grid's data directory)
+    Units(UnitsArgs),
     /// Measure how registrations slow down ticket sales, by alternating phases with and without them (needs
     /// `mail.server_url`, see --mail-port)
     Accounts(AccountsArgs),
@@ -200,7 +205,7 @@ impl LoadCommand {
             Self::Idle(_) | Self::Rush(_) | Self::Watch(_) | Self::Storm(_) => 1,
             Self::Neighbours(_) | Self::Transfers(_) | Self::Desk(_) | Self::Year(_) => 1,
             Self::Closing(_) | Self::WatchSale(_) | Self::Watchers(_) | Self::BareWriter(_) => 1,
-            Self::Edits(_) | Self::Visitors(_) => 1,
+            Self::Edits(_) | Self::Visitors(_) | Self::Units(_) => 1,
             Self::Snapshot(args) => args.common.threads,
             Self::Recovery(args) => args.threads,
             Self::PumpLag(args) => args.common.threads,
@@ -221,6 +226,7 @@ pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Resu
         LoadCommand::Year(args) => year::run(context, args).await,
         LoadCommand::Rush(args) => rush::run(context, args).await,
         LoadCommand::Neighbours(args) => neighbours::run(context, args).await,
+        LoadCommand::Units(args) => units::run(context, args).await,
         LoadCommand::Accounts(args) => accounts::run(context, args).await,
         LoadCommand::Transfers(args) => transfers::run(context, args).await,
         LoadCommand::Payments(args) => payments::run(context, args).await,
@@ -260,9 +266,14 @@ async fn run_onsale(context: &Context, api: &Api, args: &OnsaleArgs) -> anyhow::
         let map = SeatMap::read(api, event_id).await?;
         if common.rate.is_none() {
             let watch = Stopwatch::start();
-            let (recorder, stages) =
-                crate::ticketing::closed_loop::run(context.output, &plan, api, &event, &map)
-                    .await?;
+            let (recorder, stages) = crate::ticketing::closed_loop::run(
+                context.output,
+                &plan,
+                api,
+                (&event, &map),
+                || {},
+            )
+            .await?;
             let mut run = watch.stop(&recorder, &plan)?;
             if let Some(checker) = common.check.checker(context, api)? {
                 run.check = Some(checker.rush(&stages).await?);

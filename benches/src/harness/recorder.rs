@@ -24,10 +24,11 @@ pub(crate) enum Kind {
     Confirm,
     Release,
     Bid,
+    Unit,
 }
 
 /// Their names, in the order of the enum.
-const KINDS: [&str; 4] = ["hold", "confirm", "release", "bid"];
+const KINDS: [&str; 5] = ["hold", "confirm", "release", "bid", "unit"];
 
 #[derive(Debug)]
 struct Shard {

@@ -173,13 +173,13 @@ async fn make_copies(
     Ok(())
 }
 
-/// Holds seats as fast as the grid allows and returns the events that were used.
+/// Holds seats as fast as the grid allows and returns the events that were used. `on_start` runs after the preparations.
 pub(crate) async fn run(
     output: Output,
     plan: &Plan,
     api: &Api,
-    event: &EventView,
-    map: &SeatMap,
+    (event, map): (&EventView, &SeatMap),
+    on_start: impl FnOnce(),
 ) -> anyhow::Result<(Arc<Recorder>, Vec<Arc<Stage>>)> {
     let rush = Arc::new(Rush {
         labels: map.labels.clone(),
@@ -196,6 +196,7 @@ pub(crate) async fn run(
     await_venues_written(api).await?;
     let warm_up = Arc::new(Recorder::new(Instant::now(), plan.duration, 1)?);
     let sessions = plan.connect(&warm_up).await?;
+    on_start();
     let start = Instant::now() + START_PAUSE;
     let recorder = Arc::new(Recorder::new(start, plan.duration, 1)?);
     let mut tasks = JoinSet::new();

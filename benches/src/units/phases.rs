@@ -1,0 +1,301 @@
+//! The phases of `grid load units`.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, ensure};
+use grid_core::SlotLayout;
+use serde::Serialize;
+use serde_json::{Value, json};
+use spacegrid_client::{Code, Incoming, Request, Socket, read};
+use tokio::task::JoinSet;
+use uuid::Uuid;
+
+use super::{UnitsPlan, micros_each, modules};
+use crate::api::{Api, random_uuid};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::harness::plan::{Plan, START_PAUSE};
+use crate::harness::recorder::{Kind, Recorder};
+use crate::harness::session::{Answer, Target};
+use crate::harness::usage::Usage;
+use crate::rolling::process;
+use crate::seat_map::SeatMap;
+use crate::ticketing::closed_loop;
+use crate::ticketing::onsale::{self, Offer};
+use crate::ticketing::venue::{EventView, create};
+
+const UNITS: [&str; 2] = ["counter", "load_spin"];
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The connections that share the calls to the faulty unit. A gateway limits each connection's rate.
+const SPIN_CONNECTIONS: u32 = 60;
+
+/// The answers of the faulty unit.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub(super) struct Spun {
+    pub(super) ran: u64,
+    pub(super) refused: u64,
+}
+
+pub(super) struct Phases<'a> {
+    context: &'a Context,
+    plan: &'a UnitsPlan,
+    api: Api,
+    layout: SlotLayout,
+    pids: Vec<i32>,
+    event: EventView,
+    map: SeatMap,
+}
+
+impl<'a> Phases<'a> {
+    /// Deploys the units.
+    pub(super) async fn prepare(
+        context: &'a Context,
+        plan: &'a UnitsPlan,
+        event_id: Uuid,
+    ) -> anyhow::Result<Self> {
+        let (api, grid) = (context.api()?, context.grid_file()?);
+        let pids: Option<_> = grid
+            .nodes
+            .iter()
+            .map(|node| process(&context.data_dir, node.id))
+            .collect();
+        let phases = Self {
+            layout: SlotLayout::new(grid.partitions).context("the grid has no partitions")?,
+            pids: pids.context("every node must run on this machine")?,
+            event: EventView::read(&api, event_id).await?,
+            map: SeatMap::read(&api, event_id).await?,
+            context,
+            plan,
+            api,
+        };
+        if let Some(unit) = phases.listed().await?.first() {
+            let unit = &unit["status"]["unit"];
+            return Err(Failure::Usage(format!(
+                "the benchmark would replace and remove the unit {unit}: use another grid"
+            ))
+            .into());
+        }
+        for module in [modules::COUNTER, &modules::spin()] {
+            let _: Value = phases.api.send("/admin/v1/units", module).await?;
+        }
+        while phases
+            .listed()
+            .await?
+            .iter()
+            .any(|unit| !unit["pending"].is_null())
+        {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+        Ok(phases)
+    }
+
+    /// The grid's entries for the benchmark's units.
+    async fn listed(&self) -> anyhow::Result<Vec<Value>> {
+        let list: Value = self.api.get("/admin/v1/units").await?;
+        let all = list["units"].as_array().into_iter().flatten();
+        Ok(all
+            .filter(|unit| UNITS.iter().any(|name| unit["status"]["unit"] == *name))
+            .cloned()
+            .collect())
+    }
+
+    pub(super) async fn remove_units(&self) -> anyhow::Result<()> {
+        for unit in UNITS {
+            let _: Value = self
+                .api
+                .post(&format!("/admin/v1/units/{unit}/remove"), &json!({}), None)
+                .await?;
+        }
+        Ok(())
+    }
+
+    fn processor_time(&self) -> Duration {
+        self.pids
+            .iter()
+            .filter_map(|pid| Usage::read(*pid))
+            .map(|usage| usage.cpu)
+            .sum()
+    }
+
+    fn phase(&self, number: u32, rate: Option<u32>) -> Plan {
+        let seed = self.plan.phase.seed.wrapping_add(number.into());
+        Plan {
+            seed,
+            rate: rate.map(f64::from),
+            ..self.plan.phase.clone()
+        }
+    }
+
+    /// The processor time per request in µs, and the requests per second.
+    fn cost(&self, before: Duration, recorder: &Recorder) -> anyhow::Result<(f64, f64)> {
+        let (used, figures) = (
+            self.processor_time().saturating_sub(before),
+            recorder.figures()?,
+        );
+        let done = figures.succeeded.values().sum();
+        Ok((micros_each(used, done), done as f64 / figures.seconds))
+    }
+
+    pub(super) async fn holds(&self, round: u32) -> anyhow::Result<(f64, f64)> {
+        let (plan, mut before) = (self.phase(round, None), Duration::ZERO);
+        let on_start = || before = self.processor_time();
+        let (recorder, _) = closed_loop::run(
+            self.context.output,
+            &plan,
+            &self.api,
+            (&self.event, &self.map),
+            on_start,
+        )
+        .await?;
+        self.cost(before, &recorder)
+    }
+
+    /// Each connection adds to a counter of its own. Each reply must equal the number of the connection's acknowledged commands.
+    pub(super) async fn counters(&self, round: u32) -> anyhow::Result<(f64, f64)> {
+        let plan = self.phase(round, None);
+        let sessions = plan
+            .connect(&Arc::new(Recorder::new(Instant::now(), plan.duration, 1)?))
+            .await?;
+        let start = Instant::now() + START_PAUSE;
+        let recorder = Arc::new(Recorder::new(start, plan.duration, 1)?);
+        let (mut tasks, wrong, before) = (
+            JoinSet::new(),
+            Arc::new(AtomicU64::new(0)),
+            self.processor_time(),
+        );
+        for (number, session) in sessions.into_iter().enumerate() {
+            let (mut session, mut pace) = (
+                session.counted_by(Arc::clone(&recorder)),
+                plan.pace(number, start),
+            );
+            let entity = format!("counter/counter/{round}-{number}");
+            let data = json!({"entity": entity, "name": "add", "input": {"amount": 1}}).to_string();
+            let wrong = Arc::clone(&wrong);
+            tasks.spawn(async move {
+                let mut expected = 0;
+                while let Some(due) = session.next_turn(&mut pace).await {
+                    let request = Request::Call {
+                        name: "unit_command",
+                        data: &data,
+                    };
+                    if let Answer::Reply(Counted { value }) =
+                        session.request(Kind::Unit, request, due).await
+                    {
+                        expected += 1;
+                        wrong.fetch_add(u64::from(value != expected), Ordering::Relaxed);
+                    }
+                }
+            });
+        }
+        plan.watch(self.context.output, "counters, seconds", start, tasks)
+            .await?;
+        ensure!(
+            wrong.load(Ordering::Relaxed) == 0,
+            "a counter differs from its acknowledged commands"
+        );
+        self.cost(before, &recorder)
+    }
+
+    /// Sells a copy of the event, and returns the median latency in ms.
+    pub(super) async fn sale(&self, round: u32, spin_rate: u32) -> anyhow::Result<(f64, Spun)> {
+        let event_id = create(&self.api, &self.event.copy(&self.map, round, true)).await?;
+        let offer = Offer {
+            event_id,
+            limit: self.event.max_seats_per_buyer,
+            map: SeatMap::read(&self.api, event_id).await?,
+        };
+        let (entity, target) = (
+            self.entity_beside(event_id)?,
+            Target::new(self.api.gateways())?,
+        );
+        let ending = tokio_util::sync::CancellationToken::new();
+        let mut spinners = JoinSet::new();
+        for number in (0..SPIN_CONNECTIONS).filter(|_| spin_rate > 0) {
+            let socket = Socket::open(target.authority(number as usize), random_uuid()?).await?;
+            let interval = Duration::from_secs(SPIN_CONNECTIONS.into()) / spin_rate;
+            let ticks = tokio::time::interval_at(
+                (Instant::now() + interval * number / SPIN_CONNECTIONS).into(),
+                interval,
+            );
+            spinners.spawn(spin(socket, entity.clone(), ticks, ending.clone()));
+        }
+        let (recorder, _) = onsale::run(
+            self.context.output,
+            &self.phase(round, Some(self.plan.sale_rate)),
+            offer,
+        )
+        .await?;
+        ending.cancel();
+        let mut total = Spun::default();
+        for spun in spinners.join_all().await {
+            let Spun { ran, refused } = spun?;
+            (total.ran, total.refused) = (total.ran + ran, total.refused + refused);
+        }
+        ensure!(spin_rate == 0 || total.ran > 0, "the faulty unit never ran");
+        Ok((recorder.figures()?.latency.p50_ms, total))
+    }
+
+    /// An entity of the faulty unit in the event's partition.
+    fn entity_beside(&self, event_id: Uuid) -> anyhow::Result<String> {
+        let mut ids = (0_u32..).map(|id| format!("load_spin/thing/{id}"));
+        let found = ids.find(|entity| {
+            self.layout.partition_of(key_of(entity)) == self.layout.partition_of(event_id)
+        });
+        found.context("no entity lies in the event's partition")
+    }
+}
+
+#[derive(serde::Deserialize)]
+struct Counted {
+    value: u64,
+}
+
+/// An entity's partition key, as `docs/reference/units.md` defines it.
+fn key_of(entity: &str) -> Uuid {
+    use sha2::Digest as _;
+
+    let hash = sha2::Sha256::digest(format!("spacegrid-entity/{entity}/"));
+    uuid::Builder::from_custom_bytes(std::array::from_fn(|index| hash[index])).into_uuid()
+}
+
+/// Calls the faulty unit on a fixed schedule, without waiting for answers and without heeding them.
+async fn spin(
+    mut socket: Socket,
+    entity: String,
+    mut ticks: tokio::time::Interval,
+    ending: tokio_util::sync::CancellationToken,
+) -> anyhow::Result<Spun> {
+    let data = json!({"entity": entity, "name": "spin"}).to_string();
+    let (mut spun, mut id) = (Spun::default(), 0);
+    loop {
+        tokio::select! {
+            () = ending.cancelled() => return Ok(spun),
+            _ = ticks.tick() => {
+                id += 1;
+                socket.send(Request::Call { name: "unit_command", data: &data }.write(id).into()).await?;
+            }
+            text = socket.receive() => match read(&text?) {
+                Incoming::Refused { code: Code::Overloaded, .. } => spun.refused += 1,
+                Incoming::Refused { code: Code::RateLimited, .. } => anyhow::bail!("a gateway's rate limit is in the way"),
+                _ => spun.ran += 1,
+            },
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use processing_unit::units::{Address, module};
+
+    #[test]
+    fn the_key_and_the_module_are_those_that_the_grid_expects() {
+        let entity = "load_spin/thing/7";
+        assert_eq!(super::key_of(entity), Address::parse(entity).unwrap().key);
+        assert_eq!(
+            module::prepare(&super::modules::spin()).unwrap().1.name,
+            "load_spin"
+        );
+    }
+}
