@@ -190,6 +190,28 @@ fn saleroom(change: &saleroom::Change) -> Option<(&'static str, Uuid, Value)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::pump::tests::fixtures;
+
+    #[test]
+    fn payloads_have_no_id_payment_reference_or_reserve() {
+        let changes = [
+            fixtures::auction_created(10, 11),
+            fixtures::bid_placed(10, 12, 11_000, 1),
+            fixtures::bid_withdrawn(10, 12, None, 0),
+            fixtures::auction_sold(10, 13, 16_000),
+            fixtures::seats_held(20, 21, &[1, 2]),
+            fixtures::seats_expired(20, 21, &[1, 2]),
+            fixtures::seats_sold(20, 22, &[1, 2], "card-4242"),
+        ];
+        // Every ID of the fixtures starts with zeros, and their reserve price is 15000.
+        for change in &changes {
+            let (name, _, data) = exportable(change).expect("exportable");
+            let text = data.to_string();
+            for private in ["00000000-", "card-4242", "15000"] {
+                assert!(!text.contains(private), "{name}: {text}");
+            }
+        }
+    }
 
     #[test]
     fn the_guide_lists_every_type() {
