@@ -67,10 +67,14 @@ pub const OPEN_MESSAGES_MAX: u32 = 512;
 /// A unit's undelivered webhooks in one partition.
 pub const OPEN_WEBHOOKS_MAX: u32 = 512;
 
-/// The fuel per ms that a unit's commands may use in one partition, and likewise its queries on one replica. This is about
-/// a sixth of a core.
+/// The fuel per ms that a unit's commands may use in one partition, and likewise its queries on one replica. This is a
+/// third to two thirds of a core.
 pub const CALLS_FUEL_PER_MS: u64 = 100_000;
-/// The same for its timers, messages and migrations together.
+/// A command's fuel beyond this amount counts [`LONG_COMMAND_WEIGHT`] times towards the share.
+pub const LONG_COMMAND_FUEL: u64 = 500_000;
+/// A command cannot be interrupted, so a long one delays all other requests of its partition, and has to be rare.
+pub const LONG_COMMAND_WEIGHT: u64 = 10;
+/// The fuel per ms for a unit's timers, messages and migrations together.
 pub const BACKGROUND_FUEL_PER_MS: u64 = 50_000;
 /// A unit may use its share this far in advance, in ms.
 pub const BURST_MS: u64 = 200;

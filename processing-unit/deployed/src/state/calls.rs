@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::entities::{Entity, Timer, TimerId, timer_bytes, value_bytes};
 use super::registry::LogSource;
+use super::share::command_cost;
 use super::versions::{Step, Versions};
 use super::{Entry, Units, Work};
 use crate::interface::Kind;
@@ -166,7 +167,7 @@ impl Units {
             work.entry.spend(fuel);
             work.unit
                 .commands
-                .spend(now, fuel, CALLS_FUEL_PER_MS, busy_shares);
+                .spend(now, command_cost(fuel), CALLS_FUEL_PER_MS, busy_shares);
             let wait_ms = work.unit.commands.wait_ms(now);
             Called {
                 outcome,

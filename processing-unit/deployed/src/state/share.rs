@@ -3,10 +3,17 @@
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::limits::BURST_MS;
+use crate::limits::{BURST_MS, CALL_FUEL_MAX, LONG_COMMAND_FUEL, LONG_COMMAND_WEIGHT};
 
 /// This many busy shares get their full rates. More of them divide the same total.
 const BUSY_SHARES_MAX: u64 = 3;
+
+/// The amount that a command with this much fuel takes from its unit's share. Fuel above [`CALL_FUEL_MAX`] belongs to a migration,
+/// which runs once for each entity, and counts once.
+pub(super) fn command_cost(fuel: u64) -> u64 {
+    let long = fuel.min(CALL_FUEL_MAX).saturating_sub(LONG_COMMAND_FUEL);
+    fuel + long * (LONG_COMMAND_WEIGHT - 1)
+}
 
 /// Holds the time by which all fuel that was spent so far is paid off.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]

@@ -1,6 +1,8 @@
 //! A call that traps or reaches a limit is rejected, changes nothing, and leaves a message for the unit's author.
 
-use deployed_units::limits::{BURST_MS, CALL_FUEL_MAX, CALLS_FUEL_PER_MS, ENTITY_BYTES_MAX};
+use deployed_units::limits::{
+    BURST_MS, CALL_FUEL_MAX, CALLS_FUEL_PER_MS, ENTITY_BYTES_MAX, LONG_COMMAND_FUEL,
+};
 use deployed_units::{Cause, Outcome, Role, Roles};
 use serde_json::{Value, json};
 use test_support::modules::{COUNTER, PARKING_1};
@@ -191,8 +193,12 @@ fn a_full_entity_rejects_growth_and_can_still_shrink() {
 }
 
 #[test]
-fn a_unit_that_exhausts_its_fuel_gets_its_share_and_no_more() {
-    let mut grid = grid_with("command", "(loop $l (br $l))");
+fn a_unit_with_short_commands_gets_its_share_and_no_more() {
+    // Counts to 20,000 in the first word of the memory.
+    let count = "(i32.store (i32.const 0) (i32.const 0)) (loop $l \
+        (i32.store (i32.const 0) (i32.add (i32.load (i32.const 0)) (i32.const 1))) \
+        (br_if $l (i32.lt_u (i32.load (i32.const 0)) (i32.const 20000))))";
+    let mut grid = grid_with("command", count);
     grid.deploy(COUNTER);
     let (thing, counter) = (
         grid.entity_in("test/thing/", 0),
@@ -207,11 +213,22 @@ fn a_unit_that_exhausts_its_fuel_gets_its_share_and_no_more() {
     }
     let share = (500 + BURST_MS) * CALLS_FUEL_PER_MS;
     assert!(
-        grid.status().fuel.abs_diff(share) <= CALL_FUEL_MAX + 200_000,
+        grid.status().fuel.abs_diff(share) <= LONG_COMMAND_FUEL,
         "{:?}",
         grid.status()
     );
     grid.command(&counter, "add", json!({"amount": 1})).done();
+}
+
+/// Such a call takes up to 60 ms. Each one then gets a later time, which must not pay for the call before it.
+#[test]
+fn commands_that_exhaust_their_fuel_run_about_twice_a_second() {
+    let mut grid = grid_with("command", "(loop $l (br $l))");
+    let ran = (0..100).filter(|_| {
+        grid.run_for(60);
+        grid.command(THING, "run", json!({})).fuel > 0
+    });
+    assert_eq!(ran.count(), 14);
 }
 
 #[test]
