@@ -234,7 +234,12 @@ impl<'a> Phases<'a> {
             (total.ran, total.refused) = (total.ran + ran, total.refused + refused);
         }
         ensure!(spin_rate == 0 || total.ran > 0, "the faulty unit never ran");
-        Ok((recorder.figures()?.latency.p50_ms, total))
+        let figures = recorder.figures()?;
+        ensure!(
+            figures.succeeded.values().any(|count| *count > 0),
+            "no request of the ticket sale succeeded, so it has no median"
+        );
+        Ok((figures.latency.p50_ms, total))
     }
 
     /// An entity of the faulty unit in the event's partition.
