@@ -551,12 +551,13 @@ async fn what_released_builds_stored_opens_whole_and_goes_on() {
             "{early:?}"
         );
         grid.run(&["upgrade", "finish"]).done();
+        everything_is_there(&grid, &release).await;
+        secrets_still_work(&grid, &release).await;
+        // A deployment adds a record, so it follows the comparison.
         wait_for("units can be deployed", async || {
             (try_deploy(&grid, COUNTER, &[]).code == 0).then_some(())
         })
         .await;
-        everything_is_there(&grid, &release).await;
-        secrets_still_work(&grid, &release).await;
         let verdict = grid.run(&["verify", "--no-database"]).done();
         assert_eq!(verdict["ok"], true, "{verdict}");
         grid.stop().await;
