@@ -59,6 +59,8 @@ export class Basket {
     this.holds = new Map();
     /** @type {Ticket[]} */
     this.tickets = [];
+    /** Counts the changes of `holds` and `tickets`, so that a slow response cannot undo a later change. */
+    this.revision = 0;
     this.holdSeconds = 300;
     this.seatsMax = Infinity;
     /** Whether seats may be chosen: where there is a waiting room, not before the visitor's turn. */
@@ -143,6 +145,7 @@ export class Basket {
       if (!(await isKnown())) {
         return;
       }
+      const { revision } = this;
       /** @type {[Page<OwnHold>, Page<OwnTicket>]} */
       const [holds, tickets] = await Promise.all([
         grid.get(`/v1/me/holds?limit=${LIST_LIMIT}`),
@@ -151,6 +154,11 @@ export class Basket {
       if (!this.till && holds.items.some((hold) => hold.event_id === this.eventId)) {
         await this.loadTill();
       }
+      if (revision !== this.revision) {
+        await this.load();
+        return;
+      }
+      this.revision += 1;
       this.holds = new Map(holds.items.filter((hold) => hold.event_id === this.eventId && !this.isDoomed(hold)).map((hold) => [hold.hold_id, hold]));
       this.tickets = tickets.items.filter((ticket) => ticket.event_id === this.eventId);
       this.changed();
@@ -325,6 +333,7 @@ export class Basket {
 
   /** The server ended a hold. @param {string} holdId */
   holdExpired(holdId) {
+    this.revision += 1;
     if (this.holds.delete(holdId)) {
       tell("error", t("Your time ran out and the seats went back on sale."));
       this.changed();
@@ -366,6 +375,7 @@ export class Basket {
 
   /** @param {Hold} hold */
   held(hold) {
+    this.revision += 1;
     this.holds.set(hold.hold_id, hold);
     followHold(this.eventId, hold.hold_id);
     this.tabs.postMessage("held");
@@ -429,6 +439,7 @@ export class Basket {
     try {
       for (const holdId of [...this.holds.keys()]) {
         const bought = await grid.confirmHold(this.eventId, holdId, reference, { key: `buy-${holdId}-${reference}` });
+        this.revision += 1;
         this.holds.delete(holdId);
         this.tickets = [...this.tickets, ...bought.tickets];
       }
@@ -498,6 +509,7 @@ export class Basket {
     try {
       for (const { hold_id: holdId } of this.payable) {
         await grid.releaseHold(this.eventId, holdId, { key: `release-${holdId}` });
+        this.revision += 1;
         this.holds.delete(holdId);
       }
       this.tabs.postMessage("given back");

@@ -256,7 +256,11 @@ impl Page {
         {
             if tokio::time::Instant::now() > deadline {
                 let text = self.eval("document.body.innerText").await;
-                panic!("in vain: {expression}\n{:#?}\n{text}", self.faults);
+                // The condition comes last, because CI keeps only the end of a long message.
+                panic!(
+                    "{text}\n{:#?}\nnever became true: {expression}",
+                    self.faults
+                );
             }
             tokio::time::sleep(Duration::from_millis(20)).await;
         }

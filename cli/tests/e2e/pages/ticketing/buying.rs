@@ -125,6 +125,27 @@ async fn hold_early(page: &mut Page) {
     page.until(&says("price-code-message", "No code")).await;
 }
 
+/// Delays the next hold request until `sendHold()`, and the next response with the buyer's holds until `deliverList()`.
+async fn delay_the_hold_and_the_list_of_holds(page: &mut Page) {
+    page.eval(
+        "const send = WebSocket.prototype.send;
+         WebSocket.prototype.send = function (text) {
+           if (!text.includes('hold_seats')) return send.call(this, text);
+           WebSocket.prototype.send = send;
+           globalThis.sendHold = () => send.call(this, text);
+         };
+         const plainFetch = fetch;
+         globalThis.fetch = async (address, options) => {
+           if (!String(address).includes('/v1/me/holds')) return plainFetch(address, options);
+           globalThis.fetch = plainFetch;
+           const response = await plainFetch(address, options);
+           await new Promise((resolve) => (globalThis.deliverList = resolve));
+           return response;
+         }; 0",
+    )
+    .await;
+}
+
 /// The organiser edits while somebody buys: the basket keeps its prices, and nothing is held at one that was not shown.
 async fn buy_in_a_hall_that_changes(grid: &Grid, browser: &Browser) {
     let event = club(grid).await;
@@ -149,27 +170,23 @@ async fn buy_in_a_hall_that_changes(grid: &Grid, browser: &Browser) {
     // The page learns of the new name before its clock says that the sale is open.
     page.until("!document.getElementById('hold').disabled")
         .await;
-    // The request is on its way while the price changes.
-    page.eval(
-        "const send = WebSocket.prototype.send;
-         WebSocket.prototype.send = function (text) {
-           if (!text.includes('hold_seats')) return send.call(this, text);
-           WebSocket.prototype.send = send;
-           globalThis.arrive = () => send.call(this, text);
-         }; 0",
-    )
-    .await;
+    delay_the_hold_and_the_list_of_holds(&mut page).await;
     click(&mut page, "#hold").await;
     let dearer = json!({"section": "Stalls", "price": {"amount": "60.00", "currency": "EUR"}});
     let added = json!({"name": "Box", "price": "80.00", "rows": [{"name": "A", "seats": 2}]});
     edit("hall", json!({"changes": [dearer], "add": [added]})).await;
-    page.until("globalThis.arrive && (arrive(), true)").await;
+    page.until("globalThis.sendHold && globalThis.deliverList")
+        .await;
+    page.eval("sendHold()").await;
     page.until(&says("offer-text", "€60.00 in all, not €50.00"))
         .await;
     click(&mut page, "#offer-yes").await;
     page.until(&says("total", "€440.00")).await;
+    // The list was read before the new hold existed, and must not replace it.
+    page.eval("deliverList()").await;
     page.until(&says("available", "505 of 514")).await;
     page.until(&says("held", "wheelchair place€20.00")).await;
+    assert_eq!(page.eval(&says("total", "€440.00")).await, true);
 
     let row =
         json!({"section": "Stalls", "row": "A", "seats": ["1", "2"], "seat_use": "taken_out"});
