@@ -180,14 +180,7 @@ impl Session<'_> {
             match slice {
                 None => self.save().await?,
                 Some(Err(FeedError::CursorTooOld)) => return Ok(()),
-                Some(slice) => {
-                    let slice = slice?;
-                    // A feed keeps its finished replay until the next change, and other partitions would wait for that slot.
-                    if client.applied_index(partition) <= Some(slice.upto_index) {
-                        feed = client.follow_in_background(partition, feed.cursor());
-                    }
-                    self.publish_slice(&slice).await?;
-                }
+                Some(slice) => self.publish_slice(&slice?).await?,
             }
         }
     }

@@ -340,6 +340,8 @@ async fn next_local(
             }
             RecentChanges::TooOld => return next_of_past(source, replaying, after, present).await,
             RecentChanges::Nothing => {
+                // A replay that has reached the present must free its slot, even if no further change arrives.
+                *replaying = Replaying::No;
                 if source.replica.fault().is_some() || applied.changed().await.is_err() {
                     return Err(FeedError::Stopped);
                 }
