@@ -165,7 +165,7 @@ impl Work<'_> {
             Outcome::Unknown(reason) => self.log_error(to, name, reason),
             Outcome::Done(_) | Outcome::Failed(_) | Outcome::Busy(_) => {}
         }
-        (outcome, fuel)
+        (outcome, fuel.total())
     }
 
     fn fire_timer(&mut self) -> Option<u64> {

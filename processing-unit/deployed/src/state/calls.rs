@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::entities::{Entity, Timer, TimerId, timer_bytes, value_bytes};
 use super::registry::LogSource;
-use super::share::command_cost;
+use super::share::Fuel;
 use super::versions::{Step, Versions};
 use super::{Entry, Units, Work};
 use crate::interface::Kind;
@@ -162,16 +162,16 @@ impl Units {
         let called = self.with(entry, &to.unit, |work| {
             let (outcome, fuel) = match work.unit.commands.wait_ms(now) {
                 0 => work.run(task),
-                _ => (Outcome::Busy(SHARE_USED.to_owned()), 0),
+                _ => (Outcome::Busy(SHARE_USED.to_owned()), Fuel::default()),
             };
-            work.entry.spend(fuel);
+            work.entry.spend(fuel.total());
             work.unit
                 .commands
-                .spend(now, command_cost(fuel), CALLS_FUEL_PER_MS, busy_shares);
+                .spend(now, fuel.command_cost(), CALLS_FUEL_PER_MS, busy_shares);
             let wait_ms = work.unit.commands.wait_ms(now);
             Called {
                 outcome,
-                fuel,
+                fuel: fuel.total(),
                 wait_ms,
             }
         });
@@ -185,12 +185,12 @@ impl Units {
 
 impl Work<'_> {
     /// Runs a task, commits its effects if it succeeds, and logs its failure. Returns the outcome and the fuel.
-    pub(super) fn run(&mut self, mut task: Task<'_>) -> (Outcome, u64) {
+    pub(super) fn run(&mut self, mut task: Task<'_>) -> (Outcome, Fuel) {
         let handler = match Handler::find(&self.unit.versions, &task) {
             Ok(handler) => handler,
-            Err(outcome) => return (outcome, 0),
+            Err(outcome) => return (outcome, Fuel::default()),
         };
-        let mut fuel = 0;
+        let mut fuel = Fuel::default();
         let at = self.entry.now();
         let source = LogSource {
             at,
@@ -198,7 +198,7 @@ impl Work<'_> {
             entity: task.to,
             handler: task.name,
         };
-        let outcome = match self.migrate(task.to, handler.shape, &mut fuel) {
+        let outcome = match self.migrate(task.to, handler.shape, &mut fuel.migration) {
             Err(failure) => Outcome::Failed(failure),
             Ok(()) => {
                 let inputs = Inputs {
@@ -208,7 +208,7 @@ impl Work<'_> {
                 };
                 let entity = self.entities.get(task.to.key).map(AsRef::as_ref);
                 let run = handler.run(task.kind, &task.to.id, entity, inputs);
-                fuel += run.fuel;
+                fuel.handler = run.fuel;
                 for line in &run.effects.logs {
                     self.unit.logs.push(source, false, line);
                 }
@@ -222,7 +222,7 @@ impl Work<'_> {
             }
         };
         self.unit.calls += 1;
-        self.unit.fuel += fuel;
+        self.unit.fuel += fuel.total();
         if let Outcome::Failed(failure) = &outcome {
             self.unit.failures += 1;
             self.unit.logs.push(source, true, &failure.message);

@@ -3,16 +3,27 @@
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::limits::{BURST_MS, CALL_FUEL_MAX, LONG_COMMAND_FUEL, LONG_COMMAND_WEIGHT};
+use crate::limits::{BURST_MS, LONG_COMMAND_FUEL, LONG_COMMAND_WEIGHT};
 
 /// This many busy shares get their full rates. More of them divide the same total.
 const BUSY_SHARES_MAX: u64 = 3;
 
-/// The amount that a command with this much fuel takes from its unit's share. Fuel above [`CALL_FUEL_MAX`] belongs to a migration,
-/// which runs once for each entity, and counts once.
-pub(super) fn command_cost(fuel: u64) -> u64 {
-    let long = fuel.min(CALL_FUEL_MAX).saturating_sub(LONG_COMMAND_FUEL);
-    fuel + long * (LONG_COMMAND_WEIGHT - 1)
+/// The fuel that a task has used.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Fuel {
+    pub(super) migration: u64,
+    pub(super) handler: u64,
+}
+
+impl Fuel {
+    pub(super) const fn total(self) -> u64 {
+        self.migration + self.handler
+    }
+
+    /// The amount that a command takes from its unit's share. A migration runs once for each entity, so it is never weighted.
+    pub(super) const fn command_cost(self) -> u64 {
+        self.total() + self.handler.saturating_sub(LONG_COMMAND_FUEL) * (LONG_COMMAND_WEIGHT - 1)
+    }
 }
 
 /// Holds the time by which all fuel that was spent so far is paid off.
@@ -41,5 +52,18 @@ impl Share {
         let weight = if self.is_busy(now) { busy_shares } else { 0 };
         let cost_us = fuel * 1_000 * weight.max(BUSY_SHARES_MAX) / (fuel_per_ms * BUSY_SHARES_MAX);
         self.paid_until_us = self.paid_until_us.max(now.as_millis() * 1_000) + cost_us;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_long_handler_is_weighted() {
+        let cost = |migration, handler| Fuel { migration, handler }.command_cost();
+        let long = LONG_COMMAND_FUEL;
+        assert_eq!(cost(2 * long, long), 3 * long);
+        assert_eq!(cost(0, long + 1), long + LONG_COMMAND_WEIGHT);
     }
 }

@@ -226,7 +226,13 @@ fn commands_that_exhaust_their_fuel_run_about_twice_a_second() {
     let mut grid = grid_with("command", "(loop $l (br $l))");
     let ran = (0..100).filter(|_| {
         grid.run_for(60);
-        grid.command(THING, "run", json!({})).fuel > 0
+        let called = grid.command(THING, "run", json!({}));
+        let is_refused = matches!(called.outcome, Outcome::Busy(_));
+        assert!(
+            called.wait_ms > 0 && is_refused == (called.fuel == 0),
+            "{called:?}"
+        );
+        !is_refused
     });
     assert_eq!(ran.count(), 14);
 }
