@@ -11,6 +11,8 @@ use wasmi::{
 
 use super::frame::{Effects, Frame};
 use super::imports::{self, Host};
+use super::memory_image::MemoryImage;
+use super::slices::call_in_slices;
 use crate::json::Json;
 use crate::limits::{DESCRIBE_FUEL_MAX, MEMORY_PAGES_MAX, STACK_VALUES_MAX};
 use crate::messages::{Cause, Failure, Outcome};
@@ -47,7 +49,7 @@ struct Instance {
     fuel: Global,
     stop: Global,
     initial_globals: Vec<(Global, Val)>,
-    initial_memory: Vec<u8>,
+    initial_memory: MemoryImage,
 }
 
 /// The result of running a handler. The effects count only if the outcome is [`Outcome::Done`], except for the log lines.
@@ -119,9 +121,9 @@ impl Program {
             }
         };
         let mut run = instance.run(handler, frame, fuel_max);
-        run.fuel += CALL_FUEL + (instance.initial_memory.len() / RESET_BYTES_PER_FUEL) as u64;
+        run.fuel += CALL_FUEL + (instance.initial_memory.size() / RESET_BYTES_PER_FUEL) as u64;
         if !instance.reset() {
-            let bytes = self.bytes.len() + 4 * instance.initial_memory.len();
+            let bytes = self.bytes.len() + 4 * instance.initial_memory.size();
             run.fuel += (bytes / INSTANCE_BYTES_PER_FUEL) as u64;
         } else if let Ok(mut idle) = compiled.idle.lock()
             && idle.len() < IDLE_INSTANCES_MAX
@@ -139,6 +141,7 @@ impl Compiled {
         let mut config = Config::default();
         config
             .compilation_mode(CompilationMode::Eager)
+            .consume_fuel(true)
             .set_max_recursion_depth(values)
             .set_max_stack_height(values * 256);
         // An engine never frees compiled code, so each module has its own.
@@ -176,7 +179,7 @@ impl Compiled {
             call: instance.get_typed_func(&store, CALL)?,
             describe: instance.get_typed_func(&store, DESCRIBE)?,
             initial_globals: globals.map(|one| (one, one.get(&store))).collect(),
-            initial_memory: memory.data(&store).to_vec(),
+            initial_memory: MemoryImage::of(memory.data(&store)),
             store,
             memory,
             fuel,
@@ -193,8 +196,8 @@ impl Instance {
         let result = filled
             .map_err(wasmi::Error::from)
             .and_then(|()| match handler {
-                Some(handler) => self.call.call(&mut *store, handler),
-                None => self.describe.call(&mut *store, ()),
+                Some(handler) => call_in_slices(store, self.call, handler),
+                None => call_in_slices(store, self.describe, ()),
             });
         let left = self.fuel.get(&*store).i64().unwrap_or(-1);
         let frame = store.data_mut().frame.take();
@@ -249,10 +252,10 @@ impl Instance {
     /// Restores the state of a new instance. Returns false if the instance cannot be used again.
     fn reset(&mut self) -> bool {
         let memory = self.memory.data_mut(&mut self.store);
-        if memory.len() != self.initial_memory.len() || memory.len() > IDLE_MEMORY_BYTES_MAX {
+        if memory.len() != self.initial_memory.size() || memory.len() > IDLE_MEMORY_BYTES_MAX {
             return false;
         }
-        memory.copy_from_slice(&self.initial_memory);
+        self.initial_memory.restore(memory);
         let mut globals = self.initial_globals.iter();
         globals.all(|(global, value)| global.set(&mut self.store, value.clone()).is_ok())
     }
