@@ -6,8 +6,6 @@
 mod modules;
 mod phases;
 
-use std::time::Duration;
-
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -84,10 +82,6 @@ pub(crate) async fn run(
         ),
         rounds,
     })
-}
-
-fn micros_each(time: Duration, requests: u64) -> f64 {
-    time.as_secs_f64() * 1e6 / requests.max(1) as f64
 }
 
 impl Report {

@@ -12,12 +12,12 @@ use spacegrid_client::{Code, Incoming, Request, Socket, read};
 use tokio::task::JoinSet;
 use uuid::Uuid;
 
-use super::{UnitsPlan, micros_each, modules};
+use super::{UnitsPlan, modules};
 use crate::api::{Api, random_uuid};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::harness::plan::{Plan, START_PAUSE};
-use crate::harness::recorder::{Kind, Recorder};
+use crate::harness::recorder::{Figures, Kind, Recorder};
 use crate::harness::session::{Answer, Target};
 use crate::harness::usage::Usage;
 use crate::rolling::process;
@@ -134,8 +134,8 @@ impl<'a> Phases<'a> {
             self.processor_time().saturating_sub(before),
             recorder.figures()?,
         );
-        let done = figures.succeeded.values().sum();
-        Ok((micros_each(used, done), done as f64 / figures.seconds))
+        let done = successes(&figures)? as f64;
+        Ok((used.as_secs_f64() * 1e6 / done, done / figures.seconds))
     }
 
     pub(super) async fn holds(&self, round: u32) -> anyhow::Result<(f64, f64)> {
@@ -235,10 +235,7 @@ impl<'a> Phases<'a> {
         }
         ensure!(spin_rate == 0 || total.ran > 0, "the faulty unit never ran");
         let figures = recorder.figures()?;
-        ensure!(
-            figures.succeeded.values().any(|count| *count > 0),
-            "no request of the ticket sale succeeded, so it has no median"
-        );
+        successes(&figures)?;
         Ok((figures.latency.p50_ms, total))
     }
 
@@ -250,6 +247,18 @@ impl<'a> Phases<'a> {
         });
         found.context("no entity lies in the event's partition")
     }
+}
+
+/// Counts a phase's successful requests. A phase without any has no cost and no median, so it fails.
+fn successes(figures: &Figures) -> anyhow::Result<u64> {
+    let count = figures.succeeded.values().sum();
+    ensure!(
+        count > 0,
+        "no request of a phase succeeded (rejections: {:?}, errors: {:?}): check the grid with `grid doctor`, and run on an idle machine",
+        figures.refusals,
+        figures.errors
+    );
+    Ok(count)
 }
 
 #[derive(serde::Deserialize)]
