@@ -40,6 +40,8 @@ pub const LEVEL_BUDGETS: u16 = 16;
 pub const LEVEL_ACCESS: u16 = 17;
 /// Users deploy their own processing units.
 pub const LEVEL_UNITS: u16 = 18;
+/// An order keeps its terms, an event's deadlines move with its date, and a ticket's current holder is notified.
+pub const LEVEL_TERMS: u16 = 19;
 
 /// The newest level that this build knows.
-pub(crate) const LEVEL_NEWEST: u16 = LEVEL_UNITS;
+pub(crate) const LEVEL_NEWEST: u16 = LEVEL_TERMS;
