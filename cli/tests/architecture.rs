@@ -156,6 +156,7 @@ fn the_pure_crates_have_no_way_to_the_outside() {
         "sha2",
         "smallvec",
         "thiserror",
+        "unicode-normalization",
         "uuid",
         "wasm-encoder",
         "wasmi",

@@ -54,6 +54,7 @@ mod unit;
 pub mod units;
 
 pub use archive::unpacked::Unpacked;
+pub use common::folding::{fold, fold_code};
 pub use common::named::Named;
 pub use feature_level::*;
 pub use ids::{AuctionId, BidId, EventId, HoldId, ItemId, TicketId, UserId};

@@ -1,5 +1,6 @@
 //! Storage, encoding and validation helpers that all domains share.
 
+pub(crate) mod folding;
 pub(crate) mod hex;
 mod msgpack;
 pub(crate) mod named;

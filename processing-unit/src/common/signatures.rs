@@ -23,6 +23,8 @@ use std::ops::Range;
 
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::folding::fold;
+
 /// Bits of a signature that marks share: 128 bytes an entity. A title of 40 characters sets a third of them.
 const SHARED_BITS: usize = 1_024;
 /// Bits that each shared mark stands for.
@@ -52,14 +54,14 @@ impl Mark {
 
     /// Of a text parts of which are asked for, whatever their case.
     pub(crate) fn of_text(text: &str) -> Vec<Self> {
-        let text: Vec<char> = text.to_lowercase().chars().collect();
+        let text: Vec<char> = fold(text).chars().collect();
         let runs = (1..=RUN_CHARS_MAX).flat_map(|length| text.windows(length));
         runs.map(Self::run).collect()
     }
 
     /// What every text has that contains this one.
     pub(crate) fn of_part(text: &str) -> Vec<Self> {
-        let text: Vec<char> = text.to_lowercase().chars().collect();
+        let text: Vec<char> = fold(text).chars().collect();
         let length = text.len().clamp(1, RUN_CHARS_MAX);
         text.windows(length).map(Self::run).collect()
     }

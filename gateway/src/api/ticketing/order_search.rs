@@ -6,7 +6,7 @@ use grid_core::PartitionId;
 use processing_unit::accounts::person::{self, BuyerName};
 use processing_unit::ticketing::order::Order;
 use processing_unit::ticketing::show::{self, Answer, QueryKind};
-use processing_unit::{EventId, HoldId, LEVEL_ACCESS, UserId, domains};
+use processing_unit::{EventId, HoldId, LEVEL_ACCESS, UserId, domains, fold};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -69,7 +69,7 @@ pub(crate) async fn find_orders(
     // know `customers`.
     let (mut people, mut customers) = (BTreeSet::new(), BTreeSet::new());
     let (words, is_upgraded) = (
-        text.to_lowercase(),
+        fold(&text),
         context.grid().client.feature_level() >= LEVEL_ACCESS,
     );
     for person in &mut matching.list {
