@@ -263,6 +263,8 @@ pub struct GatewaySettings {
     /// Whether the counter takes cash. Default: true, unless payments get fiscal receipts, which the counter cannot issue.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub counter_takes_cash: Option<bool>,
+    /// The least number of days from the start of an event's on-sale to the event, by the venue's clocks. Default 0: no limit.
+    pub on_sale_lead_days_min: u16,
     /// A TrueType or OpenType font for printed tickets, for scripts other than Latin, Greek and Cyrillic. Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ticket_font_file: Option<PathBuf>,
@@ -311,6 +313,7 @@ impl Default for GatewaySettings {
             time_zone: None,
             house: BrandingSettings::default(),
             counter_takes_cash: None,
+            on_sale_lead_days_min: 0,
             ticket_font_file: None,
             passes: PassSettings::default(),
             admin_token_file: None,

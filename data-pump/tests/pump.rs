@@ -90,7 +90,8 @@ fn pump_with(client: &GridClient<Unit>, database: &Database, settings: PumpSetti
 
 async fn execute(client: &GridClient<Unit>, key: u128, command: box_office::Command) -> Reply {
     let event_id = match &command {
-        box_office::Command::CreateEvent { event, .. } => event.event_id,
+        box_office::Command::CreateEvent { event, .. }
+        | box_office::Command::CreateDraft { event, .. } => event.event_id,
         box_office::Command::HoldSeats { event_id, .. }
         | box_office::Command::HoldBestAvailable { event_id, .. }
         | box_office::Command::Hold { event_id, .. }

@@ -28,7 +28,7 @@ impl auction::Command {
 impl box_office::Command {
     pub(crate) fn event_id(&self) -> EventId {
         match self {
-            Self::CreateEvent { event, .. } => event.event_id,
+            Self::CreateEvent { event, .. } | Self::CreateDraft { event, .. } => event.event_id,
             Self::HoldSeats { event_id, .. }
             | Self::HoldBestAvailable { event_id, .. }
             | Self::Hold { event_id, .. }
@@ -83,7 +83,8 @@ impl EndedSpace {
 
     pub(crate) fn away_for_sale(&self, query: &box_office::Query) -> Option<Away> {
         use box_office::Query::{
-            Event, Events, Hall, Holds, HoldsOf, Layout, Overview, Sale, Seats, Tickets, TicketsOf,
+            Event, Events, Hall, Holds, HoldsOf, Layout, Overview, PublishedEvents, Sale, Seats,
+            Tickets, TicketsOf,
         };
         match query {
             Event { event_id }
@@ -94,7 +95,7 @@ impl EndedSpace {
             | Tickets { event_id, .. }
             | Holds { event_id, .. }
             | Sale { event_id, .. } => self.away(event_id.0),
-            Events { .. } | HoldsOf { .. } | TicketsOf { .. } => None,
+            Events { .. } | PublishedEvents { .. } | HoldsOf { .. } | TicketsOf { .. } => None,
         }
     }
 

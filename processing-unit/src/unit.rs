@@ -24,7 +24,7 @@ use crate::common::named::Named;
 use crate::common::slots::SlotsView;
 use crate::domains::{self, Domains};
 use crate::feature_level::{
-    LEVEL_ACCESS, LEVEL_BUDGETS, LEVEL_MONEY, LEVEL_NEWEST, LEVEL_WAITING_ROOM,
+    LEVEL_ACCESS, LEVEL_BUDGETS, LEVEL_MONEY, LEVEL_NEWEST, LEVEL_TERMS, LEVEL_WAITING_ROOM,
 };
 use crate::ids::EventId;
 use crate::messages::{Change, Context};
@@ -68,6 +68,7 @@ impl Command {
             // Admission is decided at the hold, so seats that are already held can still be paid for.
             Self::BoxOffice(command) => match command {
                 B::CreateEvent { .. }
+                | B::CreateDraft { .. }
                 | B::HoldSeats { .. }
                 | B::HoldBestAvailable { .. }
                 | B::Hold { .. } => true,
@@ -209,13 +210,13 @@ impl Unit {
 
 /// The reply to a command on an archived entity. Commands open to any user are rejected, so that they cannot restore an event.
 fn reply_while_away(command: &Command, away: Away) -> Reply {
-    use box_office::Command::{CreateEvent, Hold, HoldBestAvailable, HoldSeats};
+    use box_office::Command::{CreateDraft, CreateEvent, Hold, HoldBestAvailable, HoldSeats};
 
     match command {
         Command::BoxOffice(HoldSeats { .. } | HoldBestAvailable { .. } | Hold { .. }) => {
             Reply::BoxOffice(Err(box_office::Rejection::EventOver))
         }
-        Command::BoxOffice(CreateEvent { .. }) => {
+        Command::BoxOffice(CreateEvent { .. } | CreateDraft { .. }) => {
             Reply::BoxOffice(Err(box_office::Rejection::IdInUse))
         }
         Command::WaitingRoom(waiting_room::Command::Join { .. }) => {
@@ -373,6 +374,10 @@ impl Space for Unit {
         if before < LEVEL_MONEY && context.feature_level() >= LEVEL_MONEY {
             let Domains { orders, sales, .. } = &mut self.domains;
             orders.fix_late_payments(context, sales);
+        }
+        if before < LEVEL_TERMS && context.feature_level() >= LEVEL_TERMS {
+            let Domains { orders, sales, .. } = &mut self.domains;
+            orders.keep_refund_rights(context, &sales.box_office);
         }
     }
 

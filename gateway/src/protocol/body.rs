@@ -191,7 +191,14 @@ pub(crate) struct EventBody {
     #[serde(default)]
     pub(crate) venue: String,
     pub(crate) starts_at: String,
-    pub(crate) on_sale_at: String,
+    /// When ticket sales start. Required unless `opens_by_hand` is set.
+    pub(crate) on_sale_at: Option<String>,
+    /// Whether ticket sales wait until `edit_event` opens them, instead of `on_sale_at`.
+    #[serde(default)]
+    pub(crate) opens_by_hand: bool,
+    /// Whether the event is a draft: not listed, and not on sale, until `edit_event` publishes it.
+    #[serde(default)]
+    pub(crate) draft: bool,
     /// The venue's time zone, such as `America/New_York`. Defaults to that of the city at the end of `venue`, else to the
     /// operator's.
     pub(crate) time_zone: Option<String>,

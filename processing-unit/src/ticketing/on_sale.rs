@@ -1,4 +1,4 @@
-//! The sale of seats: the box office, and the waiting rooms before it. Orders work with both.
+//! Combines the box office with the waiting rooms in front of it. Orders use both.
 
 use grid_core::Timestamp;
 
@@ -10,7 +10,6 @@ use crate::ticketing::box_office::{
 use crate::ticketing::show::messages::{Change, Show, ShowEdited};
 use crate::ticketing::waiting_room::WaitingRoomSpace;
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct Sales {
     pub(crate) box_office: BoxOfficeSpace,
@@ -18,10 +17,10 @@ pub(crate) struct Sales {
 }
 
 impl Sales {
-    /// Carries out a command to the box office: who holds seats of an event that has a waiting room needs a pass.
+    /// Applies a box office command. Holding seats of an event with a waiting room needs a pass.
     ///
     /// # Errors
-    /// A refusal: nothing was done.
+    /// A rejection, which changes nothing.
     pub(crate) fn apply(&mut self, context: Context, command: Command) -> Result<Reply, Rejection> {
         let bought = match &command {
             Command::HoldSeats {
@@ -60,7 +59,7 @@ impl Sales {
         Ok(reply)
     }
 
-    /// Sells a hold that is paid for; where that has run out, the same seats if they are free.
+    /// Sells a paid hold. If the hold has expired, sells the same seats if they are still free.
     pub(crate) fn take_payment(
         &mut self,
         context: Context,
@@ -82,20 +81,20 @@ impl Sales {
                 }
                 Ok(tickets)
             }
-            // For another payment: this one is one too many.
+            // Another payment has bought the hold, so this one is a duplicate.
             _ => Err(Rejection::HoldNotFound),
         }
     }
 
-    /// Ends a hold whose time is over, though its seats were kept for a while longer.
+    /// Expires a hold now, although it was extended for a payment.
     pub(crate) fn expire(&mut self, context: Context, (event_id, hold_id): (EventId, HoldId)) {
         let now = context.now();
-        // First it says so: no hold ends before its time.
+        // The new expiry is emitted first, so that subscribers never see a hold expire early.
         self.box_office.lengthen(context, event_id, hold_id, now);
         self.box_office.expire(context, event_id, hold_id);
     }
 
-    /// Ends tickets, and lets more people in who wait for seats.
+    /// Ends tickets, so that the waiting room can admit more buyers.
     pub(crate) fn end_tickets(
         &mut self,
         context: Context,
@@ -108,7 +107,7 @@ impl Sales {
         self.count_anew(event_id);
     }
 
-    /// Tells the waiting room that more seats are left, or fewer.
+    /// Updates the waiting room after the number of unsold seats has changed.
     pub(crate) fn count_anew(&mut self, event_id: EventId) {
         self.waiting_rooms.seats_left(&self.box_office, event_id);
     }
@@ -128,7 +127,7 @@ impl Sales {
         Some(show)
     }
 
-    /// When a hold runs out, or a room is to do something by itself.
+    /// The next expiry of a hold, or deadline of a waiting room.
     pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
         let due = [
             self.box_office.next_deadline(),
@@ -137,7 +136,7 @@ impl Sales {
         due.into_iter().flatten().min()
     }
 
-    /// Gives whoever is due first their turn; of equal ones the hold.
+    /// Fires the earliest deadline. On a tie, the hold expires first.
     pub(crate) fn fire_next(&mut self, context: Context) {
         if self.box_office.next_deadline() == self.next_deadline() {
             self.box_office.fire_next(context);

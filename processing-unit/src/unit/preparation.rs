@@ -67,9 +67,10 @@ impl Preparation {
     fn compute(&self) -> Option<Prepared> {
         let command = codec::decode(&self.announced.command).ok()?;
         let work = match &command {
-            Command::BoxOffice(box_office::Command::CreateEvent { event, .. }) => {
-                HallWork::Creation(NewHall::of(event))
-            }
+            Command::BoxOffice(
+                box_office::Command::CreateEvent { event, .. }
+                | box_office::Command::CreateDraft { event, .. },
+            ) => HallWork::Creation(NewHall::of(event)),
             Command::Domain(Named(domains::Issued {
                 command: domains::Command::Show(show::Command::EditHall(wanted)),
                 ..

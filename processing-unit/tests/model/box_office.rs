@@ -154,15 +154,24 @@ impl Event {
                     seat < self.seats.len() && self.seats[seat].row == row && self.is_free(seat)
                 })
             };
-            let before = first.checked_sub(1);
-            let two_before = first.checked_sub(2);
-            let lone = u8::from(free_in_row(before) && !free_in_row(two_before))
-                + u8::from(free_in_row(Some(end)) && !free_in_row(Some(end + 1)));
+            let before = (1..)
+                .take_while(|far| free_in_row(first.checked_sub(*far)))
+                .count();
+            let after = (end..).take_while(|seat| free_in_row(Some(*seat))).count();
+            let run = before + quantity + after;
+            let left = |is_so: fn(usize) -> bool| i8::from(is_so(before)) + i8::from(is_so(after));
+            let added = |is_so: fn(usize) -> bool| left(is_so) - i8::from(is_so(run));
+            let gaps = (
+                left(|gap| gap == 1),
+                run.is_multiple_of(quantity) && !before.is_multiple_of(quantity),
+                added(|gap| gap % 2 == 1),
+                added(|gap| gap == 4 || gap == 5),
+            );
             let in_row = |seat: &usize| self.seats[*seat].row == row;
             let row_seats: Vec<_> = (0..self.seats.len()).filter(in_row).collect();
             let middle = row_seats[0] + row_seats[row_seats.len() - 1] + 1;
             let distance = middle.abs_diff(first + end);
-            let rank = (row, lone, distance, first);
+            let rank = (row, gaps, distance, first);
             if best.is_none_or(|known| rank < known) {
                 best = Some(rank);
             }
@@ -392,6 +401,7 @@ impl BoxOffice {
                 Ok(event.hold(context, buyer, &places))
             }
             Command::Hold { .. } => unreachable!("wishes have their model in Python"),
+            Command::CreateDraft { .. } => unreachable!("drafts are tested in declared/"),
             Command::Confirm {
                 event_id,
                 hold_id,

@@ -7,19 +7,22 @@ use futures_util::FutureExt as _;
 use grid::Read;
 use processing_unit::ticketing::box_office::{self, SEATS_PER_REQUEST_MAX, SeatRequest};
 use processing_unit::ticketing::order::SetTimeZone;
-use processing_unit::ticketing::show::EditEvent;
+use processing_unit::ticketing::show::{EditEvent, Opening};
 use processing_unit::{
-    Command, Currency, EventId, HoldId, LEVEL_2026, LEVEL_HALLS, LEVEL_TICKETS, Money, Reply,
+    Command, Currency, EventId, HoldId, LEVEL_2026, LEVEL_HALLS, LEVEL_TICKETS, Moment, Money,
+    Reply,
 };
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;
 
-use super::ownership;
+use super::calendar::Start;
 use super::rejections::box_office_rejection;
+use super::shared_codes::{Retries, is_used_up};
 use super::terms::{SeatChoice, first_edit, new_event, seat_choice};
 use super::views::ticket;
 use super::zones;
+use super::{ownership, schedule};
 use crate::api::ticketing::large_halls;
 use crate::api::ticketing::waiting_room;
 use crate::calls::{self, Call, CallContext, Operation, Who};
@@ -119,11 +122,22 @@ async fn create_event(
         None => zones::of_place(&body.venue).filter(|_| follows),
     };
     let edit = first_edit(event_id, &mut body);
+    let is_draft = body.draft;
+    if body.opens_by_hand && !schedule::is_supported(context) {
+        return Err(Failure::needs_upgrade("`opens_by_hand`"));
+    }
     let event = new_event(event_id, body)?;
+    let on_sale_at =
+        Some(event.on_sale_at).filter(|at| *at != Opening::placeholder(event.starts_at));
+    let start = Start {
+        at: Moment(event.starts_at),
+        zone: &schedule::zone_of(context, zone.as_deref()),
+    };
+    schedule::check_new(context, on_sale_at.map(Moment), start)?;
     if let Some(about) = edit.as_ref().and_then(|edit| edit.about.as_ref()) {
         ownership::check_references(context, about, None).await?;
     }
-    let created = create(context, event, edit).await?;
+    let created = create(context, (event, is_draft), edit).await?;
     let event_id = EventId(event_id);
     if zone.is_some() {
         // A retry of the event's creation does this again.
@@ -140,21 +154,25 @@ async fn create_event(
     })
 }
 
-/// Makes an event of the caller's, and says more of it in a second command, which a retry gives again. Returns how many seats it has.
+/// Creates an event that the caller hosts, then applies its first edit in a second command, which a retry repeats. Returns the number
+/// of seats.
 pub(crate) async fn create(
     context: CallContext<'_>,
-    event: box_office::NewEvent,
+    (event, is_draft): (box_office::NewEvent, bool),
     edit: Option<EditEvent>,
 ) -> Result<u32, Failure> {
     let (grid, by) = (context.grid(), context.by.caller.actor());
     let key = context.by.key(grid)?;
+    if is_draft && !schedule::is_supported(context) {
+        return Err(Failure::needs_upgrade("drafts of events"));
+    }
     if let Some(edit) = &edit {
         if grid.client.feature_level() < LEVEL_HALLS {
             return Err(Failure::new(ErrorCode::Internal, "unknown")
-                .too_new("what is said of an event besides its terms"));
+                .too_new("descriptions and discounts of events"));
         }
-        // No event is made of which the rest is refused.
-        edit.check_first(&event)
+        // Validated first, so that a rejected edit leaves no half-made event.
+        edit.check_first(&event, grid.client.feature_level())
             .map_err(|rejection| calls::refused(rejection.into()))?;
     }
     check_prices(context.shared, event.currency, prices_of(&event.sections))?;
@@ -166,9 +184,10 @@ pub(crate) async fn create(
         &context.canonical()?,
     );
     let (event_id, seats) = (event.event_id, event.seat_count());
-    let command = box_office::Command::CreateEvent {
-        host: by.user,
-        event: Box::new(event),
+    let (host, event) = (by.user, Box::new(event));
+    let command = match is_draft {
+        true => box_office::Command::CreateDraft { host, event },
+        false => box_office::Command::CreateEvent { host, event },
     };
     if large_halls::is_large(grid, seats) {
         let announced = Command::BoxOffice(command.clone());
@@ -192,7 +211,7 @@ pub(crate) async fn create(
     Ok(seats)
 }
 
-/// The prices that some sections name, in minor units.
+/// All list prices in these sections, in minor units.
 pub(crate) fn prices_of(sections: &[box_office::Section]) -> impl Iterator<Item = i64> {
     let rows = sections.iter().flat_map(|section| &section.rows);
     let own = rows
@@ -201,7 +220,7 @@ pub(crate) fn prices_of(sections: &[box_office::Section]) -> impl Iterator<Item 
     sections.iter().map(|section| section.price).chain(own)
 }
 
-/// Whether buyers can pay these prices here.
+/// Checks that the payment provider can charge these prices.
 pub(crate) fn check_prices(
     shared: &Shared,
     currency: Currency,
@@ -227,7 +246,7 @@ struct Hold {
     expires_at: String,
 }
 
-/// Holds seats, and notes who wanted it.
+/// Holds seats, and records the attempt in the purchase log.
 async fn hold_seats(
     context: CallContext<'_>,
     event_id: Uuid,
@@ -236,13 +255,23 @@ async fn hold_seats(
     let pass = body.pass.take();
     let choice = seat_choice(body)?;
     waiting_room::check_pass(context, event_id, pass.as_deref())?;
-    let held = match holding(&context, event_id, choice) {
+    let with_code = match &choice {
+        SeatChoice::Request(request) if request.code.is_some() => Some(request.clone()),
+        _ => None,
+    };
+    let mut held = match holding(&context, event_id, choice) {
         Ok(holding) => holding
             .await
-            .map_err(|failure| failure.too_new("such a wish for seats"))
+            .map_err(|failure| failure.too_new("these options for seat requests"))
             .and_then(held),
         Err(failure) => Err(failure),
     };
+    if let Some(request) = with_code
+        && is_used_up(&held)
+    {
+        // Boxed, so that the future of every other hold stays small.
+        held = Box::pin(hold_with_shared_code(context, event_id, request, held)).await;
+    }
     let hold_id = held.as_ref().map_or(Uuid::nil(), |held| held.hold_id);
     let purchases = &context.shared.purchases;
     purchases.note(
@@ -254,7 +283,24 @@ async fn hold_seats(
     held
 }
 
-/// No `async fn`: each hold that waits for the grid would keep the room of its operation's hasher.
+async fn hold_with_shared_code(
+    context: CallContext<'_>,
+    event_id: Uuid,
+    request: Box<SeatRequest>,
+    mut result: Result<Hold, Failure>,
+) -> Result<Hold, Failure> {
+    let code = request.code.clone().unwrap_or_default();
+    let mut retries = Retries::new(EventId(event_id), code, request.seat_count());
+    while is_used_up(&result)
+        && let Some(retry) = retries.next(context).await?
+    {
+        let choice = SeatChoice::Request(request.clone());
+        result = holding(&retry, event_id, choice)?.await.and_then(held);
+    }
+    result
+}
+
+/// Not an `async fn`, because each hold that waits for the grid would then keep the memory of its operation's hasher.
 fn holding<'a>(
     context: &CallContext<'a>,
     event_id: Uuid,
@@ -263,7 +309,7 @@ fn holding<'a>(
     let (buyer, id) = (context.by.user(), EventId(event_id));
     let named = match &choice {
         SeatChoice::Seats(seats) => seats.len(),
-        SeatChoice::Wish(wish) => wish.seats.len(),
+        SeatChoice::Request(wish) => wish.seats.len(),
         SeatChoice::BestAvailable { .. } => 0,
     };
     if named > SEATS_PER_REQUEST_MAX {
@@ -292,11 +338,11 @@ fn holding<'a>(
                 quantity,
             }
         }
-        SeatChoice::Wish(wish) => {
+        SeatChoice::Request(wish) => {
             operation = operation.text(&serde_json::to_string(&wish).unwrap_or_default());
             let is_upgraded = context.grid().client.feature_level() >= LEVEL_HALLS;
             match *wish {
-                // Until all nodes know halls no price changes, and what was shown is what holds.
+                // Below feature level 15 prices cannot change, so the shown total needs no check.
                 SeatRequest {
                     seats,
                     quantity: None,
@@ -343,8 +389,8 @@ struct Tickets {
     payment_reference: String,
 }
 
-/// Turns a hold into tickets. That it is paid for, a cashier says for any buyer's hold; a buyer for their own only
-/// where that is allowed. Elsewhere a buyer gets the tickets once a cashier has said so.
+/// Turns a hold into tickets. A cashier can confirm the payment of any hold, and buyers their own only if the settings allow it.
+/// Otherwise a buyer gets the tickets once a cashier has confirmed.
 async fn confirm_hold(
     context: CallContext<'_>,
     (event_id, hold_id): (Uuid, Uuid),
@@ -353,7 +399,7 @@ async fn confirm_hold(
     let (shared, requester) = (context.shared, context.by);
     let (event, hold) = (EventId(event_id), HoldId(hold_id));
     let roles = requester.caller.roles;
-    // Older nodes do not know what cashiers send: up to the end of an upgrade buyers say it themselves.
+    // Older nodes do not know the cashiers' command, so buyers confirm their own holds until the upgrade is finished.
     let is_upgraded = shared.grid.client.feature_level() >= LEVEL_2026;
     let is_cashier = roles.has(Role::Cashier) && (is_upgraded || !roles.has(Role::Bidder));
     let takes_buyers_word = shared.identity.buyers_may_confirm() || !is_upgraded;
@@ -457,7 +503,7 @@ async fn fetch_bought(
     }
 }
 
-/// `payment_reference` is what was paid now; tickets that were sold before say theirs.
+/// `payment_reference` is that of this request. Tickets that were already sold are returned with their own.
 fn tickets(
     shared: &Shared,
     event_id: EventId,

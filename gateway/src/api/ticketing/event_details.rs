@@ -15,38 +15,40 @@ use super::views;
 use crate::protocol::view::EventView;
 use crate::shared::Shared;
 
-/// Says it of some events. Where a node of an older build answers, nothing is known but that.
+/// Adds the details to these events. A node of an older build reports only whether an event is cancelled.
 pub(super) async fn add_details(
     shared: &Shared,
     events: &mut [EventView],
     (read, deadline): (Read, Instant),
 ) {
-    let mut asked: BTreeMap<PartitionId, Vec<EventId>> = BTreeMap::new();
+    let mut by_partition: BTreeMap<PartitionId, Vec<EventId>> = BTreeMap::new();
     for event in events.iter() {
         let partition = shared.grid.layout.partition_of(event.event_id);
-        let among = asked.entry(partition).or_default();
+        let among = by_partition.entry(partition).or_default();
         among.push(EventId(event.event_id));
     }
-    let asking = asked.into_iter().map(|(partition, among)| async move {
-        let question = match shared.grid.client.feature_level() >= LEVEL_TICKETS {
-            true => order::Query::About { among },
-            false => order::Query::Cancelled { among },
-        };
-        let query = Query::Domain(Named(DomainQuery::Tickets(question)));
-        let asked = shared.grid.query_once(partition, query, read, deadline);
-        match asked.await.map(|(answer, _)| answer) {
-            Ok(Answer::Domain(Named(domains::Answer::Tickets(answer)))) => of_answer(answer),
-            _ => Vec::new(),
-        }
-    });
-    let about = join_all(asking).await.into_iter().flatten();
+    let queries = by_partition
+        .into_iter()
+        .map(|(partition, among)| async move {
+            let query = match shared.grid.client.feature_level() >= LEVEL_TICKETS {
+                true => order::Query::About { among },
+                false => order::Query::Cancelled { among },
+            };
+            let query = Query::Domain(Named(DomainQuery::Tickets(query)));
+            let response = shared.grid.query_once(partition, query, read, deadline);
+            match response.await.map(|(answer, _)| answer) {
+                Ok(Answer::Domain(Named(domains::Answer::Tickets(answer)))) => of_answer(answer),
+                _ => Vec::new(),
+            }
+        });
+    let about = join_all(queries).await.into_iter().flatten();
     let about: BTreeMap<EventId, EventAbout> = about.map(|one| (one.event_id, one)).collect();
     for event in events {
         add(shared, event, about.get(&EventId(event.event_id)));
     }
 }
 
-/// An event of which that is known already.
+/// An event's view, from details that were already read.
 pub(crate) fn event_with(
     shared: &Shared,
     event: box_office::EventView,
@@ -60,8 +62,8 @@ pub(crate) fn event_with(
 fn add(shared: &Shared, event: &mut EventView, about: Option<&EventAbout>) {
     event.cancelled = about.is_some_and(|about| about.is_cancelled);
     let own = about.and_then(|about| about.time_zone.clone());
-    let of_house = || shared.house.time_zone().iana_name().map(str::to_owned);
-    event.time_zone = own.or_else(of_house);
+    let of_operator = || shared.house.time_zone().iana_name().map(str::to_owned);
+    event.time_zone = own.or_else(of_operator);
     event.show = about.and_then(|about| about.show.as_deref().cloned());
 }
 

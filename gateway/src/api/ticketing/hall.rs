@@ -1,4 +1,4 @@
-//! A hall as clients spell it, and back.
+//! Converts a hall between its wire format and the box office's types.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,10 +14,10 @@ use crate::convert::raw_minor;
 use crate::failure::Failure;
 use crate::protocol::body::{RowBody, RowSeatsBody, SectionBody, SomeSeatsBody};
 
-/// What the one row of a section is called that has only a capacity.
+/// The name of the single row of a section that has only a capacity.
 const STANDING_ROW: &str = "GA";
 
-/// The sections of a body, amounts exact or refused.
+/// Converts a body's sections, and rejects amounts that are not exact.
 pub(crate) fn sections(
     bodies: Vec<SectionBody>,
     currency: Currency,
@@ -26,7 +26,7 @@ pub(crate) fn sections(
         let rule = format!("sections: between 1 and {SECTIONS_MAX}");
         return Err(Failure::bad_request(rule));
     }
-    // Before a mark for all of a row is spelt out: one number can claim four billion seats.
+    // Checked before a mark for a whole row is expanded, because one number can claim four billion seats.
     let count = |row: &RowBody| match &row.seats {
         RowSeatsBody::Count(count) => u64::from(*count),
         RowSeatsBody::Labels(labels) => labels.len() as u64,
@@ -88,7 +88,7 @@ fn stored(name: &str) -> String {
     name.replace('-', HYPHEN)
 }
 
-/// Enough of a name to find it by.
+/// The start of a name, for error messages.
 fn shown(name: &str) -> &str {
     &name[..name.floor_char_boundary(40)]
 }
@@ -196,7 +196,7 @@ struct SectionView<'a> {
 #[derive(Serialize)]
 #[serde(untagged)]
 enum SeatsView<'a> {
-    /// They are called 1, 2, 3, …
+    /// Seats numbered from 1.
     Count(usize),
     Names(&'a [String]),
 }
@@ -211,7 +211,7 @@ struct RowPriceView<'a> {
 struct RowView<'a> {
     name: &'a str,
     seats: SeatsView<'a>,
-    /// Only those that any seat has.
+    /// Only the marks that at least one seat has.
     #[serde(flatten)]
     marks: BTreeMap<&'static str, Names<'a>>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -230,7 +230,7 @@ struct RowView<'a> {
     outline: &'a [Point],
 }
 
-/// An event's sections as they are spelt when one is made: one a name, with the rows of what was added to it last.
+/// An event's sections in the format of `create_event`: one per name, with added rows last.
 pub(crate) fn describe(event: &NewEvent) -> impl Serialize {
     let mut sections: Vec<SectionView<'_>> = Vec::new();
     let mut known = BTreeMap::new();
@@ -258,7 +258,7 @@ pub(crate) fn describe(event: &NewEvent) -> impl Serialize {
     sections
 }
 
-/// `own` is the price of the row's part, `usual` what its section says.
+/// `own` is the price of the row's part, and `usual` that of its section.
 fn row_view(row: &Row, (own, usual): (i64, i64), currency: Currency) -> RowView<'_> {
     let (seats, plan) = (&row.seats, row.seats.plan());
     let mut prices: BTreeMap<i64, Names<'_>> = BTreeMap::new();

@@ -1,5 +1,5 @@
-//! `/v1/events/{id}/layout`: an event's whole hall at once, for seat maps. It is the same for everybody, so each version is
-//! written and compressed once, for the first who asks.
+//! `/v1/events/{id}/layout`: an event's whole hall at once, for seat maps. It is the same for all callers, so each version is
+//! serialised and compressed once, at its first request.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ use crate::grid::Document;
 use crate::pages::file::{pack, takes_gzip};
 use crate::shared::Shared;
 
-/// How new the hall has to be.
+/// The oldest version of the hall that the caller accepts.
 #[derive(Deserialize)]
 pub(crate) struct LayoutQuery {
     version: Option<u32>,

@@ -1,5 +1,7 @@
 //! Calls for events, halls, holds, orders and tickets.
 
+mod added_dates;
+mod calendar;
 pub(crate) mod commands;
 pub(crate) mod documents;
 pub(crate) mod dry_runs;
@@ -13,6 +15,8 @@ pub(crate) mod ownership;
 pub(crate) mod plans;
 pub(crate) mod queries;
 mod rejections;
+mod schedule;
+mod shared_codes;
 pub(crate) mod shows;
 mod terms;
 pub(crate) mod till;
@@ -24,4 +28,4 @@ pub(crate) use event_details::event_with;
 pub(crate) use rejections::box_office_rejection;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use terms::{new_event, seat_choice};
-pub(crate) use views::{each_seat, own_ticket, place_name, seat_name};
+pub(crate) use views::{each_seat, own_ticket, place_name};

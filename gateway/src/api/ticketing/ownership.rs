@@ -50,6 +50,7 @@ pub(crate) async fn edit_event(
         let current = office(context, edit.event_id, Some(Right::Edit)).await?;
         check_references(context, about, Some(&current)).await?;
     }
+    super::schedule::check_edit(context, &edit).await?;
     let command = Command::from(edit);
     as_caller(context, &fingerprint_of(&command), command).await
 }

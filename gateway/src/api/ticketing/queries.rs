@@ -13,19 +13,21 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;
 
-use super::{event_details, views};
+use super::ownership::office;
+use super::{event_details, schedule, views};
 use crate::api::ticketing::waiting_room;
 use crate::calls::{Call, CallContext, Positioned, Price, Who};
 use crate::failure::Failure;
 use crate::grid::scatter::Partial;
 use crate::grid::{Grid, Reflected, no_event, scatter};
+use crate::protocol::code::ErrorCode;
 use crate::protocol::page::{After, FirstOnes, Limit, PAGE_LIMIT_MAX, Page, Paging};
 use crate::protocol::view::{
     EventView, HoldView, OverviewView, OwnTicketView, SeatsView, TicketRowView,
 };
 use crate::shared::Shared;
 
-/// For so long a list may still say that a cancelled event is on sale.
+/// How long a list may still show a cancelled event as on sale.
 const CANCELLED_AGE_MAX: Duration = Duration::from_secs(1);
 
 pub(crate) fn calls() -> Vec<Call> {
@@ -75,7 +77,7 @@ pub(crate) fn calls() -> Vec<Call> {
     ]
 }
 
-/// List events, ordered by ID.
+/// List published events, ordered by ID.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(rename = "AskEvents")]
@@ -94,7 +96,10 @@ async fn list(
     let (grid, after) = (context.grid(), list.after.get()?.map(EventId));
     let query = |partition, limit| {
         let text = list.q.clone();
-        let query = Query::Events { text, after, limit };
+        let query = match schedule::is_supported(context) {
+            true => Query::PublishedEvents { text, after, limit },
+            false => Query::Events { text, after, limit },
+        };
         scatter::query_box_office(grid, partition, query, |answer| match answer {
             Answer::Events(events) => Some(events),
             _ => None,
@@ -143,6 +148,13 @@ async fn show(
         Some(waiting_room::has_room(context.shared, event_id, reflected.position).await?);
     let read = (Read::AtLeast(reflected.position), context.grid().deadline());
     event_details::add_details(context.shared, std::slice::from_mut(&mut view), read).await;
+    if view.show.as_ref().is_some_and(|card| card.draft) {
+        let rights = office(context, event_id, None).await;
+        rights.map_err(|failure| match failure.code {
+            ErrorCode::Forbidden => no_event(),
+            _ => failure,
+        })?;
+    }
     Ok(Positioned(view, reflected))
 }
 
@@ -226,7 +238,7 @@ async fn own_holds(
             _ => None,
         })
     };
-    // A partition does not tell them in the order of time.
+    // A partition does not return them in the order of expiry.
     let all = scatter::gather(context.partitions(), limit, query, |_| ()).await?;
     Ok(all.map(|all| {
         let first = scatter::first(all, limit, |hold| (hold.expires_at, hold.hold_id));

@@ -45,6 +45,8 @@ pub(crate) fn box_office_rejection(rejection: box_office::Rejection) -> Failure 
             return own("code_used_up", text, json!({ "left": left }));
         }
         Rejection::CodeUnknown => return Failure::refused("code_unknown", text),
+        Rejection::NotPublished => return Failure::refused("not_published", text),
+        Rejection::PresaleCodeNeeded => return Failure::refused("presale_code_needed", text),
         Rejection::EventCancelled => return Failure::refused("event_cancelled", text),
         Rejection::EventOver => return Failure::refused("event_over", text),
         Rejection::WaitingRoomRequired => {
@@ -78,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn refusals_keep_what_a_program_needs() {
+    fn rejections_keep_their_details() {
         let taken = box_office::Rejection::SeatTaken {
             seats: vec!["A-1-2".to_owned()],
         };

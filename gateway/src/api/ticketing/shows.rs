@@ -3,37 +3,38 @@
 use std::collections::BTreeSet;
 
 use grid::Read;
-use grid_core::Timestamp;
 use processing_unit::accounts::person::BuyerName;
 use processing_unit::domains::{self, Command};
-use processing_unit::ticketing::box_office::{self, NewEvent, SeatRequest, seat_count};
+use processing_unit::ticketing::box_office::{self, SeatRequest, seat_count};
 use processing_unit::ticketing::order::{
-    self, ChoosePrices, CounterOrder, CounterSale, HoldPrices, MoveTicket, Order, RulesQuery,
-    SendTickets, SetPayments, SetReturns, SetTimeZone, TicketTransferred,
+    self, ChoosePrices, CounterOrder, CounterSale, HoldPrices, MoveTicket, Order, SendTickets,
+    TicketTransferred,
 };
 use processing_unit::ticketing::show::{
-    AboutArtist, AboutEvent, Answer, Artist, ArtistQuery, ArtistsQuery, Displaced, EditEvent,
-    EditHall, EventFigures, EventFiguresQuery, EventOffice, HallEdit, HallEffect, HoldPricesQuery,
-    InvoiceOrder, KeepArtist, LINES_MAX, OfficeQuery, PaidBy, Right, SeatChange, SeatGroup, Show,
-    ShowLine, ShowQuery, ShowTerms, ShowsQuery, TicketInvoice, TicketInvoiceQuery,
+    AboutArtist, Answer, Artist, ArtistQuery, ArtistsQuery, Displaced, EditHall, EventFigures,
+    EventFiguresQuery, EventOffice, HallEdit, HallEffect, HoldPricesQuery, InvoiceOrder,
+    KeepArtist, LINES_MAX, OfficeQuery, PaidBy, Right, SeatChange, SeatGroup, Show, ShowLine,
+    ShowQuery, ShowsQuery, TicketInvoice, TicketInvoiceQuery,
 };
-use processing_unit::{EventId, Moment, Named, UserId};
+use processing_unit::{EventId, Named, UserId, fold};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::added_dates::add_date;
 use super::order_search::{find_orders, names};
 use super::ownership::{edit_event, office};
+use super::shared_codes::{Retries, is_used_up};
 use super::{dry_runs, large_halls};
 use crate::api::accounts::store;
-use crate::api::ticketing::commands::{check_prices, create, prices_of};
+use crate::api::ticketing::commands::{check_prices, prices_of};
 use crate::api::ticketing::{hall, till};
 use crate::calls::builders::{
     DomainResult, as_caller, command, command_with, fingerprint_of, query, query_with,
 };
 use crate::calls::call::{Call, Price};
 use crate::calls::context::CallContext;
-use crate::calls::domains::{execute, refused};
+use crate::calls::domains::refused;
 use crate::calls::guard::Guard;
 use crate::calls::operation::minted_id;
 use crate::calls::queries::{query_all, query_entity};
@@ -45,7 +46,7 @@ use crate::protocol::body::SectionBody;
 /// The longest edit of an event, in bytes.
 const EDIT_BYTES_MAX: usize = 256 << 10;
 
-/// Whoever is of an event's staff is so by that event, not by their login.
+/// An event names its own staff, so their calls need no role in the token.
 pub(crate) fn calls() -> Vec<Call> {
     let showing = [
         query::<ShowQuery, Show>("show", "/v1/shows/one", Watcher),
@@ -89,8 +90,13 @@ pub(crate) fn calls() -> Vec<Call> {
     ];
     let buying = [
         query::<HoldPricesQuery, HoldPrices>("hold_prices", "/v1/orders/prices", Known),
-        command::<ChoosePrices, HoldPrices>("choose_prices", "/v1/orders/choose-prices", Known)
-            .draining(),
+        command_with(
+            "choose_prices",
+            "/v1/orders/choose-prices",
+            Known,
+            choose_prices,
+        )
+        .draining(),
         command::<InvoiceOrder, TicketInvoice>("invoice_order", "/v1/orders/invoice", Known),
         query::<TicketInvoiceQuery, TicketInvoice>("ticket_invoice", "/v1/orders/invoice", Owner),
     ];
@@ -143,7 +149,7 @@ async fn artists(
     });
     Ok(all.await?.map(|all| ArtistList {
         artists: first(all, LINES_MAX, |artist| {
-            (artist.about.name.to_lowercase(), artist.artist_id)
+            (fold(&artist.about.name), artist.artist_id)
         }),
     }))
 }
@@ -170,7 +176,7 @@ async fn set_artist(
     }: SetArtist,
 ) -> DomainResult<Artist> {
     let artist_id = match artist_id {
-        // Nobody chooses a new one's id.
+        // Clients must not choose the ID of a new artist.
         Some(artist_id) => query_entity(context, artist_id, ArtistQuery { artist_id }.into())
             .await
             .map(|_| artist_id)?,
@@ -208,7 +214,7 @@ async fn with_people(
         .chain(office.deeds.iter().map(|deed| deed.by))
         .collect();
     let mut people = names(context, people, "").await?;
-    // Naming somebody as staff must be no way to their address.
+    // Adding a user to the staff must not reveal their email address.
     people.list.iter_mut().for_each(|it| it.mail = None);
     Ok(people.map(|people| OfficeWithPeople { office, people }))
 }
@@ -283,7 +289,7 @@ async fn edit_hall(context: CallContext<'_>, (): (), sent: ChangeHall) -> Domain
         tickets_max,
         note,
     } = sent;
-    // A stranger's hall does not get as far as the log.
+    // Checked here as well, so that an unauthorised caller's hall never reaches the log.
     office(context, event_id, Some(Right::Edit)).await?;
     let currency = context.grid().event_currency(event_id).await?;
     let edit = HallEdit {
@@ -335,131 +341,6 @@ async fn prepare_if_large(context: CallContext<'_>, wanted: &EditHall) -> Result
     large_halls::prepare(grid, caller, event_id, &announced).await
 }
 
-/// Add a date to an event's series: a new event that the caller hosts, with the same hall, texts, prices, staff and policies.
-#[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct AddDate {
-    /// An existing date of the series.
-    event_id: EventId,
-    /// When the new event starts.
-    starts_at: Moment,
-    /// When the new event goes on sale. Defaults to the existing event's on-sale time.
-    on_sale_at: Option<Moment>,
-}
-
-async fn add_date(context: CallContext<'_>, (): (), sent: AddDate) -> Result<Show, Failure> {
-    let (grid, by, old_id) = (context.grid(), context.by.caller.actor(), sent.event_id);
-    let key = context.by.key(grid)?;
-    let EventOffice { terms, codes, .. } = office(context, old_id, Some(Right::Own)).await?;
-    let query = box_office::Query::Layout { event_id: old_id };
-    let layout = grid
-        .query_box_office(
-            grid.layout.partition_of(old_id.0),
-            query,
-            Read::Linearizable,
-        )
-        .await?;
-    let rules = query_entity(context, old_id.0, RulesQuery { event_id: old_id }.into()).await?;
-    let (
-        Some(terms),
-        (box_office::Answer::Layout(Some(old)), _),
-        domains::Answer::Tickets(order::Answer::Rules(rules)),
-    ) = (terms, layout, rules)
-    else {
-        return Err(Failure::unexpected("an event was asked for"));
-    };
-    let event_id = EventId(context.new_id(b"event").await?);
-    let about = AboutEvent {
-        series_id: terms.about.series_id.or(Some(old_id.0)),
-        ..terms.about.clone()
-    };
-    let edit = EditEvent {
-        codes: Some(codes),
-        ..same_at(
-            &terms,
-            (event_id, about.clone()),
-            (old.starts_at, sent.starts_at.0),
-        )
-    };
-    let new = NewEvent {
-        event_id,
-        starts_at: sent.starts_at.0,
-        on_sale_at: sent.on_sale_at.map_or(old.on_sale_at, |at| at.0),
-        ..old
-    };
-    create(context, new, Some(edit)).await?;
-    let joined = EditEvent {
-        version: Some(terms.version),
-        about: Some(about),
-        ..EditEvent::of(old_id)
-    };
-    let shared = EditEvent {
-        share: Some(terms.share),
-        ..EditEvent::of(event_id)
-    };
-    // The house's share is the show's, though the caller could not have set it.
-    let house = processing_unit::ids::Actor {
-        is_manager: true,
-        ..by
-    };
-    let rest: [(&str, Command); 5] = [
-        ("share", Box::new(shared).into()),
-        (
-            "returns",
-            SetReturns {
-                event_id,
-                steps: rules.returns,
-            }
-            .into(),
-        ),
-        (
-            "payments",
-            SetPayments {
-                event_id,
-                bank_days: rules.bank_days.unwrap_or(0),
-            }
-            .into(),
-        ),
-        (
-            "time_zone",
-            SetTimeZone {
-                event_id,
-                time_zone: rules.time_zone,
-            }
-            .into(),
-        ),
-        ("series", Box::new(joined).into()),
-    ];
-    for (part, command) in rest {
-        execute(grid, (key.of_part(part.as_bytes()), part), house, command).await?;
-    }
-    match query_entity(context, event_id.0, ShowQuery { event_id }.into()).await? {
-        domains::Answer::Show(Answer::Show(show)) => Ok(*show),
-        _ => Err(Failure::unexpected("a show was asked for")),
-    }
-}
-
-/// What was said of one date, for another: the doors and the end keep their distance from the beginning.
-fn same_at(
-    terms: &ShowTerms,
-    (event_id, about): (EventId, AboutEvent),
-    (from, to): (Timestamp, Timestamp),
-) -> EditEvent {
-    let later = |at: Moment| at.shifted(from, to);
-    EditEvent {
-        about: Some(AboutEvent {
-            doors_at: about.doors_at.map(later),
-            ends_at: about.ends_at.map(later),
-            ..about
-        }),
-        phases: Some(terms.phases.clone()),
-        groups: Some(terms.groups.clone()),
-        billing: Some(terms.billing.clone()),
-        staff: Some(terms.staff.clone()),
-        ..EditEvent::of(event_id)
-    }
-}
-
 /// Sell seats at the box office counter, at any time. One step holds them, records the payment and issues the tickets.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -505,9 +386,54 @@ async fn sell_at_counter(
         way,
         dry_run,
     };
-    if dry_run && dry_runs::are_queries(context) {
+    let mut result = try_at_counter(context, order.clone()).await;
+    if let Some(code) = order.wish.code.clone() {
+        let mut retries = Retries::new(event_id, code, order.wish.seat_count());
+        while is_used_up(&result)
+            && let Some(retry) = retries.next(context).await?
+        {
+            result = try_at_counter(retry, order.clone()).await;
+        }
+    }
+    result
+}
+
+async fn try_at_counter(
+    context: CallContext<'_>,
+    order: CounterOrder,
+) -> DomainResult<CounterSale> {
+    if order.dry_run && dry_runs::are_queries(context) {
         return dry_runs::sell_at_counter(context, order).await;
     }
     let command = Command::from(order);
     as_caller(context, &fingerprint_of(&command), command).await
+}
+
+async fn choose_prices(
+    context: CallContext<'_>,
+    (): (),
+    sent: ChoosePrices,
+) -> DomainResult<HoldPrices> {
+    let (event_id, hold_id, typed) = (sent.event_id, sent.hold_id, sent.code.clone());
+    let command = Command::from(sent);
+    let fingerprint = fingerprint_of(&command);
+    let mut result = as_caller(context, &fingerprint, command.clone()).await;
+    if !is_used_up(&result) {
+        return result;
+    }
+    // The hold is gone if this request repeats one that replaced it. The retries then find the stored reply.
+    let query = HoldPricesQuery { event_id, hold_id };
+    let seats = match query_entity(context, event_id.0, query.into()).await {
+        Ok(domains::Answer::Show(Answer::HoldPrices(prices))) => prices.seats,
+        _ => Vec::new(),
+    };
+    if let Some(code) = typed.or_else(|| seats.first()?.code.clone()) {
+        let mut retries = Retries::new(event_id, code, seats.len() as u32);
+        while is_used_up(&result)
+            && let Some(retry) = retries.next(context).await?
+        {
+            result = as_caller(retry, &fingerprint, command.clone()).await;
+        }
+    }
+    result
 }

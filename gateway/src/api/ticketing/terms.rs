@@ -1,8 +1,8 @@
-//! Inwards: the body of an event becomes the terms of its sale, amounts exact or refused; that of a hold a choice of seats.
+//! Converts request bodies to domain types: a new event with its first edit, and a choice of seats.
 
 use processing_unit::EventId;
 use processing_unit::ticketing::box_office::{self, SeatRequest};
-use processing_unit::ticketing::show::EditEvent;
+use processing_unit::ticketing::show::{EditEvent, Opening, SaleStep};
 use uuid::Uuid;
 
 use super::hall;
@@ -13,13 +13,23 @@ use crate::protocol::body::{EventBody, HoldBody};
 pub(crate) fn new_event(event_id: Uuid, body: EventBody) -> Result<box_office::NewEvent, Failure> {
     let currency = currency_from(&body.currency)?;
     let sections = hall::sections(body.sections, currency)?;
+    let starts_at = time_from(&body.starts_at, "starts_at")?;
+    let on_sale_at = match (&body.on_sale_at, body.opens_by_hand) {
+        (Some(at), false) => time_from(at, "on_sale_at")?,
+        (None, true) => Opening::placeholder(starts_at),
+        _ => {
+            return Err(Failure::bad_request(
+                "either `on_sale_at` or `opens_by_hand` is needed",
+            ));
+        }
+    };
     Ok(box_office::NewEvent {
         event_id: EventId(event_id),
         name: body.name,
         artist: body.artist,
         venue: body.venue,
-        starts_at: time_from(&body.starts_at, "starts_at")?,
-        on_sale_at: time_from(&body.on_sale_at, "on_sale_at")?,
+        starts_at,
+        on_sale_at,
         currency,
         max_seats_per_buyer: body.max_seats_per_buyer,
         hold_ms: match body.hold_seconds {
@@ -30,11 +40,12 @@ pub(crate) fn new_event(event_id: Uuid, body: EventBody) -> Result<box_office::N
     })
 }
 
-/// Takes what the box office's terms have no field for out of the body of an event, if it has any.
+/// Takes the settings that `NewEvent` has no field for out of the body. `None` if the body has none.
 pub(crate) fn first_edit(event_id: Uuid, body: &mut EventBody) -> Option<EditEvent> {
     let nothing = EditEvent::of(EventId(event_id));
     let edit = EditEvent {
         off_sale_at: body.off_sale_at,
+        sale: body.opens_by_hand.then_some(SaleStep::ByHand),
         about: body.about.take(),
         phases: body.phases.take(),
         groups: body.groups.take(),
@@ -53,8 +64,8 @@ pub(crate) enum SeatChoice {
         section: Option<String>,
         quantity: u32,
     },
-    /// What neither of those can say.
-    Wish(Box<SeatRequest>),
+    /// A request with further options, such as a code.
+    Request(Box<SeatRequest>),
 }
 
 /// Either labels, or a quantity of the best available.
@@ -72,14 +83,14 @@ pub(crate) fn seat_choice(hold: HoldBody) -> Result<SeatChoice, Failure> {
         (Some(seats), None) if !seats.is_empty() && hold.best_available != Some(true) => {
             Ok(match is_plain {
                 true => SeatChoice::Seats(seats),
-                false => SeatChoice::Wish(Box::new(SeatRequest { seats, ..more })),
+                false => SeatChoice::Request(Box::new(SeatRequest { seats, ..more })),
             })
         }
         (None, Some(quantity)) if hold.best_available != Some(false) => {
             let section = hold.section;
             Ok(match is_plain {
                 true => SeatChoice::BestAvailable { section, quantity },
-                false => SeatChoice::Wish(Box::new(SeatRequest {
+                false => SeatChoice::Request(Box::new(SeatRequest {
                     section,
                     quantity: Some(quantity),
                     ..more

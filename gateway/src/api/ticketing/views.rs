@@ -1,4 +1,4 @@
-//! Outwards: events, holds and tickets as clients get them.
+//! Converts events, holds and tickets to their wire types.
 
 use processing_unit::ticketing::box_office::{self, SeatIndex, SeatUse};
 use processing_unit::{Currency, EventId};
@@ -101,7 +101,7 @@ pub(crate) fn ticket_row(
     }
 }
 
-/// Shows each seat that a change of an event touches with the letter of its new state.
+/// Visits each seat that a change event affects, with the character for its new state.
 pub(crate) fn each_seat(change: &box_office::Change, mut visit: impl FnMut(SeatIndex, u8)) {
     match change {
         box_office::Change::EventCreated { .. }
@@ -132,18 +132,9 @@ pub(crate) fn each_seat(change: &box_office::Change, mut visit: impl FnMut(SeatI
     }
 }
 
-/// Who performs, and where, as far as that is known.
+/// The performer and the venue, as far as they are known.
 pub(crate) fn place_name(event: &box_office::EventView) -> String {
     let parts = [event.artist.as_str(), event.venue.as_str()];
     let parts = parts.into_iter().filter(|part| !part.is_empty());
     parts.collect::<Vec<_>>().join(", ")
-}
-
-/// A seat's label as people say it: only the section's name may have a dash.
-pub(crate) fn seat_name(label: &str) -> String {
-    let mut parts = label.rsplitn(3, '-');
-    match (parts.next(), parts.next(), parts.next()) {
-        (Some(seat), Some(row), Some(section)) => format!("{section}, row {row}, seat {seat}"),
-        _ => label.to_owned(),
-    }
 }

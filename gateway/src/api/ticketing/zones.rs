@@ -1,13 +1,14 @@
-//! The time zone of a hall, as somebody names it, or as its city does.
+//! Finds a venue's time zone by name or by city.
 
 use jiff::tz::TimeZone;
+use processing_unit::fold;
 
 use crate::failure::Failure;
 
-/// The zone that somebody names, as the time zone database spells it.
+/// The canonical spelling of a time zone's name.
 ///
 /// # Errors
-/// `bad_request` for one that nobody knows.
+/// `bad_request` for an unknown name.
 pub(crate) fn named(text: &str) -> Result<String, Failure> {
     let zone = TimeZone::get(text.trim()).ok();
     let name = zone.as_ref().and_then(TimeZone::iana_name);
@@ -18,20 +19,20 @@ pub(crate) fn named(text: &str) -> Result<String, Failure> {
 }
 
 /// The zone of the city that a place ends with, such as `Carnegie Hall, New York`: many zones are named after one. `None`
-/// where the place says no such city, which is no mistake.
+/// if the place names no such city.
 pub(crate) fn of_place(place: &str) -> Option<String> {
-    let city = place.rsplit(',').next()?.trim().to_lowercase();
+    let city = fold(place).rsplit(',').next()?.trim().to_owned();
     if city.is_empty() {
         return None;
     }
     let is_there = |name: &str| {
         let (area, zone) = name.rsplit_once('/')?;
-        // What is in no continent or ocean is an old name, or no place.
+        // Zones outside a continent or ocean are legacy names, or not places.
         let is_place = !matches!(
             area,
             "Etc" | "SystemV" | "US" | "Canada" | "Brazil" | "Mexico"
         );
-        let zone = zone.replace('_', " ").to_lowercase();
+        let zone = fold(&zone.replace('_', " "));
         let ends_so = city
             .strip_suffix(&zone)
             .is_some_and(|before| before.is_empty() || before.ends_with(char::is_whitespace));
@@ -41,7 +42,7 @@ pub(crate) fn of_place(place: &str) -> Option<String> {
         .available()
         .filter_map(|name| is_there(name.as_str()))
         .collect();
-    // Two cities of a name say nothing.
+    // A name that two cities share is ambiguous.
     match found.len() {
         1 => found.pop(),
         _ => None,
@@ -59,6 +60,8 @@ mod tests {
             ("Arena Berlin", Some("Europe/Berlin")),
             ("berlin", Some("Europe/Berlin")),
             ("Budokan, Tokyo", Some("Asia/Tokyo")),
+            ("Tonhalle, Zürich", Some("Europe/Zurich")),
+            ("Sala São Paulo", Some("America/Sao_Paulo")),
             ("Arena", None),
             ("The London Pub, Paris, Texas", None),
             ("", None),

@@ -1,4 +1,4 @@
-//! Halls as organisers spell and edit them, and what buyers and watchers then get.
+//! Creating and editing halls, and the effect on buyers and subscribers.
 
 use std::collections::BTreeMap;
 
@@ -350,8 +350,28 @@ async fn nobody_pays_another_price_than_they_were_shown() {
     assert_eq!(next["about"]["series_id"], night.id.as_str());
     let id = text(&next["event_id"]);
     let next = Night { grid: &grid, id };
-    let held = next.hold(3, coded(&["A-1-1", "A-1-2"], "friends")).await;
-    assert_eq!(held["total"], euros("110.00"), "{held}");
+    let more = next.hold(3, coded(&["A-1-1", "A-1-2"], "friends")).await;
+    assert_eq!(
+        more["data"]["left"], 1,
+        "both dates share the limit: {more}"
+    );
+    let third = json!({"starts_at": in_hours(96), "draft": true});
+    let id = text(&next.done("add_date", third).await["event_id"]);
+    let third = Night { grid: &grid, id };
+    assert_eq!(third.get("").await["code"], "not_found");
+    let unpublished = third.hold(3, coded(&["A-1-1"], "friends")).await;
+    assert_eq!(unpublished["code"], "not_published", "{unpublished}");
+    third.done("edit_event", json!({"draft": false})).await;
+    let held = third.hold(3, json!({"seats": ["A-1-1"]})).await;
+    let choice = json!({"hold_id": held["hold_id"], "code": "friends"});
+    let chosen = third.call(person(3), "choose_prices", choice).await;
+    assert_eq!(
+        chosen["total"],
+        euros("55.00"),
+        "the second date's seat: {chosen}"
+    );
+    let none = next.hold(4, coded(&["A-1-1"], "friends")).await;
+    assert_eq!(none["code"], "code_used_up", "{none}");
     let over = Night::with(&grid, json!({"starts_at": in_hours(-3)})).await;
     assert_eq!(
         over.hold(1, json!({"quantity": 1})).await["code"],

@@ -1,5 +1,6 @@
 //! The parts of an event beyond its positionally encoded fields.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use grid_core::CowVec;
@@ -9,6 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_bytes::ByteBuf;
 use uuid::Uuid;
 
+use super::messages::SeatIndex;
 use crate::common::named::{from_bytes, is_default, to_bytes};
 use crate::ids::UserId;
 use crate::ticketing::show::file::{IssuedInvoice, ShowFile};
@@ -33,6 +35,9 @@ pub(super) struct Extras {
     /// Indexed by invoice number minus one.
     #[serde(default, skip_serializing_if = "CowVec::is_empty")]
     pub(super) invoices: CowVec<IssuedInvoice>,
+    /// The buyers of the tickets that were transferred since [`crate::LEVEL_TERMS`], by seat. At most one entry per sold seat.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) original_buyers: Arc<BTreeMap<SeatIndex, UserId>>,
 }
 
 /// The agreed price of a held or sold seat, in minor units.

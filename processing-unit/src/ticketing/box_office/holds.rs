@@ -24,7 +24,7 @@ use crate::ticketing::show::model::SeatGroup;
 pub(super) enum Requester {
     Buyer(UserId),
     /// The organiser: exempt from the on-sale period and the seat limit, and may name seats that are held back.
-    House,
+    Organiser,
 }
 
 impl BoxOfficeSpace {
@@ -44,14 +44,15 @@ impl BoxOfficeSpace {
             Requester::Buyer(buyer),
             seat_request,
         );
-        context.spend(effort.steps);
+        let level = context.feature_level();
+        context.spend(effort.steps + event.code_steps(seat_request.code.as_deref(), level));
         let seats = seats?;
         if seat_request.code.is_none() {
             let full = |seat: &SeatIndex| event.full_price(&index.layout, *seat, context.now());
             event.check_shown(seat_request, || seats.iter().map(full).sum())?;
             return self.hold(context, event_id, buyer, seats, Pricing::Usual);
         }
-        let agreed = event.offer(index, context.now(), &seats, (seat_request, &[]))?;
+        let agreed = event.offer(index, (context.now(), level), &seats, (seat_request, &[]))?;
         self.hold(context, event_id, buyer, seats, Pricing::Agreed(&agreed))
     }
 
@@ -151,15 +152,18 @@ pub(super) fn find_seats(
 }
 
 impl Event {
-    /// Resolves a seat request at a given time and feature level. Rejects, in this order: an invalid quantity, an unknown code, not
-    /// on sale, unknown seats or sections, a duplicate seat, the buyer's limit, taken seats, a partial table.
+    /// Resolves a seat request at a given time and feature level. Rejects, in this order: a draft, an invalid quantity, an unknown
+    /// code, not on sale, unknown seats or sections, a duplicate seat, the buyer's limit, taken seats, a partial table.
     pub(super) fn find(
         &self,
         index: &EventIndex,
         (now, effort): (Timestamp, &mut Effort),
-        asker: Requester,
+        requester: Requester,
         seat_request: &SeatRequest,
     ) -> Result<Seats, Rejection> {
+        if self.file().is_draft {
+            return Err(Rejection::NotPublished);
+        }
         match seat_request.quantity {
             Some(quantity) if seat_request.seats.is_empty() => {
                 check_quantity("quantity", quantity as usize)?
@@ -167,18 +171,18 @@ impl Event {
             Some(_) => return Err(Rejection::Invalid("seats: not with a quantity".to_owned())),
             None => check_quantity("seats", seat_request.seats.len())?,
         }
-        let code = self.code(seat_request.code.as_deref(), now)?;
-        if asker != Requester::House {
+        let code = self.code(seat_request.code.as_deref(), (now, effort.rules))?;
+        if requester != Requester::Organiser {
             self.check_on_sale(now, code.is_some_and(|code| code.early))?;
         }
-        let check_limit = |quantity| match asker {
+        let check_limit = |quantity| match requester {
             Requester::Buyer(buyer) => index.check_limit(self, buyer, quantity),
-            Requester::House => Ok(()),
+            Requester::Organiser => Ok(()),
         };
         let Some(size) = seat_request.quantity else {
             let seats = find_seats(self, index, &seat_request.seats)?;
             check_limit(seats.len() as u32)?;
-            self.check_free(index, asker, &seats)?;
+            self.check_free(index, requester, &seats)?;
             self.check_tables(index, &seats, |seat| {
                 self.occupancy(seat) == Some(Occupancy::Free)
             })?;
@@ -236,14 +240,14 @@ impl Event {
     pub(super) fn offer(
         &self,
         index: &EventIndex,
-        now: Timestamp,
+        (now, level): (Timestamp, u16),
         seats: &[SeatIndex],
         (seat_request, groups): (&SeatRequest, &[SeatGroup]),
     ) -> Result<Vec<AgreedPrice>, Rejection> {
         let full = seats
             .iter()
             .map(|seat| (*seat, self.full_price(&index.layout, *seat, now)));
-        let code = self.code(seat_request.code.as_deref(), now)?;
+        let code = self.code(seat_request.code.as_deref(), (now, level))?;
         let agreed = self.reduced(index, &full.collect::<Vec<_>>(), groups, code)?;
         self.check_shown(seat_request, || {
             agreed.iter().map(|agreed| agreed.price).sum()
@@ -267,10 +271,19 @@ impl Event {
         if let Some(off_sale_at) = self.off_sale_at().filter(|at| *at <= now) {
             return Err(Rejection::OffSale { off_sale_at });
         }
-        if now < on_sale_at && !is_early {
+        if self.is_before_on_sale(now) && !is_early {
             return Err(Rejection::OnSaleClosed { on_sale_at });
         }
         Ok(())
+    }
+
+    /// Checks that a user who `has` some seats may get more.
+    pub(super) fn check_limit(&self, has: u32, quantity: u32) -> Result<(), Rejection> {
+        let limit = self.terms.max_seats_per_buyer;
+        match has.saturating_add(quantity) > limit {
+            true => Err(Rejection::TooManySeats { limit, has }),
+            false => Ok(()),
+        }
     }
 
     pub(super) fn occupancy(&self, seat: SeatIndex) -> Option<Occupancy> {
@@ -288,13 +301,13 @@ impl Event {
     pub(super) fn check_free(
         &self,
         index: &EventIndex,
-        asker: Requester,
+        requester: Requester,
         seats: &[SeatIndex],
     ) -> Result<(), Rejection> {
         let is_theirs = |seat: SeatIndex| match self.occupancy(seat) {
             Some(Occupancy::Free) => true,
             Some(Occupancy::Kept) => {
-                asker == Requester::House && index.layout.use_of(seat) == SeatUse::HeldBack
+                requester == Requester::Organiser && index.layout.use_of(seat) == SeatUse::HeldBack
             }
             _ => false,
         };
@@ -337,17 +350,9 @@ impl Event {
 }
 
 impl EventIndex {
-    pub(super) fn check_limit(
-        &self,
-        event: &Event,
-        buyer: UserId,
-        quantity: u32,
-    ) -> Result<(), Rejection> {
-        let limit = event.terms.max_seats_per_buyer;
-        let has = self.buyers.seats_of(buyer);
-        if has.saturating_add(quantity) > limit {
-            return Err(Rejection::TooManySeats { limit, has });
-        }
-        Ok(())
+    /// Checks that a buyer may buy more seats. Valid tickets that they bought and transferred count.
+    fn check_limit(&self, event: &Event, buyer: UserId, quantity: u32) -> Result<(), Rejection> {
+        let transferred = self.transferred.get(&buyer).copied().unwrap_or(0);
+        event.check_limit(self.buyers.seats_of(buyer) + transferred, quantity)
     }
 }

@@ -35,6 +35,8 @@ pub(super) struct EventIndex {
     /// Remembered expired holds with their buyers.
     pub(super) expired: ShardedMap<HoldId, UserId>,
     pub(super) buyers: Buyers,
+    /// How many valid tickets each buyer has transferred. Other buyers have no entry.
+    pub(super) transferred: BTreeMap<UserId, u32>,
     pub(super) sizes: EventSizes,
 }
 
@@ -81,6 +83,7 @@ impl EventIndex {
             sales: ShardedMap::default(),
             expired: event.expired.iter().copied().collect(),
             buyers: Buyers::default(),
+            transferred: event.count_transferred(),
             sizes: EventSizes::of(event),
         };
         index.set_layout(event, layout);

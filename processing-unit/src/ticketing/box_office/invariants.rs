@@ -90,6 +90,14 @@ impl Event {
         if self.expired.iter().count() > EXPIRED_HOLDS_KEPT {
             return Err("too many expired holds are kept".to_owned());
         }
+        let mut transferred = self.original_buyers().into_iter().flatten();
+        if transferred
+            .any(|(seat, buyer)| self.sale_at(*seat).is_none_or(|sale| sale.buyer == *buyer))
+        {
+            return Err(
+                "an original buyer is recorded for a seat that was not transferred".to_owned(),
+            );
+        }
         let tickets = || self.sales.iter().flat_map(|sale| sale.tickets.iter());
         let ids: BTreeSet<_> = tickets().map(|ticket| ticket.ticket_id).collect();
         if ids.len() != tickets().count() {
@@ -110,6 +118,7 @@ impl EventIndex {
             ("holds", self.holds == recounted.holds),
             ("sales", self.sales == recounted.sales),
             ("expired", self.expired == recounted.expired),
+            ("transferred", self.transferred == recounted.transferred),
             ("sizes", self.sizes == recounted.sizes),
             ("buyers", self.buyers.agrees_with(&recounted.buyers)),
         ];

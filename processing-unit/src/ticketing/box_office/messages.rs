@@ -1,4 +1,4 @@
-//! The box office's commands, replies, change events and queries.
+//! The box office's commands, replies and change events.
 
 use std::sync::Arc;
 
@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 pub use super::plan::*;
+pub use super::query_messages::*;
 use crate::common::named::Named;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::money::{Currency, Money};
@@ -87,7 +88,7 @@ pub struct NewEvent {
 
 /// A command to the box office.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the variants are named for what they do")]
+#[expect(missing_docs, reason = "plain names")]
 pub enum Command {
     CreateEvent {
         host: UserId,
@@ -131,6 +132,11 @@ pub enum Command {
         buyer: UserId,
         wish: Box<SeatRequest>,
     },
+    /// Creates an event that is not listed and sells nothing until it is published; since [`crate::LEVEL_TERMS`].
+    CreateDraft {
+        host: UserId,
+        event: Box<NewEvent>,
+    },
 }
 
 /// A seat request: either specific `seats`, or a `quantity` of the best available.
@@ -157,11 +163,20 @@ pub struct SeatRequest {
     pub total: Option<Money>,
 }
 
+impl SeatRequest {
+    /// How many seats are requested.
+    #[must_use]
+    pub fn seat_count(&self) -> u32 {
+        self.quantity.unwrap_or(self.seats.len() as u32)
+    }
+}
+
 impl Command {
     /// The feature level that introduced this command.
     pub(crate) fn since(&self) -> u16 {
         let has_plan = |row: &Row| matches!(row.seats, RowSeats::Plan(_));
         match self {
+            Self::CreateDraft { .. } => crate::feature_level::LEVEL_TERMS,
             Self::Hold { .. } => crate::feature_level::LEVEL_HALLS,
             Self::CreateEvent { event, .. }
                 if event
@@ -282,15 +297,22 @@ pub enum Rejection {
     /// The on-sale has ended. This and the following variants exist since [`crate::LEVEL_HALLS`].
     #[error("the sale has ended")]
     OffSale { off_sale_at: Timestamp },
-    #[error("the seats cost another sum than was shown: show this one, and ask again")]
+    #[error("the price has changed: show the new total, and try again")]
     PriceChanged { total: Money },
     /// The table is only sold whole: `seats` must be held together with the requested ones.
     #[error("this table is sold whole")]
     WholeTable { seats: Vec<String> },
-    #[error("there is no such code, or its time is over")]
+    #[error("there is no such code, or it has expired")]
     CodeUnknown,
-    #[error("the code is not good for that many seats any more")]
+    #[error("the code has too few seats left: choose fewer seats, or buy without it")]
     CodeUsedUp { left: u32 },
+    /// This and the next variant exist since [`crate::LEVEL_TERMS`].
+    #[error("the event is a draft: publish it before selling tickets")]
+    NotPublished,
+    #[error(
+        "these seats were held with a presale code: keep the code until the general on-sale starts"
+    )]
+    PresaleCodeNeeded,
 }
 
 impl Rejection {
@@ -300,6 +322,8 @@ impl Rejection {
         "whole_table",
         "code_unknown",
         "code_used_up",
+        "not_published",
+        "presale_code_needed",
     ];
 }
 
@@ -328,7 +352,7 @@ pub enum TicketEnd {
 
 /// A change event about an event's seats, in log order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the variants are named for what happened")]
+#[expect(missing_docs, reason = "plain names")]
 pub enum Change {
     EventCreated {
         host: UserId,
@@ -418,182 +442,4 @@ pub struct SoldSeat {
     pub ticket_id: TicketId,
     pub seat: SeatIndex,
     pub price: i64,
-}
-
-/// A query to the box office. Lists ascend by ID, start after `after`, and have at most `limit` rows.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
-pub enum Query {
-    Event {
-        event_id: EventId,
-    },
-    Events {
-        text: Option<String>,
-        after: Option<EventId>,
-        limit: usize,
-    },
-    /// The whole layout, for mapping seat indexes to labels.
-    Layout {
-        event_id: EventId,
-    },
-    /// Counts by section.
-    Overview {
-        event_id: EventId,
-    },
-    /// Every seat's state, of one section or of all.
-    Seats {
-        event_id: EventId,
-        section: Option<String>,
-    },
-    /// A buyer's open holds in the partition.
-    HoldsOf {
-        buyer: UserId,
-        limit: usize,
-    },
-    /// A buyer's tickets in the partition.
-    TicketsOf {
-        buyer: UserId,
-        limit: usize,
-    },
-    /// All tickets of an event, by seat; for verification.
-    Tickets {
-        event_id: EventId,
-        after: Option<SeatIndex>,
-        limit: usize,
-    },
-    /// All holds of an event that have seats, open or confirmed, by their first seat; for verification.
-    Holds {
-        event_id: EventId,
-        after: Option<SeatIndex>,
-        limit: usize,
-    },
-    /// The tickets of a confirmed hold.
-    Sale {
-        event_id: EventId,
-        hold_id: HoldId,
-    },
-    /// The layout's version, and the layout itself unless that version is `known`; since [`crate::LEVEL_HALLS`].
-    Hall {
-        event_id: EventId,
-        known: Option<u32>,
-    },
-}
-
-/// An answer to a [`Query`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
-pub enum Answer {
-    Event(Option<EventView>),
-    Events(Vec<EventView>),
-    Layout(Option<NewEvent>),
-    Overview(Option<Vec<SectionCount>>),
-    Seats(Option<SeatStates>),
-    HoldsOf(Vec<HoldView>),
-    TicketsOf(Vec<OwnTicketView>),
-    Tickets(Option<Vec<TicketRow>>),
-    Holds(Option<Vec<HoldRow>>),
-    Sale(Option<SaleView>),
-    Hall(Option<(u32, Option<NewEvent>)>),
-}
-
-/// An event without its seats.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "as in NewEvent")]
-pub struct EventView {
-    pub event_id: EventId,
-    pub host: UserId,
-    pub name: String,
-    pub artist: String,
-    pub venue: String,
-    pub starts_at: Timestamp,
-    pub on_sale_at: Timestamp,
-    pub currency: Currency,
-    pub max_seats_per_buyer: u32,
-    pub hold_ms: u64,
-    pub seats: u32,
-    pub sections: Vec<SectionCount>,
-}
-
-/// A section's price and seat counts.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
-pub struct SectionCount {
-    pub name: String,
-    pub price: i64,
-    pub total: u32,
-    pub available: u32,
-    /// Includes seats that are not for sale, which count as held by the organiser.
-    pub held: u32,
-    pub sold: u32,
-}
-
-/// The states of some seats in the layout's order.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SeatStates {
-    /// The index of the first seat.
-    pub first: SeatIndex,
-    /// One byte per seat: `a`vailable, `h`eld (by a buyer or the organiser), `s`old.
-    #[serde(with = "serde_bytes")]
-    pub states: Vec<u8>,
-    /// The labels in the same order.
-    pub labels: Vec<String>,
-}
-
-/// A buyer's hold.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
-pub struct HoldView {
-    pub event_id: EventId,
-    pub hold_id: HoldId,
-    pub seats: Vec<String>,
-    pub total: i64,
-    pub currency: Currency,
-    pub expires_at: Timestamp,
-}
-
-/// A buyer's ticket.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
-pub struct OwnTicketView {
-    pub event_id: EventId,
-    pub currency: Currency,
-    pub payment_reference: String,
-    pub ticket: TicketView,
-}
-
-/// A ticket for verification.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
-pub struct TicketRow {
-    pub seat_index: SeatIndex,
-    pub seat: String,
-    pub ticket_id: TicketId,
-    pub hold_id: HoldId,
-    pub buyer: UserId,
-    pub price: i64,
-}
-
-/// A hold for verification.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
-pub struct HoldRow {
-    pub hold_id: HoldId,
-    pub buyer: UserId,
-    /// Ascending.
-    pub seats: SmallVec<[SeatIndex; 4]>,
-    pub state: HoldState,
-}
-
-/// The state of a hold that has seats.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "plain names")]
-pub enum HoldState {
-    Open {
-        expires_at: Timestamp,
-    },
-    Confirmed {
-        payment_reference: Box<str>,
-        /// In the order of the seats.
-        tickets: Box<[SoldSeat]>,
-    },
 }

@@ -8,7 +8,8 @@
 //! ```
 //!
 //! Rules: a hold is all or nothing; the best available seats are chosen and held in one step (see `best_available.rs` for the
-//! ranking); a buyer holds and owns at most `max_seats_per_buyer` seats of an event; seats can be held only during the on-sale;
+//! ranking); a buyer holds and owns at most `max_seats_per_buyer` seats of an event, including tickets that they transferred;
+//! seats can be held only during the on-sale of a published event;
 //! an expired hold cannot be confirmed; confirming a hold again returns the same tickets; a hold fixes its seats' prices. A seat
 //! keeps its index and label through every edit.
 //!
@@ -25,6 +26,7 @@ pub(crate) mod messages;
 mod archival;
 mod best_available;
 mod buyers;
+mod codes;
 mod draft;
 mod edits;
 mod extras;
@@ -42,6 +44,7 @@ mod places;
 mod plan;
 mod pricing;
 mod query;
+mod query_messages;
 mod replacement;
 mod returns;
 mod sale;
@@ -51,6 +54,7 @@ mod space;
 mod state;
 mod terms;
 mod totals;
+mod transfers;
 mod views;
 
 pub(crate) use archival::{Indexed, Packed};

@@ -16,7 +16,7 @@ use super::returns::GoodTicket;
 use super::sale::find_open;
 use super::seat::Occupancy;
 use super::space::{BoxOfficeSpace, EventWriter};
-use crate::feature_level::LEVEL_HALLS;
+use crate::feature_level::{LEVEL_HALLS, LEVEL_TERMS};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
 use crate::ticketing::show::model::{SeatGroup, SeatPrice};
@@ -52,8 +52,8 @@ impl BoxOfficeSpace {
         groups: &[SeatGroup],
     ) -> Result<Offer, Rejection> {
         let (event, index) = self.event(event_id).ok_or(Rejection::EventNotFound)?;
-        let seats = event.find(index, (now, effort), Requester::House, seat_request)?;
-        let agreed = event.offer(index, now, &seats, (seat_request, groups))?;
+        let seats = event.find(index, (now, effort), Requester::Organiser, seat_request)?;
+        let agreed = event.offer(index, (now, effort.rules), &seats, (seat_request, groups))?;
         let prices = seats
             .iter()
             .zip(&agreed)
@@ -126,11 +126,11 @@ impl BoxOfficeSpace {
     }
 
     /// Quotes a buyer's hold with these discount groups and a code: the typed code, or else the hold's current one. `None` if the
-    /// prices would not change.
-    pub(crate) fn try_prices(
+    /// prices would not change. Until the general on-sale starts, a presale code can only be replaced by another one.
+    pub(crate) fn quote_prices(
         &self,
         (event_id, hold_id): (EventId, HoldId),
-        (buyer, now): (UserId, Timestamp),
+        (buyer, now, level): (UserId, Timestamp, u16),
         (groups, typed): (&[SeatGroup], Option<&str>),
     ) -> Result<Option<NewPrices>, Rejection> {
         let (event, index) = self.event(event_id).ok_or(Rejection::EventNotFound)?;
@@ -144,13 +144,24 @@ impl BoxOfficeSpace {
             .first()
             .and_then(|agreed| event.file().name_of(agreed.code));
         let code = match typed {
-            Some(_) => event.code(typed, now)?,
+            Some(_) => event.code(typed, (now, level))?,
             None => event
                 .file()
                 .codes
                 .iter()
                 .find(|code| Some(&code.code) == own.as_ref()),
         };
+        if level >= LEVEL_TERMS
+            && event.is_before_on_sale(now)
+            && !code.is_some_and(|code| code.early)
+        {
+            let mut current = before
+                .iter()
+                .filter_map(|agreed| event.file().code_of(agreed.code));
+            if current.any(|code| code.early) {
+                return Err(Rejection::PresaleCodeNeeded);
+            }
+        }
         let full: Vec<_> = hold
             .seats
             .iter()
@@ -284,10 +295,12 @@ impl BoxOfficeSpace {
         let seats = find_seats(event, index, to)?;
         let first = old.first().filter(|_| old.len() == seats.len());
         let first = first.ok_or_else(|| Rejection::Invalid("to: one seat a ticket".to_owned()))?;
-        event.check_free(index, Requester::House, &seats)?;
+        event.check_free(index, Requester::Organiser, &seats)?;
         let had = old
             .iter()
             .filter_map(|good| index.layout.seat(&event.terms, &good.ticket.seat));
+        let original_buyers = had.clone().map(|seat| event.original_buyer(seat));
+        let original_buyers: Vec<_> = seats.iter().copied().zip(original_buyers).collect();
         let agreed: Vec<_> = had.map(|seat| event.agreed(&index.layout, seat)).collect();
         if let Some(EventWriter { event, index, .. }) = self.writer(event_id) {
             event.fix_prices(&index.layout);
@@ -301,6 +314,13 @@ impl BoxOfficeSpace {
             (seats, Pricing::Agreed(&agreed)),
             reference,
         )?;
+        if let Some(EventWriter { event, index, .. }) = self.writer(event_id) {
+            for (seat, buyer) in original_buyers {
+                if let Some(buyer) = buyer {
+                    event.set_original_buyer(index, seat, buyer);
+                }
+            }
+        }
         Ok((held.hold_id, tickets))
     }
 }

@@ -13,6 +13,7 @@ use super::state::Event;
 use crate::money::Money;
 use crate::ticketing::show::file::ShowFile;
 use crate::ticketing::show::model::{PriceCode, SeatGroup, SeatPrice};
+use crate::ticketing::show::schedule::Opening;
 
 /// The payment reference of tickets sold at the counter.
 pub(crate) const AT_COUNTER: &str = "at the counter";
@@ -50,6 +51,11 @@ impl Event {
     pub(super) fn off_sale_at(&self) -> Option<Timestamp> {
         let file = &self.head.extras.as_ref()?.file;
         Some(file.on_sale_end(self.terms.starts_at))
+    }
+
+    /// Whether the general on-sale has not started yet, so that only presale codes can hold seats.
+    pub(super) fn is_before_on_sale(&self, now: Timestamp) -> bool {
+        now < self.terms.on_sale_at || self.file().opening == Opening::Awaited
     }
 
     pub(super) fn money(&self, minor: i64) -> Money {
@@ -126,24 +132,6 @@ impl Event {
         phase.map_or(listed, |phase| phase.off.from(listed)).minor
     }
 
-    /// Looks up a typed discount code, and rejects an unknown or expired one.
-    pub(super) fn code(
-        &self,
-        typed: Option<&str>,
-        now: Timestamp,
-    ) -> Result<Option<&PriceCode>, Rejection> {
-        let Some(typed) = typed
-            .map(PriceCode::spelt)
-            .filter(|typed| !typed.is_empty())
-        else {
-            return Ok(None);
-        };
-        let mut codes = self.file().codes.iter();
-        let code =
-            codes.find(|code| code.code == typed && code.until.is_none_or(|until| now < until.0));
-        code.map(Some).ok_or(Rejection::CodeUnknown)
-    }
-
     /// Applies group and code discounts to these full prices.
     pub(super) fn reduced(
         &self,
@@ -190,9 +178,7 @@ impl Event {
         let is_counted = |seat: SeatIndex| self.is_occupied(seat) && self.code_of(seat) == number;
         let own = seats.iter().filter(|(seat, _)| is_counted(*seat)).count() as u32;
         let used = index.code_uses.get(&number).map_or(0, |used| used - own);
-        let left = code
-            .seats_max
-            .map_or(u32::MAX, |most| most.saturating_sub(used));
+        let left = file.code_seats_left(number, code.seats_max, used);
         if seats.len() as u32 > left && seats.len() as u32 > own {
             return Err(Rejection::CodeUsedUp { left });
         }

@@ -45,7 +45,10 @@ impl BoxOfficeSpace {
                     .map(|(event, index)| event_view(event, index)),
             ),
             Query::Events { text, after, limit } => {
-                return self.events(text.as_deref(), *after, *limit, before);
+                return self.events((text.as_deref(), true), *after, *limit, before);
+            }
+            Query::PublishedEvents { text, after, limit } => {
+                return self.events((text.as_deref(), false), *after, *limit, before);
             }
             Query::Layout { event_id } => {
                 let event = self.event(*event_id);
@@ -98,7 +101,7 @@ impl BoxOfficeSpace {
 
     fn events(
         &self,
-        text: Option<&str>,
+        (text, with_drafts): (Option<&str>, bool),
         after: Option<EventId>,
         limit: usize,
         before: Option<Part<Answer>>,
@@ -108,11 +111,11 @@ impl BoxOfficeSpace {
             _ => None,
         });
         let marks = text.map(Mark::of_part).unwrap_or_default();
-        let text = text.map(str::to_lowercase);
+        let text = text.map(crate::fold);
         let fits = |terms: &NewEvent| {
             text.as_ref().is_none_or(|text| {
                 let mut texts = terms.texts().into_iter();
-                texts.any(|field| field.to_lowercase().contains(text))
+                texts.any(|field| crate::fold(field).contains(text))
             })
         };
         let ids = self
@@ -120,6 +123,7 @@ impl BoxOfficeSpace {
             .search(&marks, event_after(looked_upto).or(after));
         let last = read_part(ids, limit, &mut rows, |event_id, rows| {
             let event = self.event(event_id);
+            let event = event.filter(|(event, _)| with_drafts || !event.file().is_draft);
             let event = event.filter(|(event, _)| fits(&event.terms));
             rows.extend(event.map(|(event, index)| event_view(event, index)));
         });

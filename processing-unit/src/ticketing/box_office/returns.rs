@@ -18,7 +18,7 @@ use super::sale::find_open;
 use super::seat::{Occupancy, Seat};
 use super::space::{BoxOfficeSpace, EventWriter};
 use super::state::{Hold, Sale};
-use crate::feature_level::LEVEL_TICKETS;
+use crate::feature_level::{LEVEL_TERMS, LEVEL_TICKETS};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 
@@ -289,6 +289,7 @@ impl BoxOfficeSpace {
         for ticket in &mut ended {
             ticket.price = event.price(&index.layout, ticket.seat);
             event.turn(index, ticket.seat, (Seat::FREE, SeatMove::SoldToFree));
+            event.clear_original_buyer(index, ticket.seat);
         }
         index.buyers.take_back(buyer, ended.len() as u32);
         let ids = ended.iter().map(|ticket| ticket.ticket_id).collect();
@@ -316,9 +317,10 @@ impl BoxOfficeSpace {
         to: UserId,
     ) -> Result<(HoldId, TicketView), Rejection> {
         let (event, index) = self.event(event_id).ok_or(Rejection::EventNotFound)?;
-        index.check_limit(event, to, 1)?;
+        event.check_limit(index.buyers.seats_of(to), 1)?;
         let seat = index.layout.seat(&event.terms, &good.ticket.seat);
         let seat = seat.ok_or(Rejection::HoldNotFound)?;
+        let original_buyer = event.original_buyer(seat).unwrap_or(good.buyer);
         let (ticket_id, end) = (good.ticket.ticket_id, TicketEnd::PassedOn);
         self.end_tickets(context, (event_id, good.hold_id), &[ticket_id], end);
         // The payment reference belongs to the original buyer, so the recipient does not get it.
@@ -328,6 +330,12 @@ impl BoxOfficeSpace {
         };
         let seats = (SmallVec::from_slice(&[seat]), Pricing::AsBefore);
         let (held, mut tickets) = self.sell(context, (event_id, to), seats, reference)?;
+        if context.feature_level() >= LEVEL_TERMS
+            && original_buyer != to
+            && let Some(EventWriter { event, index, .. }) = self.writer(event_id)
+        {
+            event.set_original_buyer(index, seat, original_buyer);
+        }
         Ok((held.hold_id, tickets.pop().ok_or(Rejection::HoldNotFound)?))
     }
 

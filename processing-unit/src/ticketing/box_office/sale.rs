@@ -18,7 +18,7 @@ use super::query::sale_view;
 use super::seat::{Occupancy, Seat};
 use super::space::{BoxOfficeSpace, EventWriter};
 use super::state::{Event, Hold, Sale, SoldTicket};
-use crate::feature_level::LEVEL_2026;
+use crate::feature_level::{LEVEL_2026, LEVEL_TERMS};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 
@@ -92,6 +92,10 @@ impl BoxOfficeSpace {
             &seat_request,
         )?;
         let agreed = event.shared_out(&index.layout, &seats, paid);
+        if context.feature_level() >= LEVEL_TERMS {
+            // The expired hold no longer counted towards its code's limit.
+            event.check_code_seats(index, agreed.iter().map(|agreed| agreed.code))?;
+        }
         let HoldView { hold_id, .. } =
             self.hold(context, event_id, buyer, seats, Pricing::Agreed(&agreed))?;
         let reference = payment_reference.to_owned();
@@ -204,7 +208,7 @@ impl Event {
         self.sales.get(*index.sales.get(&hold_id)? as usize)
     }
 
-    fn sale_at(&self, seat: SeatIndex) -> Option<&Sale> {
+    pub(super) fn sale_at(&self, seat: SeatIndex) -> Option<&Sale> {
         match self.seats.get(seat as usize)?.occupancy() {
             Occupancy::Sold(number) => self.sales.get(number as usize),
             Occupancy::Free | Occupancy::Held(_) | Occupancy::Kept => None,

@@ -17,6 +17,8 @@ const SEAT_BYTES: u64 = 48;
 const HOLD_BYTES: u64 = 48;
 /// A sale without its payment reference and its tickets.
 const SALE_BYTES: u64 = 48;
+/// The original buyer of a transferred ticket.
+const TRANSFER_BYTES: u64 = 24;
 /// An entry of the event's activity list.
 const ACTIVITY_BYTES: u64 = 64;
 
@@ -49,10 +51,11 @@ impl EventSizes {
     }
 }
 
-/// The fields that only an edit of the event changes.
+/// The fields that edits and transfers of a code's seats change.
 pub(super) fn file_bytes(file: &ShowFile) -> u64 {
     let prices = (&file.phases, &file.groups, &file.codes, &file.names);
-    weigh(&(&file.about, prices, &file.billing, &file.staff))
+    let shared_codes: u64 = file.shared_codes.values().map(weigh).sum();
+    weigh(&(&file.about, prices, &file.billing, &file.staff)) + shared_codes
 }
 
 impl Sale {
@@ -74,6 +77,10 @@ impl Event {
             + weigh(&self.terms.texts())
             + times(self.seats.len(), SEAT_BYTES)
             + times(holds, HOLD_BYTES)
+            + times(
+                self.original_buyers().map_or(0, |all| all.len()),
+                TRANSFER_BYTES,
+            )
             + times(self.file().deeds.len(), ACTIVITY_BYTES)
     }
 }

@@ -62,6 +62,14 @@ impl BoxOfficeSpace {
     pub fn apply(&mut self, context: Context, command: Command) -> Result<Reply, Rejection> {
         match command {
             Command::CreateEvent { host, event } => self.create_event(context, host, *event),
+            Command::CreateDraft { host, event } => {
+                let event_id = event.event_id;
+                let created = self.create_event(context, host, *event)?;
+                if let Some(file) = self.file_mut(event_id) {
+                    file.is_draft = true;
+                }
+                Ok(created)
+            }
             Command::HoldSeats {
                 event_id,
                 buyer,

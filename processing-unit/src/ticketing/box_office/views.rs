@@ -13,8 +13,9 @@ use crate::ids::{Actor, EventId, UserId};
 use crate::money::Money;
 use crate::ticketing::show::file::ShowFile;
 use crate::ticketing::show::model::{Right, Rights};
+use crate::ticketing::show::schedule::Opening;
 use crate::ticketing::show::views::{
-    CodeUse, GroupFigures, PhasePrices, SectionFigures, Show, ShowCard, ShowLine, ShowTerms,
+    GroupFigures, PhasePrices, SectionFigures, Show, ShowCard, ShowLine, ShowTerms,
 };
 
 impl BoxOfficeSpace {
@@ -66,6 +67,9 @@ impl BoxOfficeSpace {
             takes_codes: !file.codes.is_empty(),
             billing: file.billing.clone(),
             fee: file.share.fee,
+            draft: file.is_draft,
+            opens_by_hand: file.opening == Opening::Awaited,
+            closed_by_hand: file.closed_at.is_some(),
         })
     }
 
@@ -120,17 +124,10 @@ impl BoxOfficeSpace {
         edited.map(|(event_id, event)| event.file().terms(*event_id))
     }
 
-    pub(crate) fn code_uses(&self, event_id: EventId) -> Vec<CodeUse> {
-        let Some((event, index)) = self.event(event_id) else {
-            return Vec::new();
-        };
-        let used = |(number, seats): (&u16, &u32)| {
-            Some(CodeUse {
-                code: event.file().name_of(*number)?,
-                seats: *seats,
-            })
-        };
-        index.code_uses.iter().filter_map(used).collect()
+    /// Whether any seat is held, or was ever sold.
+    pub(crate) fn has_buyers(&self, event_id: EventId) -> bool {
+        let event = self.event(event_id);
+        event.is_some_and(|(event, _)| event.holds.len() > 0 || !event.sales.is_empty())
     }
 
     /// Seat counts and revenue per section, and sales per discount group. Scans every seat.
@@ -238,6 +235,9 @@ impl Event {
                     .collect::<Vec<_>>(),
             ),
             not_for_sale: Counters::sum(&index.parts).kept,
+            draft: file.is_draft,
+            opens_by_hand: file.opening == Opening::Awaited,
+            closed_by_hand: file.closed_at.is_some(),
         }
     }
 }

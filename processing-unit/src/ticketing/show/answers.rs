@@ -3,11 +3,27 @@
 use super::edits::{check_right, no_event};
 use super::file::ShowFile;
 use super::messages::{
-    Answer, EventFigures, EventOffice, Rejection, Right, Rights, ShowLine, ShowsQuery,
+    Answer, EventFigures, EventOffice, Rejection, Right, Rights, Show, ShowLine, ShowsQuery,
 };
 use crate::ids::{Actor, EventId};
 use crate::ticketing::box_office::{BoxOfficeSpace, NewEvent};
 use crate::ticketing::order::OrderSpace;
+
+/// The public view. A draft does not exist for callers without rights in it.
+pub(super) fn show(
+    events: &BoxOfficeSpace,
+    event_id: EventId,
+    by: Actor,
+) -> Result<Show, Rejection> {
+    let has_rights = || {
+        events
+            .rights(event_id, by)
+            .is_some_and(|may| !may.is_empty())
+    };
+    let show = events.show(event_id);
+    show.filter(|show| !show.draft || has_rights())
+        .ok_or_else(no_event)
+}
 
 pub(super) fn office(
     events: &BoxOfficeSpace,
@@ -27,6 +43,9 @@ pub(super) fn office(
         terms: file.map(|file| file.terms(event_id)),
         codes: file.map(|file| file.codes.clone()).unwrap_or_default(),
         code_uses: file.map(|_| events.code_uses(event_id)).unwrap_or_default(),
+        shared_codes: file
+            .map(|_| events.shared_code_uses(event_id))
+            .unwrap_or_default(),
         deeds: file
             .into_iter()
             .flat_map(|file| file.deeds.iter().rev().cloned())
@@ -53,6 +72,7 @@ pub(super) fn lines(
     request: &ShowsQuery,
     by: Actor,
 ) -> Vec<ShowLine> {
+    let lists_drafts = request.mine || request.series_id.is_some();
     let fits = |terms: &NewEvent, file: &ShowFile, may: &Rights| {
         request
             .artist_id
@@ -65,6 +85,7 @@ pub(super) fn lines(
                 .before
                 .is_none_or(|before| terms.starts_at < before.0)
             && (!request.mine || !may.is_empty())
+            && (!file.is_draft || lists_drafts && !may.is_empty())
     };
     let mut lines = events.lines(by, fits);
     lines.sort_by_key(|line| (request.place_of(line.starts_at), line.event_id));

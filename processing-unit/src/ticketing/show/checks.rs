@@ -1,6 +1,6 @@
-//! What may be said of an event and of an artist.
+//! Validation of an event's settings and of an artist's page.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::file::ShowFile;
 use super::model::{AboutArtist, AboutEvent, Reduction, Right};
@@ -8,17 +8,17 @@ use crate::common::validation::{
     InvalidField, LINE_BYTES_MAX, NOTE_BYTES_MAX, TEXT_BYTES_MAX, at_most, party, pictures,
     require, text,
 };
+use crate::fold_code;
 use crate::money::{AMOUNT_MINOR_MAX, Currency, Money};
 use crate::ticketing::box_office::messages::{CORNERS_MAX, LABEL_BYTES_MAX, NewEvent};
 
 const PHASES_MAX: usize = 10;
 const GROUPS_MAX: usize = 20;
 const CODES_MAX: usize = 1_000;
-/// Of groups and codes, over an event's life.
+/// The most groups and codes that an event can ever have had.
 const NAMES_MAX: usize = 10_000;
-/// Of a phase, a group or a code, in bytes.
+/// The longest name of a phase, a group or a code.
 const NAME_BYTES_MAX: usize = 80;
-/// Of a code, in letters.
 const CODE_LETTERS_MIN: usize = 4;
 const STAFF_MAX: usize = 200;
 const LANDMARKS_MAX: usize = 200;
@@ -93,7 +93,7 @@ pub(super) fn about(about: &AboutEvent, terms: &NewEvent) -> Result<(), InvalidF
     Ok(())
 }
 
-/// Before anything is made of their lists.
+/// Checks the lengths of the lists, before they are sorted or indexed.
 pub(super) fn counts(file: &ShowFile) -> Result<(), InvalidField> {
     at_most("phases", file.phases.len(), PHASES_MAX)?;
     at_most("groups", file.groups.len(), GROUPS_MAX)?;
@@ -141,6 +141,46 @@ pub(super) fn file(file: &ShowFile, currency: Currency) -> Result<(), InvalidFie
             "staff.may",
             "something, and not `own`",
         )?;
+    }
+    Ok(())
+}
+
+/// Checks edited codes, after [`file`] has bounded their length. Codes that the event had `before` may look alike.
+pub(super) fn codes(file: &ShowFile, before: &ShowFile) -> Result<(), InvalidField> {
+    let known: BTreeSet<&String> = before.codes.iter().map(|code| &code.code).collect();
+    let mut seen = BTreeMap::new();
+    for code in file.codes.iter().map(|code| &code.code) {
+        let folded = fold_code(code);
+        require(
+            known.contains(code) || folded.chars().count() >= CODE_LETTERS_MIN,
+            "codes.code",
+            &format!("at least {CODE_LETTERS_MIN} visible letters"),
+        )?;
+        if let Some(twin) = seen.insert(folded, code) {
+            let rule = format!("{twin} and {code} count as the same code; remove one");
+            require(
+                known.contains(twin) && known.contains(code),
+                "codes.code",
+                &rule,
+            )?;
+        }
+    }
+    let limits: BTreeMap<&str, _> = file
+        .codes
+        .iter()
+        .map(|code| (&*code.code, code.seats_max))
+        .collect();
+    for (number, shared) in &file.shared_codes {
+        if let Some((name, owner)) = file.name(*number).zip(shared.owner)
+            && limits
+                .get(name)
+                .is_some_and(|limit| *limit != Some(owner.seats_max))
+        {
+            return Err(InvalidField(format!(
+                "codes.seats_max: {name} has one limit for all dates of the show; send {} here, and change it on the date {}",
+                owner.seats_max, owner.event_id
+            )));
+        }
     }
     Ok(())
 }

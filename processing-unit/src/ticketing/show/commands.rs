@@ -8,9 +8,10 @@ use super::model::{
     AboutArtist, AboutEvent, EventBilling, EventStaff, OperatorShare, PriceCode, PriceGroup,
     PricePhase,
 };
+use super::shared_codes::{CopyCodes, TransferCodeSeats};
 use crate::common::named::is_default;
 use crate::domain::message::{self, commands};
-use crate::feature_level::LEVEL_HALLS;
+use crate::feature_level::{LEVEL_HALLS, LEVEL_TERMS};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -38,10 +39,10 @@ pub struct EditEvent {
     /// When the on-sale ends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub off_sale_at: Option<Moment>,
-    /// Opens or closes the on-sale now, instead of setting `on_sale_at` and `off_sale_at`; or restores the default end.
+    /// Opens or closes the on-sale now, or has it wait to be opened, instead of setting a time; or restores the default end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sale: Option<SaleStep>,
-    /// The most seats per buyer, counting held and sold seats together.
+    /// The most seats per buyer, counting held, bought and transferred seats together.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_seats_per_buyer: Option<u32>,
     /// How long a hold lasts.
@@ -68,6 +69,9 @@ pub struct EditEvent {
     /// Replaces the staff list. Only the host and managers can change it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub staff: Option<Vec<EventStaff>>,
+    /// `false` publishes a draft. `true` unpublishes an event that has no holds and has never sold a seat.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub draft: Option<bool>,
 }
 
 impl EditEvent {
@@ -91,6 +95,7 @@ impl EditEvent {
             billing: None,
             share: None,
             staff: None,
+            draft: None,
         }
     }
 }
@@ -105,6 +110,8 @@ pub enum SaleStep {
     Close,
     /// Restore the default end, two hours after the event starts.
     UsualEnd,
+    /// Sell nothing, except with presale codes, until the on-sale is opened with `open`.
+    ByHand,
 }
 
 /// Change an event's hall.
@@ -206,7 +213,8 @@ pub struct KeepArtist {
     pub about: AboutArtist,
 }
 
-/// Issue the invoice of a paid order, as its buyer or the event's staff. Repeating the call returns the same invoice.
+/// Issue the invoice of a paid order, as its buyer or the event's staff. Repeating the call returns the same invoice. With
+/// another recipient, a credit note cancels the invoice and a new one replaces it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct InvoiceOrder {
@@ -225,6 +233,8 @@ commands! {
         EditHall(EditHall),
         KeepArtist(KeepArtist),
         Invoice(InvoiceOrder),
+        CopyCodes(CopyCodes),
+        TransferCodeSeats(TransferCodeSeats),
     }
 }
 
@@ -233,13 +243,23 @@ impl message::Command for Command {
         match self {
             Self::Edit(edit) => edit.event_id.0,
             Self::EditHall(EditHall { event_id, .. })
+            | Self::CopyCodes(CopyCodes { event_id, .. })
+            | Self::TransferCodeSeats(TransferCodeSeats { event_id, .. })
             | Self::Invoice(InvoiceOrder { event_id, .. }) => event_id.0,
             Self::KeepArtist(kept) => kept.artist_id,
         }
     }
 
     fn since(&self) -> u16 {
-        LEVEL_HALLS
+        match self {
+            Self::Edit(edit) if edit.draft.is_some() || edit.sale == Some(SaleStep::ByHand) => {
+                LEVEL_TERMS
+            }
+            Self::CopyCodes(_) | Self::TransferCodeSeats(_) => LEVEL_TERMS,
+            Self::Edit(_) | Self::EditHall(_) | Self::KeepArtist(_) | Self::Invoice(_) => {
+                LEVEL_HALLS
+            }
+        }
     }
 
     fn adds(&self) -> bool {
@@ -248,6 +268,8 @@ impl message::Command for Command {
             Self::KeepArtist(_) | Self::Invoice(_) => true,
             // It replaces bounded fields, and it is how a sale is closed.
             Self::Edit(_) => false,
+            // They are bounded by counts, and a full date must not keep a code's seats from the other dates.
+            Self::CopyCodes(_) | Self::TransferCodeSeats(_) => false,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Edits of an event and its hall: authorisation, effects and change events.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use grid_core::{SlowAnswer, Timestamp};
 
@@ -10,7 +10,10 @@ use super::messages::{
     ActivityEntry, ActivityKind, EditEvent, EditHall, HallEffect, PriceCode, Rejection, Right,
     SaleStep, Show,
 };
+use super::schedule::Opening;
 use crate::common::validation::{LINE_BYTES_MAX, at_most, require, text};
+use crate::feature_level::LEVEL_TERMS;
+use crate::fold_code;
 use crate::ids::{Actor, EventId};
 use crate::messages::Context;
 use crate::ticketing::box_office::{self, BoxOfficeSpace, NewEvent};
@@ -55,9 +58,14 @@ pub(super) fn edit_event(
     let (old_terms, old) = events.file(event_id).ok_or_else(no_event)?;
     let old_terms = old_terms.without_hall();
     let (seen, step) = (edit.version, edit.sale);
-    let (terms, mut file) = edited((old_terms.clone(), old.clone()), edit, now)?;
+    let level = context.feature_level();
+    let mut old = old.clone();
+    if level >= LEVEL_TERMS {
+        old.recover_states(&old_terms);
+    }
+    let (terms, mut file) = edited((old_terms.clone(), old.clone()), edit, (now, level))?;
     // An edit that changes nothing overwrites nothing, so its version is not checked.
-    if terms == old_terms && file == *old {
+    if terms == old_terms && file == old {
         return events.show(event_id).ok_or_else(no_event);
     }
     check_version(seen, old.version)?;
@@ -71,6 +79,14 @@ pub(super) fn edit_event(
         checks::about(&file.about, &terms)?;
     }
     checks::file(&file, terms.currency)?;
+    if level >= LEVEL_TERMS && file.codes != old.codes {
+        checks::codes(&file, &old)?;
+    }
+    require(
+        file.is_draft <= old.is_draft || !events.has_buyers(event_id),
+        "draft",
+        "the event has buyers; close the on-sale or cancel the event instead",
+    )?;
     // Waiting room passes would expire before the on-sale starts.
     let is_later = terms.on_sale_at > old_terms.on_sale_at.max(now);
     let admits_from = sales
@@ -85,6 +101,8 @@ pub(super) fn edit_event(
     let kind = match step {
         Some(SaleStep::Open) => ActivityKind::SaleOpened,
         Some(SaleStep::Close) => ActivityKind::SaleClosed,
+        _ if old.is_draft && !file.is_draft => ActivityKind::Published,
+        _ if file.is_draft && !old.is_draft => ActivityKind::Unpublished,
         _ if file.staff != old.staff => ActivityKind::StaffSet,
         _ if (&file.phases, &file.groups, &file.codes)
             != (&old.phases, &old.groups, &old.codes) =>
@@ -106,60 +124,39 @@ impl EditEvent {
     ///
     /// # Errors
     /// The rejection that the grid would return for its fields.
-    pub fn check_first(&self, terms: &NewEvent) -> Result<(), Rejection> {
+    pub fn check_first(&self, terms: &NewEvent, level: u16) -> Result<(), Rejection> {
         let bare = terms.without_hall();
-        let (terms, file) = edited((bare, ShowFile::default()), self.clone(), Timestamp::ZERO)?;
+        let (terms, file) = edited(
+            (bare, ShowFile::default()),
+            self.clone(),
+            (Timestamp::ZERO, level),
+        )?;
         checks::about(&file.about, &terms)?;
-        Ok(checks::file(&file, terms.currency)?)
+        checks::file(&file, terms.currency)?;
+        if level >= LEVEL_TERMS {
+            checks::codes(&file, &ShowFile::default())?;
+        }
+        Ok(())
     }
 }
 
 fn edited(
     (mut terms, mut file): (NewEvent, ShowFile),
     edit: EditEvent,
-    now: Timestamp,
+    (now, level): (Timestamp, u16),
 ) -> Result<(NewEvent, ShowFile), Rejection> {
-    fn set<T>(field: &mut T, said: Option<T>) {
-        if let Some(said) = said {
-            *field = said;
-        }
+    match level >= LEVEL_TERMS {
+        true => set_on_sale((&mut terms, &mut file), &edit, now)?,
+        false => set_on_sale_times((&mut terms, &mut file), &edit, now)?,
     }
-    let has_times = edit.on_sale_at.is_some() || edit.off_sale_at.is_some();
-    require(
-        !has_times || edit.sale.is_none_or(|step| step == SaleStep::UsualEnd),
-        "sale",
-        "not with on_sale_at or off_sale_at",
-    )?;
     set(&mut terms.name, edit.name);
     set(&mut terms.artist, edit.artist);
-    set(&mut terms.on_sale_at, edit.on_sale_at.map(|at| at.0));
     set(&mut terms.max_seats_per_buyer, edit.max_seats_per_buyer);
     set(
         &mut terms.hold_ms,
         edit.hold_seconds.map(|seconds| u64::from(seconds) * 1_000),
     );
-    set(&mut file.off_sale_at, edit.off_sale_at.map(Some));
-    let is_closed = file.off_sale_at.is_some_and(|at| at.0 <= now);
-    match edit.sale {
-        Some(SaleStep::Open) => {
-            file.off_sale_at = file.off_sale_at.filter(|_| !is_closed);
-            let ends = file.on_sale_end(terms.starts_at);
-            require(
-                now < ends,
-                "sale",
-                "the event is over; give it an off_sale_at to sell on",
-            )?;
-            terms.on_sale_at = terms.on_sale_at.min(now);
-        }
-        Some(SaleStep::Close) if !is_closed => file.off_sale_at = Some(now.into()),
-        Some(SaleStep::UsualEnd) => file.off_sale_at = None,
-        Some(SaleStep::Close) | None => {}
-    }
-    require(
-        !has_times || file.off_sale_at.is_none_or(|at| terms.on_sale_at < at.0),
-        "off_sale_at",
-        "after on_sale_at",
-    )?;
+    set(&mut file.is_draft, edit.draft);
     set(&mut file.about, edit.about);
     set(&mut file.phases, edit.phases);
     set(&mut file.groups, edit.groups);
@@ -172,12 +169,147 @@ fn edited(
     for code in &mut file.codes {
         code.code = PriceCode::spelt(&code.code);
     }
+    if level >= LEVEL_TERMS {
+        keep_uses_of_respelt_codes(&mut file);
+    }
     let groups = file.groups.iter().map(|group| &group.name);
     let mut known: BTreeSet<&String> = file.names.iter().collect();
     let names = groups.chain(file.codes.iter().map(|code| &code.code));
     let new: Vec<String> = names.filter(|name| known.insert(name)).cloned().collect();
     file.names.extend(new);
     Ok((terms, file))
+}
+
+fn set<T>(field: &mut T, value: Option<T>) {
+    if let Some(value) = value {
+        *field = value;
+    }
+}
+
+/// Seats refer to a code by the number of its name. A new spelling of an earlier code takes over that number, and so its uses.
+fn keep_uses_of_respelt_codes(file: &mut ShowFile) {
+    let codes = file.codes.iter().map(|code| &code.code);
+    let known: BTreeSet<&String> = file.names.iter().collect();
+    let new = codes.clone().filter(|code| !known.contains(code));
+    let mut new: BTreeMap<String, &String> = new.map(|code| (fold_code(code), code)).collect();
+    if new.is_empty() {
+        return;
+    }
+    let in_use: BTreeSet<&String> = codes
+        .chain(file.groups.iter().map(|group| &group.name))
+        .collect();
+    for name in &mut file.names {
+        if !in_use.contains(name)
+            && *name == PriceCode::spelt(name)
+            && let Some(code) = new.remove(&fold_code(name))
+        {
+            name.clone_from(code);
+        }
+    }
+}
+
+/// Applies an edit's start, end and state of the on-sale. A time that equals the reported one changes nothing, so that clients
+/// can send back the values they read.
+fn set_on_sale(
+    (terms, file): (&mut NewEvent, &mut ShowFile),
+    edit: &EditEvent,
+    now: Timestamp,
+) -> Result<(), Rejection> {
+    let is_consistent = match edit.sale {
+        Some(SaleStep::Open | SaleStep::Close) => edit.on_sale_at.or(edit.off_sale_at).is_none(),
+        Some(SaleStep::ByHand) => edit.on_sale_at.is_none(),
+        Some(SaleStep::UsualEnd) | None => true,
+    };
+    require(is_consistent, "sale", "not with on_sale_at or off_sale_at")?;
+    let placeholder = Opening::placeholder(terms.starts_at);
+    let start = edit.on_sale_at.filter(|at| at.0 != terms.on_sale_at);
+    let end = edit
+        .off_sale_at
+        .filter(|at| Some(*at) != file.explicit_end());
+    if end.is_some() {
+        (file.off_sale_at, file.closed_at) = (end, None);
+    }
+    match edit.sale {
+        Some(SaleStep::Open) => {
+            file.closed_at = None;
+            file.off_sale_at = file.off_sale_at.filter(|at| now < at.0);
+            check_not_over(terms, file, now)?;
+            if now < terms.on_sale_at || file.opening == Opening::Awaited {
+                (terms.on_sale_at, file.opening) = (now, Opening::Opened);
+            }
+        }
+        Some(SaleStep::Close) => file.closed_at = file.closed_at.or(Some(now.into())),
+        Some(SaleStep::UsualEnd) => (file.off_sale_at, file.closed_at) = (None, None),
+        Some(SaleStep::ByHand) => {
+            (terms.on_sale_at, file.opening) = (placeholder, Opening::Awaited);
+            file.closed_at = None;
+        }
+        None => {}
+    }
+    if let Some(start) = start {
+        terms.on_sale_at = start.0;
+        file.opening = match start.0 == placeholder {
+            true => Opening::Awaited,
+            false => Opening::Scheduled,
+        };
+    }
+    // A start after the usual end only looked like an opening by hand because the on-sale had no later end yet.
+    if end.is_some_and(|end| terms.on_sale_at < end.0)
+        && file.opening == Opening::Awaited
+        && terms.on_sale_at != placeholder
+    {
+        file.opening = Opening::Scheduled;
+    }
+    let is_ordered = terms.on_sale_at == placeholder && file.opening == Opening::Awaited
+        || file
+            .explicit_end()
+            .is_none_or(|end| terms.on_sale_at < end.0);
+    Ok(require(
+        start.or(end).is_none() || is_ordered,
+        "off_sale_at",
+        "after on_sale_at",
+    )?)
+}
+
+/// [`set_on_sale`] before feature level 19, when opening and closing only set times.
+fn set_on_sale_times(
+    (terms, file): (&mut NewEvent, &mut ShowFile),
+    edit: &EditEvent,
+    now: Timestamp,
+) -> Result<(), Rejection> {
+    let has_times = edit.on_sale_at.is_some() || edit.off_sale_at.is_some();
+    require(
+        !has_times || edit.sale.is_none_or(|step| step == SaleStep::UsualEnd),
+        "sale",
+        "not with on_sale_at or off_sale_at",
+    )?;
+    set(&mut terms.on_sale_at, edit.on_sale_at.map(|at| at.0));
+    set(&mut file.off_sale_at, edit.off_sale_at.map(Some));
+    let is_closed = file.off_sale_at.is_some_and(|at| at.0 <= now);
+    match edit.sale {
+        Some(SaleStep::Open) => {
+            file.off_sale_at = file.off_sale_at.filter(|_| !is_closed);
+            check_not_over(terms, file, now)?;
+            terms.on_sale_at = terms.on_sale_at.min(now);
+        }
+        Some(SaleStep::Close) if !is_closed => file.off_sale_at = Some(now.into()),
+        Some(SaleStep::UsualEnd) => file.off_sale_at = None,
+        Some(SaleStep::Close | SaleStep::ByHand) | None => {}
+    }
+    let is_ordered = file.off_sale_at.is_none_or(|at| terms.on_sale_at < at.0);
+    Ok(require(
+        !has_times || is_ordered,
+        "off_sale_at",
+        "after on_sale_at",
+    )?)
+}
+
+fn check_not_over(terms: &NewEvent, file: &ShowFile, now: Timestamp) -> Result<(), Rejection> {
+    Ok(require(
+        now < file.on_sale_end(terms.starts_at),
+        "sale",
+        "the event is over; give it an off_sale_at to sell on",
+    )?)
 }
 
 /// The checks of a hall's edit that need no work on the hall.
@@ -266,15 +398,15 @@ pub(super) fn edit_hall(
         (ActivityKind::SeatsReleased, effect.released),
         (ActivityKind::SeatsTakenOut, effect.taken_out),
     ];
-    let mut deeds: Vec<_> = counted
+    let mut entries: Vec<_> = counted
         .into_iter()
         .filter(|(_, seats)| *seats > 0)
         .collect();
-    deeds.extend(deeds.is_empty().then_some((ActivityKind::HallEdited, 0)));
+    entries.extend(entries.is_empty().then_some((ActivityKind::HallEdited, 0)));
     if let Some(file) = events.file_mut(event_id) {
         file.version += 1;
         effect.version = file.version;
-        for (kind, seats) in deeds {
+        for (kind, seats) in entries {
             file.note(ActivityEntry {
                 note: wanted.note.clone(),
                 ..ActivityEntry::new(context.now(), by.user, kind, seats)

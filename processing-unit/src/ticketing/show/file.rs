@@ -1,46 +1,48 @@
-//! What is kept of an event beside its terms and seats.
+//! An event's settings that are stored by name, beside its terms and seats.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use super::invoice_documents::IssuedInvoice;
 use super::model::{
-    AboutEvent, ActivityEntry, EventBilling, EventStaff, OperatorShare, PriceCode, PriceGroup,
-    PricePhase,
+    AboutEvent, ActivityEntry, ActivityKind, EventBilling, EventStaff, OperatorShare, PriceCode,
+    PriceGroup, PricePhase,
 };
-use super::views::{ShowTerms, TicketInvoiceLine};
+use super::schedule::Opening;
+use super::shared_codes::SharedCode;
+use super::views::ShowTerms;
 use crate::common::named::is_default;
 use crate::ids::EventId;
 use crate::moment::Moment;
-use crate::payments::billing::{Party, Percent};
-use crate::ticketing::box_office::messages::LATECOMERS_MS;
+use crate::ticketing::box_office::messages::{LATECOMERS_MS, NewEvent};
 
 /// How many recent activity entries are kept. SQL has the change events of all.
 const ACTIVITY_ENTRIES_MAX: usize = 200;
 
-/// See the module.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ShowFile {
     /// Counts the edits.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) version: u32,
-    /// Counts those of the hall.
+    /// Counts the edits of the hall.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) hall_version: u32,
+    /// The planned end of the on-sale. Before feature level 19, closing it by hand overwrote this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) off_sale_at: Option<Moment>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) about: AboutEvent,
-    /// By their ends.
+    /// In the order of their ends.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) phases: Vec<PricePhase>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) groups: Vec<PriceGroup>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) codes: Vec<PriceCode>,
-    /// Of all groups and codes that there ever were: seats go on naming them.
+    /// The names of all current and deleted groups and codes, because sold seats refer to them by number.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) names: Vec<String>,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -52,28 +54,78 @@ pub(crate) struct ShowFile {
     /// The oldest first.
     #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
     pub(crate) deeds: VecDeque<ActivityEntry>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) is_draft: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) opening: Opening,
+    /// When the on-sale was closed by hand. It stays closed until it is opened or gets a new end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) closed_at: Option<Moment>,
+    /// By the code's number in `names`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) shared_codes: BTreeMap<u16, SharedCode>,
 }
 
 impl ShowFile {
-    /// By which a seat names a group or a code, from 1.
+    /// The number by which seats refer to a group or a code, from 1; 0 for an unknown name.
     pub(crate) fn number_of(&self, name: &str) -> u16 {
         let place = self.names.iter().position(|known| known == name);
         place.map_or(0, |place| place as u16 + 1)
     }
 
-    pub(crate) fn name_of(&self, number: u16) -> Option<String> {
-        self.names.get(usize::from(number.checked_sub(1)?)).cloned()
+    pub(crate) fn name(&self, number: u16) -> Option<&str> {
+        Some(self.names.get(usize::from(number.checked_sub(1)?))?)
     }
 
-    /// Whether a seat may have been held at other terms than the list's.
+    pub(crate) fn name_of(&self, number: u16) -> Option<String> {
+        self.name(number).map(str::to_owned)
+    }
+
+    /// The code with this number, unless it was deleted.
+    pub(crate) fn code_of(&self, number: u16) -> Option<&PriceCode> {
+        let name = self.name(number)?;
+        self.codes.iter().find(|code| code.code == name)
+    }
+
+    /// Whether a seat may have been held at a price other than its list price.
     pub(crate) fn has_reductions(&self) -> bool {
         !self.phases.is_empty() || !self.names.is_empty()
     }
 
-    /// When the on-sale ends: at the time that was set, or by default some time after the event starts.
+    /// The end of the on-sale that the organiser chose, by setting a time or by closing it.
+    pub(crate) fn explicit_end(&self) -> Option<Moment> {
+        self.off_sale_at.into_iter().chain(self.closed_at).min()
+    }
+
+    /// When the on-sale ends: as the organiser chose, or by default some time after the event starts.
     pub(crate) fn on_sale_end(&self, starts_at: Timestamp) -> Timestamp {
-        self.off_sale_at
+        self.explicit_end()
             .map_or(starts_at + LATECOMERS_MS, |at| at.0)
+    }
+
+    /// Recognises states that are stored as times. Before feature level 19, opening and closing by hand only set a time, which the
+    /// activity log identifies. Released clients still ask for an opening by hand with a start at which nothing could be sold.
+    pub(crate) fn recover_states(&mut self, terms: &NewEvent) {
+        let was_logged = |kind, at: Moment| {
+            let mut entries = self.deeds.iter();
+            entries.any(|entry| entry.kind == kind && entry.at == at)
+        };
+        if self.closed_at.is_none() {
+            self.closed_at = self
+                .off_sale_at
+                .take_if(|at| was_logged(ActivityKind::SaleClosed, *at));
+        }
+        let on_sale_at = Moment(terms.on_sale_at);
+        if self.opening != Opening::Scheduled {
+            return;
+        }
+        if was_logged(ActivityKind::SaleOpened, on_sale_at) {
+            self.opening = Opening::Opened;
+        } else if Opening::placeholder(terms.starts_at) <= terms.on_sale_at
+            && self.off_sale_at.is_none_or(|end| end <= on_sale_at)
+        {
+            self.opening = Opening::Awaited;
+        }
     }
 
     pub(crate) fn note(&mut self, activity: ActivityEntry) {
@@ -83,47 +135,30 @@ impl ShowFile {
         self.deeds.push_back(activity);
     }
 
-    /// The doors, the end, and the end of a sale that still goes on keep their distance from the beginning.
+    /// A move before feature level 19: of the deadlines, only the end of an on-sale that has not ended follows the start.
     pub(crate) fn follow_move(&mut self, (from, to): (Timestamp, Timestamp), now: Timestamp) {
-        let off_sale_at = self.off_sale_at.as_mut().filter(|at| now < at.0);
-        for at in [
-            self.about.doors_at.as_mut(),
-            self.about.ends_at.as_mut(),
-            off_sale_at,
-        ]
-        .into_iter()
-        .flatten()
-        {
+        self.about.follow_start(from, to);
+        if let Some(at) = self.off_sale_at.as_mut().filter(|at| now < at.0) {
             *at = at.shifted(from, to);
         }
         self.version += 1;
     }
 
-    /// All that is no secret.
+    /// The settings that may appear in change events, which excludes codes.
     pub(crate) fn terms(&self, event_id: EventId) -> ShowTerms {
         ShowTerms {
             event_id,
             version: self.version,
-            off_sale_at: self.off_sale_at,
+            off_sale_at: self.explicit_end(),
             about: self.about.clone(),
             phases: self.phases.clone(),
             groups: self.groups.clone(),
             billing: self.billing.clone(),
             share: self.share,
             staff: self.staff.clone(),
+            draft: self.is_draft,
+            opens_by_hand: self.opening == Opening::Awaited,
+            closed_by_hand: self.closed_at.is_some(),
         }
     }
-}
-
-/// An invoice, as it was written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct IssuedInvoice {
-    pub(crate) issued_at: Moment,
-    pub(crate) issuer: Party,
-    pub(crate) to: Party,
-    pub(crate) tax: Percent,
-    pub(crate) lines: Vec<TicketInvoiceLine>,
-    /// So many refunds its order had then: each later one is a credit note.
-    pub(crate) refunds_before: u32,
 }

@@ -6,6 +6,10 @@ use serde::{Deserialize, Serialize};
 pub use super::commands::*;
 pub use super::model::*;
 pub use super::queries::*;
+pub use super::schedule::{DateShift, Opening, Schedule};
+pub use super::shared_codes::{
+    CodeOwner, CodeSeats, CodeTransfers, CopyCodes, SharedCode, TransferCodeSeats,
+};
 pub use super::views::*;
 use crate::common::validation::InvalidField;
 use crate::domain::message::{self, ChangeKind, RecordKey, rejections};
@@ -18,12 +22,13 @@ pub const TOPIC: &str = "show";
 
 /// The reply to a [`Command`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Done {
     Show(Box<Show>),
     Hall(HallEffect),
     Artist(Box<Artist>),
     Invoice(Box<TicketInvoice>),
+    CodeSeats(CodeSeats),
 }
 
 rejections! {
@@ -31,7 +36,7 @@ rejections! {
     #[error("{0}")]
     Invalid(String) => shared "bad_request",
     /// The caller lacks the required right.
-    #[error("only the host, managers, and staff who were given it may do this")]
+    #[error("only the host, managers, and staff with the required right may do this")]
     Forbidden {} => shared "forbidden",
     /// The object does not exist, or belongs to another user.
     #[error("there is no such {what}")]
@@ -43,26 +48,32 @@ rejections! {
     #[error("{0}")]
     Sale(box_office::Rejection) => shared "bad_request",
     /// Another edit came first.
-    #[error("somebody has edited this meanwhile: look at it again, and edit that")]
+    #[error("another edit came first: reload, and edit the current version")]
     EditedMeanwhile {
         /// The current version.
         version: u32,
     } => "edited_meanwhile",
     /// The edit affects more tickets than `tickets_max` allows.
-    #[error("this concerns more tickets than was agreed to: look again")]
+    #[error("the edit affects more tickets than tickets_max allows: preview it again")]
     MoreConcerned {
         /// The number of affected tickets.
         tickets: u32,
     } => "more_concerned",
     /// An earlier edit is still reseating or refunding buyers, with another choice of `buyers`.
-    #[error("people are still being moved or refunded: wait until that is done")]
+    #[error("ticket holders are still being reseated or refunded: wait until that is done")]
     Clearing {} => "still_clearing",
     /// The event has no invoice issuer.
-    #[error("this event has no invoices: ask whoever runs it")]
+    #[error("this event issues no invoices: contact the organiser")]
     NoInvoices {} => "no_invoices",
     /// Too many cross-partition messages or outbox jobs are pending. Nothing was changed.
-    #[error("too much is under way just now: try again in a moment")]
+    #[error("too much work is pending: try again in a moment")]
     Busy {} => shared "overloaded",
+    /// The operator requires a longer time between the start of the on-sale and the event. Gateways check this.
+    #[error("the on-sale must start at least {days} days before the event: start it earlier, or choose a later date")]
+    OnSaleTooLate {
+        /// The required number of days.
+        days: u16,
+    } => "on_sale_too_late",
 }
 
 impl From<box_office::Rejection> for Rejection {
@@ -79,7 +90,7 @@ impl From<InvalidField> for Rejection {
 
 /// An answer to a [`Query`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Answer {
     Show(Box<Show>),
     Office(Box<EventOffice>),
@@ -94,11 +105,13 @@ pub enum Answer {
     Orders(Vec<Order>, bool),
     Refused(Rejection),
     HallPreview(HallEffect),
+    Schedule(Box<Schedule>),
+    CodeSeats(CodeSeats),
 }
 
 /// A change event about an event or an artist.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Change {
     Changed(Box<Show>),
     Edited(Box<ShowEdited>),

@@ -1,4 +1,4 @@
-//! What an organiser says of an event beyond its terms, and of an artist.
+//! The descriptions, prices, staff and activity of events, and artists' pages.
 
 use std::collections::BTreeSet;
 
@@ -47,6 +47,15 @@ pub struct AboutEvent {
     pub landmarks: Vec<Landmark>,
 }
 
+impl AboutEvent {
+    /// Keeps the doors' opening and the end at their distance from a start that moves.
+    pub fn follow_start(&mut self, from: Timestamp, to: Timestamp) {
+        for at in self.doors_at.iter_mut().chain(&mut self.ends_at) {
+            *at = at.shifted(from, to);
+        }
+    }
+}
+
 /// A feature of the seat map, such as a stage, a bar or a door.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -73,7 +82,7 @@ pub struct Reduction {
 }
 
 impl Reduction {
-    /// What is left of a price.
+    /// The price after this discount.
     #[must_use]
     pub fn from(self, price: Money) -> Money {
         let share = self.percent.map_or(0, |percent| price.share(percent).minor);
@@ -111,12 +120,12 @@ pub struct PriceGroup {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PriceCode {
-    /// The text that buyers enter. Case and spaces are ignored.
+    /// The text that buyers enter. Case, spaces, accents, character width and the form of dashes are ignored.
     pub code: String,
     /// The discount on each seat.
     #[serde(default, skip_serializing_if = "is_default")]
     pub off: Reduction,
-    /// The maximum number of seats held and sold with the code.
+    /// The maximum number of seats held and sold with the code, including those of dates added with `add_date`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seats_max: Option<u32>,
     /// When the code expires.
@@ -128,7 +137,7 @@ pub struct PriceCode {
 }
 
 impl PriceCode {
-    /// As it is kept and compared.
+    /// The form in which a code is stored and shown.
     #[must_use]
     pub fn spelt(typed: &str) -> String {
         typed.split_whitespace().collect::<String>().to_uppercase()
@@ -211,7 +220,7 @@ pub enum Right {
 }
 
 impl Right {
-    /// What hosts and managers have.
+    /// The rights of hosts and managers.
     pub const ALL: [Self; 7] = [
         Self::Edit,
         Self::Orders,
@@ -223,7 +232,7 @@ impl Right {
     ];
 }
 
-/// All that somebody may do for an event.
+/// A user's rights in an event.
 pub type Rights = BTreeSet<Right>;
 
 /// A member of an event's staff.
@@ -290,6 +299,10 @@ pub enum ActivityKind {
     TicketsMoved,
     TicketsSent,
     RefundSettled,
+    PartRefunded,
+    InvoiceCorrected,
+    Published,
+    Unpublished,
 }
 
 /// The type of an artist.

@@ -17,7 +17,7 @@ pub const LINES_MAX: usize = 200;
 /// The maximum number of orders that a search returns.
 pub const ORDERS_FOUND_MAX: usize = 50;
 
-/// Get the public view of an event.
+/// Get the public view of an event. Only its host and staff get a draft.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "AskShow")]
@@ -44,7 +44,8 @@ pub struct EventFiguresQuery {
     pub event_id: EventId,
 }
 
-/// List up to 200 events that are not archived: earliest first, or latest first if `before` is given.
+/// List up to 200 events that are not archived: earliest first, or latest first if `before` is given. Drafts are listed
+/// only for their host and staff, with `mine` or `series_id`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "AskShows")]
@@ -151,6 +152,10 @@ queries! {
     },
     /// The dry run of an edit of a hall. Since feature level 16.
     HallPreview { edit: Box<EditHall> },
+    /// The times that a new date affects, for callers who may edit the event. Since feature level 19.
+    Schedule { event_id: EventId },
+    /// The seats that a typed code has left on one date. Since feature level 19.
+    CodeSeats { event_id: EventId, code: String },
 }
 
 /// A query with its caller.
@@ -184,6 +189,8 @@ impl Query {
             | QueryKind::Invoice(TicketInvoiceQuery { event_id, .. })
             | QueryKind::HoldPrices(HoldPricesQuery { event_id, .. })
             | QueryKind::Buyers { event_id }
+            | QueryKind::Schedule { event_id }
+            | QueryKind::CodeSeats { event_id, .. }
             | QueryKind::Orders { event_id, .. } => Some(event_id),
             QueryKind::HallPreview { ref edit } => Some(edit.event_id),
             QueryKind::Shows(_) | QueryKind::Artist(_) | QueryKind::Artists(_) => None,

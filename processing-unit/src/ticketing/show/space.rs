@@ -7,9 +7,9 @@ use uuid::Uuid;
 use super::edits::{check_right, check_version, edit_event, edit_hall, no_event, preview_hall};
 use super::messages::{
     Answer, Artist, ArtistsQuery, Change, Command, Displaced, Done, EditHall, KeepArtist,
-    LINES_MAX, Query, QueryKind, Rejection, Right,
+    LINES_MAX, Query, QueryKind, Rejection, Right, Schedule,
 };
-use super::{answers, checks, invoices};
+use super::{answers, checks, invoices, shared_codes};
 use crate::common::slots::SlotsView;
 use crate::common::timed::{Due, Key, Timed};
 use crate::domain::Domain;
@@ -27,7 +27,7 @@ enum StoredEntity {
     Clearing(Clearing),
 }
 
-/// A round through the seats that are taken out of a hall.
+/// A batched pass over the seats that were taken out of a hall.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct Clearing {
     at: Timestamp,
@@ -61,7 +61,7 @@ const fn clearing_key(event_id: EventId) -> Key {
     (event_id.0, Uuid::max())
 }
 
-/// See the module.
+/// Artists, and the progress of clearing seats that were taken out of halls.
 #[derive(Debug, Default)]
 pub struct ShowSpace {
     kept: Timed<StoredEntity>,
@@ -81,7 +81,12 @@ impl ShowSpace {
         orders: &mut OrderSpace,
     ) -> Result<Done, Rejection> {
         Ok(match command {
-            Command::Edit(edit) => Done::Show(Box::new(edit_event(context, sales, by, *edit)?)),
+            Command::Edit(edit) => {
+                let before = orders.terms_before_edit(&sales.box_office, &edit)?;
+                let show = edit_event(context, sales, by, *edit)?;
+                orders.keep_terms(context, &sales.box_office, before);
+                Done::Show(Box::new(show))
+            }
             Command::EditHall(edit) => {
                 let EditHall {
                     event_id,
@@ -104,6 +109,12 @@ impl ShowSpace {
                 }
                 Done::Hall(effect)
             }
+            Command::CopyCodes(copy) => Done::Show(Box::new(shared_codes::copy_codes(
+                context, sales, by, copy,
+            )?)),
+            Command::TransferCodeSeats(transfer) => Done::CodeSeats(
+                shared_codes::transfer_code_seats(context, sales, by, &transfer)?,
+            ),
             Command::KeepArtist(wanted) => Done::Artist(self.keep_artist(context, by, wanted)?),
             Command::Invoice(wanted) => Done::Invoice(Box::new(invoices::issue(
                 context,
@@ -246,9 +257,9 @@ impl ShowSpace {
     ) -> Result<Answer, Rejection> {
         let (events, (wanted, by)) = (&sales.box_office, query.parts());
         Ok(match wanted {
-            QueryKind::Show(request) => Answer::Show(Box::new(
-                events.show(request.event_id).ok_or_else(no_event)?,
-            )),
+            QueryKind::Show(request) => {
+                Answer::Show(Box::new(answers::show(events, request.event_id, by)?))
+            }
             QueryKind::Office(request) => answers::office(
                 events,
                 (request.event_id, by),
@@ -272,6 +283,16 @@ impl ShowSpace {
             }
             QueryKind::HallPreview { edit } => {
                 Answer::HallPreview(preview_hall((events, orders), by, edit)?()?)
+            }
+            QueryKind::Schedule { event_id } => {
+                check_right(events, *event_id, by, Right::Edit)?;
+                Answer::Schedule(Box::new(Schedule {
+                    time_zone: orders.rules(*event_id).time_zone,
+                    ..sales.schedule(*event_id).ok_or_else(no_event)?
+                }))
+            }
+            QueryKind::CodeSeats { event_id, code } => {
+                Answer::CodeSeats(events.code_seats(*event_id, code)?)
             }
             QueryKind::Artists(request) => Answer::Artists(self.artists(request)),
             QueryKind::Invoice(request) => Answer::Invoice(Box::new(invoices::sheet(
@@ -319,9 +340,9 @@ impl ShowSpace {
     }
 
     fn artists(&self, request: &ArtistsQuery) -> Vec<Artist> {
-        let part = request.q.as_deref().unwrap_or_default().to_lowercase();
+        let part = crate::fold(request.q.as_deref().unwrap_or_default());
         let all = self.kept.all().filter_map(StoredEntity::artist);
-        let named = all.map(|artist| (artist.about.name.to_lowercase(), artist));
+        let named = all.map(|artist| (crate::fold(&artist.about.name), artist));
         let mut found: Vec<_> = named.filter(|(name, _)| name.contains(&part)).collect();
         found.sort_by(|(one, _), (other, _)| one.cmp(other));
         found

@@ -6,15 +6,15 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+pub use super::invoice_documents::*;
 use super::model::{
     AboutEvent, ActivityEntry, EventBilling, EventStaff, OperatorShare, PriceCode, PriceGroup,
     PricePhase, Right,
 };
 use crate::common::named::is_default;
-use crate::ids::{EventId, HoldId};
+use crate::ids::EventId;
 use crate::moment::Moment;
 use crate::money::Money;
-use crate::payments::billing::{Party, Percent};
 
 /// The public view of an event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -38,7 +38,7 @@ pub struct Show {
     /// When the on-sale ends, if it has an end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub off_sale_at: Option<Moment>,
-    /// The most seats per buyer, counting held and sold seats together.
+    /// The most seats per buyer, counting held, bought and transferred seats together.
     pub max_seats_per_buyer: u32,
     /// How long a hold lasts.
     pub hold_seconds: u64,
@@ -57,6 +57,15 @@ pub struct Show {
     /// The fee that each price includes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fee: Option<Money>,
+    /// Whether the event is an unpublished draft, which only its host and staff see.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub draft: bool,
+    /// Whether the on-sale waits for the organiser to open it. `on_sale_at` is then only a placeholder.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub opens_by_hand: bool,
+    /// Whether the organiser has closed the on-sale. It stays closed when the event is moved.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub closed_by_hand: bool,
 }
 
 /// Seat prices during one phase.
@@ -106,6 +115,15 @@ pub struct ShowCard {
     pub phases: Vec<PhasePrices>,
     /// How many seats are held back or taken out. Sections count them as `held`.
     pub not_for_sale: u32,
+    /// Whether the event is an unpublished draft, which only its host and staff see.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub draft: bool,
+    /// Whether the on-sale waits for the organiser to open it. `on_sale_at` is then only a placeholder.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub opens_by_hand: bool,
+    /// Whether the organiser has closed the on-sale. It stays closed when the event is moved.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub closed_by_hand: bool,
 }
 
 /// An event in a chronological list.
@@ -152,7 +170,7 @@ pub struct ShowTerms {
     pub event_id: EventId,
     /// The event's version, which each edit increments.
     pub version: u32,
-    /// When the on-sale ends, if that was set explicitly.
+    /// When the on-sale ends, if that was set explicitly or the on-sale was closed by hand.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub off_sale_at: Option<Moment>,
     /// The content of the event's page.
@@ -167,6 +185,15 @@ pub struct ShowTerms {
     pub share: OperatorShare,
     /// The event's staff and their rights.
     pub staff: Vec<EventStaff>,
+    /// Whether the event is an unpublished draft, which only its host and staff see.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub draft: bool,
+    /// Whether the on-sale waits for the organiser to open it. `on_sale_at` is then only a placeholder.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub opens_by_hand: bool,
+    /// Whether the organiser has closed the on-sale. It stays closed when the event is moved.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub closed_by_hand: bool,
 }
 
 /// The view of an event for its host and staff.
@@ -183,6 +210,9 @@ pub struct EventOffice {
     pub codes: Vec<PriceCode>,
     /// How much each code is used. Empty without the right `edit`.
     pub code_uses: Vec<CodeUse>,
+    /// The codes whose limit also counts on other dates of the show. Empty without the right `edit`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shared_codes: Vec<SharedCodeUse>,
     /// The last 200 activity entries, newest first. Empty without the right `edit`.
     pub deeds: Vec<ActivityEntry>,
     /// Whether holders of seats that were taken out are still being reseated or refunded.
@@ -199,6 +229,18 @@ pub struct CodeUse {
     pub code: String,
     /// How many seats are held or sold with it.
     pub seats: u32,
+}
+
+/// A code whose limit counts for several dates of a show together.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SharedCodeUse {
+    /// The discount or presale code.
+    pub code: String,
+    /// The date whose `seats_max` applies, and on which it can be changed. Absent if that is this date.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit_at: Option<EventId>,
+    /// How many of this date's `seats_max` other dates have used or set aside. Unused ones come back when they are needed.
+    pub lent: u32,
 }
 
 /// The effect of a hall edit, or of its dry run.
@@ -368,59 +410,4 @@ pub struct EventFigures {
     pub needing_somebody: u32,
     /// The host's share of the revenue.
     pub settlement: HostSettlement,
-}
-
-/// A line of an invoice.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct TicketInvoiceLine {
-    /// The seat's label. Absent for an adjustment, such as an amount kept from a returned ticket.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub seat: Option<String>,
-    /// The ticket's price group.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub group: Option<String>,
-    /// The price, including tax.
-    pub price: Money,
-}
-
-/// A credit note for a refund made after the invoice was issued.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct TicketCreditNote {
-    /// The invoice's number with the credit note's own suffix, such as `-C1`.
-    pub number: String,
-    /// When the refund was ordered.
-    pub issued_at: Moment,
-    /// The labels of the refunded seats.
-    pub seats: Vec<String>,
-    /// The refunded amount, including tax.
-    pub total: Money,
-    /// The tax included in `total`.
-    pub tax: Money,
-}
-
-/// The invoice of an order.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct TicketInvoice {
-    /// A prefix from the event's ID, and a number that has no gaps within the event.
-    pub number: String,
-    /// The ID of the event.
-    pub event_id: EventId,
-    /// The ID of the order.
-    pub order_id: HoldId,
-    /// When the invoice was issued.
-    pub issued_at: Moment,
-    /// The issuer's name and address.
-    pub issuer: Party,
-    /// The recipient's name and address.
-    pub to: Party,
-    /// One line per ticket, and possibly an adjustment.
-    pub lines: Vec<TicketInvoiceLine>,
-    /// The total, including tax. It is already paid.
-    pub total: Money,
-    /// The tax rate.
-    pub tax_rate: Percent,
-    /// The tax included in `total`.
-    pub tax: Money,
-    /// The refunds since the invoice was issued.
-    pub credit_notes: Vec<TicketCreditNote>,
 }

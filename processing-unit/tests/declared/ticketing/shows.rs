@@ -259,16 +259,7 @@ fn staff_may_what_they_were_given() {
 #[test]
 fn the_settlement_and_invoices_follow_the_money() {
     let (mut hall, ann) = (hall(), user(1));
-    let order = hall.buy(ann, &["A-1-1", "A-1-2"]);
-    hall.counter(json!({"quantity": 2})).expect("sold");
-    let party = json!({"name": "Ann", "address": "1 Lane"});
-    let wanted = json!({"order_id": order.order_id, "to": party});
-    assert!(
-        hall.order::<InvoiceOrder>(ann, wanted.clone())
-            .expect_err("no issuer")
-            .contains("NoInvoices")
-    );
-    hall.edit(json!({"billing": {"issuer": party, "tax": "7"}}));
+    hall.edit(json!({"billing": {"tax": "7"}}));
     let share = OperatorShare {
         fee: Some(money(200)),
         commission: Percent(1_000),
@@ -284,6 +275,16 @@ fn the_settlement_and_invoices_follow_the_money() {
             .into(),
         )
         .expect("a manager");
+    let order = hall.buy(ann, &["A-1-1", "A-1-2"]);
+    hall.counter(json!({"quantity": 2})).expect("sold");
+    let party = json!({"name": "Ann", "address": "1 Lane"});
+    let wanted = json!({"order_id": order.order_id, "to": party});
+    assert!(
+        hall.order::<InvoiceOrder>(ann, wanted.clone())
+            .expect_err("no issuer")
+            .contains("NoInvoices")
+    );
+    hall.edit(json!({"billing": {"issuer": party, "tax": "7"}}));
     assert!(
         hall.order::<InvoiceOrder>(user(2), wanted.clone()).is_err(),
         "another's order"

@@ -1,0 +1,226 @@
+//! An event's deadlines, and how they follow a new date.
+//!
+//! The state machine has no time zone database. The gateway reads the [`Schedule`], converts each deadline by the venue's
+//! calendar, and sends the results as a [`DateShift`]. This module decides which deadlines move.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use grid_core::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::file::ShowFile;
+use crate::common::validation::{InvalidField, require};
+use crate::feature_level::LEVEL_TERMS;
+use crate::ids::EventId;
+use crate::messages::Context;
+use crate::moment::Moment;
+use crate::ticketing::box_office::{LATECOMERS_MS, NewEvent, Rejection};
+use crate::ticketing::on_sale::Sales;
+
+/// How an on-sale starts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Opening {
+    /// At `on_sale_at`.
+    #[default]
+    Scheduled,
+    /// When the organiser opens it. Until then `on_sale_at` is [`Opening::placeholder`].
+    Awaited,
+    /// The organiser opened it, at `on_sale_at`.
+    Opened,
+}
+
+impl Opening {
+    /// The `on_sale_at` of an on-sale that waits to be opened by hand. Released clients require a time, and read this one as
+    /// "no date yet".
+    #[must_use]
+    pub fn placeholder(starts_at: Timestamp) -> Timestamp {
+        starts_at + LATECOMERS_MS
+    }
+}
+
+/// The times and states of an event that a new date affects.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Schedule {
+    /// When the event starts.
+    pub starts_at: Moment,
+    /// When the on-sale starts or started.
+    pub on_sale_at: Moment,
+    /// Whether `on_sale_at` was chosen as a time.
+    pub opening: Opening,
+    /// The planned end of the on-sale, if one was set. Closing it by hand does not change this.
+    pub off_sale_at: Option<Moment>,
+    /// The on-sale's start and end, and the ends of all phases and codes.
+    pub deadlines: BTreeSet<Moment>,
+    /// When the waiting room opens, unless the event has none or it is paused.
+    pub room_opens_at: Option<Moment>,
+    /// The event's own time zone.
+    pub time_zone: Option<String>,
+    /// Whether the event is unpublished.
+    pub is_draft: bool,
+}
+
+/// The new time of each of an event's deadlines.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DateShift {
+    /// The start of the event for which the shift was computed.
+    pub from: Moment,
+    /// New times by old time.
+    pub deadlines: BTreeMap<Moment, Moment>,
+}
+
+impl DateShift {
+    /// The new time of a deadline.
+    #[must_use]
+    pub fn of(&self, deadline: Moment) -> Moment {
+        self.deadlines.get(&deadline).copied().unwrap_or(deadline)
+    }
+
+    /// Keeps each deadline's distance from the start, regardless of the calendar.
+    #[must_use]
+    pub fn by_distance(schedule: &Schedule, to: Timestamp) -> Self {
+        let from = schedule.starts_at;
+        let deadlines = schedule.deadlines.iter();
+        Self {
+            from,
+            deadlines: deadlines.map(|at| (*at, at.shifted(from.0, to))).collect(),
+        }
+    }
+
+    fn is_for(&self, schedule: &Schedule) -> bool {
+        let mut deadlines = schedule.deadlines.iter();
+        self.from == schedule.starts_at && deadlines.all(|at| self.deadlines.contains_key(at))
+    }
+}
+
+impl Schedule {
+    /// When the on-sale starts once the event has moved to `to`.
+    ///
+    /// A move never suspends an on-sale that has begun, and never opens one without warning. The start also stays if the event has
+    /// a waiting room, because the room keeps its own opening time.
+    #[must_use]
+    pub fn on_sale_after_move(&self, shift: &DateShift, to: Timestamp, now: Timestamp) -> Moment {
+        let shifted = shift.of(self.on_sale_at);
+        let is_ahead = now < self.on_sale_at.0.min(shifted.0);
+        match self.opening {
+            Opening::Awaited => Opening::placeholder(to).into(),
+            Opening::Scheduled if is_ahead && self.room_opens_at.is_none() => shifted,
+            Opening::Scheduled | Opening::Opened => self.on_sale_at,
+        }
+    }
+
+    /// When the on-sale of an added date starts by default; `None` if it waits to be opened by hand. While this date is on sale,
+    /// the added date is on sale at once.
+    #[must_use]
+    pub fn on_sale_of_added_date(&self, shift: &DateShift, now: Timestamp) -> Option<Moment> {
+        let usual_end = self.starts_at.0 + LATECOMERS_MS;
+        let period = self.on_sale_at.0..self.off_sale_at.map_or(usual_end, |at| at.0);
+        match self.opening {
+            Opening::Awaited => None,
+            Opening::Scheduled if !period.contains(&now) => Some(shift.of(self.on_sale_at)),
+            Opening::Scheduled | Opening::Opened => Some(self.on_sale_at),
+        }
+    }
+
+    /// Rejects a move after which no ticket could be sold before the event.
+    fn check_move(
+        &self,
+        shift: &DateShift,
+        to: Timestamp,
+        now: Timestamp,
+    ) -> Result<(), InvalidField> {
+        require(
+            shift.is_for(self),
+            "event_id",
+            "the event was edited at the same moment; move it again",
+        )?;
+        let end = self.off_sale_at.map_or(to, |at| shift.of(at).0.min(to));
+        let is_too_late = |opens: Moment| now < opens.0 && end <= opens.0;
+        let on_sale_at = self.on_sale_after_move(shift, to, now);
+        let is_left_behind = self.opening == Opening::Scheduled && on_sale_at == self.on_sale_at;
+        // An on-sale may be planned to start during an event of several days.
+        let is_planned_so = self.starts_at <= self.on_sale_at && self.starts_at.0 < to;
+        require(
+            !is_left_behind || is_planned_so || !is_too_late(on_sale_at),
+            "starts_at",
+            "the on-sale would start too late for this date; change on_sale_at first",
+        )?;
+        require(
+            self.starts_at.0 < to || !self.room_opens_at.is_some_and(is_too_late),
+            "starts_at",
+            "the waiting room would open too late for this date; choose a later one",
+        )
+    }
+}
+
+impl ShowFile {
+    fn deadlines_mut(&mut self) -> impl Iterator<Item = &mut Moment> {
+        let phases = self.phases.iter_mut().map(|phase| &mut phase.until);
+        let codes = self.codes.iter_mut().filter_map(|code| code.until.as_mut());
+        self.off_sale_at.iter_mut().chain(phases).chain(codes)
+    }
+}
+
+impl Sales {
+    /// An event's schedule, without its time zone.
+    pub(crate) fn schedule(&self, event_id: EventId) -> Option<Schedule> {
+        let (terms, mut file) = self.with_states(event_id)?;
+        let mut deadlines: BTreeSet<Moment> = file.deadlines_mut().map(|at| *at).collect();
+        deadlines.extend((file.opening == Opening::Scheduled).then_some(Moment(terms.on_sale_at)));
+        Some(Schedule {
+            starts_at: terms.starts_at.into(),
+            on_sale_at: terms.on_sale_at.into(),
+            opening: file.opening,
+            off_sale_at: file.off_sale_at,
+            deadlines,
+            room_opens_at: self.waiting_rooms.admits_from(event_id).map(Moment),
+            time_zone: None,
+            is_draft: file.is_draft,
+        })
+    }
+
+    fn with_states(&self, event_id: EventId) -> Option<(NewEvent, ShowFile)> {
+        let (terms, file) = self.box_office.file(event_id)?;
+        let mut file = file.clone();
+        file.recover_states(terms);
+        Some((terms.without_hall(), file))
+    }
+
+    /// Gives an event a new start or venue, moves its deadlines, and increments its version. Without a `shift`, deadlines keep
+    /// their distance from the start.
+    ///
+    /// # Errors
+    /// The venue is invalid, the shift is stale, or the on-sale would start too late; nothing was changed.
+    pub(crate) fn reschedule(
+        &mut self,
+        context: Context,
+        event_id: EventId,
+        (to, venue): (Timestamp, Option<String>),
+        shift: Option<&DateShift>,
+    ) -> Result<(), Rejection> {
+        let now = context.now();
+        let schedule = self.schedule(event_id).ok_or(Rejection::EventNotFound)?;
+        let from = schedule.starts_at.0;
+        if context.feature_level() < LEVEL_TERMS || from == to {
+            self.box_office.move_event(context, event_id, to, venue)?;
+            if let Some(file) = self.box_office.file_mut(event_id) {
+                file.follow_move((from, to), now);
+            }
+            return Ok(());
+        }
+        let shift = shift.map_or_else(|| DateShift::by_distance(&schedule, to), Clone::clone);
+        let checked = schedule.check_move(&shift, to, now);
+        checked.map_err(|InvalidField(rule)| Rejection::Invalid(rule))?;
+        let (terms, mut file) = self.with_states(event_id).ok_or(Rejection::EventNotFound)?;
+        let terms = NewEvent {
+            starts_at: to,
+            on_sale_at: schedule.on_sale_after_move(&shift, to, now).0,
+            venue: venue.clone().unwrap_or(terms.venue),
+            ..terms
+        };
+        file.deadlines_mut().for_each(|at| *at = shift.of(*at));
+        file.about.follow_start(from, to);
+        file.version += 1;
+        self.box_office.move_event(context, event_id, to, venue)?;
+        self.box_office.set_file(context, terms, file)
+    }
+}
