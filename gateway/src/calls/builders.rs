@@ -22,7 +22,7 @@ use crate::api::payments::features;
 use crate::failure::Failure;
 use crate::people::authorisation::Who;
 
-/// The longest command, in bytes. What is longer than anything that it can say is refused before the log has it.
+/// The longest command, in bytes. No valid command is longer, so a longer one is rejected before it reaches the log.
 const COMMAND_BYTES_MAX: usize = 16 << 10;
 
 /// A domain's result as JSON, documented as an `A`.
@@ -178,7 +178,7 @@ pub(crate) async fn execute(
     done
 }
 
-/// The event, and the hold, order or ticket, of what belongs into the purchase log.
+/// The IDs for the purchase log: the event, and the hold, order or ticket.
 fn purchase(order: &Command) -> Option<(Uuid, Uuid)> {
     let Command::Tickets(order) = order else {
         return None;
@@ -186,6 +186,7 @@ fn purchase(order: &Command) -> Option<(Uuid, Uuid)> {
     let subject = match order {
         OrderCommand::Checkout(order) => order.hold_id.0,
         OrderCommand::GiveBack(order) => order.order_id.0,
+        OrderCommand::RefundOrder(order) => order.order_id.0,
         OrderCommand::PassOn(order) => order.ticket_id.0,
         OrderCommand::Leave(order) => order.hold_id.0,
         OrderCommand::ChoosePrices(order) => order.hold_id.0,

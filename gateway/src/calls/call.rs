@@ -31,13 +31,13 @@ use crate::shared::Shared;
 /// Room for a usual answer, in bytes.
 const ANSWER_BYTES: usize = 256;
 
-/// What a request counts for in the rates of its address and its user: as many requests as it costs about as much as.
+/// A request's weight in the rate limits of its address and its user, in ordinary requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Price {
     One,
-    /// A list that asks each partition.
+    /// A list that queries each partition.
     AllPartitions,
-    /// Any other list: one for each hundred entries that are asked for.
+    /// Any other list: one for each hundred requested entries.
     Entries,
 }
 
@@ -46,7 +46,7 @@ impl Price {
         match self {
             Self::One => 1,
             Self::AllPartitions => 10,
-            // What cannot be read is refused.
+            // An unreadable request is rejected later.
             Self::Entries => {
                 let list = sent.read::<Paging>();
                 list.map_or(1, |list| list.limit.get().div_ceil(100) as u64)
@@ -84,14 +84,14 @@ pub struct Call {
     /// The released name: the `type` of its WebSocket message, and the argument of `grid call`. It identifies the call in
     /// idempotency fingerprints, metrics and logs, also when a client uses the [standard name](Self::standard_name).
     pub name: &'static str,
-    /// `GET` for a question.
+    /// `GET` for a query.
     pub method: Method,
-    /// Its address, with what it is about in braces.
+    /// The route, with its parameters in braces.
     pub path: &'static str,
-    /// What messages and `grid call` name those parts, in their order.
+    /// The names of those parameters in messages and `grid call`, in order.
     pub address: Vec<String>,
     alias: Option<Alias>,
-    /// Its index in the table.
+    /// The call's index in the table.
     pub(crate) number: usize,
     pub(crate) action: Action,
     /// Of a good answer.
@@ -100,7 +100,7 @@ pub struct Call {
     pub(crate) price: Price,
     /// The longest JSON that comes with it.
     pub(crate) bytes_max: usize,
-    /// Who may send it a large body, where `action` needs no role.
+    /// The users who may send a large body, if `action` needs no role.
     pub(crate) guard: Option<Guard>,
     /// `None` only for commands that need a role.
     pub(crate) quota: Option<Quota>,
@@ -108,11 +108,11 @@ pub struct Call {
     pub(crate) takes_put: bool,
     /// Whether a message may have its fields beside `type`, and not in `data`.
     pub(crate) is_flat: bool,
-    /// Whether its answer says what it reflects.
+    /// Whether the response names the log position that it reflects.
     pub(crate) is_positioned: bool,
     /// Whether it is a list that takes `partial`.
     pub(crate) takes_partial: bool,
-    /// Whether slips are refused beside `type`, too.
+    /// Whether typos in the fields beside `type` are rejected too.
     is_strict: bool,
     purpose: Purpose,
     summary: Option<&'static str>,
@@ -190,7 +190,7 @@ impl Call {
             alias: None,
             number: 0,
             action: Action {
-                // Looking around is one thing in the logs of refusals.
+                // The log of rejections has one name for all public reads.
                 name: if who == Who::Watcher {
                     Action::WATCH.name
                 } else {
@@ -216,7 +216,7 @@ impl Call {
         }
     }
 
-    /// What it does, where the description of what is sent does not say it.
+    /// The call's summary, if the description of its request type does not give it.
     pub(crate) const fn described_as(mut self, summary: &'static str) -> Self {
         self.summary = Some(summary);
         self
@@ -228,25 +228,25 @@ impl Call {
         self
     }
 
-    /// The name under which the logs of refusals have it, together with others.
+    /// A name that the call shares with others in the log of rejections.
     pub(crate) const fn logged_as(mut self, name: &'static str) -> Self {
         self.action.name = name;
         self
     }
 
-    /// It adds something: `201`.
+    /// The call adds an object, and responds with `201`.
     pub(crate) const fn adds(mut self) -> Self {
         self.status = StatusCode::CREATED;
         self
     }
 
-    /// It makes something whose terms stay.
+    /// The call creates an entity with fixed terms.
     pub(crate) const fn creates(mut self) -> Self {
         self.purpose = Purpose::Create;
         self.adds()
     }
 
-    /// It ends what was begun, and so is let in when there is too much.
+    /// The call finishes earlier work, so it is admitted under overload.
     pub(crate) const fn draining(mut self) -> Self {
         self.class = CommandClass::Draining;
         self
@@ -272,7 +272,7 @@ impl Call {
         self
     }
 
-    /// Its message has its fields beside `type`.
+    /// The call's WebSocket message has its fields beside `type`.
     pub(crate) const fn flat(mut self) -> Self {
         // Only calls of `Self::new` have path parameters, and only their reader knows flat messages.
         assert!(!self.address.is_empty(), "a flat call names its entity");
@@ -280,7 +280,7 @@ impl Call {
         self
     }
 
-    /// The same where a field that is left out changes what happens.
+    /// Like [`Self::flat`], for a call where an omitted field changes the outcome.
     pub(crate) const fn strictly_flat(mut self) -> Self {
         self.is_strict = true;
         self.flat()
@@ -311,7 +311,7 @@ impl Call {
         self.path == pattern || self.alias.is_some_and(|alias| alias.path == pattern)
     }
 
-    /// Whether it changes something.
+    /// Whether the call changes state.
     #[must_use]
     pub fn is_command(&self) -> bool {
         self.method != Method::GET
@@ -323,17 +323,17 @@ impl Call {
         self.action.who
     }
 
-    /// Whether its answer is as long as a list or a hall. Over HTTP a connection has one of those at a time.
+    /// Whether the response can be as long as a list or a hall. An HTTP connection has one such response at a time.
     pub(crate) fn may_answer_at_length(&self) -> bool {
         self.is_positioned || self.price != Price::One
     }
 
-    /// Whether anything is read of what comes with it.
+    /// Whether the call reads a request body or query.
     pub(crate) const fn takes_something(&self) -> bool {
         self.sent.is_some()
     }
 
-    /// What a client sends, with what the address says, as JSON Schema; `None` where there is nothing to send.
+    /// The JSON Schema of the request, including the route's parameters; `None` if it has no fields.
     #[must_use]
     pub fn sent(&self) -> Option<Value> {
         schema::with_address(self.fields(), &self.address)
@@ -348,7 +348,7 @@ impl Call {
         fields
     }
 
-    /// What it does, in a sentence.
+    /// The call's summary, in one sentence.
     #[must_use]
     pub fn summary(&self) -> String {
         let described = schema::whole(self.sent.unwrap_or(self.answer));
@@ -357,12 +357,12 @@ impl Call {
         first.unwrap_or_default().to_owned()
     }
 
-    /// What a message says in place of the address.
+    /// The route's parameters, as a message gives them.
     pub(crate) fn address_in<'a>(&self, sent: Sent<'a>) -> Result<Parts<'a>, Failure> {
         sent.address(&self.address)
     }
 
-    /// Reads what came with it, and begins to carry it out for somebody who may.
+    /// Parses the request, and starts the call for an authorised caller.
     pub(crate) fn begin<'a>(
         &self,
         (shared, by): (&'a Shared, Requester<'a>),

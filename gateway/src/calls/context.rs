@@ -142,12 +142,12 @@ impl<T: Serialize + JsonSchema> Answer for Positioned<T> {
     }
 }
 
-/// What came of a call that was carried out.
+/// The result of an executed call.
 #[derive(Debug)]
 pub(crate) struct Answered {
     pub(crate) json: Vec<u8>,
     pub(crate) reflected: Option<Reflected>,
-    /// The fields that came with it, and that nobody read.
+    /// The request's fields that were ignored.
     pub(crate) unread: Vec<String>,
 }
 

@@ -18,12 +18,12 @@ use crate::failure::{Detail, Failure};
 use crate::grid::{CommandKey, Grid};
 use crate::protocol::code::ErrorCode;
 
-/// Somebody who acts for themselves, without the rights of a manager.
+/// A user who acts without a manager's rights.
 pub(crate) const fn on_own_behalf(user: UserId) -> Actor {
     Actor::new(user, false)
 }
 
-/// Asks a domain that is declared once.
+/// Queries a domain of the table.
 pub(crate) async fn answer(
     grid: &Grid,
     entity: Uuid,
@@ -33,7 +33,7 @@ pub(crate) async fn answer(
     answer_of(grid, grid.layout.partition_of(entity), question, read).await
 }
 
-/// The same of a partition.
+/// Like [`answer`], for a partition.
 pub(crate) async fn answer_of(
     grid: &Grid,
     partition: PartitionId,
@@ -49,7 +49,7 @@ pub(crate) async fn answer_of(
     }
 }
 
-/// Has the log carry out what no call of a client's says as it stands.
+/// Submits a command that the gateway has built itself.
 pub(crate) async fn execute(
     grid: &Grid,
     (key, name): (CommandKey, &str),
@@ -71,7 +71,7 @@ pub(super) fn outcome_of(reply: Reply) -> Result<Done, Failure> {
     }
 }
 
-/// Whether whoever asked may have the answer.
+/// Converts an answer that the caller may not see into an error.
 pub(crate) fn check_allowed(answer: &Answer) -> Result<(), Failure> {
     let forbidden = match answer {
         Answer::Tickets(order::Answer::Forbidden {}) => {
@@ -90,8 +90,8 @@ pub(crate) fn check_allowed(answer: &Answer) -> Result<(), Failure> {
     Err(Failure::new(ErrorCode::Forbidden, forbidden))
 }
 
-/// What a value says, without the names of the variants around it. Those begin with a capital; fields never do, and nothing that
-/// is told is a map with keys of its own: a test of the documents sees to that.
+/// A value's JSON without the variant names around it. Variant names begin with a capital, fields never do, and no response is a
+/// map with arbitrary keys: a test of the API documents checks that.
 pub(crate) fn plain(value: &impl Serialize) -> Value {
     let mut value = serde_json::to_value(value).unwrap_or(Value::Null);
     loop {
@@ -110,7 +110,7 @@ fn is_variant(fields: &serde_json::Map<String, Value>) -> bool {
     fields.len() == 1 && fields.keys().all(begins_so)
 }
 
-/// What a client is told of a domain's refusal.
+/// Converts a domain's rejection into the client's error.
 pub(crate) fn refused(rejection: domains::Rejection) -> Failure {
     let rejection = match rejection {
         domains::Rejection::Tickets(order::Rejection::Sale(rejection))

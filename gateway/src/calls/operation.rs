@@ -1,9 +1,8 @@
-//! What commands of clients have in common, whether they come over HTTP or a WebSocket. The commands are in the folder
-//! of their domain.
+//! The steps that all client commands share, over HTTP and WebSocket. The commands are in the folder of their domain.
 //!
-//! Each takes the client's words, finds the partition, gives the command its key and its fingerprint
-//! (a hash of the client's words, not of ids minted here), and turns the reply into wire data. Ids that
-//! the gateway mints follow from the key, so that a retry goes to the same partition.
+//! A handler parses the request, finds the partition, gives the command its idempotency key and its fingerprint, and
+//! converts the reply to wire types. The fingerprint hashes the request, not the IDs that the gateway mints. Those IDs derive from
+//! the key, so that a retry goes to the same partition.
 
 use grid::CommandClass;
 use grid_core::PartitionId;
@@ -27,7 +26,7 @@ impl Requester<'_> {
         self.caller.user
     }
 
-    /// Whose own things are marked in what they see.
+    /// The user whose own objects are marked in responses.
     pub(crate) fn viewer(&self) -> Option<UserId> {
         (!self.caller.is_guest).then_some(self.caller.user)
     }
@@ -53,10 +52,9 @@ pub(crate) fn minted_id(key: CommandKey, purpose: &[u8]) -> Uuid {
     uuid::Builder::from_random_bytes(minted(key, purpose).to_be_bytes()).into_uuid()
 }
 
-/// A command as it is handed to the grid: where it goes, and what makes it safe to repeat.
+/// A command on its way to the grid, with its partition and its idempotency key.
 ///
-/// The fingerprint is over the caller and the parts of the request, each with its length, so that no two
-/// requests read alike.
+/// The fingerprint covers the caller and each part of the request with its length, so that no two requests have the same bytes.
 pub(crate) struct Operation<'a> {
     grid: &'a Grid,
     key: CommandKey,
@@ -77,8 +75,8 @@ impl<'a> Operation<'a> {
         operation.text(name)
     }
 
-    /// Makes an entity whose id follows from the key, so that only the client's own words tell one
-    /// request from another. `canonical` is its body with the fields in a fixed order.
+    /// Creates an entity whose ID derives from the key, so that only the request's content distinguishes two requests. `canonical`
+    /// is its body with the fields in a fixed order.
     pub(crate) fn create(
         grid: &'a Grid,
         key: CommandKey,
@@ -89,7 +87,7 @@ impl<'a> Operation<'a> {
         Self::new(grid, key, name, entity).text(canonical)
     }
 
-    /// Does something to an entity that is there.
+    /// Acts on an existing entity.
     pub(crate) fn on(
         grid: &'a Grid,
         requester: Requester<'_>,

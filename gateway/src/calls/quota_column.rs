@@ -41,7 +41,7 @@ const COLUMN: [(Quota, &str); 13] = [
     // Only an entity's staff can use these. A stranger's attempt leaves one rejected log entry.
     (
         Quota::Commands,
-        "let_in undo_let_in set_returns cancel_event move_event retry_refunds settle_refund set_payments set_time_zone \
+        "let_in undo_let_in set_returns cancel_event move_event retry_refunds settle_refund refund_order set_payments set_time_zone \
          find_event_staff edit_event edit_hall read_plan sell_at_counter move_ticket set_sale set_lots publish_sale \
          cancel_sale run_lot set_limit credit_invoice note_invoice write_note set_status assign refund_request \
          be_present set_desk send_again",

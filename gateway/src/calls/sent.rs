@@ -1,4 +1,4 @@
-//! What comes with a call, by whichever way, and how it is read.
+//! Parses a call's request, over any transport.
 
 use axum::extract::Query;
 use axum::http::Uri;
@@ -11,14 +11,14 @@ use crate::protocol::shape;
 use crate::protocol::text::Text;
 use crate::protocol::unknown_fields::{self, Purpose};
 
-/// Where the fields of a call stand. Its JSON has a harmless [`shape`].
+/// The source of a call's fields. Its JSON has a safe [`shape`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Sent<'a> {
     /// In an address's query.
     Query(&'a Uri),
     /// In a body.
     Body(&'a str),
-    /// In a message's `data`, with what the address would say.
+    /// In a message's `data`, together with the route's parameters.
     Data(&'a str),
     /// In a message itself, beside its `type`.
     Message(&'a str),
@@ -32,7 +32,7 @@ impl<'a> Sent<'a> {
         }
     }
 
-    /// Reads what a type has of it, and nothing else.
+    /// Parses the fields of a type, and ignores the others.
     pub(crate) fn read<T: DeserializeOwned>(self) -> Result<T, Failure> {
         match self {
             Self::Query(uri) => query_fields(uri),
@@ -41,7 +41,7 @@ impl<'a> Sent<'a> {
         }
     }
 
-    /// The same, with the fields that nobody reads; of those, slips are refused. A message has the fields of `address`, too.
+    /// Also returns the ignored fields, and rejects those that look like typos. A message has the fields of `address` too.
     pub(super) fn read_all<T: DeserializeOwned + JsonSchema>(
         self,
         purpose: Purpose,
@@ -72,7 +72,7 @@ impl<'a> Sent<'a> {
         Ok(parts)
     }
 
-    /// What a message says in place of an address, by the names of these fields.
+    /// The route's parameters from a message, by field name.
     pub(super) fn address(self, fields: &[String]) -> Result<Parts<'a>, Failure> {
         let parts = self.pick(fields)?;
         match fields.iter().zip(&parts).find(|(_, part)| part.is_none()) {
@@ -115,7 +115,7 @@ impl<'a> Visitor<'a> for Picking<'a, '_> {
     }
 }
 
-/// What stands in the braces of a call's address, in their order.
+/// The parameters in the braces of a call's route, in order.
 pub(crate) trait Address: Sized {
     /// `None` where an id is none.
     fn read(parts: &[Option<Text<'_>>]) -> Option<Self>;
@@ -145,7 +145,7 @@ impl<T: Address> Address for (Uuid, T) {
     }
 }
 
-/// What messages call the parts of an address: of `/v1/events/{id}/holds/{hold_id}`, `event_id` and `hold_id`.
+/// The field names of a route's parameters in messages: `event_id` and `hold_id` for `/v1/events/{id}/holds/{hold_id}`.
 pub(super) fn fields_of(path: &str) -> Vec<String> {
     let before = path.split('/');
     let parts = before.clone().skip(1).zip(before);

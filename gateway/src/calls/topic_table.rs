@@ -1,4 +1,4 @@
-//! What clients watch besides auctions and events: a line a kind of topic. Its events are the facts whose audience names it.
+//! The topics besides auctions and events, one line for each kind. A topic's events are the change events whose audience names it.
 
 use grid::Read;
 use grid_core::Cursor;
@@ -25,15 +25,15 @@ use crate::protocol::topic::OWN;
 pub(crate) struct Watched {
     /// By which messages name it.
     pub(crate) name: &'static str,
-    /// Who may ask for it. Where that is anybody or any watcher, all begin with the same snapshot.
+    /// The callers that may subscribe. If the topic is public, all subscribers begin with the same snapshot.
     pub(crate) who: Who,
-    /// What it is about where nobody says so.
+    /// The topic's entity, if the subscription names none.
     usual: Uuid,
-    /// What it begins with. Whoever may not have the answer may not watch.
+    /// The query for the initial snapshot. A caller who may not see its answer may not subscribe.
     begins: fn(Uuid) -> DomainQuery,
     /// That answer.
     pub(super) snapshot: Describe,
-    /// The names of its facts, and what they say.
+    /// The names and schemas of the topic's change events.
     pub(super) events: &'static [(&'static str, Describe)],
 }
 
@@ -124,7 +124,7 @@ pub(super) static WATCHED: &[Watched] = &[
 ];
 
 impl Watched {
-    /// What it is about, where a message says this. Of what even strangers may watch there is one.
+    /// The topic's entity, given the ID in a message. A public topic has only one.
     pub(crate) fn about(&self, id: Option<Uuid>) -> Uuid {
         id.filter(|_| self.who != Who::Anybody)
             .unwrap_or(self.usual)
@@ -136,7 +136,7 @@ pub(crate) fn watched(name: &str) -> Option<&'static Watched> {
     WATCHED.iter().find(|topic| topic.name == name)
 }
 
-/// What a topic is about, as it stands for somebody at or after a cursor.
+/// A topic's state for a caller, at or after a cursor.
 pub(crate) async fn current_state(
     grid: &Grid,
     by: Actor,

@@ -33,13 +33,14 @@ macro_rules! domains {
                 command order::OrderCommand => apply(sales) -> order::Done | order::Rejection,
                 query order::Query => query(sales) -> order::Answer,
                 change order::Change,
-                message Order(order::Notice) => deliver(people),
+                message Order(order::Notice) => deliver(people, gifts),
                 message Sale(order::WalletNotice) => on_wallet_message(sales),
                 message AskedRefund(desk_refunds::DeskRefund) => refund_for_desk(sales),
                 message HandOver(gift::HandOver) => hand_over(sales),
                 job Order(payment::Task) => finish_payment(sales),
                 record Order(order::Order),
                 record SaleRules(order::RulesSet),
+                record OrderTerms(order::TermsReplaced),
                 due next_deadline => fire_next(sales),
             }
             people: PersonSpace = Person {

@@ -1,4 +1,4 @@
-//! What all invoices have: who writes to whom, shares and the tax in a price.
+//! The parts that all invoices share: parties, percentages, and the tax included in a price.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::common::named::text_for_people;
 
-/// A share in hundredths of a percent, at most all. People write `19` or `7.7`.
+/// A percentage from 0 to 100, in hundredths. Its text form is `19` or `7.7`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Percent(pub u16);
 
@@ -15,7 +15,7 @@ impl Percent {
     /// A hundred percent.
     pub const ALL: Self = Self(10_000);
 
-    /// Reads `19`, `7.7` or `2.55`; `None` for anything else, and above a hundred.
+    /// Parses `19`, `7.7` or `2.55`. `None` for any other form, and above 100.
     #[must_use]
     pub fn read(text: &str) -> Option<Self> {
         let (whole, fraction) = text.split_once('.').unwrap_or((text, "0"));

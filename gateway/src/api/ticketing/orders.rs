@@ -1,25 +1,30 @@
 //! Calls for orders: checkout, returns, transfers, check-in, and an event's sales policy.
 
-use processing_unit::domains::{self, Command, DomainQuery};
+use std::collections::BTreeSet;
+
+use processing_unit::domains::{self, Answer, Command, DomainQuery};
 use processing_unit::ticketing::order::{
     self, Admission, CancelEvent, CheckIn, Checkout, EventOrders, LeaveSeats, MoveEvent, Order,
-    OrdersQuery, OwnOrders, RefreshOrder, RetryRefunds, ReturnTickets, RulesQuery, SaleRules,
-    SeatsLeft, SetPayments, SetReturns, SetTimeZone, SettleRefund, TicketTransferred,
-    TicketsReturned, TransferTicket, UndoCheckIn,
+    OrdersQuery, OwnOrders, RefreshOrder, RefundOrder, Reschedule, RetryRefunds, ReturnTerms,
+    ReturnTermsQuery, ReturnTickets, RulesQuery, SaleRules, SeatsLeft, SetPayments, SetReturns,
+    SetTimeZone, SettleRefund, TicketTransferred, TicketsReturned, TransferTicket, UndoCheckIn,
 };
-use processing_unit::ticketing::show::Right;
-use processing_unit::{LEVEL_TICKETS, TicketId, UserId};
+use processing_unit::ticketing::show::{self, HoldPricesQuery, Right};
+use processing_unit::{LEVEL_TERMS, LEVEL_TICKETS, TicketId, UserId};
 use tickets::{NotRead, TicketSigner, read_scanned};
 
 use super::ownership::{no_right, office};
+use super::schedule::shift_for_move;
+use super::till;
 use crate::api::ticketing::zones;
 use crate::calls::builders::{
     DomainResponse, DomainResult, OwnQuery, as_caller, command, command_with, execute,
-    fingerprint_of, own_query, query,
+    fingerprint_of, own_query, query, query_with,
 };
 use crate::calls::call::Call;
 use crate::calls::context::CallContext;
 use crate::calls::domains::refused;
+use crate::calls::queries::query_entity;
 use crate::failure::Failure;
 use crate::people::Role;
 use crate::people::authorisation::Who;
@@ -28,7 +33,7 @@ use crate::people::authorisation::Who;
 pub(crate) fn calls() -> Vec<Call> {
     vec![
         own_query::<OwnOrders>("orders", "/v1/orders", Who::Owner),
-        command::<Checkout, Order>("check_out", "/v1/orders/check-out", Who::Known).draining(),
+        command_with("check_out", "/v1/orders/check-out", Who::Known, check_out).draining(),
         command::<LeaveSeats, SeatsLeft>("leave_seats", "/v1/orders/leave-seats", Who::Known)
             .draining(),
         command::<RefreshOrder, Order>("look_again", "/v1/orders/look-again", Who::Known)
@@ -36,6 +41,13 @@ pub(crate) fn calls() -> Vec<Call> {
             .draining(),
         command::<ReturnTickets, TicketsReturned>("give_back", "/v1/orders/give-back", Who::Known)
             .alias("return_tickets", "/v1/orders/return"),
+        query_with(
+            "return_terms",
+            "/v1/tickets/return-terms",
+            Who::Owner,
+            return_terms,
+        ),
+        command::<RefundOrder, Order>("refund_order", "/v1/orders/refund", Who::Known),
         command::<TransferTicket, TicketTransferred>("pass_on", "/v1/tickets/pass-on", Who::Known)
             .alias("transfer_ticket", "/v1/tickets/transfer"),
         command_with("let_in", "/v1/tickets/let-in", Who::Known, check_in)
@@ -69,6 +81,57 @@ pub(crate) fn calls() -> Vec<Call> {
 impl OwnQuery for OwnOrders {
     fn for_user(user: UserId) -> DomainQuery {
         order::Query::Own { user }.into()
+    }
+}
+
+async fn check_out(context: CallContext<'_>, (): (), sent: Checkout) -> DomainResult<Order> {
+    if till::has_minimum_amounts(context.shared) {
+        check_amount(context, &sent).await?;
+    }
+    let command = Command::from(sent);
+    as_caller(context, &fingerprint_of(&command), command).await
+}
+
+/// Rejects a checkout that leaves less to pay than the provider can charge, before it becomes a declined order.
+async fn check_amount(context: CallContext<'_>, sent: &Checkout) -> Result<(), Failure> {
+    let event_id = sent.event_id;
+    let holds: BTreeSet<_> = sent.with.iter().chain([&sent.hold_id]).collect();
+    let from_wallet = sent.from_wallet.map_or(0, |money| money.minor.max(0));
+    let (mut total, mut checked) = (0_i64, Ok(()));
+    for &hold_id in holds {
+        let query = HoldPricesQuery { event_id, hold_id };
+        let answer = query_entity(context, event_id.0, query.into()).await;
+        // The command decides about a hold that has ended: this may be the retry of a checkout that succeeded.
+        let Ok(Answer::Show(show::Answer::HoldPrices(prices))) = answer else {
+            return Ok(());
+        };
+        total = total.saturating_add(prices.total.minor);
+        let amount = prices.total.with(total - from_wallet);
+        checked = till::check_minimum(context.shared, amount)
+            .map_err(|reason| order::Rejection::AmountTooSmall { amount, reason });
+        // Further holds only add to the amount.
+        if amount.minor > 0 && checked.is_ok() {
+            break;
+        }
+    }
+    checked.map_err(|rejection| refused(rejection.into()))
+}
+
+async fn return_terms(
+    context: CallContext<'_>,
+    (): (),
+    query: ReturnTermsQuery,
+) -> Result<ReturnTerms, Failure> {
+    if context.grid().client.feature_level() < LEVEL_TERMS {
+        return Err(Failure::needs_upgrade("`return_terms`"));
+    }
+    let (entity, holder) = (query.event_id.0, context.by.user());
+    let query = order::Query::ReturnTerms { query, holder };
+    match query_entity(context, entity, query.into()).await? {
+        Answer::Tickets(order::Answer::ReturnTerms(terms)) => terms.ok_or_else(|| {
+            Failure::not_found("you have no such ticket, or an external shop sold it")
+        }),
+        _ => Err(Failure::unexpected("return terms were requested")),
     }
 }
 
@@ -118,7 +181,7 @@ async fn set_time_zone(
     as_caller(context, &fingerprint, set.into()).await
 }
 
-/// Derives the time zone from the new venue, unless the request names one.
+/// Derives the time zone from the new venue, unless the request names one, and adds the new deadlines.
 async fn move_event(
     context: CallContext<'_>,
     (): (),
@@ -132,7 +195,11 @@ async fn move_event(
         }
         _ => None,
     };
-    as_caller(context, &fingerprint, moved.into()).await
+    let command = match shift_for_move(context, &moved).await? {
+        Some(shift) => Reschedule { moved, shift }.into(),
+        None => moved.into(),
+    };
+    as_caller(context, &fingerprint, command).await
 }
 
 /// The domain lets users undo their own check-ins, and does not know whether they still work at the doors.

@@ -112,7 +112,7 @@ fn request(call: &Call, named: &Option<Value>) -> Value {
     json!({MARK: true, "summary": call.summary(), "payload": payload})
 }
 
-/// What every message of a topic has.
+/// The fields that every message of a topic has.
 fn of_topic(name: &str, topic: Topic, data: &Value, has: &[&str]) -> Value {
     let mut payload = of_type(name);
     let an_id = json!({"$ref": "#/components/schemas/Id"});

@@ -137,7 +137,7 @@ fn in_path(call: &Call) -> Vec<Value> {
     names.map(parameter).collect()
 }
 
-/// The fields of a question, which stand in its address.
+/// The fields of a query, as URL parameters.
 fn in_query(schema: &Value) -> Vec<Value> {
     let required = schema["required"].as_array().cloned().unwrap_or_default();
     let fields = schema["properties"].as_object().into_iter().flatten();

@@ -39,14 +39,14 @@ pub(super) struct Event {
 }
 
 pub(super) struct ApiSchemas {
-    /// By name: what is sent, and what comes back.
+    /// The request and response schemas, by call name.
     pub(super) calls: BTreeMap<&'static str, (Option<Value>, Value)>,
     pub(super) events: Vec<Event>,
     pub(super) snapshots: Vec<(Topic, Value)>,
     pub(super) schemas: Map<String, Value>,
 }
 
-/// What an event has that is told by itself, in the feed's order.
+/// The fields of an event that is sent singly, in the feed's order.
 const EACH: &[&str] = &["cursor", "timestamp"];
 
 fn generator(settings: SchemaSettings) -> SchemaGenerator {
@@ -91,7 +91,7 @@ impl ApiSchemas {
         }
         let written = writing.take_definitions(true).into_iter();
         let mut schemas: Map<_, _> = written.map(|(name, of)| (name, as_written(of))).collect();
-        // Of what goes both ways, what may be sent says less.
+        // A type that is both sent and returned keeps its request schema, which requires less.
         schemas.extend(reading.take_definitions(true));
         for call in CALLS.iter().filter(|call| call.takes_partial) {
             let (sent, answer) = calls.get_mut(call.name).expect("described above");
@@ -110,7 +110,7 @@ impl ApiSchemas {
         }
     }
 
-    /// Gives a document the schemas that it names, and the codes of refusals.
+    /// Adds the schemas that a document refers to, and the error codes.
     pub(super) fn add_schemas(&self, document: &mut Value) {
         forget_declared(&mut document["components"]["schemas"]);
         let mut wanted = BTreeSet::new();
@@ -253,7 +253,7 @@ fn named_in(value: &Value, names: &mut BTreeSet<String>) {
     }
 }
 
-/// Writes a choice of constants as an `enum`: what makes clients of documents knows that everywhere.
+/// Writes a choice of constants as an `enum`, which all client generators understand.
 fn name_choices(schema: &mut Value) {
     let Some(fields) = schema.as_object_mut() else {
         return;

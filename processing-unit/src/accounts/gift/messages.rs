@@ -1,4 +1,4 @@
-//! What goes into and comes out of gifts.
+//! The commands, queries, change events and messages of gifts.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -13,7 +13,7 @@ use crate::payments::wallet::messages as wallet;
 
 /// How long a gift waits to be accepted, in ms.
 pub const GIFT_MS: u64 = 7 * 86_400_000;
-/// Gifts of one sender that wait at a time.
+/// The most open gifts of one sender.
 pub const GIFTS_OPEN_MAX: usize = 50;
 
 /// The content of a gift.
@@ -38,15 +38,25 @@ pub struct GivenTicket {
     pub seat: String,
 }
 
-/// Offers something. The gateway has seen that a ticket is the sender's.
+/// A ticket has ended, possibly in exchange for another seat.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TicketUpdate {
+    /// The ticket that has ended.
+    pub old: TicketId,
+    /// The holder's ticket that replaces it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new: Option<GivenTicket>,
+}
+
+/// Offers a gift. The gateway has checked that the sender holds the ticket.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Offer {
-    /// What.
+    /// The ticket or amount.
     pub given: Given,
-    /// Who is told of it, if anybody.
+    /// The email address that gets the link, if any.
     pub mail: Option<String>,
-    /// In which language.
+    /// The language of that email.
     pub language: Option<String>,
 }
 
@@ -58,20 +68,20 @@ pub struct WithdrawGift {
     pub gift_id: Uuid,
 }
 
-/// Accepts a gift, or declines it. The gateway has seen its link.
+/// Accepts or declines a gift. The gateway has verified its link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Take {
-    /// Who offers it.
+    /// The sender's user ID.
     pub from: UserId,
-    /// Which of theirs.
+    /// The ID of the gift.
     pub gift_id: Uuid,
-    /// Whether it is not wanted.
+    /// Decline the gift instead of accepting it.
     pub decline: bool,
 }
 
 commands! {
-    /// What somebody orders.
+    /// A command about a gift.
     Command {
         Offer(Offer),
         Withdraw(WithdrawGift),
@@ -140,28 +150,28 @@ pub struct Gift {
 }
 
 rejections! {
-    /// A field is not what it should be.
+    /// A field is invalid; the text names it.
     #[error("{0}")]
     Invalid(String) => shared "bad_request",
     /// There is no such gift.
     #[error("there is no such gift, or it ended long ago")]
     NotFound {} => shared "not_found",
-    /// It is not offered any more.
+    /// The gift is no longer on offer.
     #[error("this gift is not offered any more")]
     GiftEnded {
-        /// What became of it.
+        /// The gift's status.
         state: GiftState,
     } => "gift_ended",
-    /// Too many gifts wait.
+    /// The sender has too many open gifts.
     #[error("{GIFTS_OPEN_MAX} gifts of yours wait to be accepted: withdraw one first")]
     TooManyGifts {} => "too_many_gifts",
-    /// There is not so much money.
+    /// The wallet's balance is too low.
     #[error("there is not enough money in the wallet")]
     InsufficientFunds {
-        /// What there is.
+        /// The available balance.
         balance: Money,
     } => shared "insufficient_funds",
-    /// Too much is on its way; nothing was done.
+    /// Too many cross-partition messages or outbox jobs are pending. Nothing was changed.
     #[error("too much is under way just now: try again in a moment")]
     Busy {} => shared "overloaded",
 }
@@ -190,10 +200,10 @@ impl message::ChangeEvent for GiftChanged {
     }
 }
 
-/// Asks for the gifts of a sender.
+/// Lists a sender's gifts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Query {
-    /// Whose.
+    /// The sender's user ID.
     pub from: UserId,
 }
 
@@ -203,26 +213,26 @@ impl message::Query for Query {
     }
 }
 
-/// A sender's gifts, the newest first, each with the address at which it waits.
+/// A sender's gifts, newest first, each with its recipient's email address.
 pub type Answer = Vec<(Gift, Option<String>)>;
 
-/// What a sender writes to an event: their ticket was accepted.
+/// A sender's request to an event to transfer a ticket that was accepted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HandOver {
-    /// Of which gift.
+    /// The ID of the gift.
     pub gift_id: Uuid,
-    /// The ticket.
+    /// The offered ticket.
     pub ticket: GivenTicket,
-    /// Who gets it.
+    /// The recipient's user ID.
     pub to: UserId,
 }
 
-/// What the event answers.
+/// The event's response to a [`HandOver`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HandedOver {
-    /// Of which gift.
+    /// The ID of the gift.
     pub gift_id: Uuid,
-    /// Accepted, failed, or offered again where the event had too much to do.
+    /// `Accepted` or `Failed`; or `Offered` again if the event's partition was overloaded.
     pub state: GiftState,
 }
 

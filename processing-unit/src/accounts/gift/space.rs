@@ -1,22 +1,23 @@
-//! The space of gifts: offering, taking, and what comes back.
+//! The state machine of gifts: offering, accepting, and returning them to their sender.
 
 use grid_core::{PartitionMessage, Timestamp};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::messages::{
-    Answer, Command, GIFT_MS, GIFTS_OPEN_MAX, Gift, GiftChanged, GiftState, Given, HandOver,
-    HandedOver, Offer, Query, Rejection, Take,
+    Answer, Command, GIFT_MS, GIFTS_OPEN_MAX, Gift, GiftChanged, GiftState, Given, GivenTicket,
+    HandOver, HandedOver, Offer, Query, Rejection, Take, TicketUpdate,
 };
 use crate::accounts::person::messages::{Addressee, Mail, MailKind, Notice};
 use crate::common::timed::{Due, Key, Timed, timed_domain};
-use crate::ids::{Actor, UserId};
+use crate::feature_level::LEVEL_TERMS;
+use crate::ids::{Actor, EventId, UserId};
 use crate::messages::{Context, Task, enqueue_job, write};
 use crate::payments::wallet::WalletSpace;
 
-/// How long after its time a gift is still shown, in ms. SQL has all of them.
+/// How long a gift is listed after its deadline, in ms. SQL has all gifts.
 const ENDED_KEPT_MS: u64 = 30 * 86_400_000;
-/// Gifts of one sender that are kept; beyond it the oldest goes that has ended.
+/// The most stored gifts of one sender. Beyond that, the oldest ended gift is dropped.
 const GIFTS_KEPT_MAX: usize = 2 * GIFTS_OPEN_MAX;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -60,10 +61,10 @@ pub struct GiftSpace {
 timed_domain!(GiftSpace.gifts);
 
 impl GiftSpace {
-    /// Carries out a command.
+    /// Applies a command.
     ///
     /// # Errors
-    /// A refusal: nothing was done.
+    /// A rejection, which changes nothing.
     pub(crate) fn apply(
         &mut self,
         context: Context,
@@ -177,7 +178,7 @@ impl GiftSpace {
         Ok(self.keep(context, (key, kept), GiftState::Taking))
     }
 
-    /// Takes what an event says of a ticket that was accepted.
+    /// Applies an event's response to the transfer of an accepted ticket.
     pub(crate) fn deliver(
         &mut self,
         context: Context,
@@ -191,10 +192,60 @@ impl GiftSpace {
         if news.state != GiftState::Accepted {
             kept.gift.taken_by = None;
         }
-        self.keep(context, (key, kept), news.state);
+        let gift = self.keep(context, (key, kept), news.state);
+        if gift.state == GiftState::Failed && context.feature_level() >= LEVEL_TERMS {
+            let notice = Notice::Tell(mail_about(&gift, MailKind::GiftFailed));
+            write(context, (key.0, key.0), notice);
+        }
     }
 
-    /// Has the first gift come back whose time is over, or forgets one that ended long ago.
+    /// A user's open gifts whose ticket matches.
+    fn offers_of(
+        &self,
+        from: UserId,
+        matches: impl Fn(&GivenTicket) -> bool,
+    ) -> Vec<(Key, StoredGift)> {
+        let open = self.gifts.of(from.0).filter(|(_, kept)| kept.is_open());
+        let found = open.filter(|(_, kept)| kept.gift.ticket.as_ref().is_some_and(&matches));
+        found.map(|(key, kept)| (key, kept.clone())).collect()
+    }
+
+    /// Moves a holder's gifts to the tickets that replace the offered ones, and fails those whose ticket has ended. The holder's
+    /// notification about the tickets covers the gifts too.
+    pub(crate) fn follow_tickets(
+        &mut self,
+        context: Context,
+        holder: UserId,
+        updates: &[TicketUpdate],
+    ) {
+        for TicketUpdate { old, new } in updates {
+            for (key, mut kept) in self.offers_of(holder, |ticket| ticket.ticket_id == *old) {
+                if new.is_some() {
+                    kept.gift.ticket.clone_from(new);
+                    let state = kept.gift.state;
+                    self.keep(context, (key, kept), state);
+                } else {
+                    self.fail_offer(context, (key, kept));
+                }
+            }
+        }
+    }
+
+    /// Fails a holder's gifts of tickets for a cancelled event.
+    pub(crate) fn end_offers_for(&mut self, context: Context, holder: UserId, event_id: EventId) {
+        for offer in self.offers_of(holder, |ticket| ticket.event_id == event_id) {
+            self.fail_offer(context, offer);
+        }
+    }
+
+    /// A gift that was already accepted is left to its event's answer.
+    fn fail_offer(&mut self, context: Context, offer: (Key, StoredGift)) {
+        if offer.1.gift.state == GiftState::Offered {
+            self.keep(context, offer, GiftState::Failed);
+        }
+    }
+
+    /// Expires the first gift that is due, or drops one that ended long ago.
     pub(crate) fn fire_next(&mut self, context: Context, wallets: &mut WalletSpace) {
         match self.gifts.first_due() {
             Some(due) if due.1.gift.state == GiftState::Offered => {
@@ -216,7 +267,7 @@ impl GiftSpace {
         self.keep(context, (key, kept), state)
     }
 
-    /// Keeps a gift in a new state, and tells its sender what they did not do themselves.
+    /// Stores a gift's new status, and notifies its sender unless they caused the change.
     fn keep(
         &mut self,
         context: Context,
@@ -233,7 +284,7 @@ impl GiftSpace {
             GiftState::Declined | GiftState::Lapsed => Some(MailKind::GiftReturned),
             _ => None,
         };
-        // What cannot be told now stands on their page.
+        // If the message queue is full, the sender sees the status only on their page.
         if let Some(kind) = news.filter(|_| context.may_request()) {
             let notice = Notice::Tell(mail_about(&gift, kind));
             write(context, (from.0, from.0), notice);
@@ -246,7 +297,7 @@ impl GiftSpace {
         gift
     }
 
-    /// Forgets whom somebody's gifts were offered to. Their links stay good.
+    /// Erases the recipients' addresses from a user's gifts. The links stay valid.
     pub(crate) fn forget(&mut self, from: UserId) {
         let all = self.gifts.of(from.0);
         let all: Vec<_> = all.map(|(key, kept)| (key, kept.gift.clone())).collect();
@@ -255,7 +306,6 @@ impl GiftSpace {
         }
     }
 
-    /// Answers a question.
     #[must_use]
     pub(crate) fn query(&self, query: &Query) -> Answer {
         let told = |(_, kept): (Key, &StoredGift)| {
@@ -267,7 +317,7 @@ impl GiftSpace {
         gifts
     }
 
-    /// Whom a gift is offered to.
+    /// The recipient of a gift's email.
     pub(crate) fn addressee(&self, from: UserId, gift_id: Uuid) -> Option<Addressee> {
         self.gifts.get((from.0, gift_id))?.to.clone()
     }

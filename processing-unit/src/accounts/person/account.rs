@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::totp::{FactorAttempt, Totp};
 use crate::common::named::is_default;
-use crate::feature_level::{LEVEL_ACCESS, LEVEL_PEOPLE};
+use crate::feature_level::{LEVEL_ACCESS, LEVEL_PEOPLE, LEVEL_TERMS};
 use crate::ids::UserId;
 
 const DAY_MS: u64 = 86_400_000;
@@ -208,6 +208,8 @@ pub enum AccountCommand {
     },
     /// Records consent to this version of the terms.
     AcceptTerms(String),
+    /// Adds a guest who has confirmed the account's email address to `moved_in`, unless that list is full.
+    MoveIn(UserId),
 }
 
 impl AccountCommand {
@@ -226,6 +228,7 @@ impl AccountCommand {
             | Self::CheckFactor(_)
             | Self::ResetSecondFactor { .. }
             | Self::AcceptTerms(_) => LEVEL_ACCESS,
+            Self::MoveIn(_) => LEVEL_TERMS,
             _ => LEVEL_PEOPLE,
         }
     }

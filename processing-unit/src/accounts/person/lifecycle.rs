@@ -123,6 +123,10 @@ impl PersonSpace {
             (AccountCommand::ResetSecondFactor { by }, Some(account)) => {
                 self.reset_second_factor(context, (user, by), account)?;
             }
+            (AccountCommand::MoveIn(guest), Some(mut account)) => {
+                add_once(&mut account.moved_in, Some(guest));
+                self.keep_account(user, account);
+            }
             (AccountCommand::AcceptTerms(version), Some(_)) => {
                 self.accept_terms(context, user, version);
             }

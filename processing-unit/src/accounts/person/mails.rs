@@ -6,6 +6,7 @@ use uuid::Uuid;
 
 use crate::common::named::is_default;
 use crate::domain::message::{self, JobKind};
+use crate::feature_level::{LEVEL_PEOPLE, LEVEL_TERMS};
 use crate::ids::{EventId, HoldId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -198,11 +199,21 @@ pub enum MailKind {
     HoldTakenOut,
     /// The organiser resent the tickets on request.
     TicketsAgain,
+    /// The recipient returned tickets.
+    TicketsReturned,
+    /// The organiser or a chargeback ended the recipient's tickets.
+    TicketsCancelled,
+    /// The recipient's ticket was transferred to another user.
+    TicketTransferred,
+    /// An offered ticket was accepted, but could not be transferred.
+    GiftFailed,
+    /// The organiser replaced the invoice of the recipient's order.
+    TicketInvoiceCorrected,
 }
 
 impl MailKind {
     /// Every type, in declaration order.
-    pub const ALL: [Self; 41] = [
+    pub const ALL: [Self; 46] = [
         Self::Code,
         Self::TicketsReady,
         Self::TicketCame,
@@ -244,7 +255,24 @@ impl MailKind {
         Self::SeatsTakenOut,
         Self::HoldTakenOut,
         Self::TicketsAgain,
+        Self::TicketsReturned,
+        Self::TicketsCancelled,
+        Self::TicketTransferred,
+        Self::GiftFailed,
+        Self::TicketInvoiceCorrected,
     ];
+
+    /// The lowest feature level at which a cross-partition message may carry this type.
+    pub(crate) const fn since(self) -> u16 {
+        match self {
+            Self::TicketsReturned
+            | Self::TicketsCancelled
+            | Self::TicketTransferred
+            | Self::GiftFailed
+            | Self::TicketInvoiceCorrected => LEVEL_TERMS,
+            _ => LEVEL_PEOPLE,
+        }
+    }
 
     /// Whether the email is about a purchase. Such emails also go to an unconfirmed address, because a buyer who has closed
     /// the page has no other way to reach their tickets.
@@ -257,11 +285,21 @@ impl MailKind {
         (is_of_orders
             || matches!(
                 self,
-                Self::SeatsMoved | Self::SeatsTakenOut | Self::HoldTakenOut | Self::TicketsAgain
+                Self::SeatsMoved
+                    | Self::SeatsTakenOut
+                    | Self::HoldTakenOut
+                    | Self::TicketsAgain
+                    | Self::TicketsCancelled
+                    | Self::TicketTransferred
+                    | Self::TicketInvoiceCorrected
             ))
             && !matches!(
                 self,
-                Self::TicketCame | Self::PaymentFailed | Self::GiftAccepted | Self::GiftReturned
+                Self::TicketCame
+                    | Self::PaymentFailed
+                    | Self::GiftAccepted
+                    | Self::GiftReturned
+                    | Self::GiftFailed
             )
     }
 
@@ -289,7 +327,7 @@ impl MailKind {
     }
 
     /// The topic under which users can mute this type. `None` if it cannot be muted: codes, gift offers, resent tickets,
-    /// changes to the account or to seats, and amounts owed.
+    /// changes to the account, to seats or to invoices, lost tickets, and amounts owed.
     #[must_use]
     pub const fn subject(self) -> Option<Subject> {
         match self {
@@ -305,7 +343,10 @@ impl MailKind {
             | Self::SeatsMoved
             | Self::SeatsTakenOut
             | Self::HoldTakenOut
-            | Self::TicketsAgain => None,
+            | Self::TicketsAgain
+            | Self::TicketsCancelled
+            | Self::TicketTransferred
+            | Self::TicketInvoiceCorrected => None,
             Self::Outbid | Self::LeadingAgain => Some(Subject::Outbid),
             Self::Won
             | Self::Lost
@@ -318,9 +359,12 @@ impl MailKind {
             Self::LotSoon => Some(Subject::Lots),
             Self::HoldEnding => Some(Subject::Holds),
             Self::RequestAnswered => Some(Subject::Requests),
-            Self::TicketsReady | Self::TicketCame | Self::GiftAccepted | Self::GiftReturned => {
-                Some(Subject::Tickets)
-            }
+            Self::TicketsReady
+            | Self::TicketCame
+            | Self::GiftAccepted
+            | Self::GiftReturned
+            | Self::GiftFailed
+            | Self::TicketsReturned => Some(Subject::Tickets),
             Self::PaymentFailed
             | Self::PaidTooLate
             | Self::MoneyBack

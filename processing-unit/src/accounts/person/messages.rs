@@ -363,7 +363,10 @@ pub enum Notice {
 
 impl message::Notice for Notice {
     fn since(&self) -> u16 {
-        LEVEL_PEOPLE
+        match self {
+            Self::Tell(mail) => mail.kind.since(),
+            Self::Forget {} => LEVEL_PEOPLE,
+        }
     }
 }
 
@@ -517,7 +520,7 @@ pub enum Query {
     Names {
         /// The users to search.
         among: Vec<UserId>,
-        /// The search words, case-insensitive.
+        /// The search words. Case and accents are ignored.
         text: String,
     },
 }
@@ -536,11 +539,11 @@ pub struct BuyerName {
 }
 
 impl BuyerName {
-    /// Whether each word of a lower-case text is in the name or the email address.
+    /// Whether each word of a [folded](crate::fold) text is in the name or the email address.
     #[must_use]
     pub fn has_words(&self, text: &str) -> bool {
         let [name, mail] = [&self.name, &self.mail].map(|part| part.as_deref().unwrap_or_default());
-        let all = format!("{name} {mail}").to_lowercase();
+        let all = crate::fold(&format!("{name} {mail}"));
         text.split_whitespace().all(|word| all.contains(word))
     }
 }

@@ -117,7 +117,7 @@ impl PersonSpace {
 
     /// See `Query::Names`.
     pub(super) fn names(&self, among: &[UserId], text: &str) -> Vec<BuyerName> {
-        let text = text.to_lowercase();
+        let text = crate::fold(text);
         let named = |user: &UserId| {
             let kept = self.person(*user)?;
             let person = BuyerName {

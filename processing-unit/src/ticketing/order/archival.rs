@@ -17,12 +17,12 @@ use crate::messages::{Context, write};
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Packed(Arc<EventState>);
 
-/// The same with its look-ups, ready to be put back.
+/// A [`Packed`] with its index, ready to be restored.
 #[derive(Debug)]
 pub(crate) struct Indexed(EventIndex, Arc<EventState>);
 
 impl Packed {
-    /// Whether nothing has changed between the two: a write copies a value that is shared.
+    /// Whether both are the same state. A write copies a shared value, so comparing pointers is enough.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }
@@ -50,7 +50,7 @@ impl OrderSpace {
         index.is_some_and(|index| !index.open.is_empty())
     }
 
-    /// Whether all money of an event is where it belongs, as far as is known, and all buyers are told.
+    /// Whether all refunds are sent, no dispute or provider query is open, and all holders are notified.
     pub(crate) fn is_settled(&self, event_id: EventId) -> bool {
         let is_settled = |Named(order): &Named<Order>| {
             let mut refunds = order.refunds.iter();
@@ -68,7 +68,7 @@ impl OrderSpace {
         Some(Packed(Arc::clone(slot.events.get(&event_id)?)))
     }
 
-    /// Forgets the orders of an event that is settled.
+    /// Removes the orders of a settled event.
     pub(crate) fn take_out(&mut self, event_id: EventId) {
         self.returned.remove(&event_id);
         if self.indexes.remove(&event_id).is_some() {
@@ -89,14 +89,14 @@ impl OrderSpace {
         self.returned.insert(event_id);
     }
 
-    /// Has buyers forget their orders of an event.
+    /// Tells buyers to drop their copies of an event's orders.
     pub(crate) fn recall_copies(context: Context, event_id: EventId, buyers: &[UserId]) {
         for buyer in buyers {
             write(context, (event_id.0, buyer.0), Notice::Archived(event_id));
         }
     }
 
-    /// Gives at most `count` orders back to their buyers. Returns the number to go on with, if there are more.
+    /// Sends at most `count` order copies back to their buyers. Returns the first number of the next batch, if any.
     pub(crate) fn return_copies(
         &self,
         context: Context,
@@ -112,7 +112,6 @@ impl OrderSpace {
         (next < orders.len()).then_some(next as u32)
     }
 
-    /// Forgets a buyer's copies of an event's orders.
     pub(super) fn drop_copies(&mut self, buyer: UserId, event_id: EventId) {
         let orders = &mut self.person(buyer).orders;
         orders.retain(|Named(order)| order.event_id != event_id);

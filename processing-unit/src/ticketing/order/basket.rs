@@ -1,7 +1,7 @@
-//! What a buyer is about to pay for: the holds of an order, which may change while a payment page is open for them.
+//! The holds of an order, which may change while its payment page is open.
 //!
-//! An order is for certain seats at a certain sum, and so is its payment page. Whoever wants others gets another order;
-//! the one before says which, and its page is closed. What is paid there all the same goes back.
+//! An order and its payment page have fixed seats and a fixed total. Other seats need a new order: the old order names its
+//! replacement, and its page is closed. A payment that is still made on that page is refunded.
 
 use grid_core::Timestamp;
 
@@ -18,17 +18,18 @@ use crate::payments::payment::Task;
 use crate::ticketing::box_office::HoldView;
 use crate::ticketing::on_sale::Sales;
 
-/// The holds that a buyer wants to pay for in one go.
+/// The holds that a buyer pays for together.
 struct Basket {
     total: Money,
-    /// Orders for some of them that nobody has paid.
+    /// The unpaid orders of some of the holds.
     replaced: Vec<u32>,
-    /// Until when the first of those could be paid.
+    /// The earliest payment deadline of those orders.
     until: Option<Timestamp>,
 }
 
 impl OrderSpace {
-    /// Has a payment provider open a page for holds. Again gives the same order, or another page where a card was declined.
+    /// Creates an order and requests its payment page. A repeated checkout returns the same order, or opens a new page after a
+    /// declined card.
     pub(super) fn check_out(
         &mut self,
         context: Context,
@@ -79,10 +80,10 @@ impl OrderSpace {
                 .box_office
                 .join_holds(context, event_id, &all, buyer, &[])?,
         };
-        // Once a basket, however often it changes.
+        // A basket is extended once, however often it changes.
         let longer = hold.expires_at + PAYING_MS;
         let until = basket.until.map_or(longer, |until| until.min(longer));
-        let order = new_order(context, buyer, &hold);
+        let order = self.new_order(context, buyer, &hold);
         for number in basket.replaced {
             self.replace(context, (event_id, number), Some(order.order_id));
         }
@@ -95,7 +96,34 @@ impl OrderSpace {
         self.begin_paying(context, sales, (number, order))
     }
 
-    /// What these holds are together, if all of them are the buyer's and open.
+    pub(super) fn new_order(&self, context: Context, buyer: UserId, hold: &HoldView) -> Order {
+        Order {
+            order_id: hold.hold_id,
+            event_id: hold.event_id,
+            buyer,
+            ordered_at: context.now().into(),
+            seats: hold.seats.clone(),
+            total: Money {
+                minor: hold.total,
+                currency: hold.currency,
+            },
+            stage: Stage::Opening,
+            url: None,
+            pay_until: None,
+            payment_reference: None,
+            tickets: Vec::new(),
+            refunds: Vec::new(),
+            from_wallet: None,
+            disputes: Vec::new(),
+            replaced_by: None,
+            receipt_due: false,
+            counter: None,
+            invoice: None,
+            terms_version: self.terms_version(hold.event_id),
+        }
+    }
+
+    /// Adds up holds, which must all be open and belong to the buyer.
     fn basket(
         &self,
         context: Context,
@@ -154,7 +182,7 @@ impl OrderSpace {
         self.begin_paying(context, sales, (number, order))
     }
 
-    /// Gives some seats of a hold back, and keeps the others until the same time.
+    /// Releases some seats of a hold. The others keep their expiry.
     pub(super) fn leave_seats(
         &mut self,
         context: Context,
@@ -197,7 +225,7 @@ impl OrderSpace {
         }))
     }
 
-    /// Gives a hold's seats but for some another hold until the same time, and ends the order that was for them.
+    /// Moves a hold's seats, except `without`, to a new hold with the same expiry, and ends the old hold's order.
     fn hold_anew(
         &mut self,
         context: Context,
@@ -227,7 +255,7 @@ impl OrderSpace {
         })
     }
 
-    /// Gives a hold the prices of groups and a code. An order is for a certain sum: where there is one, it ends.
+    /// Applies price groups and a code to a hold. An order has a fixed total, so an existing order of the hold ends.
     pub(super) fn choose_prices(
         &mut self,
         context: Context,
@@ -240,11 +268,11 @@ impl OrderSpace {
             .box_office
             .open_hold(event_id, wanted.hold_id, buyer, now)?;
         let chosen = (&wanted.groups[..], wanted.code.as_deref());
-        if let Some(prices) =
-            sales
-                .box_office
-                .try_prices((event_id, hold.hold_id), (buyer, now), chosen)?
-        {
+        if let Some(prices) = sales.box_office.quote_prices(
+            (event_id, hold.hold_id),
+            (buyer, now, context.feature_level()),
+            chosen,
+        )? {
             if self.order(event_id, hold.hold_id).is_some() {
                 if !context.may_open_job() || !context.may_request() {
                     return Err(Rejection::Busy {});
@@ -258,7 +286,7 @@ impl OrderSpace {
         Ok(Done::Prices(sales.hold_prices(hold)))
     }
 
-    /// Ends an order whose seats its buyer has given back, or has in another hold.
+    /// Ends an order whose seats were released, or moved to the hold `by`.
     fn replace(
         &mut self,
         context: Context,
@@ -275,7 +303,7 @@ impl OrderSpace {
         self.lapse(context, number, order);
     }
 
-    /// A buyer has given a hold back for which a payment page may be open.
+    /// Ends the unpaid order of a released hold.
     pub(crate) fn hold_was_released(
         &mut self,
         context: Context,
@@ -293,7 +321,7 @@ impl OrderSpace {
         }
     }
 
-    /// Ends an order that nobody is to pay any more, and its page at once.
+    /// Ends an unpaid order, and closes its payment page.
     pub(super) fn lapse(&mut self, context: Context, number: u32, mut order: Order) {
         if order.stage.is_open()
             && let Some(reference) = order.payment_reference.clone()
@@ -311,7 +339,7 @@ impl OrderSpace {
 }
 
 impl Sales {
-    /// What a hold costs as it stands.
+    /// A hold's current prices.
     pub(crate) fn hold_prices(&self, hold: HoldView) -> HoldPrices {
         let HoldView {
             event_id,
@@ -332,7 +360,7 @@ impl Sales {
     }
 }
 
-/// Whether a payment page is open, or about to be, that leaves another part to the buyer's wallet.
+/// Whether a payment page is open or requested for another split between wallet and provider.
 fn has_page_for_another_amount(order: &Order, from_wallet: Option<Money>) -> bool {
     matches!(order.stage, Stage::Opening | Stage::Open) && order.from_wallet != from_wallet
 }
@@ -340,32 +368,6 @@ fn has_page_for_another_amount(order: &Order, from_wallet: Option<Money>) -> boo
 fn may_be_tried_again(order: &Order, now: Timestamp) -> bool {
     let is_in_time = order.pay_until.is_some_and(|until| now < until.0);
     order.stage == Stage::Declined && is_in_time
-}
-
-pub(super) fn new_order(context: Context, buyer: UserId, hold: &HoldView) -> Order {
-    Order {
-        order_id: hold.hold_id,
-        event_id: hold.event_id,
-        buyer,
-        ordered_at: context.now().into(),
-        seats: hold.seats.clone(),
-        total: Money {
-            minor: hold.total,
-            currency: hold.currency,
-        },
-        stage: Stage::Opening,
-        url: None,
-        pay_until: None,
-        payment_reference: None,
-        tickets: Vec::new(),
-        refunds: Vec::new(),
-        from_wallet: None,
-        disputes: Vec::new(),
-        replaced_by: None,
-        receipt_due: false,
-        counter: None,
-        invoice: None,
-    }
 }
 
 fn check_wallet_part(total: Money, from_wallet: Option<Money>) -> Result<(), Rejection> {

@@ -26,11 +26,11 @@ impl OrderSpace {
             reason,
         });
         update_passes(context, event_id);
-        self.begin_round(event_id, now, EventNotification::Cancelled);
+        self.begin_round(event_id, now, EventNotification::Cancelled, None);
         Ok(self.emit_rules(context, event_id))
     }
 
-    /// Ends what is left of a sale. Who bought from a shop is told, and gets the money there.
+    /// Ends tickets of one confirmed hold, and refunds them in full. An external shop refunds its own tickets.
     pub(super) fn end_sale(
         &mut self,
         context: Context,

@@ -1,15 +1,19 @@
-//! What the orders tell the log, and what they write to people and get from wallets.
+//! The change events of orders, and their cross-partition messages to users and from wallets.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::model::{Order, SaleRules};
+use crate::accounts::gift::messages::TicketUpdate;
+use crate::accounts::person::messages::Mail;
 use crate::common::named::is_default;
 use crate::domain::message::{self, ChangeKind, RecordKey};
-use crate::feature_level::{LEVEL_ENDED, LEVEL_MONEY};
+use crate::feature_level::{LEVEL_ENDED, LEVEL_MONEY, LEVEL_TERMS};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
+use crate::payments::billing::Percent;
+use crate::ticketing::show::model::OperatorShare;
 
 /// A check-in at the door.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -44,6 +48,7 @@ pub enum Change {
     LetIn(CheckedIn),
     RulesSet(RulesSet),
     LetInUndone(CheckedIn),
+    TermsReplaced(TermsReplaced),
 }
 
 impl message::ChangeEvent for Change {
@@ -56,6 +61,7 @@ impl message::ChangeEvent for Change {
             Self::TicketCame(came) => ChangeKind::personal("ticket_came", came.user),
             Self::LetIn(let_in) => ChangeKind::logged("let_in", let_in.event_id.0),
             Self::LetInUndone(let_in) => ChangeKind::logged("let_in_undone", let_in.event_id.0),
+            Self::TermsReplaced(terms) => ChangeKind::logged("terms_replaced", terms.event_id.0),
             Self::RulesSet(set) => {
                 ChangeKind::public("sale_rules_set", (LEVEL_TOPIC, set.event_id.0))
             }
@@ -97,6 +103,34 @@ impl message::Record for RulesSet {
     }
 }
 
+impl message::Record for TermsReplaced {
+    type Change = Change;
+
+    fn after(change: &Change) -> Option<Self> {
+        match change {
+            Change::TermsReplaced(terms) => Some(*terms),
+            _ => None,
+        }
+    }
+
+    fn key(&self) -> RecordKey {
+        RecordKey::new("order_terms", self.event_id.0, &self.version)
+    }
+}
+
+/// An edit replaced an event's terms. The orders of this version are still settled with these rates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct TermsReplaced {
+    /// The ID of the event.
+    pub event_id: EventId,
+    /// The `terms_version` of the orders.
+    pub version: u16,
+    /// The tax rate that their prices include.
+    pub tax: Percent,
+    /// The operator's fee and commission.
+    pub share: OperatorShare,
+}
+
 /// An order has changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OrderChanged {
@@ -128,7 +162,7 @@ pub struct CheckedIn {
     pub admission: Admission,
 }
 
-/// The topic by which people hear that an event is moved or cancelled.
+/// The topic on which subscribers learn that an event is moved or cancelled.
 pub const LEVEL_TOPIC: &str = "sale_rules";
 
 /// The rules for all orders of an event have changed.
@@ -140,36 +174,46 @@ pub struct RulesSet {
     pub rules: SaleRules,
 }
 
-/// What events write to people.
+/// A cross-partition message from an event to a user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "each is what it holds")]
 pub enum Notice {
     Changed(Box<Order>),
     TicketCame(TicketCame),
     EventChanged(EventChanged),
-    /// The event has left memory, and so may the copies of its orders.
+    /// The event was archived, so the copies of its orders can be dropped.
     Archived(EventId),
-    /// It is back, and so is this order, as it was.
+    /// The event was restored, and this is the unchanged copy of an order.
     Returned(Box<Order>),
+    Holder(Box<HolderNotice>),
 }
 
-/// What wallets write to events.
+/// Tickets of the recipient have ended or have other seats.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HolderNotice {
+    /// The notification for the holder.
+    pub mail: Mail,
+    /// The updates for the holder's pending gifts.
+    pub tickets: Vec<TicketUpdate>,
+}
+
+/// A cross-partition message from a wallet to an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WalletNotice {
-    /// Whether money is set aside for an order.
+    /// The result of reserving money for an order.
     Reserved {
-        /// Which order.
+        /// The ID of the order.
         order_id: HoldId,
-        /// Whether there was enough.
+        /// Whether the balance was sufficient.
         is_there: bool,
     },
-    /// Whether money that goes back could be taken.
+    /// The result of a refund into the wallet.
     PaidBack {
-        /// Of which order.
+        /// The ID of the order.
         order_id: HoldId,
-        /// Which refund.
+        /// The ID of the refund.
         refund_id: Uuid,
-        /// Whether there was room for it.
+        /// Whether the wallet accepted the amount.
         is_taken: bool,
     },
 }
@@ -177,6 +221,7 @@ pub enum WalletNotice {
 impl message::Notice for Notice {
     fn since(&self) -> u16 {
         match self {
+            Self::Holder(_) => LEVEL_TERMS,
             Self::Archived(_) | Self::Returned(_) => LEVEL_ENDED,
             Self::Changed(_) | Self::TicketCame(_) | Self::EventChanged(_) => 0,
         }
@@ -189,25 +234,25 @@ impl message::Notice for WalletNotice {
     }
 }
 
-/// An event is not as it was when somebody bought.
+/// An event has changed since the recipient got their tickets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventChanged {
-    /// Which.
+    /// The ID of the event.
     pub event_id: EventId,
-    /// Since when that is known.
+    /// When the change was announced. Recipients use it to drop duplicates.
     pub at: Moment,
-    /// How.
+    /// The kind of change.
     pub news: EventNotification,
 }
 
-/// What buyers are told of their event.
+/// The reason for a round through an event's ticket holders.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum EventNotification {
-    /// It does not take place.
+    /// The event is cancelled.
     Cancelled,
-    /// It takes place at another time, or elsewhere.
+    /// The event has another time or venue.
     Moved,
-    /// It has begun; nobody is written to.
+    /// The event has begun, and fiscal receipts are due. No holder is notified.
     Begun,
 }

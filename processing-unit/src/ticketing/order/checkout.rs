@@ -8,18 +8,18 @@ use grid_core::{PartitionMessage, Timestamp};
 
 use super::messages::{ANSWER_MS, Done, RefreshOrder, Rejection, WalletNotice};
 use super::model::{Order, OrderTicket, Stage};
-use super::space::{OrderSpace, follows_money};
+use super::space::{OrderSpace, follows_money, keeps_terms};
 use super::state::once_more;
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::{self, Context};
 use crate::money::Money;
 use crate::payments::payment::{Item, Task, TaskResult};
 use crate::payments::wallet;
-use crate::ticketing::box_office::TicketView;
+use crate::ticketing::box_office::{RowKind, TicketView};
 use crate::ticketing::on_sale::Sales;
 
 const DAY_MS: u64 = 24 * 3_600_000;
-/// What stands for a payment reference on tickets that a wallet has paid for alone.
+/// The payment reference of tickets that a wallet paid for in full.
 const BY_WALLET: &str = "wallet";
 
 /// The task for an unscheduled query to the provider: the status of a payment, or of its refunds.
@@ -41,7 +41,7 @@ fn provider_query(context: Context, order: &Order) -> Option<Task> {
 }
 
 impl OrderSpace {
-    /// Asks for the money of an order: first the buyer's wallet, then the payment provider.
+    /// Starts the payment of an order: first from the buyer's wallet, then at the payment provider.
     pub(super) fn begin_paying(
         &mut self,
         context: Context,
@@ -52,7 +52,7 @@ impl OrderSpace {
         if order.total.minor == 0 {
             let nothing = "free of charge";
             let tickets = sales.take_payment(context, (event_id, order_id), nothing, (&[], 0))?;
-            order.tickets = sales.own_tickets(event_id, tickets, order.total);
+            order.tickets = sales.own_tickets(context, event_id, tickets, order.total);
             order.stage = Stage::Paid;
             order.pay_until = None;
         } else {
@@ -76,7 +76,7 @@ impl OrderSpace {
         Ok(Done::Order(Box::new(order)))
     }
 
-    /// Has a payment provider open a page for what no wallet pays.
+    /// Requests a payment page for the part that the wallet does not pay.
     fn open_page(&self, context: Context, sales: &Sales, order: &Order) {
         let event_id = order.event_id;
         let until = order.pay_until.map(|until| until.0);
@@ -97,7 +97,7 @@ impl OrderSpace {
         enqueue_job(context, event_id, open);
     }
 
-    /// Until when seats would wait for a bank that takes its time, if they do.
+    /// Until when seats would stay reserved for a slow payment method, if the event allows one now.
     fn bank_until(&self, now: Timestamp, sales: &Sales, event_id: EventId) -> Option<Timestamp> {
         let days = self.event(event_id)?.rules.0.bank_days?;
         let until = now + u64::from(days) * DAY_MS;
@@ -105,7 +105,7 @@ impl OrderSpace {
         (until < starts_at).then_some(until)
     }
 
-    /// Has the provider asked now, beside whoever watches the payment: how it stands, or what has gone back of it.
+    /// Queries the provider now for the status of a payment or its refunds, in addition to the regular polling.
     pub(super) fn refresh_order(
         &mut self,
         context: Context,
@@ -126,13 +126,13 @@ impl OrderSpace {
         if looked_at.insert(order_id) {
             enqueue_job(context, event_id, task);
         } else if follows_money(context) {
-            // The provider may have answered before that happened which this is about.
+            // The response to the running query may predate the change that prompted this one.
             looked_at.insert(once_more(order_id));
         }
         Ok(Done::Order(Box::new(order)))
     }
 
-    /// Takes what a payment provider says; `None` where an operator gave the matter up.
+    /// Applies the result of a provider job. `result` is `None` if an operator abandoned the job.
     pub(crate) fn finish_payment(
         &mut self,
         context: Context,
@@ -322,7 +322,7 @@ impl OrderSpace {
             order.stage = Stage::Open;
             order.url = Some(url.clone());
         } else {
-            // Its buyer wanted something else meanwhile: it is closed at once.
+            // The order has ended meanwhile, so the page is closed at once.
             until = Some(context.now());
         }
         let watch = Task::Watch {
@@ -366,7 +366,7 @@ impl OrderSpace {
                     Some(&result),
                 );
             }
-            // Whoever ended the order has said already that the money is not needed.
+            // Ending the order has already released the reservation.
             WalletNotice::Reserved { .. } if order.stage != Stage::Opening => return,
             WalletNotice::Reserved {
                 is_there: false, ..
@@ -382,7 +382,7 @@ impl OrderSpace {
         self.keep(context, number, &order);
     }
 
-    /// The payment was refused: the seats stay on hold for another try, as long as they could be paid for.
+    /// Handles a declined payment. The seats stay on hold for another attempt until the payment deadline.
     fn decline(&mut self, context: Context, sales: &mut Sales, order: &mut Order) {
         let (event_id, order_id) = (order.event_id, order.order_id);
         let now = context.now();
@@ -408,14 +408,14 @@ impl OrderSpace {
         order: &mut Order,
         stage: Stage,
     ) {
-        // It may have run out already.
+        // The hold may have expired already.
         let _ = sales
             .box_office
             .release(context, order.event_id, order.order_id, order.buyer);
         self.end_paying(context, order, stage);
     }
 
-    /// Takes away what a buyer needs to pay, and frees what their wallet has set aside.
+    /// Removes the payment page and deadline, and releases the wallet's reservation.
     pub(super) fn end_paying(&self, context: Context, order: &mut Order, stage: Stage) {
         let order_id = order.order_id;
         if let Some(money) = order.from_wallet.filter(|_| order.stage.is_open()) {
@@ -426,7 +426,7 @@ impl OrderSpace {
         order.pay_until = None;
     }
 
-    /// The money is there: gives the tickets, or the money back.
+    /// Issues the tickets of a paid order, or refunds the payment if the seats are gone.
     fn take_money(&mut self, context: Context, sales: &mut Sales, order: &mut Order) {
         let (event_id, order_id) = (order.event_id, order.order_id);
         let reference = order.payment_reference.clone();
@@ -434,7 +434,7 @@ impl OrderSpace {
             Some(_) => BY_WALLET.to_owned(),
             None => String::new(),
         });
-        // What the wallet had set aside is free again where the order has ended.
+        // An order that has ended no longer has its wallet reservation.
         let is_whole = order.from_wallet.is_none() || order.stage.is_open();
         let is_wanted = !self.is_cancelled(event_id) && order.replaced_by.is_none() && is_whole;
         let sold = is_wanted.then(|| {
@@ -449,7 +449,8 @@ impl OrderSpace {
             order.stage = Stage::Paid;
             order.url = None;
             order.pay_until = None;
-            order.tickets = sales.own_tickets(event_id, tickets, order.total);
+            order.tickets = sales.own_tickets(context, event_id, tickets, order.total);
+            self.notify_of_missed_move(context, order);
             if let Some(money) = order.from_wallet {
                 write_to_wallet(context, order, wallet::Notice::Take { order_id, money });
             }
@@ -470,14 +471,18 @@ impl OrderSpace {
 }
 
 impl Sales {
-    /// Tickets as their order has them.
+    /// Converts the box office's tickets for an order.
     pub(super) fn own_tickets(
         &self,
+        context: Context,
         event_id: EventId,
         tickets: Vec<TicketView>,
         total: Money,
     ) -> Vec<OrderTicket> {
+        let is_table = |seat: &str| self.box_office.kind_of(event_id, seat) == Some(RowKind::Table);
+        let marks_tables = keeps_terms(context);
         let own = |ticket: TicketView| OrderTicket {
+            is_at_table: marks_tables && is_table(&ticket.seat),
             group: self.box_office.group_of(event_id, &ticket.seat),
             ticket_id: ticket.ticket_id,
             seat: ticket.seat,
@@ -486,11 +491,12 @@ impl Sales {
             let_in: None,
             given: None,
             moved_from: None,
+            refunded: None,
         };
         tickets.into_iter().map(own).collect()
     }
 
-    /// What seats cost, piece by piece.
+    /// One receipt line per seat.
     pub(super) fn items(&self, event_id: EventId, seats: &[String], total: Money) -> Vec<Item> {
         let price = |seat: &String| self.box_office.price_of(event_id, seat).unwrap_or_default();
         let item = |seat: &String| Item {

@@ -1,13 +1,12 @@
-//! The counter: seats that are sold and paid for in one step, by money that the grid never sees. What goes back of it is paid out
-//! there too.
+//! Counter sales: seats are sold and paid for in one step, with money that the grid never sees. Refunds are paid out at the counter
+//! too.
 
 use grid_core::Timestamp;
 
-use super::basket::new_order;
 use super::messages::{CounterOrder, CounterSale, Done, Rejection};
 use super::model::{AtCounter, Order, Stage};
 use super::space::{OrderSpace, invalid};
-use crate::feature_level::LEVEL_BUDGETS;
+use crate::feature_level::LEVEL_TERMS;
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 use crate::money::Money;
@@ -50,7 +49,7 @@ impl OrderSpace {
         if !rights.contains(&Right::Counter) {
             return Err(Rejection::Forbidden {});
         }
-        let mut effort = Effort::at_level(LEVEL_BUDGETS);
+        let mut effort = Effort::at_level(LEVEL_TERMS);
         let (offer, total) = self.price_at_counter(sales, (now, &mut effort), wanted)?;
         Ok(CounterSale {
             seats: offer.prices,
@@ -93,9 +92,9 @@ impl OrderSpace {
         sales.count_anew(event_id);
         let order = Order {
             stage: Stage::Paid,
-            tickets: sales.own_tickets(event_id, tickets, total),
+            tickets: sales.own_tickets(context, event_id, tickets, total),
             counter: Some(AtCounter { by, way }),
-            ..new_order(context, buyer, &hold)
+            ..self.new_order(context, buyer, &hold)
         };
         self.add(&order);
         self.emit_order(context, None, &order);

@@ -1,4 +1,4 @@
-//! What desks and events write to each other of money that goes back for a request.
+//! The cross-partition messages between desks and events about refunds for support requests.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -11,43 +11,43 @@ use crate::feature_level::{LEVEL_ACCESS, LEVEL_DESK};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::money::Money;
 
-/// What a desk writes to an event: that money is to go back.
+/// A desk's request to an event for a refund.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeskRefund {
-    /// For which request.
+    /// The support request.
     pub request: ForRequest,
-    /// Who of the desk says so.
+    /// The member of the desk's staff who ordered the refund.
     pub by: UserId,
-    /// Of which event.
+    /// The ID of the event.
     pub event_id: EventId,
-    /// Of which order; that of the tickets, unless it says so.
+    /// Defaults to the order of the tickets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub order_id: Option<HoldId>,
-    /// For which tickets; all of the order, unless it says so.
+    /// Defaults to all tickets of the order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tickets: Option<Vec<TicketId>>,
-    /// Whether it goes into the buyer's wallet.
+    /// Whether to refund into the buyer's wallet.
     pub to_wallet: bool,
     /// The user IDs of the request's client, one of which must be the order's buyer. Empty before feature level 17.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub client_ids: Vec<UserId>,
 }
 
-/// What an event writes to the desk.
+/// An event's report to a desk about a refund.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeskRefundUpdate {
-    /// For which request.
+    /// The ID of the support request.
     pub request_id: Uuid,
-    /// What came of it.
+    /// The refund's status, or its rejection.
     pub outcome: RefundOutcome,
 }
 
-/// See [`DeskRefundUpdate`].
+/// The result of a [`DeskRefund`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RefundOutcome {
-    /// No money goes back, and the tickets are as they were.
+    /// Nothing is refunded, and the tickets are unchanged.
     Refused(Rejection),
-    /// It goes back, or did, or failed to.
+    /// The refund is pending, sent or failed.
     Stands(RequestRefund),
 }
 
@@ -68,17 +68,17 @@ pub struct RequestRefund {
 }
 
 impl RequestRefund {
-    /// Whether it needs nobody of the house any more, as far as one knows.
+    /// Whether the refund is sent or at the buyer's bank, so that the staff have nothing left to do.
     #[must_use]
     pub fn is_on_its_way(&self) -> bool {
         rank(self.stage, self.detail) <= ON_ITS_WAY
     }
 }
 
-/// The highest [`rank`] of money that is on its way.
+/// The highest [`rank`] of a refund that needs no further action.
 const ON_ITS_WAY: u8 = 1;
 
-/// How much a refund still needs.
+/// Ranks a refund by the attention that it needs.
 pub(super) const fn rank(stage: RefundStage, detail: Option<RefundDetail>) -> u8 {
     match (stage, detail) {
         (RefundStage::Sent, _) => 0,

@@ -1,25 +1,28 @@
-//! The doors: a ticket lets one person in.
+//! Check-in: a ticket admits one person.
+
+use grid_core::ShardedMap;
 
 use super::messages::{
     Admission, Change, CheckIn, CheckedIn, DOOR_BYTES_MAX, Done, Rejection, UndoCheckIn,
 };
-use super::space::{OrderSpace, check_text, follows_money, invalid};
+use super::space::{OrderSpace, check_text, follows_money, invalid, keeps_terms};
 use super::state::admission_bytes;
 use crate::common::named::Named;
 use crate::feature_level::LEVEL_TICKETS;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
+use crate::moment::Moment;
 use crate::ticketing::on_sale::Sales;
 
 impl OrderSpace {
-    /// Who was let in with a ticket.
+    /// A ticket's valid check-in.
     pub(super) fn admission(&self, event_id: EventId, ticket_id: TicketId) -> Option<Admission> {
         let number = *self.indexes.get(&event_id)?.admitted.get(&ticket_id)?;
         let Named(admission) = self.event(event_id)?.admissions.get(number as usize)?;
         Some(admission.clone())
     }
 
-    /// Refuses a ticket whose money went back, or is wanted back. Those of shops have no order.
+    /// Rejects a ticket whose payment was refunded or is disputed. Tickets of external shops have no order, and pass.
     pub(super) fn check_paid(
         &self,
         event_id: EventId,
@@ -53,21 +56,31 @@ impl OrderSpace {
         };
         let good = sales.box_office.ticket(event_id, &seat, ticket_id);
         let good = good.ok_or(Rejection::TicketEnded {})?;
-        if let Some(first) = self.admission(event_id, ticket_id) {
+        // Tickets stay in the box office until the cancellation's batches reach them.
+        if keeps_terms(context) && self.is_cancelled(event_id) {
+            return Err(Rejection::EventCancelled {});
+        }
+        let now = context.now().into();
+        // A scanner's clock may run ahead.
+        let at = at.map_or(now, |at| at.min(now));
+        let has_lapsed = self.has_lapsed(event_id, at);
+        if let Some(first) = self.admission(event_id, ticket_id).filter(|_| !has_lapsed) {
             return Err(Rejection::AlreadyLetIn { first });
         }
         self.check_paid(event_id, ticket_id)?;
-        let now = context.now().into();
         let admission = Admission {
             group: sales.box_office.group_of(event_id, &seat),
             ticket_id,
             seat,
-            // A clock that runs ahead says nothing of the future.
-            at: at.map_or(now, |at| at.min(now)),
+            at,
             door,
             by: (context.feature_level() >= LEVEL_TICKETS).then_some(by),
-            undone: false,
+            undone: has_lapsed,
         };
+        // An offline scan for the old date, uploaded after the move, must not use up the ticket.
+        if has_lapsed {
+            return Ok(Done::Admission(admission));
+        }
         let event = self.event_mut(event_id);
         let number = event.admissions.len() as u32;
         event.admissions.push(Named(admission.clone()));
@@ -84,7 +97,39 @@ impl OrderSpace {
         Ok(Done::Admission(admission))
     }
 
-    /// Takes back that somebody was let in: whoever has the ticket can come in with it again.
+    fn has_lapsed(&self, event_id: EventId, checked_in_at: Moment) -> bool {
+        let event = self.event(event_id);
+        event.is_some_and(|event| event.rules.0.has_lapsed(checked_in_at))
+    }
+
+    /// Voids all check-ins so far. The orders follow in batches: see [`Self::clear_lapsed_check_ins`].
+    pub(super) fn lapse_check_ins(&mut self, event_id: EventId, now: Moment) {
+        self.event_mut(event_id).rules.0.check_ins_lapsed_at = Some(now);
+        if let Some(index) = self.indexes.get_mut(&event_id) {
+            index.admitted = ShardedMap::default();
+        }
+    }
+
+    /// Removes the lapsed check-ins from the order of a ticket.
+    pub(super) fn clear_lapsed_check_ins(
+        &mut self,
+        context: Context,
+        event_id: EventId,
+        ticket_id: TicketId,
+    ) {
+        let Some((number, order)) = self.order_of(event_id, ticket_id) else {
+            return;
+        };
+        let mut cleared = order.clone();
+        for ticket in &mut cleared.tickets {
+            ticket.let_in = ticket.let_in.filter(|at| !self.has_lapsed(event_id, *at));
+        }
+        if cleared != *order {
+            self.keep(context, number, &cleared);
+        }
+    }
+
+    /// Undoes a check-in, so that the ticket can be used again.
     pub(super) fn undo_check_in(
         &mut self,
         context: Context,
@@ -119,8 +164,7 @@ impl OrderSpace {
         Ok(Done::Admission(admission))
     }
 
-    /// Has the buyer's order say whether the ticket is used. Tickets that a shop sold have none. Older rules find it by its
-    /// hold.
+    /// Records a check-in in the ticket's order, if it has one. Older feature levels find the order by the ticket's hold.
     fn note_admission(
         &mut self,
         context: Context,
@@ -137,7 +181,7 @@ impl OrderSpace {
         let mut order = order.clone();
         let mut tickets = order.tickets.iter_mut();
         let ticket = tickets.find(|ticket| ticket.ticket_id == admission.ticket_id);
-        // Nobody waits at a door for a letter.
+        // A full message queue must not delay the door, so the order is then left as it is.
         if let Some(ticket) = ticket
             && context.may_request()
         {

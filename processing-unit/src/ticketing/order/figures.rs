@@ -1,4 +1,4 @@
-//! An event's money, sales and doors, added up when somebody asks. It looks at every order and admission once or twice.
+//! Computes an event's revenue, sales and check-ins on request. The work is linear in the number of orders and check-ins.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,8 @@ use grid_core::Timestamp;
 
 use super::model::{Order, Stage};
 use super::space::OrderSpace;
-use crate::common::named::Named;
+use super::state::EventState;
+use crate::ids::EventId;
 use crate::money::Money;
 use crate::payments::billing::{part, within};
 use crate::ticketing::box_office::NewEvent;
@@ -16,7 +17,7 @@ use crate::ticketing::show::views::{
     SpanFigures, WayFigures,
 };
 
-/// How long the spans of a chart are, in seconds: the first of which it needs at most [`SPANS_MAX`].
+/// The interval lengths of a chart, in seconds. It uses the first that needs at most [`SPANS_MAX`] intervals.
 const SPANS_S: [u32; 7] = [60, 300, 900, 3_600, 21_600, 86_400, 604_800];
 const SPANS_MAX: u64 = 96;
 
@@ -56,31 +57,43 @@ fn over_time(all: &[(Timestamp, u32, Option<Money>)]) -> FiguresOverTime {
     }
 }
 
-fn settlement(paid: &[&Order], file: &ShowFile, takings: Money) -> HostSettlement {
-    let prices = || {
-        paid.iter()
-            .flat_map(|order| &order.tickets)
-            .map(|ticket| ticket.price.minor)
-    };
-    let (came, back) = (
-        sum(paid.iter().map(|order| order.total.minor)),
-        sum(paid.iter().map(|order| order.gone_back())),
-    );
-    let fee = file.share.fee.map_or(0, |fee| fee.minor);
-    let fees = sum(prices().map(|price| price.min(fee))).min(came - back);
-    let commission = part(came - back - fees, file.share.commission);
-    HostSettlement {
-        paid: takings.with(came),
-        gone_back: takings.with(back),
-        tax: takings.with(within(came - back, file.billing.tax)),
-        fees: takings.with(fees),
-        commission: takings.with(commission),
-        for_host: takings.with(came - back - fees - commission),
-        by_shops: takings.with(takings.minor - sum(prices())),
-    }
-}
-
 impl OrderSpace {
+    /// Settles the orders of each version of the terms by themselves, so that an edit changes no earlier sum.
+    /// `report_host_settlements` rounds in the same way.
+    fn settlement(
+        &self,
+        (event_id, file): (EventId, &ShowFile),
+        paid: &[&Order],
+        takings: Money,
+    ) -> HostSettlement {
+        let total = |orders: &[&Order]| sum(orders.iter().map(|order| order.total.minor));
+        let refunded = |orders: &[&Order]| sum(orders.iter().map(|order| order.gone_back()));
+        let (mut tax, mut fees, mut commission) = (0, 0, 0);
+        for orders in paid.chunk_by(|one, next| one.terms_version == next.terms_version) {
+            let past = self.past_terms(event_id, orders[0].terms_version);
+            let (rate, share) = past.map_or((file.billing.tax, file.share), |terms| {
+                (terms.tax, terms.share)
+            });
+            let net = total(orders) - refunded(orders);
+            let fee = share.fee.map_or(0, |fee| fee.minor);
+            let tickets = orders.iter().flat_map(|order| &order.tickets);
+            let own_fees = sum(tickets.map(|ticket| ticket.worth().minor.min(fee))).min(net);
+            tax = within(net, rate).saturating_add(tax);
+            fees = own_fees.saturating_add(fees);
+            commission = part(net - own_fees, share.commission).saturating_add(commission);
+        }
+        let tickets = paid.iter().flat_map(|order| &order.tickets);
+        HostSettlement {
+            paid: takings.with(total(paid)),
+            gone_back: takings.with(refunded(paid)),
+            tax: takings.with(tax),
+            fees: takings.with(fees),
+            commission: takings.with(commission),
+            for_host: takings.with(total(paid) - refunded(paid) - fees - commission),
+            by_shops: takings.with(takings.minor - sum(tickets.map(|ticket| ticket.price.minor))),
+        }
+    }
+
     pub(crate) fn figures(
         &self,
         terms: &NewEvent,
@@ -122,11 +135,8 @@ impl OrderSpace {
         let admissions = self
             .event(event_id)
             .into_iter()
-            .flat_map(|event| event.admissions.iter());
-        let doors: Vec<_> = admissions
-            .filter(|Named(one)| !one.undone)
-            .map(|Named(one)| (one.at.0, 1, None))
-            .collect();
+            .flat_map(EventState::valid_admissions);
+        let doors: Vec<_> = admissions.map(|(_, one)| (one.at.0, 1, None)).collect();
         let newest = self
             .all_of(event_id)
             .next_back()
@@ -147,9 +157,9 @@ impl OrderSpace {
                 .all_of(event_id)
                 .filter(|order| order.needs_somebody(newest))
                 .count() as u32,
-            settlement: settlement(
+            settlement: self.settlement(
+                (event_id, file),
                 &paid,
-                file,
                 money(sum(sections.iter().map(|section| section.takings.minor))),
             ),
             sections,

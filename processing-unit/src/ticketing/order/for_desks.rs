@@ -1,5 +1,5 @@
-//! Money that goes back since somebody asked a desk of the house for it. The event ends the tickets, as for its host, and
-//! tells the desk how the money stands whenever that changes.
+//! Refunds for support requests. The event ends the tickets as it does for its host, and reports each change of the refund to the
+//! desk.
 
 use grid_core::PartitionMessage;
 
@@ -10,7 +10,7 @@ use super::space::OrderSpace;
 use crate::messages::{Context, answer, write};
 use crate::ticketing::on_sale::Sales;
 
-/// How all money of an order stands that goes back for a request: as the part that needs most.
+/// The sum of an order's refunds for a request, with the status of the one that needs most attention.
 fn refund_status(order: &Order, request: ForRequest) -> Option<RequestRefund> {
     let refunds = order.refunds.iter();
     let parts = refunds.filter(|refund| refund.request == Some(request));

@@ -1,4 +1,4 @@
-//! Tickets that go on since somebody has accepted them as a gift.
+//! Transfers of tickets that were accepted as gifts.
 
 use grid_core::PartitionMessage;
 
@@ -10,7 +10,7 @@ use crate::messages::{Context, answer};
 use crate::ticketing::on_sale::Sales;
 
 impl OrderSpace {
-    /// Passes a ticket on as its owner would, who has written the letter, and answers them.
+    /// Transfers a ticket on behalf of the message's sender, and answers with the gift's new status.
     pub(crate) fn hand_over(
         &mut self,
         context: Context,

@@ -1,6 +1,7 @@
-//! Orders that were paid for when their hold had run out, under rules that did not follow their seats: those were sold
-//! under another hold. What was given back stayed sold, what was cancelled was not paid back, what was passed on was not
-//! noted. It is put right once, when the newer rules begin.
+//! Repairs orders that were paid after their hold had expired, once, at the upgrade to [`LEVEL_MONEY`](crate::LEVEL_MONEY).
+//!
+//! Older levels sold their seats under another hold and lost track of them: returned seats stayed sold, cancelled ones were not
+//! refunded, and transfers were not recorded.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,6 @@ use crate::ticketing::box_office::{SaleOfPayment, TicketEnd};
 use crate::ticketing::on_sale::Sales;
 
 impl OrderSpace {
-    /// See the module.
     pub(crate) fn fix_late_payments(&mut self, context: Context, sales: &mut Sales) {
         let events = self.slots.iter().flat_map(|(_, slot)| slot.events.keys());
         let events: Vec<EventId> = events.copied().collect();
@@ -64,7 +64,7 @@ impl OrderSpace {
     }
 }
 
-/// Has an order say who has a good ticket that was paid for with it; says whether the ticket is one of its own at all.
+/// Records the current holder of a valid ticket in the order that paid for it. Returns false if the order no longer has its seat.
 fn note_holder(order: &mut Order, sale: &SaleOfPayment, number: usize) -> bool {
     let (ticket_id, seat) = &sale.tickets[number];
     let mut tickets = order.tickets.iter_mut();

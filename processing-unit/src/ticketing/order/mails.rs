@@ -1,4 +1,4 @@
-//! What buyers are told by mail when an order of theirs has gone on.
+//! Derives a buyer's emails from the changes of their order.
 
 use super::messages::TicketCame;
 use super::model::{Dispute, Order, Refund, RefundDetail, RefundStage, Stage};
@@ -6,10 +6,10 @@ use crate::accounts::person::{Mail, MailKind};
 use crate::money::Money;
 use crate::payments::payment::DisputeState;
 
-/// What is told of money that goes back: for which seats, and how much.
+/// The seats and the amount of each email about refunds.
 type RefundMails = std::collections::BTreeMap<MailKind, (Vec<String>, Money)>;
 
-/// The mails about what is new in an order, if anything is worth one.
+/// The emails for an order's change from `before`.
 pub(super) fn about(before: Option<&Order>, order: &Order) -> Vec<Mail> {
     let mail = |kind, seats, money| Mail {
         event_id: Some(order.event_id),
@@ -42,17 +42,16 @@ fn of_stage(order: &Order) -> Option<MailKind> {
         Stage::Paid => Some(MailKind::TicketsReady),
         Stage::Promised => Some(MailKind::PaymentPromised),
         Stage::TooLate => Some(MailKind::PaidTooLate),
-        // Whoever can try again is at the page, or has chosen other seats.
+        // A buyer who can try again is still on the page, or has chosen other seats.
         Stage::Declined if order.pay_until.is_none() && order.replaced_by.is_none() => {
             Some(MailKind::PaymentFailed)
         }
-        // Whoever went away without paying knows.
+        // A buyer who left without paying needs no email.
         Stage::Declined | Stage::Opening | Stage::Open | Stage::Lapsed => None,
     }
 }
 
-/// What is new of money that goes back. A buyer reads each step once: that it is on its way, and later that it is there or
-/// came back.
+/// The emails about changed refunds. Each step is reported once: sent, and later arrived or returned by the bank.
 fn of_refunds(before: &[Refund], refunds: &[Refund]) -> RefundMails {
     let mut news = RefundMails::new();
     for refund in refunds {
@@ -86,7 +85,7 @@ fn of_refund(before: Option<&Refund>, refund: &Refund) -> Option<MailKind> {
         }
         (UnderWay, Some(WithBank)) if !was_with_bank => Some(MailKind::MoneyBack),
         (Sent, _) if was.is_some_and(|(stage, _)| stage == Sent) => None,
-        // Whoever has it knows.
+        // The buyer already has this money.
         (Sent, Some(ByHand | Disputed)) => None,
         (Sent, Some(ToWallet)) => Some(MailKind::MoneyInWallet),
         (Sent, _) if was_with_bank => Some(MailKind::MoneyArrived),
@@ -95,7 +94,7 @@ fn of_refund(before: Option<&Refund>, refund: &Refund) -> Option<MailKind> {
     }
 }
 
-/// What is new of payments that a bank was asked to take back. Of what it took, the buyer knows.
+/// The email about a dispute that was opened or won. The buyer knows of a chargeback from their bank.
 fn of_disputes(before: &[Dispute], disputes: &[Dispute]) -> Option<(MailKind, Money)> {
     disputes.iter().find_map(|dispute| {
         let mut known = before.iter();
@@ -109,7 +108,7 @@ fn of_disputes(before: &[Dispute], disputes: &[Dispute]) -> Option<(MailKind, Mo
     })
 }
 
-/// The mail to whoever got a ticket from somebody else.
+/// The email to the recipient of a transfer.
 pub(super) fn about_ticket(came: &TicketCame) -> Mail {
     Mail {
         event_id: Some(came.event_id),
@@ -142,6 +141,7 @@ mod tests {
             payment_reference: None,
             provider_reference: None,
             request: None,
+            is_partial: false,
         }
     }
 

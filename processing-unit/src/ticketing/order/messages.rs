@@ -1,5 +1,4 @@
-//! What goes into and comes out of the orders; `questions` has what is asked of them. What clients send and get is made
-//! of these types as they stand.
+//! The commands and replies of orders. The client API uses these types directly.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -8,24 +7,26 @@ use uuid::Uuid;
 pub use super::changes::*;
 pub use super::model::*;
 pub use super::queries::*;
+pub use super::rejections::*;
 use crate::common::named::is_default;
-use crate::domain::message::{self, commands, rejections};
-use crate::feature_level::{LEVEL_HALLS, LEVEL_MONEY, LEVEL_ORDERS, LEVEL_TICKETS};
+use crate::domain::message::{self, commands};
+use crate::feature_level::{LEVEL_HALLS, LEVEL_MONEY, LEVEL_ORDERS, LEVEL_TERMS, LEVEL_TICKETS};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
 use crate::ticketing::box_office::messages as box_office;
 use crate::ticketing::show::model::{SeatGroup, SeatPrice};
+use crate::ticketing::show::schedule::DateShift;
 use crate::ticketing::show::views::PaidBy;
 
-/// How much longer seats are held, once, when their buyer begins to pay, in ms.
+/// The one extension of a hold at checkout, in ms.
 pub const PAYING_MS: u64 = 300_000;
-/// Seats stay on hold for so much longer than they can be paid for, in ms: a provider that is away may still say that
-/// somebody paid in time.
+/// How long seats stay on hold after the payment deadline, in ms. A provider that was unreachable may still report a timely
+/// payment.
 pub const ANSWER_MS: u64 = 600_000;
-/// The newest orders that a person is told; all of them are in SQL.
+/// The most orders that are kept for a user, newest first. SQL has all of them.
 pub const ORDERS_LISTED_MAX: usize = 100;
-/// The most steps of an event's rules for giving tickets back.
+/// The most steps of a return policy.
 pub const RETURN_STEPS_MAX: usize = 10;
 /// The longest that seats wait for a bank, in days.
 pub const BANK_DAYS_MAX: u8 = 30;
@@ -35,6 +36,8 @@ pub const DOOR_BYTES_MAX: usize = 240;
 pub const ZONE_BYTES_MAX: usize = 64;
 /// The longest reason why an event is cancelled, in bytes.
 pub const REASON_BYTES_MAX: usize = 1_000;
+/// The most partial refunds of one order.
+pub const PARTIAL_REFUNDS_MAX: usize = 10;
 
 /// Start paying for held seats. The hold is extended by five minutes, once.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -77,16 +80,16 @@ pub struct SeatsLeft {
     pub expires_at: Option<Moment>,
 }
 
-/// Return tickets. Their seats are free at once, and the refund follows.
+/// Return tickets, as their holder or the event's staff. Their seats are free at once, and the order's buyer gets the refund.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "GiveBack")]
 pub struct ReturnTickets {
     /// The ID of the event.
     pub event_id: EventId,
-    /// The ID of the tickets' order, which is the ID of its former hold.
+    /// The ID of the tickets' order. The holder of a transferred ticket gets it from `return_terms`.
     pub order_id: HoldId,
-    /// The tickets to return. Defaults to all tickets of the order.
+    /// The tickets to return. Defaults to all tickets of the order that the caller may return.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tickets: Option<Vec<TicketId>>,
     /// Whether to refund into the buyer's wallet instead of the original payment method.
@@ -156,7 +159,7 @@ pub struct SetTimeZone {
     pub time_zone: Option<String>,
 }
 
-/// Set until when buyers can return tickets, and what share of the price is refunded.
+/// Set until when buyers can return tickets, and what share of the price is refunded. Existing orders keep any better policy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetReturns {
@@ -177,7 +180,8 @@ pub struct CancelEvent {
     pub reason: Option<String>,
 }
 
-/// Reschedule or relocate an event. Buyers can return their tickets for a full refund.
+/// Reschedule or relocate an event. Tickets ordered before can be returned for a full refund. A new spelling of the venue at the same
+/// time is only a correction, unless `return_until` is given.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MoveEvent {
@@ -194,6 +198,32 @@ pub struct MoveEvent {
     /// Until when tickets can be returned for a full refund: for two weeks by default, and at most until the event starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub return_until: Option<Moment>,
+}
+
+/// A [`MoveEvent`] with the event's new deadlines, which the gateway computes by the venue's calendar.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Reschedule {
+    /// The client's request.
+    pub moved: MoveEvent,
+    /// The new time of each deadline.
+    pub shift: DateShift,
+}
+
+/// Refund an amount of a paid order to its buyer. The tickets stay valid, and a later return refunds only the rest of their price.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RefundOrder {
+    /// The ID of the event.
+    pub event_id: EventId,
+    /// The ID of the order.
+    pub order_id: HoldId,
+    /// The amount to refund.
+    pub money: Money,
+    /// The tickets whose price is reduced. By default, the amount comes first out of the money that earlier returns did not refund,
+    /// and then off all tickets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tickets: Option<Vec<TicketId>>,
 }
 
 /// Retry an order's failed refunds.
@@ -270,22 +300,22 @@ pub struct HoldPrices {
     pub total: Money,
 }
 
-/// Sells seats at the counter.
+/// Sell seats at the counter.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CounterOrder {
-    /// Of which event.
+    /// The ID of the event.
     pub event_id: EventId,
-    /// Which.
+    /// The requested seats.
     pub wish: box_office::SeatRequest,
-    /// For whom.
+    /// The seats' price groups.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<SeatGroup>,
-    /// Whose tickets they are.
+    /// The user who gets the tickets.
     pub buyer: UserId,
-    /// How they pay.
+    /// The payment method.
     pub way: PaidBy,
-    /// Whether it only says what it would sell.
+    /// Only quote the seats and prices.
     #[serde(default, skip_serializing_if = "is_default")]
     pub dry_run: bool,
 }
@@ -327,7 +357,7 @@ pub struct SendTickets {
 }
 
 commands! {
-    /// What somebody orders.
+    /// A command about an event's orders.
     OrderCommand {
         Checkout(Checkout),
         GiveBack(ReturnTickets),
@@ -347,11 +377,13 @@ commands! {
         SellAtCounter(CounterOrder),
         MoveTicket(MoveTicket),
         SendTickets(SendTickets),
+        RefundOrder(RefundOrder),
+        Reschedule(Reschedule),
     }
 }
 
 impl OrderCommand {
-    /// The event that it is about.
+    /// The event that the command belongs to.
     #[must_use]
     pub const fn event_id(&self) -> EventId {
         match self {
@@ -372,7 +404,9 @@ impl OrderCommand {
             | Self::SellAtCounter(CounterOrder { event_id, .. })
             | Self::MoveTicket(MoveTicket { event_id, .. })
             | Self::SendTickets(SendTickets { event_id, .. })
+            | Self::RefundOrder(RefundOrder { event_id, .. })
             | Self::SetTimeZone(SetTimeZone { event_id, .. }) => *event_id,
+            Self::Reschedule(Reschedule { moved, .. }) => moved.event_id,
         }
     }
 }
@@ -388,6 +422,7 @@ impl message::Command for OrderCommand {
             | Self::SellAtCounter(_)
             | Self::MoveTicket(_)
             | Self::SendTickets(_) => LEVEL_HALLS,
+            Self::RefundOrder(_) | Self::Reschedule(_) => LEVEL_TERMS,
             Self::UndoLetIn(_) | Self::SetTimeZone(_) => LEVEL_TICKETS,
             Self::Move(order) if order.time_zone.is_some() => LEVEL_TICKETS,
             Self::Leave(_) | Self::SettleRefund(_) | Self::SetPayments(_) => LEVEL_MONEY,
@@ -416,12 +451,14 @@ impl message::Command for OrderCommand {
             | Self::SetPayments(_)
             | Self::SetTimeZone(_)
             | Self::ChoosePrices(_)
-            | Self::SendTickets(_) => false,
+            | Self::SendTickets(_)
+            | Self::RefundOrder(_)
+            | Self::Reschedule(_) => false,
         }
     }
 }
 
-/// What was done.
+/// The reply to an [`OrderCommand`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "each is what it holds")]
 pub enum Done {
@@ -456,59 +493,4 @@ pub struct TicketTransferred {
     pub seat: String,
     /// The holder's user ID.
     pub to: UserId,
-}
-
-rejections! {
-    /// A field is beyond what is allowed.
-    #[error("{0}")]
-    Invalid(String) => shared "bad_request",
-    /// It is somebody else's.
-    #[error("only the event's host, managers, and staff who were given it may do this")]
-    Forbidden {} => shared "forbidden",
-    /// There is no such order, or it is another buyer's.
-    #[error("there is no such order")]
-    NotFound {} => shared "not_found",
-    /// The box office says no.
-    #[error("{0}")]
-    Sale(box_office::Rejection) => shared "bad_request",
-    /// The ticket was given back or passed on, or never was.
-    #[error("this ticket is not good, or is good no more")]
-    TicketEnded {} => "ticket_ended",
-    /// Somebody has come in with it.
-    #[error("somebody has come in with this ticket")]
-    AlreadyLetIn {
-        /// When and where.
-        first: Admission,
-    } => "already_let_in",
-    /// Nobody has come in with it, or that was taken back.
-    #[error("nobody has come in with this ticket")]
-    NotLetIn {} => "not_let_in",
-    /// What was scanned is no ticket's code at all: a part of one, or typed with other keys.
-    #[error(
-        "this cannot be read as a ticket's code: scan it again, and see which keyboard the computer believes to have"
-    )]
-    Unreadable {} => "unreadable_code",
-    /// It is too late to give tickets back, or the event does not take them back.
-    #[error("tickets of this event cannot be given back now")]
-    ReturnsClosed {} => "returns_closed",
-    /// The event does not take place.
-    #[error("the event is cancelled")]
-    EventCancelled {} => "event_cancelled",
-    /// The buyer's bank wants the money back.
-    #[error(
-        "the payment is disputed: nobody is let in with this ticket until the bank has decided"
-    )]
-    PaymentDisputed {} => "payment_disputed",
-    /// The law wants a fiscal till for cash here.
-    #[error("this house takes no cash without a fiscal till: take the money at that, or by card")]
-    NoCash {} => "no_cash",
-    /// Too much is on its way; nothing was done.
-    #[error("too much is under way just now: try again in a moment")]
-    Busy {} => shared "overloaded",
-}
-
-impl From<box_office::Rejection> for Rejection {
-    fn from(rejection: box_office::Rejection) -> Self {
-        Self::Sale(rejection)
-    }
 }

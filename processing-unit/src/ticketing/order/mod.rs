@@ -24,6 +24,7 @@
 //! Out of scope: collecting money (see [`payment`](crate::payments::payment)), and verifying a ticket holder's identity. Tickets
 //! that an external shop sold can be transferred and checked in like any other, but their money stays with the shop.
 
+mod answers;
 mod archival;
 mod basket;
 mod cancellation;
@@ -36,22 +37,30 @@ mod event_moves;
 mod figures;
 mod for_desks;
 mod for_gifts;
+mod holders;
 mod late_payments;
 mod mails;
 pub(crate) mod messages;
 mod model;
+mod partial_refunds;
 mod queries;
+mod refund_rights;
 mod refunds;
+mod rejections;
 mod returns;
 mod rights;
 mod rounds;
 mod search;
 mod seat_changes;
 mod space;
+mod spelling;
 mod state;
+mod terms;
+mod transfers;
 
 pub(crate) use archival::{Indexed, Packed};
 pub use desk_refunds::{DeskRefund, DeskRefundUpdate, RefundOutcome, RequestRefund};
 pub use messages::*;
 pub(crate) use rounds::PAUSE_MS;
 pub use space::OrderSpace;
+pub use terms::PAST_TERMS_MAX;

@@ -1,4 +1,4 @@
-//! What an order is: seats that somebody pays for or has paid for, and everything that became of the money.
+//! An order with its tickets, refunds and disputes, and an event's sales policy.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -32,7 +32,7 @@ pub enum Stage {
 }
 
 impl Stage {
-    /// Whether it can still be paid.
+    /// Whether the order can still be paid.
     #[must_use]
     pub const fn is_open(self) -> bool {
         matches!(self, Self::Opening | Self::Open | Self::Promised)
@@ -89,6 +89,9 @@ pub struct Order {
     /// The number of the order's invoice within the event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invoice: Option<u32>,
+    /// The version of the event's terms at checkout, from 0. The order keeps that return policy, fee and tax rate.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub terms_version: u16,
 }
 
 /// A sale at the counter.
@@ -101,7 +104,7 @@ pub struct AtCounter {
 }
 
 impl Order {
-    /// What its buyer pays at the payment provider.
+    /// The part of the total that is paid at the payment provider.
     #[must_use]
     pub fn at_provider(&self) -> Money {
         let from_wallet = self.from_wallet.map_or(0, |money| money.minor);
@@ -112,12 +115,12 @@ impl Order {
         }
     }
 
-    /// Whether money came for it in any way.
+    /// Whether the order was paid by any method.
     pub(super) const fn has_payment(&self) -> bool {
         self.payment_reference.is_some() || self.from_wallet.is_some() || self.counter.is_some()
     }
 
-    /// What has gone back of its money, or is about to, with what nobody could send so far.
+    /// The sum of the refunds, including pending and failed ones, in minor units. Refunds of duplicate payments do not count.
     #[must_use]
     pub fn gone_back(&self) -> i64 {
         let own = self.refunds.iter();
@@ -125,7 +128,7 @@ impl Order {
         own.map(|refund| refund.money.minor).sum()
     }
 
-    /// As its buyer sees it.
+    /// The buyer's view of the order.
     #[must_use]
     pub fn seen_by_buyer(&self) -> Self {
         let tickets = self.tickets.iter().cloned();
@@ -135,8 +138,8 @@ impl Order {
         }
     }
 
-    /// As whoever runs the event sees it: where a buyer pays, and what their payment is known by, is theirs. The payment
-    /// provider knows it by the order's number, too.
+    /// The staff's view of the order, without the buyer's payment page and reference. Staff can find the payment at the provider by
+    /// the order's ID.
     #[must_use]
     pub fn seen_by_host(mut self) -> Self {
         self.url = None;
@@ -147,11 +150,15 @@ impl Order {
         self
     }
 
-    /// Whether all of its money went back, and tickets that cost something did not.
+    /// The [worth](OrderTicket::worth) of the valid tickets, in minor units.
+    pub(super) fn worth(&self) -> i64 {
+        self.tickets.iter().map(|ticket| ticket.worth().minor).sum()
+    }
+
+    /// Whether the whole payment was refunded or charged back, although the order still has tickets that must be paid for.
     #[must_use]
     pub fn is_unpaid(&self) -> bool {
-        let worth: i64 = self.tickets.iter().map(|ticket| ticket.price.minor).sum();
-        worth > 0 && self.gone_back() >= self.total.minor
+        self.worth() > 0 && self.gone_back() >= self.total.minor
     }
 
     /// Whether the buyer's bank wants the money back and has not decided.
@@ -197,22 +204,42 @@ pub struct OrderTicket {
     /// The ticket's price group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
-    /// The seat that it was bought for, where that was taken out. It can then be given back for all its money until the event begins.
+    /// The seat that was bought, if the organiser took it out. The ticket can then be returned for a full refund until the event
+    /// starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moved_from: Option<String>,
+    /// The part of the price that the staff have refunded while the ticket stayed valid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refunded: Option<Money>,
+    /// Whether the ticket was sold with a table. Its holder can return it only with the order's other tickets at that table.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_at_table: bool,
 }
 
-/// A ticket that its buyer gave away, as it was then.
+/// A ticket as it was when its buyer transferred it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GivenTicket {
     /// The new ticket.
     pub ticket_id: TicketId,
-    /// Who got it.
+    /// The recipient.
     pub to: PassedTo,
 }
 
 impl OrderTicket {
-    /// As its buyer sees it: they know whom they gave it to, and not where it went from there.
+    /// The price less partial refunds, which is the most that a return refunds.
+    #[must_use]
+    pub fn worth(&self) -> Money {
+        let refunded = self.refunded.map_or(0, |money| money.minor);
+        self.price.with(self.price.minor - refunded)
+    }
+
+    /// The ticket's current holder, given its order's buyer.
+    #[must_use]
+    pub fn holder(&self, buyer: UserId) -> UserId {
+        self.passed_to.map_or(buyer, |holder| holder.user)
+    }
+
+    /// The buyer's view of the ticket: it shows their own transfer, and no later one.
     #[must_use]
     fn seen_by_buyer(mut self) -> Self {
         if let Some(given) = self.given.take()
@@ -258,7 +285,7 @@ pub struct Refund {
     pub since: Moment,
     /// The refund's status.
     pub stage: RefundStage,
-    /// The refunded seats. Empty if the payment arrived too late.
+    /// The refunded seats. Empty for a partial refund, and if the payment arrived too late.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub seats: Vec<String>,
     /// Further details of the status.
@@ -273,6 +300,9 @@ pub struct Refund {
     /// The support request that the refund was issued for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<ForRequest>,
+    /// Whether the staff refunded an amount and left the tickets valid.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_partial: bool,
 }
 
 /// Further details of a refund's status.
@@ -309,10 +339,10 @@ pub enum RefundStage {
     Failed,
 }
 
-/// The rules for all orders of an event.
+/// An event's sales policy and status.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SaleRules {
-    /// The return policy, earliest step first.
+    /// The return policy for new orders, earliest step first. `return_terms` has that of an existing order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub returns: Vec<ReturnStep>,
     /// Present if the event is cancelled.
@@ -327,6 +357,9 @@ pub struct SaleRules {
     /// The time zone in which the event's times are shown, such as `America/New_York`, if it is not the operator's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<String>,
+    /// Present if the event was moved to another date: check-ins up to this time no longer count.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check_ins_lapsed_at: Option<Moment>,
 }
 
 /// A step of an event's return policy.
@@ -346,7 +379,7 @@ pub struct EventMoved {
     pub at: Moment,
     /// The previous start time.
     pub from: Moment,
-    /// Until when tickets can be returned for a full refund.
+    /// Until when tickets that were ordered before the change can be returned for a full refund.
     pub return_until: Moment,
 }
 

@@ -1,4 +1,4 @@
-//! What is asked of the orders, and what they answer.
+//! The queries about orders, and their responses.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -8,49 +8,50 @@ use super::messages::{CounterOrder, CounterSale, Rejection};
 use super::model::{Order, SaleRules};
 use crate::common::named::is_default;
 use crate::domain::message;
-use crate::ids::{Actor, EventId, TicketId, UserId};
+use crate::ids::{Actor, EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
+use crate::money::Money;
 use crate::ticketing::box_office::messages::RowKind;
 use crate::ticketing::show::views::ShowCard;
 
-/// A question.
+/// A query about orders.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Query {
-    /// A person's own orders.
+    /// A user's orders.
     Own {
-        /// Whose.
+        /// The buyer.
         user: UserId,
     },
-    /// What holds for an event.
+    /// An event's sales policy and status.
     Rules {
-        /// Which.
+        /// The ID of the event.
         event_id: EventId,
     },
-    /// Which of some events do not take place.
+    /// The cancelled events among some.
     Cancelled {
-        /// Those of interest.
+        /// The events to check.
         among: Vec<EventId>,
     },
-    /// The orders of an event, for those who run it.
+    /// An event's orders, for its staff.
     OfEvent {
-        /// Which of them.
+        /// The filter and page.
         asked: OrdersQuery,
-        /// Who wants to know.
+        /// The caller.
         #[serde(with = "crate::ids::with_roles")]
         by: Actor,
     },
-    /// What the box office does not know of some events.
+    /// The details of some events that the box office does not store.
     About {
-        /// Those of interest.
+        /// The events to describe.
         among: Vec<EventId>,
     },
-    /// Whose a ticket is.
+    /// A ticket's holder.
     Ticket {
-        /// For which event.
+        /// The ID of the event.
         event_id: EventId,
-        /// Its seat.
+        /// The seat's label.
         seat: String,
-        /// The ticket.
+        /// The ID of the ticket.
         ticket_id: TicketId,
     },
     /// The dry run of a counter sale. Since feature level 16.
@@ -63,6 +64,79 @@ pub enum Query {
         #[serde(with = "crate::ids::with_roles")]
         by: Actor,
     },
+    /// The return terms of a holder's tickets. Since feature level 19.
+    ReturnTerms {
+        /// One of the tickets.
+        query: ReturnTermsQuery,
+        /// The caller.
+        holder: UserId,
+    },
+    /// The kind of row that each seat is in. Since feature level 19.
+    SeatKinds {
+        /// The ID of the event.
+        event_id: EventId,
+        /// The seats' labels. Only the first 1,000 are answered.
+        seats: Vec<String>,
+    },
+}
+
+/// Get until when, and for how much, the caller can return a ticket and the other tickets that they hold of its order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ReturnTermsQuery {
+    /// The ID of the event.
+    pub event_id: EventId,
+    /// The ID of a ticket that the caller holds.
+    pub ticket_id: TicketId,
+}
+
+/// The return terms of the caller's tickets in one order.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ReturnTerms {
+    /// The `order_id` to pass to `return_tickets`.
+    pub order_id: HoldId,
+    /// Whether the caller is the order's buyer, who gets all refunds.
+    pub is_payer: bool,
+    /// The tickets that the caller holds.
+    pub tickets: Vec<HeldTicket>,
+}
+
+/// A ticket with its refund deadlines.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct HeldTicket {
+    /// The ID of the ticket.
+    pub ticket_id: TicketId,
+    /// The seat's label.
+    pub seat: String,
+    /// The kind of row that the seat is in. Absent for a row of seats.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub kind: RowKind,
+    /// The ticket's price group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
+    /// When the ticket was checked in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub let_in: Option<Moment>,
+    /// The seat that was bought, if the organiser has replaced it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moved_from: Option<String>,
+    /// The refunds on offer, earliest deadline first. The first one whose deadline has not passed applies. Empty if the ticket
+    /// cannot be returned.
+    pub refunds: Vec<RefundOffer>,
+    /// The seats of a table that can only be returned together, including this one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub table: Vec<String>,
+}
+
+/// The refund for a ticket that is returned by a deadline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RefundOffer {
+    /// The deadline.
+    pub until: Moment,
+    /// The refunded share of the price, in percent.
+    pub percent: u8,
+    /// The refunded amount.
+    pub money: Money,
 }
 
 /// List an event's orders, newest first.
@@ -90,37 +164,40 @@ pub enum Answer {
     OfEvent(EventOrders),
     Forbidden {},
     About(Vec<EventAbout>),
-    /// None where it is good no more.
+    /// `None` if the ticket is invalid.
     Ticket(Option<TicketHolder>),
     /// The seats and prices of a dry run, or its rejection.
     CounterPreview(Result<CounterSale, Rejection>),
+    /// `None` if the caller does not hold the ticket, or an external shop sold it.
+    ReturnTerms(Option<ReturnTerms>),
+    SeatKinds(Vec<RowKind>),
 }
 
-/// What the box office does not know of an event.
+/// An event's details that the box office does not store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventAbout {
-    /// Which.
+    /// The ID of the event.
     pub event_id: EventId,
-    /// Whether it does not take place.
+    /// Whether the event is cancelled.
     pub is_cancelled: bool,
-    /// By which clocks its times are told.
+    /// The time zone in which the event's times are shown.
     pub time_zone: Option<String>,
-    /// What lists show besides, of events since [`crate::LEVEL_HALLS`].
+    /// Further details for lists. Present for events created or edited since [`crate::LEVEL_HALLS`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub show: Option<Box<ShowCard>>,
 }
 
-/// Who has a good ticket.
+/// The holder and details of a valid ticket.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TicketHolder {
-    /// Who.
+    /// The holder's user ID.
     pub holder: UserId,
-    /// What it costs, in minor units.
+    /// The price, in minor units.
     pub price: i64,
-    /// The group that it is for.
+    /// The ticket's price group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
-    /// What kind of place it is for.
+    /// The kind of row that the seat is in.
     #[serde(default, skip_serializing_if = "is_default")]
     pub kind: RowKind,
 }
@@ -159,7 +236,10 @@ impl message::Query for Query {
     fn entity(&self, by: UserId) -> Uuid {
         match self {
             Self::Own { user } => user.0,
-            Self::Rules { event_id } | Self::Ticket { event_id, .. } => event_id.0,
+            Self::Rules { event_id }
+            | Self::Ticket { event_id, .. }
+            | Self::SeatKinds { event_id, .. } => event_id.0,
+            Self::ReturnTerms { query, .. } => query.event_id.0,
             Self::OfEvent { asked, .. } => asked.event_id.0,
             Self::CounterPreview { order, .. } => order.event_id.0,
             Self::Cancelled { .. } | Self::About { .. } => by.0,

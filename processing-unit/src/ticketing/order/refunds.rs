@@ -14,6 +14,7 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use super::checkout::{enqueue_job, write_to_wallet};
+use super::holders::notify_of_end;
 use super::messages::{Done, Rejection, SettleRefund};
 use super::model::{Dispute, Order, Refund, RefundDetail, RefundStage};
 use super::space::{OrderSpace, follows_money};
@@ -48,6 +49,7 @@ fn new_refund(
         payment_reference: None,
         provider_reference: None,
         request: None,
+        is_partial: false,
     }
 }
 
@@ -293,6 +295,7 @@ impl OrderSpace {
         // A refund issued at the provider may be a goodwill gesture, so it only blocks check-in, and the host decides.
         if is_lost && after.is_unpaid() && !after.is_disputed() {
             let tickets = after.tickets.clone();
+            notify_of_end(context, (&after, &tickets), None, None);
             let end = (0, TicketEnd::Returned);
             self.end(context, sales, (after, number), &tickets, (end, false));
             return;
@@ -442,6 +445,7 @@ fn note_gone(
         payment_reference: None,
         provider_reference: Some(reference.to_owned()),
         request: None,
+        is_partial: false,
     });
 }
 
@@ -476,8 +480,7 @@ impl Order {
             (RefundStage::Sent, _) | (_, Some(RefundDetail::WithBank)) => false,
             (RefundStage::UnderWay, _) => newest.millis_since(refund.since.0) > LATE_MS,
         };
-        let worth: i64 = self.tickets.iter().map(|ticket| ticket.price.minor).sum();
-        let is_short = worth > self.total.minor - self.gone_back();
+        let is_short = self.worth() > self.total.minor - self.gone_back();
         self.is_disputed() || self.refunds.iter().any(is_stuck) || is_short
     }
 }

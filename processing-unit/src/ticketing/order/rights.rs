@@ -3,7 +3,7 @@
 use super::messages::OrderCommand as Order;
 use crate::ticketing::show::model::{ActivityKind, Right};
 
-/// The right by which somebody does it for anybody, and whether everybody may do it for themselves.
+/// The right to run a command on any user's behalf, and whether users may run it for themselves without that right.
 pub(super) const fn right_for(command: &Order) -> (Right, bool) {
     match command {
         Order::Checkout(_) | Order::Leave(_) | Order::ChoosePrices(_) | Order::PassOn(_) => {
@@ -13,10 +13,14 @@ pub(super) const fn right_for(command: &Order) -> (Right, bool) {
         Order::UndoLetIn(_) => (Right::Orders, true),
         Order::LetIn(_) => (Right::Doors, false),
         Order::Cancel(_) => (Right::Own, false),
-        Order::SetReturns(_) | Order::Move(_) | Order::SetPayments(_) | Order::SetTimeZone(_) => {
-            (Right::Edit, false)
+        Order::SetReturns(_)
+        | Order::Move(_)
+        | Order::Reschedule(_)
+        | Order::SetPayments(_)
+        | Order::SetTimeZone(_) => (Right::Edit, false),
+        Order::RetryRefunds(_) | Order::SettleRefund(_) | Order::RefundOrder(_) => {
+            (Right::Refunds, false)
         }
-        Order::RetryRefunds(_) | Order::SettleRefund(_) => (Right::Refunds, false),
         Order::SellAtCounter(_) => (Right::Counter, false),
         Order::MoveTicket(_) | Order::SendTickets(_) => (Right::Orders, false),
     }
@@ -29,6 +33,7 @@ pub(super) const fn activity_of(command: &Order) -> Option<ActivityKind> {
         Order::SettleRefund(_) => Some(ActivityKind::RefundSettled),
         Order::MoveTicket(_) => Some(ActivityKind::TicketsMoved),
         Order::SendTickets(_) => Some(ActivityKind::TicketsSent),
+        Order::RefundOrder(_) => Some(ActivityKind::PartRefunded),
         _ => None,
     }
 }

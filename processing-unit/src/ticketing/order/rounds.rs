@@ -1,14 +1,13 @@
-//! Rounds through all buyers of an event, a few at a time, while everything else goes on: their tickets end and their
-//! money goes back where it is cancelled, they are told of a new time or place, and get the receipts that are due when it
-//! begins.
+//! Rounds through an event's ticket holders, in small batches between other commands. A round ends and refunds the tickets of a
+//! cancelled event, announces a new time or venue, or issues the fiscal receipts that are due when the event starts.
 
 use grid_core::Timestamp;
 
 use super::checkout::enqueue_job;
 use super::messages::{EventChanged, EventNotification, Notice};
-use super::model::OrderTicket;
+use super::model::{Order, OrderTicket};
 use super::refunds::left_at_provider;
-use super::space::{OrderSpace, follows_money};
+use super::space::{OrderSpace, follows_money, keeps_terms};
 use super::state::Round;
 use crate::common::named::Named;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
@@ -17,27 +16,29 @@ use crate::payments::payment::{Item, Task};
 use crate::ticketing::box_office::TicketEnd;
 use crate::ticketing::on_sale::Sales;
 
-/// Sales at a time. With the pause: 160 a second, which is more than payment providers take, and little beside what
-/// other sales do.
+/// Confirmed holds per batch. With the pause, that is 160 a second: more than payment providers accept, and little load for the
+/// partition.
 pub(super) const SALES_AT_A_TIME: usize = 16;
-/// The pause between, in ms.
+/// The pause between batches, in ms.
 pub(crate) const PAUSE_MS: u64 = 100;
-/// While so many refunds of the event are with the payment provider, no more are begun.
+/// A round pauses while this many refunds of the event are pending at the provider.
 const REFUNDS_UNDER_WAY_MAX: u32 = 1_000;
 
 impl OrderSpace {
-    /// Begins with the first buyer, also where another round is under way: what that one was for is no news any more.
+    /// Starts a round at the first holder. It replaces a running round, whose notification is out of date.
     pub(super) fn begin_round(
         &mut self,
         event_id: EventId,
         at: Timestamp,
         news: EventNotification,
+        unaffected_from: Option<u16>,
     ) {
         let next_sale = 0;
         let round = Round {
             next_sale,
             at,
             news,
+            unaffected_from,
         };
         let earlier = self.event_mut(event_id).round.replace(Named(round));
         if let Some(Named(earlier)) = earlier {
@@ -51,7 +52,7 @@ impl OrderSpace {
         self.due.first().map(|(at, _)| *at)
     }
 
-    /// Gives the next buyers their turn.
+    /// Runs the next batch that is due.
     pub(crate) fn fire_next(&mut self, context: Context, sales: &mut Sales) {
         let Some((_, event_id)) = self.due.pop_first() else {
             return;
@@ -60,7 +61,7 @@ impl OrderSpace {
             return;
         };
         if round.news == EventNotification::Begun && self.is_early(sales, event_id, context.now()) {
-            // It was moved.
+            // The event was postponed.
             return self.await_beginning(sales, event_id);
         }
         if round.news == EventNotification::Cancelled && self.close_pages(context, sales, event_id)
@@ -75,7 +76,7 @@ impl OrderSpace {
                 let few = few.into_iter();
                 for (hold_id, buyer, tickets) in few.filter(|(_, _, tickets)| !tickets.is_empty()) {
                     let sale = (hold_id, buyer);
-                    self.visit(context, sales, (event_id, round.news), sale, &tickets);
+                    self.visit(context, sales, (event_id, round), sale, &tickets);
                 }
                 next
             }
@@ -90,7 +91,7 @@ impl OrderSpace {
         }
     }
 
-    /// Whether more money can be sent back now, and more people be told.
+    /// Whether there is room for more refunds and notifications.
     pub(super) fn has_room(&self, context: Context, event_id: EventId) -> bool {
         let under_way = self
             .event(event_id)
@@ -103,7 +104,7 @@ impl OrderSpace {
         self.due.insert((at, event_id));
     }
 
-    /// Closes the pages of some orders that can still be paid; says whether there were any.
+    /// Closes the payment pages of one batch of open orders. Returns whether there were any.
     fn close_pages(&mut self, context: Context, sales: &mut Sales, event_id: EventId) -> bool {
         let open = self
             .indexes
@@ -115,7 +116,7 @@ impl OrderSpace {
             let Some(order) = self.by_number(event_id, *number).cloned() else {
                 continue;
             };
-            // It may have run out already.
+            // The hold may have expired already.
             let _ = sales
                 .box_office
                 .release(context, event_id, order.order_id, order.buyer);
@@ -129,7 +130,7 @@ impl OrderSpace {
         starts_at.is_some_and(|starts_at| now < starts_at)
     }
 
-    /// Has receipts given when an event begins, where the law wants them then, unless another round is under way.
+    /// Schedules the fiscal receipts that are due when an event starts, unless another round is running.
     pub(super) fn await_beginning(&mut self, sales: &Sales, event_id: EventId) {
         let index = self.indexes.get(&event_id);
         let is_due = index.is_some_and(|index| index.receipts_due > 0);
@@ -140,11 +141,11 @@ impl OrderSpace {
             && is_due
             && is_free
         {
-            self.begin_round(event_id, at, EventNotification::Begun);
+            self.begin_round(event_id, at, EventNotification::Begun, None);
         }
     }
 
-    /// Has the receipt given that is due when the event begins.
+    /// Issues an order's second fiscal receipt when the round reaches its first ticket.
     fn give_receipt(&self, context: Context, event_id: EventId, ticket_id: TicketId) {
         let Some((_, order)) = self.order_of(event_id, ticket_id) else {
             return;
@@ -156,17 +157,29 @@ impl OrderSpace {
         {
             let item = |ticket: &OrderTicket| Item {
                 what: ticket.seat.clone(),
-                money: ticket.price,
+                money: ticket.worth(),
             };
-            let price: i64 = order.tickets.iter().map(|ticket| ticket.price.minor).sum();
             let receipt = Task::Receipt {
                 payment_id: order.order_id.0,
                 reference,
                 buyer: order.buyer,
-                money: order.total.with(price.min(left_at_provider(order))),
+                money: order.total.with(order.worth().min(left_at_provider(order))),
                 items: order.tickets.iter().map(item).collect(),
             };
             enqueue_job(context, event_id, receipt);
+        }
+    }
+
+    /// Notifies the buyer of a newly paid order if its event was moved during the payment. The round only reaches ticket holders.
+    pub(super) fn notify_of_missed_move(&self, context: Context, order: &Order) {
+        let event_id = order.event_id;
+        let moved = self.event(event_id).and_then(|event| event.rules.0.moved);
+        if let Some(moved) = moved.filter(|moved| order.ordered_at < moved.at)
+            && keeps_terms(context)
+        {
+            let (at, news) = (moved.at, EventNotification::Moved);
+            let changed = Notice::EventChanged(EventChanged { event_id, at, news });
+            write(context, (event_id.0, order.buyer.0), changed);
         }
     }
 
@@ -174,10 +187,18 @@ impl OrderSpace {
         &mut self,
         context: Context,
         sales: &mut Sales,
-        (event_id, news): (EventId, EventNotification),
+        (event_id, round): (EventId, Round),
         (hold_id, buyer): (HoldId, UserId),
         tickets: &[TicketId],
     ) {
+        let news = round.news;
+        if let (Some(version), Some(ticket_id)) = (round.unaffected_from, tickets.first()) {
+            let order = self.order_of(event_id, *ticket_id);
+            if order.is_some_and(|(_, order)| order.terms_version >= version) {
+                return;
+            }
+            self.clear_lapsed_check_ins(context, event_id, *ticket_id);
+        }
         if news == EventNotification::Begun {
             for ticket_id in tickets {
                 self.give_receipt(context, event_id, *ticket_id);
@@ -190,11 +211,13 @@ impl OrderSpace {
             EventNotification::Cancelled => rules.cancelled.map(|cancelled| cancelled.at),
             EventNotification::Moved => rules.moved.map(|moved| moved.at),
         };
-        let changed = EventChanged {
-            event_id,
-            at: since.unwrap_or_default(),
-            news,
-        };
+        let mut at = since.unwrap_or_default();
+        // Recipients drop a second notification with the same time.
+        let is_moved_then = rules.moved.is_some_and(|moved| moved.at == at);
+        if news == EventNotification::Cancelled && is_moved_then && keeps_terms(context) {
+            at = (at.0 + 1).into();
+        }
+        let changed = EventChanged { event_id, at, news };
         if news == EventNotification::Cancelled {
             self.end_sale(
                 context,
@@ -203,7 +226,7 @@ impl OrderSpace {
                 (tickets, TicketEnd::Cancelled),
             );
         }
-        // One letter more than there was room for: a round never stops in the middle of a sale.
+        // This may exceed the room for messages by one, because a batch never stops within a hold.
         write(
             context,
             (event_id.0, buyer.0),

@@ -2,19 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use super::holders::{about_seats, notify};
 use super::messages::{Done, Rejection, SendTickets};
 use super::model::{Order, Stage};
-use super::seat_changes::notify_of_seats;
 use super::space::OrderSpace;
 use crate::accounts::person::messages::MailKind;
 use crate::common::named::Named;
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::Context;
-use crate::ticketing::box_office::HYPHEN;
 use crate::ticketing::show::messages::ORDERS_FOUND_MAX;
 
 impl Order {
-    /// Its buyer and the holders of its tickets.
+    /// The buyer and the holders of the order's tickets.
     pub fn people(&self) -> impl Iterator<Item = UserId> {
         let holders = self
             .tickets
@@ -35,9 +34,9 @@ impl Order {
     }
 }
 
-/// A label as people type it: in any case, with any of the usual marks between its parts.
+/// Normalises a typed label: case, accents and the separators between its parts are ignored.
 fn loosely(label: &str) -> String {
-    let parts = label.to_lowercase().replace(HYPHEN, "-");
+    let parts = crate::fold(label);
     parts
         .split(['-', ' ', ',', '/'])
         .filter(|part| !part.is_empty())
@@ -54,25 +53,25 @@ impl OrderSpace {
         orders.map(|Named(order)| order)
     }
 
-    /// The order of a number.
     pub(crate) fn known(&self, event_id: EventId, order_id: HoldId) -> Option<&Order> {
         self.order(event_id, order_id).map(|(_, order)| order)
     }
 
-    /// Everybody who has an order of an event, or tickets of one; ascending.
+    /// All buyers and ticket holders of an event, sorted.
     pub(crate) fn people(&self, event_id: EventId) -> Vec<UserId> {
         let people: BTreeSet<_> = self.all_of(event_id).flat_map(Order::people).collect();
         people.into_iter().collect()
     }
 
-    /// The newest orders of some people, or with a text in their number or in a seat's label; the counter's alone unless `sees_all`.
+    /// The newest orders that belong to some users, or have a text in their ID or a seat's label. Without `sees_all`, only counter
+    /// orders.
     pub(crate) fn find(
         &self,
         event_id: EventId,
         (text, people, customers): (&str, &BTreeSet<UserId>, &BTreeSet<UserId>),
         (sees_all, before): (bool, Option<HoldId>),
     ) -> Vec<Order> {
-        let (words, number) = (loosely(text), text.trim().to_lowercase());
+        let (words, number) = (loosely(text), crate::fold(text));
         let may_be_number = number.len() >= 4
             && number
                 .bytes()
@@ -111,11 +110,8 @@ impl OrderSpace {
             .known(event_id, order_id)
             .filter(|order| order.stage == Stage::Paid);
         let order = order.ok_or(Rejection::NotFound {})?;
-        let own = order.tickets.iter().filter(|ticket| {
-            ticket
-                .passed_to
-                .is_none_or(|holder| holder.user == order.buyer)
-        });
+        let tickets = order.tickets.iter();
+        let own = tickets.filter(|ticket| ticket.holder(order.buyer) == order.buyer);
         let seats: Vec<_> = own.map(|ticket| ticket.seat.clone()).collect();
         if seats.is_empty() {
             return Err(Rejection::TicketEnded {});
@@ -123,16 +119,12 @@ impl OrderSpace {
         if !context.may_request() {
             return Err(Rejection::Busy {});
         }
-        notify_of_seats(
-            context,
-            (event_id, Some(order_id)),
-            order.buyer,
-            (MailKind::TicketsAgain, seats),
-        );
+        let mail = about_seats(MailKind::TicketsAgain, (event_id, Some(order_id)), seats);
+        notify(context, (event_id, order.buyer), mail);
         Ok(Done::Order(Box::new(order.clone())))
     }
 
-    /// Notes which invoice is an order's.
+    /// Records the number of an order's current invoice.
     pub(crate) fn note_invoice(
         &mut self,
         context: Context,

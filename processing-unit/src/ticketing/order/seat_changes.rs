@@ -1,39 +1,38 @@
 //! Handles ticket holders whose seats the organiser has taken away: they get other seats or a refund, and a notification.
 
+use super::holders::{HolderNotices, about_seats, ended, notify};
 use super::messages::{CheckIn, Done, MoveTicket, Rejection, TicketTransferred, UndoCheckIn};
 use super::rounds::SALES_AT_A_TIME;
 use super::space::OrderSpace;
-use crate::accounts::person::messages::{Mail, MailKind, Notice};
+use crate::accounts::gift::messages::{GivenTicket, TicketUpdate};
+use crate::accounts::person::messages::MailKind;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
-use crate::messages::{Context, write};
+use crate::messages::Context;
 use crate::ticketing::box_office::{GoodTicket, Occupant, SeatIndex, TicketEnd, TicketView};
 use crate::ticketing::on_sale::Sales;
 use crate::ticketing::show::commands::Displaced;
 
-/// Has somebody told of some seats of an event.
-pub(super) fn notify_of_seats(
-    context: Context,
-    (event_id, order_id): (EventId, Option<HoldId>),
-    to: UserId,
-    (kind, seats): (MailKind, Vec<String>),
-) {
-    let mail = Mail {
-        event_id: Some(event_id),
-        order_id,
-        seats,
-        ..Mail::of(kind)
-    };
-    write(context, (event_id.0, to.0), Notice::Tell(mail));
-}
-
 impl OrderSpace {
-    /// Looks after a few of those who have seats that are taken out, from a seat on. Returns the seat to go on with, unless that was all.
+    /// Clears one batch of the seats that were taken out, starting at `first`. Returns the first seat of the next batch, if any.
     pub(crate) fn clear_seats(
         &mut self,
         context: Context,
         sales: &mut Sales,
-        (event_id, mut next): (EventId, SeatIndex),
+        (event_id, first): (EventId, SeatIndex),
         buyers: Displaced,
+    ) -> Option<SeatIndex> {
+        let mut notices = HolderNotices::default();
+        let next = self.clear_batch(context, sales, (event_id, first), (buyers, &mut notices));
+        notices.send(context, event_id);
+        next
+    }
+
+    fn clear_batch(
+        &mut self,
+        context: Context,
+        sales: &mut Sales,
+        (event_id, mut next): (EventId, SeatIndex),
+        (buyers, notices): (Displaced, &mut HolderNotices),
     ) -> Option<SeatIndex> {
         for _ in 0..SALES_AT_A_TIME {
             // The round of a cancelled event ends everything by itself.
@@ -48,12 +47,8 @@ impl OrderSpace {
                 Occupant::Hold(buyer, hold) => {
                     sales.box_office.end_hold(context, event_id, hold.hold_id);
                     self.hold_was_released(context, (event_id, hold.hold_id));
-                    notify_of_seats(
-                        context,
-                        (event_id, None),
-                        buyer,
-                        (MailKind::HoldTakenOut, hold.seats),
-                    );
+                    let mail = about_seats(MailKind::HoldTakenOut, (event_id, None), hold.seats);
+                    notify(context, (event_id, buyer), mail);
                 }
                 Occupant::Tickets(old) => {
                     let equal = sales
@@ -61,11 +56,11 @@ impl OrderSpace {
                         .equal_seats(event_id, &old)
                         .filter(|_| buyers == Displaced::Move);
                     let moved = equal.and_then(|to| {
-                        self.reseat(context, sales, (event_id, true), (&old, &to))
+                        self.reseat(context, sales, (event_id, true), (&old, &to), notices)
                             .ok()
                     });
                     if moved.is_none() {
-                        self.refund_displaced(context, sales, event_id, &old);
+                        self.refund_displaced(context, sales, event_id, &old, notices);
                     }
                 }
             }
@@ -80,6 +75,7 @@ impl OrderSpace {
         sales: &mut Sales,
         event_id: EventId,
         old: &[GoodTicket],
+        notices: &mut HolderNotices,
     ) {
         let Some(first) = old.first() else {
             return;
@@ -93,12 +89,8 @@ impl OrderSpace {
             (&ids, TicketEnd::TakenOut),
         );
         let seats = old.iter().map(|good| good.ticket.seat.clone()).collect();
-        notify_of_seats(
-            context,
-            (event_id, order_id),
-            first.buyer,
-            (MailKind::SeatsTakenOut, seats),
-        );
+        let mail = about_seats(MailKind::SeatsTakenOut, (event_id, order_id), seats);
+        notices.add(context, (event_id, first.buyer), mail, ended(ids));
     }
 
     /// The order of a ticket whose holder has bought it.
@@ -128,7 +120,11 @@ impl OrderSpace {
             std::slice::from_ref(&good),
             std::slice::from_ref(&wanted.to),
         );
-        let ticket = self.reseat(context, sales, (event_id, false), which)?.pop();
+        let mut notices = HolderNotices::default();
+        let ticket = self
+            .reseat(context, sales, (event_id, false), which, &mut notices)?
+            .pop();
+        notices.send(context, event_id);
         let TicketView {
             ticket_id, seat, ..
         } = ticket.ok_or(Rejection::TicketEnded {})?;
@@ -139,13 +135,14 @@ impl OrderSpace {
         }))
     }
 
-    /// Gives tickets of one sale other seats. `is_forced`: their holder has not asked for it.
+    /// Moves tickets of one confirmed hold to other seats. `is_forced`: the holder did not ask for the change.
     fn reseat(
         &mut self,
         context: Context,
         sales: &mut Sales,
         (event_id, is_forced): (EventId, bool),
         (old, to): (&[GoodTicket], &[String]),
+        notices: &mut HolderNotices,
     ) -> Result<Vec<TicketView>, Rejection> {
         let first = old.first().ok_or(Rejection::TicketEnded {})?;
         let order_id = self.own_order(event_id, first);
@@ -166,6 +163,7 @@ impl OrderSpace {
                     .filter(|seat| **seat == before)
                     .for_each(|seat| seat.clone_from(&new.seat));
                 ticket.ticket_id = new.ticket_id;
+                ticket.is_at_table = false;
                 ticket.moved_from = ticket.moved_from.take().or(is_forced.then_some(before));
                 if let Some(holder) = &mut ticket.passed_to {
                     holder.hold_id = hold_id;
@@ -177,16 +175,20 @@ impl OrderSpace {
             self.carry_admission(context, sales, event_id, (old.ticket_id, new));
         }
         let seats = new.iter().map(|ticket| ticket.seat.clone()).collect();
-        notify_of_seats(
-            context,
-            (event_id, order_id),
-            first.buyer,
-            (MailKind::SeatsMoved, seats),
-        );
+        let mail = about_seats(MailKind::SeatsMoved, (event_id, order_id), seats);
+        let updates = pairs().map(|(old, new)| TicketUpdate {
+            old: old.ticket_id,
+            new: Some(GivenTicket {
+                event_id,
+                ticket_id: new.ticket_id,
+                seat: new.seat.clone(),
+            }),
+        });
+        notices.add(context, (event_id, first.buyer), mail, updates.collect());
         Ok(new)
     }
 
-    /// Who is in already does not come in once more with the new ticket, and is counted once.
+    /// Moves a check-in to the new ticket, so that it cannot be used again and counts once.
     fn carry_admission(
         &mut self,
         context: Context,
@@ -206,7 +208,7 @@ impl OrderSpace {
             door: first.door,
             at: Some(first.at),
         };
-        // Refused only where the payment is disputed, and then no door takes the new ticket anyway.
+        // This fails only if the payment is disputed, and doors then reject the new ticket anyway.
         if self.check_in(context, sales, by, again).is_ok() {
             let _ = self.undo_check_in(
                 context,

@@ -1,4 +1,4 @@
-//! The space of orders: commands, letters to buyers, questions and restore.
+//! The state machine of orders: commands, messages to users, records and restore.
 
 use std::sync::Arc;
 
@@ -10,53 +10,57 @@ use uuid::Uuid;
 use super::mails;
 use super::messages::{
     BANK_DAYS_MAX, Change, Done, EventNotification, Notice, OrderChanged, OrderCommand,
-    RETURN_STEPS_MAX, Rejection, RulesSet, SetPayments, SetReturns, ZONE_BYTES_MAX,
+    RETURN_STEPS_MAX, Rejection, Reschedule, RulesSet, SetPayments, SetReturns, ZONE_BYTES_MAX,
 };
 use super::model::{Order, SaleRules};
-use super::queries::{
-    Answer, EventAbout, EventOrders, OrdersQuery, OwnOrders, Query, TicketHolder,
-};
 use super::rights::{activity_of, right_for};
 use super::state::{EventIndex, EventState, OrderSlot, PersonState};
+use crate::accounts::gift::GiftSpace;
 use crate::accounts::person::{MailKind, PersonSpace};
 use crate::common::named::Named;
 use crate::common::slots::{SlotState as _, SlotsView};
+use crate::common::validation::InvalidField;
 use crate::common::weight::weigh;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
-use crate::feature_level::{LEVEL_HALLS, LEVEL_MONEY, LEVEL_TICKETS};
+use crate::feature_level::{LEVEL_HALLS, LEVEL_MONEY, LEVEL_TERMS, LEVEL_TICKETS};
 use crate::ids::{Actor, EventId, HoldId, TicketId, UserId};
 use crate::messages::{Context, Record, write};
 use crate::ticketing::box_office::BoxOfficeSpace;
 use crate::ticketing::on_sale::Sales;
-use crate::ticketing::show::model::{ActivityEntry, Right};
+use crate::ticketing::show::model::ActivityEntry;
 
-/// The page size of a list of orders.
-const ORDERS_LISTED_MAX: usize = 100;
-/// Orders that one question looks at.
-const LOOKED_MAX: usize = 20_000;
-
-/// All orders of a partition: those of an event are in the event's slot, and a copy of each in its buyer's.
+/// All orders of a partition. An order is stored in its event's slot, with a copy in its buyer's.
 ///
-/// Invariants: every event here has an index, equal to a fresh one; `due` has every event with a round through its buyers.
+/// Invariants: every event here has an index that equals a freshly built one; `due` has every event with a running round.
 #[derive(Debug, Default)]
 pub struct OrderSpace {
     pub(super) slots: SlotMap<OrderSlot>,
     pub(super) indexes: FixedHashMap<EventId, EventIndex>,
     pub(super) due: std::collections::BTreeSet<(Timestamp, EventId)>,
-    /// Events that were archived, and are back. Derived from what remains of them.
+    /// Events that were restored from the archive. Derived from the archive's state.
     pub(super) returned: std::collections::BTreeSet<EventId>,
 }
 
-/// Gives a buyer the copy of an order, which is no news to them.
+/// Sends a buyer the copy of an order, without a notification.
 pub(super) fn return_copy(context: Context, order: &Order) {
     let notice = Notice::Returned(Box::new(order.seen_by_buyer()));
     write(context, (order.event_id.0, order.buyer.0), notice);
 }
 
-/// Whether money is followed to its end yet; before, everything is decided as it was.
+/// Whether late payments, refunds and disputes are tracked. Older feature levels behave as they did.
 pub(super) fn follows_money(context: &ApplyContext<'_, crate::Change>) -> bool {
     context.feature_level() >= LEVEL_MONEY
+}
+
+pub(super) fn keeps_terms(context: &ApplyContext<'_, crate::Change>) -> bool {
+    context.feature_level() >= LEVEL_TERMS
+}
+
+impl From<InvalidField> for Rejection {
+    fn from(InvalidField(rule): InvalidField) -> Self {
+        Self::Invalid(rule)
+    }
 }
 
 pub(super) fn invalid(rule: impl Into<String>) -> Rejection {
@@ -77,10 +81,10 @@ pub(super) fn check_text(
 }
 
 impl OrderSpace {
-    /// Carries out a command.
+    /// Applies a command.
     ///
     /// # Errors
-    /// A refusal: nothing was done.
+    /// A rejection, which changes nothing.
     pub(crate) fn apply(
         &mut self,
         context: Context,
@@ -98,7 +102,7 @@ impl OrderSpace {
         }
         let kind =
             activity_of(&command).filter(|_| runs_it && context.feature_level() >= LEVEL_HALLS);
-        let done = self.carry_out(context, sales, (by.user, runs_it), command)?;
+        let done = self.execute(context, sales, (by, runs_it), command)?;
         let seats = match &done {
             Done::GivenBack(given) => given.seats.len() as u32,
             _ => 0,
@@ -108,7 +112,7 @@ impl OrderSpace {
         {
             file.note(ActivityEntry::new(context.now(), by.user, kind, seats));
         }
-        // Whoever runs the event learns no more by doing something than by looking.
+        // A reply shows the staff no more than a query does.
         Ok(match done {
             Done::Order(order) if context.feature_level() < LEVEL_TICKETS => Done::Order(order),
             Done::Order(order) if order.buyer == by.user => {
@@ -119,14 +123,14 @@ impl OrderSpace {
         })
     }
 
-    fn carry_out(
+    fn execute(
         &mut self,
         context: Context,
         sales: &mut Sales,
-        (by, runs_it): (UserId, bool),
+        (actor, runs_it): (Actor, bool),
         command: OrderCommand,
     ) -> Result<Done, Rejection> {
-        let event_id = command.event_id();
+        let (event_id, by) = (command.event_id(), actor.user);
         match command {
             OrderCommand::Checkout(order) => self.check_out(context, sales, by, &order),
             OrderCommand::GiveBack(order) => {
@@ -137,9 +141,12 @@ impl OrderSpace {
             }
             OrderCommand::LetIn(order) => self.check_in(context, sales, by, order),
             OrderCommand::UndoLetIn(order) => self.undo_check_in(context, (by, runs_it), order),
-            OrderCommand::SetReturns(order) => self.set_returns(context, order),
+            OrderCommand::SetReturns(order) => self.set_returns(context, sales, order),
             OrderCommand::Cancel(order) => self.cancel(context, order),
-            OrderCommand::Move(order) => self.move_event(context, sales, by, order),
+            OrderCommand::Move(order) => self.move_event(context, sales, (by, None), order),
+            OrderCommand::Reschedule(Reschedule { moved, shift }) => {
+                self.move_event(context, sales, (by, Some(&shift)), moved)
+            }
             OrderCommand::RetryRefunds(order) => {
                 self.retry_refunds(context, order.event_id, order.order_id)
             }
@@ -151,21 +158,25 @@ impl OrderSpace {
             OrderCommand::SellAtCounter(order) => self.sell_at_counter(context, sales, by, &order),
             OrderCommand::MoveTicket(order) => self.move_ticket(context, sales, &order),
             OrderCommand::SendTickets(order) => self.send_tickets(context, order),
+            OrderCommand::RefundOrder(order) => self.refund_part(context, sales, actor, &order),
             OrderCommand::SetTimeZone(order) => {
                 check_text("time_zone", order.time_zone.as_ref(), ZONE_BYTES_MAX)?;
+                let before = self.terms_before(&sales.box_office, event_id)?;
                 self.event_mut(event_id).rules.0.time_zone = order.time_zone;
+                self.keep_terms(context, &sales.box_office, before);
                 Ok(self.emit_rules(context, event_id))
             }
         }
     }
 
-    /// Takes a letter from an event to a buyer.
+    /// Handles a message from an event to a buyer or holder.
     pub(crate) fn deliver(
         &mut self,
         context: Context,
         message: &PartitionMessage,
         notice: Notice,
         people: &mut PersonSpace,
+        gifts: &mut GiftSpace,
     ) {
         let to = UserId(message.to);
         match notice {
@@ -183,7 +194,14 @@ impl OrderSpace {
                 people.notify(context, to, mails::about_ticket(&came));
                 context.emit(Change::TicketCame(came));
             }
+            Notice::Holder(notice) => {
+                gifts.follow_tickets(context, to, &notice.tickets);
+                people.notify(context, to, notice.mail);
+            }
             Notice::EventChanged(changed) => {
+                if changed.news == EventNotification::Cancelled && keeps_terms(context) {
+                    gifts.end_offers_for(context, to, changed.event_id);
+                }
                 let kind = match changed.news {
                     EventNotification::Cancelled => MailKind::EventCancelled,
                     EventNotification::Moved => MailKind::EventMoved,
@@ -197,6 +215,7 @@ impl OrderSpace {
     fn set_returns(
         &mut self,
         context: Context,
+        sales: &Sales,
         SetReturns {
             event_id,
             mut steps,
@@ -215,7 +234,9 @@ impl OrderSpace {
         {
             return Err(invalid("steps: one for the same hours_before"));
         }
+        let before = self.terms_before(&sales.box_office, event_id)?;
         self.event_mut(event_id).rules.0.returns = steps;
+        self.keep_terms(context, &sales.box_office, before);
         Ok(self.emit_rules(context, event_id))
     }
 
@@ -234,7 +255,7 @@ impl OrderSpace {
         Ok(self.emit_rules(context, event_id))
     }
 
-    /// Keeps a new order without telling anybody yet, and returns its number.
+    /// Stores a new order without emitting it, and returns its number.
     pub(super) fn add(&mut self, order: &Order) -> u32 {
         let orders = &mut self.event_mut(order.event_id).orders;
         let number = orders.len() as u32;
@@ -245,7 +266,7 @@ impl OrderSpace {
         number
     }
 
-    /// Keeps an order as it stands now, and tells that.
+    /// Stores and emits an order's new state.
     pub(super) fn keep(&mut self, context: Context, number: u32, order: &Order) {
         let event_id = order.event_id;
         let kept = self.event_mut(event_id).orders.get_mut(number as usize);
@@ -258,10 +279,12 @@ impl OrderSpace {
         self.notify_desks(context, before.as_ref(), order);
     }
 
-    /// What holds for an event.
+    /// An event's sales policy and status.
     pub(crate) fn rules(&self, event_id: EventId) -> SaleRules {
         let event = self.event(event_id);
-        event.map(|event| event.rules.0.clone()).unwrap_or_default()
+        event
+            .map(|event| event.rules.0.public())
+            .unwrap_or_default()
     }
 
     /// Emits an event's current rules.
@@ -284,21 +307,21 @@ impl OrderSpace {
         let mut seen = order.clone();
         if context.feature_level() >= LEVEL_TICKETS {
             seen = order.seen_by_buyer();
-            // What is new is none of their business.
+            // The buyer may not see this change.
             let is_same = |before: &Order| before != order && before.seen_by_buyer() == seen;
             if before.is_some_and(is_same) {
                 return;
             }
         }
         if let Some(before) = before.filter(|_| self.returned.contains(&order.event_id)) {
-            // Without their copy all of it would be news, and mailed again.
+            // Without the old copy, the buyer would get all earlier emails again.
             return_copy(context, before);
         }
         let notice = Notice::Changed(Box::new(seen));
         write(context, (order.event_id.0, order.buyer.0), notice);
     }
 
-    /// An event's orders for writing, made if need be.
+    /// An event's orders for writing. Creates the state if it is missing.
     pub(super) fn event_mut(&mut self, event_id: EventId) -> &mut EventState {
         self.indexes.entry(event_id).or_default();
         let slot = self.slots.get_mut(Slot::of(event_id.0));
@@ -322,8 +345,8 @@ impl OrderSpace {
         Some((number, order))
     }
 
-    /// Until when the buyer of a hold can pay; `None` where there is nothing left for them to do. The seats are held for longer
-    /// than that, for the provider's answer.
+    /// The payment deadline of a hold; `None` if its buyer has nothing left to do. The seats are held longer, for the provider's
+    /// response.
     pub(crate) fn buyers_time(
         &self,
         sales: &Sales,
@@ -344,138 +367,37 @@ impl OrderSpace {
         }
     }
 
-    /// The order that a good ticket belongs to. Tickets that a shop sold have none.
+    /// The order of a valid ticket. Tickets of external shops have none.
     pub(super) fn order_of(&self, event_id: EventId, ticket_id: TicketId) -> Option<(u32, &Order)> {
         let number = *self.indexes.get(&event_id)?.by_ticket.get(&ticket_id)?;
         Some((number, self.by_number(event_id, number)?))
     }
 
-    /// The order of a number.
     pub(super) fn by_number(&self, event_id: EventId, number: u32) -> Option<&Order> {
         let Named(order) = self.event(event_id)?.orders.get(number as usize)?;
         Some(order)
     }
 
-    /// Whether an event does not take place.
+    /// Whether an event is cancelled.
     #[must_use]
     pub fn is_cancelled(&self, event_id: EventId) -> bool {
         let event = self.event(event_id);
         event.is_some_and(|event| event.rules.0.cancelled.is_some())
     }
 
-    /// What the box office does not know of an event.
-    pub(crate) fn about(&self, events: &BoxOfficeSpace, event_id: EventId) -> EventAbout {
-        EventAbout {
-            show: events.card(event_id).map(Box::new),
-            event_id,
-            is_cancelled: self.is_cancelled(event_id),
-            time_zone: self.rules(event_id).time_zone,
-        }
-    }
-
-    /// Answers a question at a time.
-    #[must_use]
-    pub(crate) fn query(&self, query: &Query, sales: &Sales) -> Answer {
-        let (all_sales, sales) = (sales, &sales.box_office);
-        match query {
-            Query::CounterPreview { order, now, by } => {
-                Answer::CounterPreview(self.preview_counter_sale(all_sales, (*by, now.0), order))
-            }
-            Query::Own { user } => Answer::Own(self.own(*user)),
-            Query::Rules { event_id } => Answer::Rules(self.rules(*event_id)),
-            Query::Cancelled { among } => {
-                let ended = among.iter().copied();
-                Answer::Cancelled(ended.filter(|event| self.is_cancelled(*event)).collect())
-            }
-            Query::OfEvent { asked, by } => {
-                let may = |right| sales.may(asked.event_id, *by, right);
-                if !by.is_manager && !may(Right::Orders) && !may(Right::Refunds) {
-                    return Answer::Forbidden {};
-                }
-                let mut told = self.of_event(*asked);
-                let orders = told.orders.into_iter();
-                let seen = orders.map(|order| order.seen_by_host());
-                told.orders = seen.collect();
-                Answer::OfEvent(told)
-            }
-            Query::About { among } => Answer::About(
-                among
-                    .iter()
-                    .map(|event_id| self.about(sales, *event_id))
-                    .collect(),
-            ),
-            Query::Ticket {
-                event_id,
-                seat,
-                ticket_id,
-            } => {
-                let good = sales.ticket(*event_id, seat, *ticket_id);
-                Answer::Ticket(good.map(|good| TicketHolder {
-                    holder: good.buyer,
-                    price: good.ticket.price,
-                    group: sales.group_of(*event_id, seat),
-                    kind: sales.kind_of(*event_id, seat).unwrap_or_default(),
-                }))
-            }
-        }
-    }
-
-    /// A person's orders.
-    #[must_use]
-    pub fn own(&self, user: UserId) -> OwnOrders {
-        let slot = self.slots.get(Slot::of(user.0));
-        let person = slot.and_then(|slot| slot.people.get(&user));
-        let orders = person
-            .into_iter()
-            .flat_map(|person| person.orders.iter().rev());
-        OwnOrders {
-            orders: orders.map(|Named(order)| order.clone()).collect(),
-        }
-    }
-
-    fn of_event(&self, request: OrdersQuery) -> EventOrders {
-        let Some(event) = self.event(request.event_id) else {
-            return EventOrders::default();
-        };
-        let total = event.orders.len() as u32;
-        let newest = event.orders.last().map(|Named(order)| order.ordered_at.0);
-        let mut next = request.before.unwrap_or(total).min(total);
-        let mut orders = Vec::new();
-        let mut looked = 0;
-        while next > 0 && orders.len() < ORDERS_LISTED_MAX && looked < LOOKED_MAX {
-            next -= 1;
-            looked += 1;
-            let Some(Named(order)) = event.orders.get(next as usize) else {
-                break;
-            };
-            if !request.needing_somebody || order.needs_somebody(newest.unwrap_or_default()) {
-                orders.push(order.clone());
-            }
-        }
-        EventOrders {
-            orders,
-            next: (next > 0).then_some(next),
-            total,
-            let_in: self
-                .indexes
-                .get(&request.event_id)
-                .map_or(0, |index| index.admitted.len() as u32),
-        }
-    }
-
-    /// How the orders and rules of a slot's events stand.
+    /// The orders of a slot's events.
     pub fn in_slot(&self, slot: Slot) -> impl Iterator<Item = Order> + '_ {
         let events = self.slots.get(slot).into_iter();
         let events = events.flat_map(|slot| slot.events.values());
         events.flat_map(|event| event.orders.iter().map(|Named(order)| order.clone()))
     }
 
-    /// The same of what holds for the events.
+    /// The sales policies of a slot's events.
     pub fn rules_in_slot(&self, slot: Slot) -> impl Iterator<Item = RulesSet> + '_ {
         let events = self.slots.get(slot).into_iter();
         let events = events.flat_map(|slot| slot.events.iter());
         events.filter_map(|(event_id, event)| {
-            let rules = event.rules.0.clone();
+            let rules = event.rules.0.public();
             let is_set = rules != SaleRules::default();
             is_set.then_some(RulesSet {
                 event_id: *event_id,
@@ -484,10 +406,10 @@ impl OrderSpace {
         })
     }
 
-    /// Checks what holds of orders and the box office's tickets.
+    /// Checks the orders against their indexes and the box office's tickets.
     ///
     /// # Errors
-    /// The first rule that does not hold.
+    /// The first violated invariant.
     pub(crate) fn check_beside(&self, box_office: &BoxOfficeSpace) -> Result<(), String> {
         let mut due = std::collections::BTreeSet::new();
         for (_, slot) in self.slots.iter() {
@@ -543,14 +465,13 @@ impl Domain for OrderSpace {
     }
 
     fn records(&self, slot: Slot, page: &mut RecordPage) {
-        for event in self
-            .slots
-            .get(slot)
-            .into_iter()
-            .flat_map(|slot| slot.events.values())
-        {
+        let events = self.slots.get(slot).into_iter();
+        for (event_id, event) in events.flat_map(|slot| slot.events.iter()) {
             for Named(order) in event.orders.iter() {
                 page.add(|| Record::Order(order.clone()));
+            }
+            for (version, terms) in (0..).zip(event.rules.0.past_terms.iter()) {
+                page.add(|| Record::OrderTerms(terms.record(*event_id, version)));
             }
         }
         for rules in self.rules_in_slot(slot) {
@@ -563,9 +484,11 @@ fn check(box_office: &BoxOfficeSpace, order: &Order) -> Result<(), String> {
     let wrong = |what: &str| Err(format!("{} {what}", order.order_id));
     for ticket in &order.tickets {
         let good = box_office.ticket(order.event_id, &ticket.seat, ticket.ticket_id);
-        let holder = ticket.passed_to.map_or(order.buyer, |holder| holder.user);
-        if good.is_none_or(|good| good.buyer != holder) {
-            return wrong("has a ticket that is not good");
+        if good.is_none_or(|good| good.buyer != ticket.holder(order.buyer)) {
+            return wrong("has an invalid ticket");
+        }
+        if ticket.worth().minor < 0 {
+            return wrong("has a ticket with partial refunds above its price");
         }
     }
     let back = order.gone_back();

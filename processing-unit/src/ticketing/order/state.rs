@@ -1,4 +1,4 @@
-//! One slot's orders: exactly what a snapshot holds.
+//! The orders of one slot, exactly as stored in a snapshot.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -6,13 +6,14 @@ use grid_core::{CodecError, CowVec, ShardedMap, codec};
 use serde::{Deserialize, Serialize};
 
 use super::messages::{Admission, EventNotification, ORDERS_LISTED_MAX};
-use super::model::{Order, SaleRules, Stage};
+use super::model::{Cancelled, EventMoved, Order, ReturnStep, SaleRules, Stage};
+use super::terms::Terms;
 use crate::common::named::Named;
 use crate::common::slots::{Entities, SlotState, decode_entities, encode_entities};
 use crate::common::weight::weigh;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
+use crate::moment::Moment;
 
-/// What the orders keep in one slot.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OrderSlot {
     pub(super) events: Entities<EventId, EventState>,
@@ -22,42 +23,91 @@ pub(crate) struct OrderSlot {
 /// The orders of an event.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct EventState {
-    /// In the order of their beginning.
+    /// In the order of checkout. An order's position is its number.
     pub(super) orders: CowVec<Named<Order>>,
     pub(super) admissions: CowVec<Named<Admission>>,
-    pub(super) rules: Named<SaleRules>,
+    pub(super) rules: Named<StoredRules>,
     pub(super) round: Option<Named<Round>>,
     /// Refunds that are with a payment provider.
     pub(super) refunds_under_way: u32,
-    /// Orders whose provider is being asked out of turn: once at a time, however many news come. An order's [`once_more`]
-    /// beside it says that some came meanwhile.
+    /// Orders with a running unscheduled query to the provider. Each has at most one, however many webhooks arrive. Its
+    /// [`once_more`] marker means that another webhook arrived meanwhile.
     pub(super) looked_at: BTreeSet<HoldId>,
 }
 
-/// What stands in [`EventState::looked_at`] for an order that is to be asked about once more.
+/// An event's [`SaleRules`] and past terms. [`EventState`] is encoded by position, so its new fields go here.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct StoredRules {
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) returns: Vec<ReturnStep>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) cancelled: Option<Cancelled>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) moved: Option<EventMoved>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) bank_days: Option<u8>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) time_zone: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) check_ins_lapsed_at: Option<Moment>,
+    /// Indexed by [`Order::terms_version`].
+    #[serde(default, skip_serializing_if = "CowVec::is_empty")]
+    pub(super) past_terms: CowVec<Terms>,
+}
+
+impl StoredRules {
+    pub(super) fn public(&self) -> SaleRules {
+        SaleRules {
+            returns: self.returns.clone(),
+            cancelled: self.cancelled.clone(),
+            moved: self.moved,
+            bank_days: self.bank_days,
+            time_zone: self.time_zone.clone(),
+            check_ins_lapsed_at: self.check_ins_lapsed_at,
+        }
+    }
+
+    /// Whether a check-in at this time was for an earlier date of the event.
+    pub(super) fn has_lapsed(&self, checked_in_at: Moment) -> bool {
+        self.check_ins_lapsed_at
+            .is_some_and(|lapsed_at| checked_in_at <= lapsed_at)
+    }
+}
+
+impl EventState {
+    /// The check-ins that are neither undone nor lapsed, with their numbers.
+    pub(super) fn valid_admissions(&self) -> impl Iterator<Item = (u32, &Admission)> {
+        let all = (0..).zip(self.admissions.iter().map(|Named(admission)| admission));
+        all.filter(|(_, admission)| !admission.undone && !self.rules.0.has_lapsed(admission.at))
+    }
+}
+
+/// The marker in [`EventState::looked_at`] for an order that needs another query.
 pub(super) fn once_more(order_id: HoldId) -> HoldId {
     HoldId(uuid::Uuid::from_u128(!order_id.0.as_u128()))
 }
 
-/// A round through all buyers of an event.
+/// The progress of a round through an event's ticket holders.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Round {
-    /// The next sale of the box office whose turn it is.
+    /// The number of the next confirmed hold in the box office.
     pub(super) next_sale: u32,
-    /// When.
+    /// When the next batch is due.
     pub(super) at: grid_core::Timestamp,
-    /// What for.
     pub(super) news: EventNotification,
+    /// Orders of this version of the terms or a later one were made after the change, and are skipped.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) unaffected_from: Option<u16>,
 }
 
-/// A person's own orders, the oldest first.
+/// The copies of a user's orders, oldest first.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct PersonState {
     pub(super) orders: VecDeque<Named<Order>>,
 }
 
 impl PersonState {
-    /// Keeps an order among those of its time, unless it is here already.
+    /// Inserts an order by its checkout time, unless it is already there.
     pub(super) fn keep_unless_known(&mut self, order: Order) {
         let orders = &mut self.orders;
         if orders
@@ -66,7 +116,7 @@ impl PersonState {
         {
             return;
         }
-        // It stays whatever its age: news of it may follow.
+        // The order is kept even if it is the oldest, because a change of it may follow.
         if orders.len() >= ORDERS_LISTED_MAX {
             orders.pop_front();
         }
@@ -74,7 +124,7 @@ impl PersonState {
         orders.insert(place, Named(order));
     }
 
-    /// Keeps an order as it stands now, and returns how it stood.
+    /// Stores an order's new state, and returns the previous one.
     pub(super) fn keep(&mut self, order: Order) -> Option<Order> {
         let known = self.orders.iter_mut();
         let known = known.rev().find(|known| known.0.order_id == order.order_id);
@@ -94,16 +144,16 @@ impl PersonState {
 /// Look-ups that are derived from an event's orders.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct EventIndex {
-    /// Numbers of orders, by the holds under which the box office has their tickets.
+    /// Order numbers by the holds under which the box office has their tickets.
     pub(super) by_hold: ShardedMap<HoldId, u32>,
-    /// The same by the tickets themselves: those that were paid for late are under a hold that no order names.
+    /// Order numbers by ticket. Tickets that were paid for late are under a hold that no order names.
     pub(super) by_ticket: ShardedMap<TicketId, u32>,
     pub(super) admitted: ShardedMap<TicketId, u32>,
     /// Orders that can still be paid.
     pub(super) open: BTreeSet<u32>,
     /// How many paid orders want a second receipt when the event takes place.
     pub(super) receipts_due: u32,
-    /// The logical size of the orders and check-ins.
+    /// The logical size of the orders, check-ins and past terms.
     pub(super) bytes: u64,
 }
 
@@ -113,12 +163,13 @@ impl EventIndex {
         for (number, Named(order)) in (0..).zip(event.orders.iter()) {
             index.add(number, order);
         }
-        for (number, Named(admission)) in (0..).zip(event.admissions.iter()) {
+        for Named(admission) in event.admissions.iter() {
             index.bytes += admission_bytes(admission);
-            if !admission.undone {
-                index.admitted.insert(admission.ticket_id, number);
-            }
         }
+        for (number, admission) in event.valid_admissions() {
+            index.admitted.insert(admission.ticket_id, number);
+        }
+        index.bytes += event.rules.0.past_terms.iter().map(weigh).sum::<u64>();
         index
     }
 
@@ -137,7 +188,7 @@ impl EventIndex {
         self.receipts_due += u32::from(wants_receipt(order));
     }
 
-    /// Forgets an order as it stood, before it is added as it stands.
+    /// Removes an order's old state, before its new state is added.
     pub(super) fn remove(&mut self, number: u32, order: &Order) {
         for ticket in &order.tickets {
             self.by_ticket.remove(&ticket.ticket_id);

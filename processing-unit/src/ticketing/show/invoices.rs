@@ -1,17 +1,24 @@
-//! Invoices of orders: written once, when somebody asks, and corrected by a credit note for whatever goes back later.
+//! Invoices of orders. An invoice is issued on request and never changes: each later refund is a credit note, and a correction is a
+//! credit note for the rest, followed by a new invoice.
 
 use super::edits::no_event;
 use super::file::IssuedInvoice;
 use super::messages::{
-    InvoiceOrder, Rejection, Right, TicketCreditNote, TicketInvoice, TicketInvoiceLine,
+    ActivityEntry, ActivityKind, InvoiceOrder, Rejection, ReplacedInvoice, Right, TicketCreditNote,
+    TicketInvoice, TicketInvoiceLine,
 };
-use crate::common::validation::party;
+use crate::accounts::person::messages::{Mail, MailKind, Notice};
+use crate::common::validation::{party, require};
+use crate::feature_level::LEVEL_TERMS;
 use crate::ids::{Actor, EventId, HoldId};
-use crate::messages::Context;
+use crate::messages::{Context, write};
 use crate::money::Money;
 use crate::payments::billing::within;
 use crate::ticketing::box_office::BoxOfficeSpace;
 use crate::ticketing::order::{Order, OrderSpace, Stage};
+
+/// The most invoices of one order, including the replaced ones.
+const INVOICES_MAX: usize = 10;
 
 fn not_found(what: &str) -> Rejection {
     Rejection::NotFound {
@@ -19,7 +26,7 @@ fn not_found(what: &str) -> Rejection {
     }
 }
 
-/// A paid order, for its buyer and for who looks after it.
+/// A paid order, if the caller is its buyer or may manage it.
 fn paid_order<'a>(
     (events, orders): (&BoxOfficeSpace, &'a OrderSpace),
     (event_id, order_id): (EventId, HoldId),
@@ -37,37 +44,77 @@ fn paid_order<'a>(
         .ok_or_else(|| not_found("paid order"))
 }
 
+/// An order's invoices with their numbers, newest first.
+fn invoices_of<'a>(
+    events: &'a BoxOfficeSpace,
+    order: &Order,
+) -> impl Iterator<Item = (u32, &'a IssuedInvoice)> + use<'a> {
+    let event_id = order.event_id;
+    let find = move |number: Option<u32>| Some((number?, events.invoice(event_id, number?)?));
+    std::iter::successors(find(order.invoice), move |(_, newer)| find(newer.replaces))
+}
+
+/// Issues an order's invoice, corrects it, or returns it unchanged.
 pub(super) fn issue(
     context: Context,
     (events, orders): (&mut BoxOfficeSpace, &mut OrderSpace),
     by: Actor,
     wanted: InvoiceOrder,
 ) -> Result<TicketInvoice, Rejection> {
-    let which = (wanted.event_id, wanted.order_id);
+    let which @ (event_id, order_id) = (wanted.event_id, wanted.order_id);
+    let keeps_terms = context.feature_level() >= LEVEL_TERMS;
     let order = paid_order((events, orders), which, by)?;
-    if order.invoice.is_none() {
+    let issuer = &events.file(event_id).ok_or_else(no_event)?.1.billing.issuer;
+    let current = invoices_of(events, order).next();
+    let needs_invoice = current.is_none_or(|(_, current)| {
+        // A buyer who repeats the request gets the same invoice, even after an edit of the issuer.
+        let has_new_issuer = issuer.as_ref().is_some_and(|new| *new != current.issuer)
+            && events.may(event_id, by, Right::Orders);
+        keeps_terms && (wanted.to != current.to || has_new_issuer)
+    });
+    if needs_invoice {
         party("to", &wanted.to)?;
-        let billing = &events.file(wanted.event_id).ok_or_else(no_event)?.1.billing;
+        let has_room = invoices_of(events, order).count() < INVOICES_MAX;
+        let rule = "the invoice was corrected too often; ask its issuer for a correction on paper";
+        require(has_room, "to", rule)?;
+        let replaced = current.map(|(_, replaced)| replaced);
+        let issuer = issuer.as_ref().or(replaced.map(|old| &old.issuer));
+        let terms = orders.terms_of(events, order).ok_or_else(no_event)?;
         let invoice = IssuedInvoice {
             issued_at: context.now().into(),
-            issuer: billing.issuer.clone().ok_or(Rejection::NoInvoices {})?,
+            issuer: issuer.cloned().ok_or(Rejection::NoInvoices {})?,
             to: wanted.to,
-            tax: billing.tax,
+            tax: replaced.map_or(terms.tax, |old| old.tax),
             lines: lines(order),
             refunds_before: order.refunds.len() as u32,
+            replaces: current.map(|(number, _)| number),
         };
         if !context.may_request() {
             return Err(Rejection::Busy {});
         }
-        let number = events
-            .add_invoice(wanted.event_id, invoice)
-            .ok_or_else(no_event)?;
+        let (buyer, is_correction) = (order.buyer, replaced.is_some());
+        let number = events.add_invoice(event_id, invoice).ok_or_else(no_event)?;
         orders.note_invoice(context, which, number);
+        if is_correction && by.user != buyer {
+            let kind = ActivityKind::InvoiceCorrected;
+            if let Some(file) = events.file_mut(event_id) {
+                file.note(ActivityEntry::new(context.now(), by.user, kind, 0));
+            }
+            let mail = Mail {
+                event_id: Some(event_id),
+                order_id: Some(order_id),
+                ..Mail::of(MailKind::TicketInvoiceCorrected)
+            };
+            write(context, (event_id.0, buyer.0), Notice::Tell(mail));
+        }
     }
-    sheet((events, orders), which, by)
+    let mut invoice = sheet((events, orders), which, by)?;
+    // Replies go into the state hash, and older builds do not have this field.
+    invoice.event = invoice.event.filter(|_| keeps_terms);
+    Ok(invoice)
 }
 
-/// They add up to what the house has of the order's money.
+/// The lines add up to the order's total less its refunds.
 fn lines(order: &Order) -> Vec<TicketInvoiceLine> {
     let tickets = order.tickets.iter();
     let mut lines: Vec<_> = tickets
@@ -90,43 +137,80 @@ fn lines(order: &Order) -> Vec<TicketInvoiceLine> {
     lines
 }
 
-pub(super) fn sheet(
-    (events, orders): (&BoxOfficeSpace, &OrderSpace),
-    (event_id, order_id): (EventId, HoldId),
-    by: Actor,
-) -> Result<TicketInvoice, Rejection> {
-    let order = paid_order((events, orders), (event_id, order_id), by)?;
-    let issued = order
-        .invoice
-        .and_then(|number| Some((number, events.invoice(event_id, number)?)));
-    let (number, issued) = issued.ok_or_else(|| not_found("invoice"))?;
-    let number = format!("T{:08X}-{number}", event_id.0.as_fields().0);
+/// An invoice with its credit notes. `successor` is the invoice that replaced it.
+fn with_credit_notes(
+    order: &Order,
+    (number, issued): (u32, &IssuedInvoice),
+    successor: Option<&IssuedInvoice>,
+) -> ReplacedInvoice {
+    let number = format!("T{:08X}-{number}", order.event_id.0.as_fields().0);
     let tax_in = |money: Money| money.with(within(money.minor, issued.tax));
-    let later = order.refunds.iter().skip(issued.refunds_before as usize);
-    let later = later.filter(|refund| refund.payment_reference.is_none());
-    let notes = (1..)
-        .zip(later)
+    let prices = issued.lines.iter().map(|line| line.price.minor);
+    let total = order.total.with(prices.sum());
+    let end = successor.map_or(order.refunds.len(), |next| next.refunds_before as usize);
+    let refunds = order.refunds.iter().take(end);
+    let refunds = refunds.skip(issued.refunds_before as usize);
+    let refunds = refunds.filter(|refund| refund.payment_reference.is_none());
+    let mut credit_notes: Vec<_> = (1..)
+        .zip(refunds)
         .map(|(note, refund): (u32, _)| TicketCreditNote {
             number: format!("{number}-C{note}"),
             issued_at: refund.since,
             seats: refund.seats.clone(),
             total: refund.money,
             tax: tax_in(refund.money),
+            is_cancellation: false,
+        })
+        .collect();
+    if let Some(successor) = successor {
+        let credited: i64 = credit_notes.iter().map(|note| note.total.minor).sum();
+        let credited_tax: i64 = credit_notes.iter().map(|note| note.tax.minor).sum();
+        credit_notes.push(TicketCreditNote {
+            number: format!("{number}-C{}", credit_notes.len() + 1),
+            issued_at: successor.issued_at,
+            seats: Vec::new(),
+            total: total.with(total.minor - credited),
+            tax: total.with(tax_in(total).minor - credited_tax),
+            is_cancellation: true,
         });
-    let total = order
-        .total
-        .with(issued.lines.iter().map(|line| line.price.minor).sum());
-    Ok(TicketInvoice {
-        credit_notes: notes.collect(),
+    }
+    ReplacedInvoice {
         number,
-        event_id,
-        order_id,
         issued_at: issued.issued_at,
         issuer: issued.issuer.clone(),
         to: issued.to.clone(),
         lines: issued.lines.clone(),
         total,
-        tax_rate: issued.tax,
         tax: tax_in(total),
+        credit_notes,
+    }
+}
+
+/// An order's current invoice, with the invoices that it replaced.
+pub(super) fn sheet(
+    (events, orders): (&BoxOfficeSpace, &OrderSpace),
+    (event_id, order_id): (EventId, HoldId),
+    by: Actor,
+) -> Result<TicketInvoice, Rejection> {
+    let order = paid_order((events, orders), (event_id, order_id), by)?;
+    let all: Vec<_> = invoices_of(events, order).collect();
+    let newest = *all.first().ok_or_else(|| not_found("invoice"))?;
+    let pairs = all.windows(2).rev();
+    let replaced = pairs.map(|pair| with_credit_notes(order, pair[1], Some(pair[0].1)));
+    let current = with_credit_notes(order, newest, None);
+    Ok(TicketInvoice {
+        number: current.number,
+        event_id,
+        order_id,
+        issued_at: current.issued_at,
+        issuer: current.issuer,
+        to: current.to,
+        lines: current.lines,
+        total: current.total,
+        tax_rate: newest.1.tax,
+        tax: current.tax,
+        credit_notes: current.credit_notes,
+        event: orders.terms_of(events, order).map(|terms| terms.event),
+        replaced: replaced.collect(),
     })
 }

@@ -1,0 +1,129 @@
+//! Answers queries about orders.
+
+use grid_core::Slot;
+
+use super::queries::{
+    Answer, EventAbout, EventOrders, OrdersQuery, OwnOrders, Query, TicketHolder,
+};
+use super::space::OrderSpace;
+use crate::common::named::Named;
+use crate::ids::{EventId, UserId};
+use crate::ticketing::box_office::BoxOfficeSpace;
+use crate::ticketing::on_sale::Sales;
+use crate::ticketing::show::model::Right;
+
+/// The page size of a list of orders.
+const ORDERS_LISTED_MAX: usize = 100;
+/// The most orders that one query scans.
+const LOOKED_MAX: usize = 20_000;
+/// The most seats in [`Query::SeatKinds`].
+const SEAT_KINDS_MAX: usize = 1_000;
+
+impl OrderSpace {
+    /// The event's details that the box office does not store.
+    pub(crate) fn about(&self, events: &BoxOfficeSpace, event_id: EventId) -> EventAbout {
+        EventAbout {
+            show: events.card(event_id).map(Box::new),
+            event_id,
+            is_cancelled: self.is_cancelled(event_id),
+            time_zone: self.rules(event_id).time_zone,
+        }
+    }
+
+    #[must_use]
+    pub(crate) fn query(&self, query: &Query, sales: &Sales) -> Answer {
+        let (all_sales, sales) = (sales, &sales.box_office);
+        match query {
+            Query::CounterPreview { order, now, by } => {
+                Answer::CounterPreview(self.preview_counter_sale(all_sales, (*by, now.0), order))
+            }
+            Query::ReturnTerms { query, holder } => {
+                let ticket = (query.event_id, query.ticket_id);
+                Answer::ReturnTerms(self.return_terms(sales, ticket, *holder))
+            }
+            Query::SeatKinds { event_id, seats } => {
+                let kind = |seat: &String| sales.kind_of(*event_id, seat).unwrap_or_default();
+                Answer::SeatKinds(seats.iter().take(SEAT_KINDS_MAX).map(kind).collect())
+            }
+            Query::Own { user } => Answer::Own(self.own(*user)),
+            Query::Rules { event_id } => Answer::Rules(self.rules(*event_id)),
+            Query::Cancelled { among } => {
+                let ended = among.iter().copied();
+                Answer::Cancelled(ended.filter(|event| self.is_cancelled(*event)).collect())
+            }
+            Query::OfEvent { asked, by } => {
+                let may = |right| sales.may(asked.event_id, *by, right);
+                if !by.is_manager && !may(Right::Orders) && !may(Right::Refunds) {
+                    return Answer::Forbidden {};
+                }
+                let mut told = self.of_event(*asked);
+                let orders = told.orders.into_iter();
+                let seen = orders.map(|order| order.seen_by_host());
+                told.orders = seen.collect();
+                Answer::OfEvent(told)
+            }
+            Query::About { among } => Answer::About(
+                among
+                    .iter()
+                    .map(|event_id| self.about(sales, *event_id))
+                    .collect(),
+            ),
+            Query::Ticket {
+                event_id,
+                seat,
+                ticket_id,
+            } => {
+                let good = sales.ticket(*event_id, seat, *ticket_id);
+                Answer::Ticket(good.map(|good| TicketHolder {
+                    holder: good.buyer,
+                    price: good.ticket.price,
+                    group: sales.group_of(*event_id, seat),
+                    kind: sales.kind_of(*event_id, seat).unwrap_or_default(),
+                }))
+            }
+        }
+    }
+
+    /// A user's orders, newest first.
+    #[must_use]
+    pub fn own(&self, user: UserId) -> OwnOrders {
+        let slot = self.slots.get(Slot::of(user.0));
+        let person = slot.and_then(|slot| slot.people.get(&user));
+        let orders = person
+            .into_iter()
+            .flat_map(|person| person.orders.iter().rev());
+        OwnOrders {
+            orders: orders.map(|Named(order)| order.clone()).collect(),
+        }
+    }
+
+    fn of_event(&self, request: OrdersQuery) -> EventOrders {
+        let Some(event) = self.event(request.event_id) else {
+            return EventOrders::default();
+        };
+        let total = event.orders.len() as u32;
+        let newest = event.orders.last().map(|Named(order)| order.ordered_at.0);
+        let mut next = request.before.unwrap_or(total).min(total);
+        let mut orders = Vec::new();
+        let mut looked = 0;
+        while next > 0 && orders.len() < ORDERS_LISTED_MAX && looked < LOOKED_MAX {
+            next -= 1;
+            looked += 1;
+            let Some(Named(order)) = event.orders.get(next as usize) else {
+                break;
+            };
+            if !request.needing_somebody || order.needs_somebody(newest.unwrap_or_default()) {
+                orders.push(order.clone());
+            }
+        }
+        EventOrders {
+            orders,
+            next: (next > 0).then_some(next),
+            total,
+            let_in: self
+                .indexes
+                .get(&request.event_id)
+                .map_or(0, |index| index.admitted.len() as u32),
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Partial refunds: the staff refund an amount of an order, and its tickets stay valid.
+//!
+//! The amount is deducted from the tickets' prices, so a later return or cancellation refunds only the rest.
+
+use super::messages::{Done, PARTIAL_REFUNDS_MAX, RefundOrder, Rejection};
+use super::model::{Order, OrderTicket, Stage};
+use super::space::{OrderSpace, invalid};
+use crate::ids::{Actor, TicketId};
+use crate::messages::Context;
+use crate::ticketing::on_sale::Sales;
+use crate::ticketing::show::model::Right;
+
+impl OrderSpace {
+    pub(super) fn refund_part(
+        &mut self,
+        context: Context,
+        sales: &Sales,
+        by: Actor,
+        wanted: &RefundOrder,
+    ) -> Result<Done, Rejection> {
+        let known = self.order(wanted.event_id, wanted.order_id);
+        let paid = known.filter(|(_, order)| order.stage == Stage::Paid);
+        let (number, order) = paid.ok_or(Rejection::NotFound {})?;
+        // Otherwise a member of the staff could make their own tickets free.
+        if order.buyer == by.user && !sales.box_office.may(wanted.event_id, by, Right::Own) {
+            return Err(Rejection::Forbidden {});
+        }
+        if order.is_disputed() {
+            return Err(Rejection::PaymentDisputed {});
+        }
+        let earlier = order.refunds.iter().filter(|refund| refund.is_partial);
+        if earlier.count() >= PARTIAL_REFUNDS_MAX {
+            return Err(invalid(format!(
+                "order_id: at most {PARTIAL_REFUNDS_MAX} partial refunds; return its tickets instead"
+            )));
+        }
+        let mut order = order.clone();
+        deduct(&mut order, wanted)?;
+        if !context.may_open_job() || !context.may_request() {
+            return Err(Rejection::Busy {});
+        }
+        let known = order.refunds.len();
+        self.send_back(context, &mut order, (wanted.money, Vec::new()), false);
+        for refund in &mut order.refunds[known..] {
+            refund.is_partial = true;
+        }
+        self.keep(context, number, &order);
+        Ok(Done::Order(Box::new(order)))
+    }
+}
+
+/// Deducts a refund from the named tickets. Without names, it first comes out of the money that earlier returns did not refund, and
+/// then off all tickets.
+fn deduct(order: &mut Order, wanted: &RefundOrder) -> Result<(), Rejection> {
+    let (money, named) = (wanted.money, wanted.tickets.as_deref());
+    let is_known = |id: &TicketId| order.tickets.iter().any(|ticket| ticket.ticket_id == *id);
+    if named.is_some_and(<[TicketId]>::is_empty) {
+        return Err(invalid("tickets: at least one"));
+    }
+    if !named.unwrap_or_default().iter().all(is_known) {
+        return Err(Rejection::TicketEnded {});
+    }
+    let unrefunded = order.total.minor - order.gone_back();
+    let retained = match named {
+        Some(_) => 0,
+        None => (unrefunded - order.worth()).max(0),
+    };
+    let currency = order.total.currency;
+    let is_named =
+        |ticket: &&mut OrderTicket| named.is_none_or(|ids| ids.contains(&ticket.ticket_id));
+    let mut tickets: Vec<_> = order.tickets.iter_mut().filter(is_named).collect();
+    let worth: i64 = tickets.iter().map(|ticket| ticket.worth().minor).sum();
+    let most = unrefunded.min(retained + worth);
+    if money.currency != currency || !(1..=most).contains(&money.minor) {
+        let most = currency.format_amount(most);
+        return Err(invalid(format!(
+            "money: above zero, and at most the {most} {currency} that are not refunded yet"
+        )));
+    }
+    // In proportion to the tickets' worth. The last ticket takes the rounding.
+    let (mut rest, mut rest_worth) = ((money.minor - retained).max(0), worth);
+    for ticket in &mut tickets {
+        let own = ticket.worth().minor;
+        let share = (i128::from(rest) * i128::from(own)).checked_div(i128::from(rest_worth));
+        let share = share.map_or(0, |share| share as i64);
+        (rest, rest_worth) = (rest - share, rest_worth - own);
+        if share > 0 {
+            let before = ticket.refunded.map_or(0, |money| money.minor);
+            ticket.refunded = Some(money.with(before + share));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,115 @@
+//! Transfers of tickets to other users. The order stays its buyer's, and records each ticket's current holder.
+
+use super::holders::{about_seats, ended, notify_holder};
+use super::messages::{Done, Notice, Rejection, TicketCame, TicketTransferred, TransferTicket};
+use super::model::{GivenTicket, PassedTo};
+use super::space::{OrderSpace, follows_money, invalid};
+use crate::accounts::person::MailKind;
+use crate::feature_level::{LEVEL_ACCESS, LEVEL_TICKETS};
+use crate::ids::{EventId, HoldId, TicketId, UserId};
+use crate::messages::{Context, write};
+use crate::ticketing::on_sale::Sales;
+
+impl OrderSpace {
+    /// Transfers a ticket. `is_accepted`: the recipient has accepted it as a gift.
+    pub(super) fn transfer_ticket(
+        &mut self,
+        context: Context,
+        sales: &mut Sales,
+        (by, runs_it): (UserId, bool),
+        (wanted, is_accepted): (&TransferTicket, bool),
+    ) -> Result<Done, Rejection> {
+        let TransferTicket {
+            event_id,
+            ticket_id,
+            seat,
+            to,
+        } = wanted;
+        let (event_id, to) = (*event_id, *to);
+        let good = sales.box_office.ticket(event_id, seat, *ticket_id);
+        let good = good.filter(|good| good.buyer == by || runs_it);
+        let good = good.ok_or(Rejection::TicketEnded {})?;
+        if to.0.is_nil() || to == good.buyer {
+            return Err(invalid("to: somebody else"));
+        }
+        if let Some(first) = self.admission(event_id, *ticket_id) {
+            return Err(Rejection::AlreadyLetIn { first });
+        }
+        if self.is_cancelled(event_id) {
+            return Err(Rejection::EventCancelled {});
+        }
+        self.check_paid(event_id, *ticket_id)?;
+        if !context.may_request() {
+            return Err(Rejection::Busy {});
+        }
+        let (hold_id, ticket) = sales
+            .box_office
+            .transfer_ticket(context, event_id, &good, to)?;
+        let passed_to = PassedTo {
+            user: to,
+            hold_id,
+            is_accepted: is_accepted && context.feature_level() >= LEVEL_ACCESS,
+        };
+        let new = (ticket.ticket_id, passed_to);
+        self.follow(context, (event_id, *ticket_id), good.hold_id, new);
+        let came = TicketCame {
+            user: to,
+            from: good.buyer,
+            event_id,
+            ticket_id: ticket.ticket_id,
+            seat: ticket.seat.clone(),
+        };
+        write(context, (event_id.0, to.0), Notice::TicketCame(came));
+        // The sender of a gift is notified by the gift itself.
+        if !is_accepted {
+            let seats = vec![ticket.seat.clone()];
+            let mail = about_seats(MailKind::TicketTransferred, (event_id, None), seats);
+            notify_holder(context, (event_id, good.buyer), mail, ended([*ticket_id]));
+        }
+        Ok(Done::PassedOn(TicketTransferred {
+            ticket_id: ticket.ticket_id,
+            seat: ticket.seat,
+            to,
+        }))
+    }
+
+    /// Records a ticket's new holder in its order. Tickets of external shops have none.
+    fn follow(
+        &mut self,
+        context: Context,
+        (event_id, old): (EventId, TicketId),
+        old_hold: HoldId,
+        (new, passed_to): (TicketId, PassedTo),
+    ) {
+        let order = match follows_money(context) {
+            true => self.order_of(event_id, old),
+            false => self.order(event_id, old_hold),
+        };
+        let Some((number, order)) = order else {
+            return;
+        };
+        let mut order = order.clone();
+        let mut tickets = order.tickets.iter_mut();
+        let Some(ticket) = tickets.find(|ticket| ticket.ticket_id == old) else {
+            return;
+        };
+        let is_buyers = ticket
+            .passed_to
+            .is_none_or(|holder| holder.user == order.buyer);
+        // This is also set when the ticket returns to the buyer, because the box office has it under another hold.
+        ticket.ticket_id = new;
+        ticket.passed_to = Some(passed_to);
+        if context.feature_level() >= LEVEL_TICKETS {
+            let given = GivenTicket {
+                ticket_id: new,
+                to: passed_to,
+            };
+            match passed_to.user == order.buyer {
+                true => ticket.given = None,
+                false if is_buyers => ticket.given = Some(given),
+                false => {}
+            }
+        }
+        self.keep(context, number, &order);
+    }
+}
