@@ -1,31 +1,54 @@
--- The sums and the rounding match the figures that the grid shows to an event's host.
+-- The sums and the rounding match the figures that the grid shows to an event's host: the orders of each version of the
+-- terms are settled by themselves. Replaced versions have a record `order_terms`; the current one is the event's own.
 CREATE OR REPLACE VIEW report_host_settlements AS
 SELECT e.name                                                         AS event,
        e.host,
        date_trunc('minute', e.starts_at)                              AS starts_at,
        round(o.paid, e.minor_digits)                                  AS paid,
        round(o.gone_back, e.minor_digits)                             AS gone_back,
-       round(o.rest * coalesce(s.tax_percent, 0) / (100 + coalesce(s.tax_percent, 0)), e.minor_digits) AS tax,
-       round(f.fees, e.minor_digits)                                  AS fees,
-       c.commission,
-       round(o.rest - f.fees - c.commission, e.minor_digits)          AS for_host,
-       round(major_units(k.takings, e.minor_digits) - t.prices, e.minor_digits) AS by_shops,
+       round(o.tax, e.minor_digits)                                   AS tax,
+       round(o.fees, e.minor_digits)                                  AS fees,
+       round(o.commission, e.minor_digits)                            AS commission,
+       round(o.rest - o.fees - o.commission, e.minor_digits)          AS for_host,
+       round(major_units(k.takings, e.minor_digits) - o.prices, e.minor_digits) AS by_shops,
        round(o.at_counter, e.minor_digits)                            AS at_counter,
        e.currency,
        e.event_id
 FROM events e
 LEFT JOIN shows s USING (event_id),
-LATERAL (SELECT coalesce(sum(total), 0)                               AS paid,
-                coalesce(sum(gone_back), 0)                           AS gone_back,
-                coalesce(sum(total - gone_back), 0)                   AS rest,
-                coalesce(sum(total - gone_back) FILTER (WHERE cashier IS NOT NULL), 0) AS at_counter
-         FROM orders WHERE event_id = e.event_id AND stage = 'paid') AS o,
-LATERAL (SELECT coalesce(sum(price), 0)                               AS prices,
-                coalesce(sum(least(price, coalesce(s.fee, 0))), 0)    AS fees
-         FROM order_tickets WHERE event_id = e.event_id AND stage = 'paid') AS t,
-LATERAL (SELECT coalesce(sum(price), 0)::bigint AS takings FROM tickets WHERE event_id = e.event_id) AS k,
-LATERAL (SELECT least(t.fees, o.rest) AS fees) AS f,
-LATERAL (SELECT round((o.rest - f.fees) * coalesce(s.commission_percent, 0) * 0.01, e.minor_digits) AS commission) AS c
+LATERAL (SELECT coalesce(sum(paid), 0)                                AS paid,
+                coalesce(sum(paid - rest), 0)                         AS gone_back,
+                coalesce(sum(rest), 0)                                AS rest,
+                coalesce(sum(at_counter), 0)                          AS at_counter,
+                coalesce(sum(prices), 0)                              AS prices,
+                coalesce(sum(fees), 0)                                AS fees,
+                coalesce(sum(round(rest * tax_percent / (100 + tax_percent), e.minor_digits)), 0) AS tax,
+                coalesce(sum(round((rest - fees) * commission_percent * 0.01, e.minor_digits)), 0) AS commission
+         FROM (SELECT rates.tax_percent,
+                      rates.commission_percent,
+                      sum(m.total)                                    AS paid,
+                      sum(m.total - m.refunded)                       AS rest,
+                      sum(m.total - m.refunded) FILTER (WHERE r.data -> 'counter' IS NOT NULL) AS at_counter,
+                      sum(t.prices)                                   AS prices,
+                      least(sum(t.fees), sum(m.total - m.refunded))   AS fees
+               FROM records r
+               LEFT JOIN records past
+                      ON past.kind = 'order_terms' AND past.entity = r.entity AND past.part = coalesce(r.data ->> 'terms_version', '0'),
+               LATERAL (SELECT coalesce(CASE WHEN past.data IS NULL THEN s.tax_percent ELSE (past.data ->> 'tax')::numeric END, 0) AS tax_percent,
+                               coalesce(CASE WHEN past.data IS NULL THEN s.fee ELSE (past.data #>> '{share,fee,amount}')::numeric END, 0) AS fee,
+                               coalesce(CASE WHEN past.data IS NULL THEN s.commission_percent
+                                             ELSE (past.data #>> '{share,commission}')::numeric END, 0) AS commission_percent) AS rates,
+               LATERAL (SELECT (r.data #>> '{total,amount}')::numeric AS total,
+                               coalesce(sum((refund #>> '{money,amount}')::numeric), 0) AS refunded
+                        FROM jsonb_array_elements(coalesce(r.data -> 'refunds', '[]')) AS refund
+                        WHERE refund ->> 'payment_reference' IS NULL) AS m,
+               LATERAL (SELECT coalesce(sum((ticket #>> '{price,amount}')::numeric), 0) AS prices,
+                               coalesce(sum(least((ticket #>> '{price,amount}')::numeric
+                                                  - coalesce((ticket #>> '{refunded,amount}')::numeric, 0), rates.fee)), 0) AS fees
+                        FROM jsonb_array_elements(coalesce(r.data -> 'tickets', '[]')) AS ticket) AS t
+               WHERE r.kind = 'order' AND r.entity = e.event_id AND r.data ->> 'stage' = 'paid'
+               GROUP BY r.data ->> 'terms_version', rates.tax_percent, rates.commission_percent) AS versions) AS o,
+LATERAL (SELECT coalesce(sum(price), 0)::bigint AS takings FROM tickets WHERE event_id = e.event_id) AS k
 ORDER BY e.starts_at, e.name, e.event_id;
 
 COMMENT ON VIEW report_host_settlements IS

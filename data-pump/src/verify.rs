@@ -327,7 +327,7 @@ impl Verifier {
     pub async fn records(&mut self, partition: u32) -> Result<Vec<WrittenRecord>, sqlx::Error> {
         sqlx::query_as(
             "SELECT kind, entity, part, data::text AS data FROM records
-             WHERE partition = $1 AND (kind NOT IN ('order', 'sale_rules', 'show')
+             WHERE partition = $1 AND (kind NOT IN ('order', 'order_terms', 'sale_rules', 'show')
                                        OR entity NOT IN (SELECT entity FROM archived WHERE partition = $1))",
         )
             .bind(i32::try_from(partition).unwrap_or(i32::MAX))

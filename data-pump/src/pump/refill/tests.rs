@@ -228,7 +228,13 @@ impl TestPartition {
         );
         let back = json!({"order_id": family.order_id, "tickets": [family.tickets[1].ticket_id]});
         self.order(("Tickets", "GiveBack"), back);
-        self.at_counter(24, "terminal", &json!({"seats": ["Pit-GA-1"]}), &json!([]));
+        // The family's order keeps its rates, and the later orders get the new ones.
+        let rates =
+            json!({"billing": {"tax": "19"}, "share": {"fee": euros("2.00"), "commission": "5"}});
+        self.order(("Show", "Edit"), rates);
+        let standing = self.at_counter(24, "terminal", &json!({"seats": ["Pit-GA-1"]}), &json!([]));
+        let part = json!({"order_id": standing.order_id, "money": euros("19.00")});
+        self.order(("Tickets", "RefundOrder"), part);
         self.at_counter(25, "terminal", &json!({"seats": ["Pit-GA-2"]}), &json!([]));
         self.hold(26, &["Stalls-1-4"]);
 
@@ -342,7 +348,7 @@ async fn check_reports(connection: &mut PgConnection, settlement: &str) {
         (
             "way, orders, tickets, paid, paid_back, owed",
             "report_counter_sales",
-            &["cash|1|2|40.50|0.00|27.00", "terminal|2|2|39.98|0.00|19.99"],
+            &["cash|1|2|40.50|0.00|27.00", "terminal|2|2|39.98|0.00|38.99"],
         ),
         (
             "paid, gone_back, tax, fees, commission, for_host, by_shops",
@@ -352,7 +358,7 @@ async fn check_reports(connection: &mut PgConnection, settlement: &str) {
         (
             "a.name, genre, least_age, tax_percent, fee",
             "shows JOIN artists a USING (artist_id)",
-            &["Trio|jazz|16|7.7|1.25"],
+            &["Trio|jazz|16|19|2.00"],
         ),
         (
             "count(*)",
