@@ -306,15 +306,25 @@ fn buyers_are_told_of_their_tickets_their_money_and_their_event_once() {
     };
     grid.order(host(), moved.into()).expect("the host may");
     grid.settle();
-    let told = [ready, ready, MailKind::EventMoved];
+    let told = [
+        ready,
+        ready,
+        MailKind::TicketTransferred,
+        MailKind::EventMoved,
+    ];
     assert_eq!(kinds(&mut grid, ann), told, "once, for two orders");
 
     return_tickets(&mut grid, ann, &second).expect("for two weeks");
     grid.settle();
-    assert_eq!(kinds(&mut grid, ann), told, "nothing was sent so far");
+    let returned = kinds(&mut grid, ann).split_off(told.len());
+    assert_eq!(
+        returned,
+        [MailKind::TicketsReturned],
+        "no refund was sent yet"
+    );
     grid.provide_for(EVENT.0, &TaskResult::Paid);
     grid.settle();
-    let (_, mail) = mails(&mut grid, ann).remove(3);
+    let (_, mail) = mails(&mut grid, ann).remove(5);
     assert_eq!((mail.kind, mail.seats), (MailKind::MoneyBack, second.seats));
     assert_eq!(
         mail.money.map(|money| money.minor),
