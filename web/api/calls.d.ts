@@ -63,12 +63,16 @@ export type Account = "available" | "held" | "clearing" | "cash" | "position" | 
 /** The part of an account that changed. */
 export type AccountPart = "name" | "mail" | "phone" | "login" | "password" | "passkey" | "roles" | "totp_enabled" | "totp_disabled" | "recovery_codes" | "recovery_code_used" | "second_factor_reset";
 
-/** Add a date to an event's series: a new event that the caller hosts, with the same hall, texts, prices, staff and policies. */
+/** Add a date to an event's series: a new event that the caller hosts, with the same hall, texts, prices, staff and policies. The on-sale period, price phases and codes follow the new start by the venue's local time. A code's `seats_max` counts for both dates together. */
 export type AddDate = {
+  /** Whether the new event is a draft. By default it is one if the existing event is. */
+  draft?: boolean | null;
   /** An existing date of the series. */
   event_id: string;
-  /** When the new event goes on sale. Defaults to the existing event's on-sale time. */
+  /** When the new event goes on sale. By default at once if the existing event is on sale, and else as long before the start as that does. */
   on_sale_at?: string | null;
+  /** Whether the on-sale waits to be opened by hand, instead of `on_sale_at`. */
+  opens_by_hand?: boolean;
   /** When the new event starts. */
   starts_at: string;
 };
@@ -217,7 +221,7 @@ export type AskEventFigures = {
   event_id: string;
 };
 
-/** List events, ordered by ID. */
+/** List published events, ordered by ID. */
 export type AskEvents = {
   /** The `next` value of the previous page. */
   after?: string | null;
@@ -379,13 +383,13 @@ export type AskSales = {
   partial?: boolean;
 };
 
-/** Get the public view of an event. */
+/** Get the public view of an event. Only its host and staff get a draft. */
 export type AskShow = {
   /** The ID of the event. */
   event_id: string;
 };
 
-/** List up to 200 events that are not archived: earliest first, or latest first if `before` is given. */
+/** List up to 200 events that are not archived: earliest first, or latest first if `before` is given. Drafts are listed only for their host and staff, with `mine` or `series_id`. */
 export type AskShows = {
   /** Return only this artist's events. */
   artist_id?: string | null;
@@ -927,7 +931,7 @@ export type Deed = {
 };
 
 /** The kind of action in an event's activity log. */
-export type DeedKind = "edited" | "prices_set" | "staff_set" | "sale_opened" | "sale_closed" | "hall_edited" | "seats_added" | "seats_repriced" | "seats_held_back" | "seats_released" | "seats_taken_out" | "moved" | "cancelled" | "tickets_taken_back" | "tickets_moved" | "tickets_sent" | "refund_settled";
+export type DeedKind = "edited" | "prices_set" | "staff_set" | "sale_opened" | "sale_closed" | "hall_edited" | "seats_added" | "seats_repriced" | "seats_held_back" | "seats_released" | "seats_taken_out" | "moved" | "cancelled" | "tickets_taken_back" | "tickets_moved" | "tickets_sent" | "refund_settled" | "part_refunded" | "invoice_corrected" | "published" | "unpublished";
 
 /** The status of a deposit. "not_needed": The sale requires no deposit, or none from this bidder. "asked": The deposit has been requested from the wallet. "paying": The bidder has to pay on the provider's page. "in_wallet": The deposit is held in the wallet. "on_card": The deposit is held on a card. "charged": The deposit was charged, and will be refunded. "failed": The balance was too low, the card was declined, or the bidder did not pay. "returned": The deposit was released, or is being refunded. "forfeited": The auction house keeps all or part of the deposit for an unpaid invoice. */
 export type DepositState = "not_needed" | "asked" | "paying" | "in_wallet" | "on_card" | "charged" | "failed" | "returned" | "forfeited";
@@ -1087,13 +1091,15 @@ export type EditEvent = {
   billing?: EventBilling | null;
   /** Replaces all discount and presale codes. */
   codes?: Array<PriceCode> | null;
+  /** `false` publishes a draft. `true` unpublishes an event that has no holds and has never sold a seat. */
+  draft?: boolean | null;
   /** The ID of the event. */
   event_id: string;
   /** Replaces all price groups. */
   groups?: Array<PriceGroup> | null;
   /** How long a hold lasts. */
   hold_seconds?: number | null;
-  /** The most seats per buyer, counting held and sold seats together. */
+  /** The most seats per buyer, counting held, bought and transferred seats together. */
   max_seats_per_buyer?: number | null;
   /** The event's name. */
   name?: string | null;
@@ -1103,7 +1109,7 @@ export type EditEvent = {
   on_sale_at?: string | null;
   /** Replaces all prices by date. */
   phases?: Array<PricePhase> | null;
-  /** Opens or closes the on-sale now, instead of setting `on_sale_at` and `off_sale_at`; or restores the default end. */
+  /** Opens or closes the on-sale now, or has it wait to be opened, instead of setting a time; or restores the default end. */
   sale?: SaleStep | null;
   /** The operator's fee and commission. Only managers can change them. */
   share?: HouseShare | null;
@@ -1256,7 +1262,7 @@ export type EventMoved = {
   at: string;
   /** The previous start time. */
   from: string;
-  /** Until when tickets can be returned for a full refund. */
+  /** Until when tickets that were ordered before the change can be returned for a full refund. */
   return_until: string;
 };
 
@@ -1468,13 +1474,13 @@ export type Gift = {
 /** The status of a gift. "offered": The gift is waiting to be accepted. "taking": The gift was accepted, and its ticket is being transferred. "accepted": The recipient has the gift. "declined": The recipient declined the gift. "withdrawn": The sender withdrew the gift. "lapsed": The gift was not accepted in time. "failed": The ticket was used, returned or transferred meanwhile, or its event is cancelled. */
 export type GiftState = "offered" | "taking" | "accepted" | "declined" | "withdrawn" | "lapsed" | "failed";
 
-/** Return tickets. Their seats are free at once, and the refund follows. */
+/** Return tickets, as their holder or the event's staff. Their seats are free at once, and the order's buyer gets the refund. */
 export type GiveBack = {
   /** The ID of the event. */
   event_id: string;
-  /** The ID of the tickets' order, which is the ID of its former hold. */
+  /** The ID of the tickets' order. The holder of a transferred ticket gets it from `return_terms`. */
   order_id: string;
-  /** The tickets to return. Defaults to all tickets of the order. */
+  /** The tickets to return. Defaults to all tickets of the order that the caller may return. */
   tickets?: Array<string> | null;
   /** Whether to refund into the buyer's wallet instead of the original payment method. */
   to_wallet?: boolean;
@@ -1534,26 +1540,46 @@ export type HallEffect = {
   version: number;
 };
 
-/** A plan that was read. */
+/** An imported seating plan. */
 export type HallPlan = {
-  /** Those that have seats. */
+  /** The categories that have seats. */
   categories: Array<PlanCategory>;
-  /** What it was. */
+  /** The format of the file. */
   format: PlanFormat;
-  /** For the event's `about`. */
+  /** The value for the event's `about.landmarks`. */
   landmarks: Array<PlanLandmark>;
-  /** What was guessed or lost, in English. */
+  /** Guesses and omissions, in English. */
   notes: Array<string>;
-  /** With standing places, and those that are not on sale. */
+  /** The number of seats, including standing places and seats that are not on sale. */
   seats: number;
-  /** The hall, the best first. Seats without a price cost `0` here. */
+  /** The hall's sections, best first. Seats without a price cost `0` here. */
   sections: Array<PlanSection>;
-  /** What it calls itself. */
+  /** The plan's own title. */
   title?: string;
 };
 
 /** How a buyer gets their lots. "pickup": The buyer picks the lots up. "shipping": Lots that can be shipped are sent to the invoice's address. */
 export type Handover = "pickup" | "shipping";
+
+/** A ticket with its refund deadlines. */
+export type HeldTicket = {
+  /** The ticket's price group. */
+  group?: string;
+  /** The kind of row that the seat is in. Absent for a row of seats. */
+  kind?: RowKind;
+  /** When the ticket was checked in. */
+  let_in?: string;
+  /** The seat that was bought, if the organiser has replaced it. */
+  moved_from?: string;
+  /** The refunds on offer, earliest deadline first. The first one whose deadline has not passed applies. Empty if the ticket cannot be returned. */
+  refunds: Array<RefundOffer>;
+  /** The seat's label. */
+  seat: string;
+  /** The seats of a table that can only be returned together, including this one. */
+  table?: Array<string>;
+  /** The ID of the ticket. */
+  ticket_id: string;
+};
 
 export type Hold = {
   expires_at: Time;
@@ -1691,7 +1717,7 @@ export type InvoiceLine = {
   title: string;
 };
 
-/** Issue the invoice of a paid order, as its buyer or the event's staff. Repeating the call returns the same invoice. */
+/** Issue the invoice of a paid order, as its buyer or the event's staff. Repeating the call returns the same invoice. With another recipient, a credit note cancels the invoice and a new one replaces it. */
 export type InvoiceOrder = {
   /** The ID of the event. */
   event_id: string;
@@ -1736,6 +1762,18 @@ export type InvoiceStands = {
 
 /** The status of an invoice. "open": The invoice is waiting for payment. "paid": The invoice is paid. "credited": Credit notes have cancelled the whole invoice. "credit_note": This document is a credit note. */
 export type InvoiceState = "open" | "paid" | "credited" | "credit_note";
+
+/** The event as it was at an order's checkout. */
+export type InvoicedEvent = {
+  /** The event's name. */
+  name: string;
+  /** When the event was to start. */
+  starts_at: string;
+  /** The venue's time zone, if it is not the operator's. */
+  time_zone?: string;
+  /** The venue's name. */
+  venue: string;
+};
 
 /** An item. */
 export type Item = {
@@ -1977,8 +2015,8 @@ export type LotsSet = {
   lots: Array<number>;
 };
 
-/** The type of an email or notification. "code": The confirmation code for a new email address. "tickets_ready": An order is paid and its tickets are ready. "ticket_came": Another user transferred a ticket to the recipient. "payment_failed": A payment was declined. "paid_too_late": A payment arrived after the seats were no longer available. "money_back": A refund was issued. "event_moved": An event was rescheduled or relocated. "event_cancelled": An event was cancelled. "payment_promised": A payment was made and is pending at the buyer's bank. "money_arrived": A pending refund has arrived. "money_came_back": The buyer's bank returned a refund. "money_in_wallet": Money was credited to the buyer's wallet. "payment_disputed": A payment is disputed at the buyer's bank, so its tickets cannot be checked in. "dispute_over": The dispute ended without a chargeback, and the tickets are valid again. "access_code": The code that upgrades the read-only access of an email link to full access. "login_code": The code and link to register, log in or verify a new email address. "phone_code": The code to log in with or verify a phone number. "account_changed": The account was changed. "gift_offered": Another user offers a ticket or money as a gift. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined or expired. "outbid": The recipient was outbid. "won": The recipient won the lot. "lost": The recipient did not win the lot. "lot_soon": A lot ends soon. "hold_ending": A hold expires soon. "request_answered": A support desk replied to a request. "invoice_issued": An invoice was issued for lots won. "invoice_reminder": An invoice is still unpaid. "invoice_credited": A credit note cancels lots: they were not paid in time, or the auction house took them back. "invoice_paid": An invoice is paid. "nothing_won": A sale has ended, and the recipient owes nothing. "second_offer": A second-chance offer for a lot whose buyer did not pay. "bid_doubled": The promoter doubled the recipient's bid. "lot_withdrawn": A lot on which the recipient was leading was withdrawn from the sale. "proceeds_paid": The proceeds of the recipient's lots were credited to their wallet. "leading_again": The leading bid was withdrawn, so the recipient's bid leads. "seats_moved": The recipient was moved to other seats and has new tickets. "seats_taken_out": The recipient's seats were removed and will be refunded. "hold_taken_out": Seats that the recipient held but had not paid for were removed. "tickets_again": The organiser resent the tickets on request. */
-export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered" | "invoice_issued" | "invoice_reminder" | "invoice_credited" | "invoice_paid" | "nothing_won" | "second_offer" | "bid_doubled" | "lot_withdrawn" | "proceeds_paid" | "leading_again" | "seats_moved" | "seats_taken_out" | "hold_taken_out" | "tickets_again";
+/** The type of an email or notification. "code": The confirmation code for a new email address. "tickets_ready": An order is paid and its tickets are ready. "ticket_came": Another user transferred a ticket to the recipient. "payment_failed": A payment was declined. "paid_too_late": A payment arrived after the seats were no longer available. "money_back": A refund was issued. "event_moved": An event was rescheduled or relocated. "event_cancelled": An event was cancelled. "payment_promised": A payment was made and is pending at the buyer's bank. "money_arrived": A pending refund has arrived. "money_came_back": The buyer's bank returned a refund. "money_in_wallet": Money was credited to the buyer's wallet. "payment_disputed": A payment is disputed at the buyer's bank, so its tickets cannot be checked in. "dispute_over": The dispute ended without a chargeback, and the tickets are valid again. "access_code": The code that upgrades the read-only access of an email link to full access. "login_code": The code and link to register, log in or verify a new email address. "phone_code": The code to log in with or verify a phone number. "account_changed": The account was changed. "gift_offered": Another user offers a ticket or money as a gift. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined or expired. "outbid": The recipient was outbid. "won": The recipient won the lot. "lost": The recipient did not win the lot. "lot_soon": A lot ends soon. "hold_ending": A hold expires soon. "request_answered": A support desk replied to a request. "invoice_issued": An invoice was issued for lots won. "invoice_reminder": An invoice is still unpaid. "invoice_credited": A credit note cancels lots: they were not paid in time, or the auction house took them back. "invoice_paid": An invoice is paid. "nothing_won": A sale has ended, and the recipient owes nothing. "second_offer": A second-chance offer for a lot whose buyer did not pay. "bid_doubled": The promoter doubled the recipient's bid. "lot_withdrawn": A lot on which the recipient was leading was withdrawn from the sale. "proceeds_paid": The proceeds of the recipient's lots were credited to their wallet. "leading_again": The leading bid was withdrawn, so the recipient's bid leads. "seats_moved": The recipient was moved to other seats and has new tickets. "seats_taken_out": The recipient's seats were removed and will be refunded. "hold_taken_out": Seats that the recipient held but had not paid for were removed. "tickets_again": The organiser resent the tickets on request. "tickets_returned": The recipient returned tickets. "tickets_cancelled": The recipient's tickets are invalid: the organiser took them back, or their payment was reversed. "ticket_transferred": The recipient's ticket was transferred to another user. "gift_failed": An offered ticket was accepted, but could not be transferred. "ticket_invoice_corrected": The organiser replaced the invoice of the recipient's order. */
+export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered" | "invoice_issued" | "invoice_reminder" | "invoice_credited" | "invoice_paid" | "nothing_won" | "second_offer" | "bid_doubled" | "lot_withdrawn" | "proceeds_paid" | "leading_again" | "seats_moved" | "seats_taken_out" | "hold_taken_out" | "tickets_again" | "tickets_returned" | "tickets_cancelled" | "ticket_transferred" | "gift_failed" | "ticket_invoice_corrected";
 
 /** An entry in a bidder's reputation. */
 export type Mark = {
@@ -2016,7 +2054,7 @@ export type Money = {
   currency: string;
 };
 
-/** Reschedule or relocate an event. Buyers can return their tickets for a full refund. */
+/** Reschedule or relocate an event. Tickets ordered before can be returned for a full refund. A new spelling of the venue at the same time is only a correction, unless `return_until` is given. */
 export type MoveEvent = {
   /** The ID of the event. */
   event_id: string;
@@ -2099,6 +2137,8 @@ export type NewEvent = {
   billing?: EventBilling | null;
   codes?: Array<PriceCode> | null;
   currency: string;
+  /** Whether the event is a draft: not listed, and not on sale, until `edit_event` publishes it. */
+  draft?: boolean;
   /** Prices by group. */
   groups?: Array<PriceGroup> | null;
   hold_seconds?: number | null;
@@ -2106,7 +2146,10 @@ export type NewEvent = {
   name: string;
   /** When ticket sales end. Defaults to two hours after the start. */
   off_sale_at?: string | null;
-  on_sale_at: string;
+  /** When ticket sales start. Required unless `opens_by_hand` is set. */
+  on_sale_at?: string | null;
+  /** Whether ticket sales wait until `edit_event` opens them, instead of `on_sale_at`. */
+  opens_by_hand?: boolean;
   /** Prices by date. */
   phases?: Array<PricePhase> | null;
   sections: Array<{
@@ -2408,6 +2451,8 @@ export type OfficeWithPeople = {
   missing_partitions?: number;
   /** The event's staff and the users in its activity log, if they have a profile. */
   people: Array<BuyerName>;
+  /** The codes whose limit also counts on other dates of the show. Empty without the right `edit`. */
+  shared_codes?: Array<SharedCodeUse>;
   /** The public view. */
   show: Show;
   /** The editable settings. Only with the right `edit`. */
@@ -2446,6 +2491,8 @@ export type Order = {
   seats: Array<string>;
   /** The order's status. */
   stage: Stage;
+  /** The version of the event's terms at checkout, from 0. The order keeps that return policy, fee and tax rate. */
+  terms_version?: number;
   /** The order's valid tickets. */
   tickets?: Array<OrderTicket>;
   /** The total price. */
@@ -2464,14 +2511,18 @@ export type OrderChanged = {
 export type OrderTicket = {
   /** The ticket's price group. */
   group?: string;
+  /** Whether the ticket was sold with a table. Its holder can return it only with the order's other tickets at that table. */
+  is_at_table?: boolean;
   /** When the ticket was checked in. */
   let_in?: string;
-  /** The seat that it was bought for, where that was taken out. It can then be given back for all its money until the event begins. */
+  /** The seat that was bought, if the organiser took it out. The ticket can then be returned for a full refund until the event starts. */
   moved_from?: string;
   /** The ticket's holder, if that is not the buyer. */
   passed_to?: PassedTo;
   /** The price paid for the ticket. */
   price: Money;
+  /** The part of the price that the staff have refunded while the ticket stayed valid. */
+  refunded?: Money;
   /** The seat's label. */
   seat: string;
   /** The ID of the ticket. */
@@ -2902,83 +2953,83 @@ export type PhasePrices = {
 
 /** Seats that have one price. */
 export type PlanCategory = {
-  /** Whether it is held back as a whole. */
+  /** Whether all its seats are held back. */
   held_back: boolean;
-  /** As the plan calls it. */
+  /** The name in the plan. */
   name: string;
-  /** None as long as nobody says it. */
+  /** Absent if neither the plan nor the request gives a price. */
   price?: string;
-  /** How many. */
+  /** The number of seats. */
   seats: number;
 };
 
-/** Whose way of writing a plan. "pretix": A seating plan of pretix. "seatsio": A chart of seats.io. "seatmap_pro": A draft for the editor of Seatmap.pro. "table": A table of ranges or seats. "spacegrid": A hall as events are created with it. */
+/** The format of a seating plan. "pretix": A seating plan of pretix. "seatsio": A chart of seats.io. "seatmap_pro": A draft for the editor of Seatmap.pro. "table": A table of ranges or seats. "spacegrid": A hall in the API's own format. */
 export type PlanFormat = "pretix" | "seatsio" | "seatmap_pro" | "table" | "spacegrid";
 
-/** A stage, a bar, a word. */
+/** A labelled shape, such as a stage or a bar. */
 export type PlanLandmark = {
-  /** The drawing that it is on, where there are several. */
+  /** The landmark's floor, if the hall has several. */
   floor?: string;
-  /** What is written on it. */
+  /** The text on the landmark. */
   label: string;
-  /** Its corners; one, where it is only a word. */
+  /** The corners of its outline; a single point for a text. */
   outline: Array<Array<number>>;
 };
 
-/** What some seats of a row cost. */
+/** The price of some seats in a row. */
 export type PlanPrice = {
-  /** Each. */
+  /** The price of each seat. */
   price: string;
-  /** Which. */
+  /** The names of the seats. */
   seats: Array<string>;
 };
 
-/** A row, a table or a standing area. Its seats go by their names. */
+/** A row, a table or a standing area. Its lists refer to seats by name. */
 export type PlanRow = {
   /** Places for wheelchairs. */
   accessible?: Array<string>;
-  /** Those that are not beside the next one. */
+  /** The seats that are followed by an aisle. */
   aisles_after?: Array<string>;
-  /** Seats for who comes with somebody in a wheelchair. */
+  /** The companion seats of wheelchair places. */
   companion?: Array<string>;
-  /** The drawing that it is on, where there are several. */
+  /** The row's floor, if the hall has several. */
   floor?: string;
-  /** Those that only the house gives away. */
+  /** The seats that are sold only at the counter. */
   held_back?: Array<string>;
   /** Unique in its section. */
   name: string;
-  /** Around a standing area or a table. */
+  /** The outline of a standing area or a table. */
   outline?: Array<Array<number>>;
-  /** Where each seat is drawn. */
+  /** The coordinates of each seat. */
   points?: Array<Array<number>>;
-  /** Those from which not all is seen. */
+  /** The seats with a restricted view. */
   poor_view?: Array<string>;
-  /** Where not the section's. */
+  /** The prices that differ from the section's. */
   prices?: Array<PlanPrice>;
-  /** Where it is not its place, from 1. */
+  /** The rank, from 1. Absent if it equals the row's position. */
   rank?: number;
-  /** In their order along the row. */
+  /** The seats, in their order along the row. */
   seats: PlanSeats;
-  /** Whether none has neighbours. */
+  /** Whether it is a standing area. */
   standing?: boolean;
-  /** Whether it is sold whole. */
+  /** Whether it is a table that is sold whole. */
   table?: boolean;
-  /** Those that are not there. */
+  /** The seats that are removed from the hall. */
   taken_out?: Array<string>;
 };
 
 /** A row's seats. */
 export type PlanSeats = number | Array<string>;
 
-/** A section. */
+/** A section of an imported hall. */
 export type PlanSection = {
   /** Unique in the hall. */
   name: string;
-  /** Of the seats that have none of their own. */
+  /** The price of seats without their own. */
   price: string;
-  /** Where it is not its place, from 1. */
+  /** The rank, from 1. Absent if it equals the section's position. */
   rank?: number;
-  /** The best first. */
+  /** The rows, best first. */
   rows: Array<PlanRow>;
 };
 
@@ -3034,13 +3085,13 @@ export type PresenceChanged = {
 
 /** A discount or presale code. */
 export type PriceCode = {
-  /** The text that buyers enter. Case and spaces are ignored. */
+  /** The text that buyers enter. Case, spaces, accents, character width and the form of dashes are ignored. */
   code: string;
   /** Whether the code allows buying before the on-sale starts. */
   early?: boolean;
   /** The discount on each seat. */
   off?: Reduction;
-  /** The maximum number of seats held and sold with the code. */
+  /** The maximum number of seats held and sold with the code, including those of dates added with `add_date`. */
   seats_max?: number | null;
   /** When the code expires. */
   until?: string | null;
@@ -3253,6 +3304,8 @@ export type Reduction = {
 export type Refund = {
   /** Further details of the status. */
   detail?: RefundDetail;
+  /** Whether the staff refunded an amount and left the tickets valid. */
+  is_partial?: boolean;
   /** The amount of the refund. */
   money: Money;
   /** The provider's reference for the refunded payment, if that is not the order's payment. */
@@ -3263,7 +3316,7 @@ export type Refund = {
   refund_id: string;
   /** The support request that the refund was issued for. */
   request?: ForRequest;
-  /** The refunded seats. Empty if the payment arrived too late. */
+  /** The refunded seats. Empty for a partial refund, and if the payment arrived too late. */
   seats?: Array<string>;
   /** When the refund was ordered. */
   since: string;
@@ -3273,6 +3326,28 @@ export type Refund = {
 
 /** Further details of a refund's status. "with_bank": Under way: the buyer's bank is processing the refund, which may take days. "no_funds": Under way: the operator's balance at the provider is too low. The refund is retried every hour. "came_back": Failed: the buyer's bank returned the refund. "elsewhere": Sent: issued on the payment provider's own site, not by the grid. "disputed": Sent: the buyer's bank charged the money back. "by_hand": Sent: the staff paid the buyer by other means. "to_wallet": The refund goes into the buyer's wallet. "at_counter": Failed: the order was paid at the counter, and must be refunded there. */
 export type RefundDetail = "with_bank" | "no_funds" | "came_back" | "elsewhere" | "disputed" | "by_hand" | "to_wallet" | "at_counter";
+
+/** The refund for a ticket that is returned by a deadline. */
+export type RefundOffer = {
+  /** The refunded amount. */
+  money: Money;
+  /** The refunded share of the price, in percent. */
+  percent: number;
+  /** The deadline. */
+  until: string;
+};
+
+/** Refund an amount of a paid order to its buyer. The tickets stay valid, and a later return refunds only the rest of their price. */
+export type RefundOrder = {
+  /** The ID of the event. */
+  event_id: string;
+  /** The amount to refund. */
+  money: Money;
+  /** The ID of the order. */
+  order_id: string;
+  /** The tickets whose price is reduced. By default, the amount comes first out of the money that earlier returns did not refund, and then off all tickets. */
+  tickets?: Array<string> | null;
+};
 
 /** Cancel and refund tickets of a client's order, regardless of the event's return rules. The request is solved once the refund is under way. */
 export type RefundRequest = {
@@ -3323,6 +3398,26 @@ export type RenewLogin = {
 export type RenewRecoveryCodes = {
 };
 
+/** An invoice that a correction has cancelled and replaced. */
+export type ReplacedInvoice = {
+  /** The refunds while the invoice was valid, and last its cancellation. Their totals add up to the invoice's. */
+  credit_notes: Array<TicketCreditNote>;
+  /** When the invoice was issued. */
+  issued_at: string;
+  /** The issuer's name and address. */
+  issuer: Party;
+  /** One line per ticket, and possibly an adjustment. */
+  lines: Array<TicketInvoiceLine>;
+  /** The invoice's number. */
+  number: string;
+  /** The tax included in `total`. */
+  tax: Money;
+  /** The recipient's name and address. */
+  to: Party;
+  /** The total, including tax. */
+  total: Money;
+};
+
 /** A bidder's marks and their counts. */
 export type Reputation = {
   /** The counts over all marks. */
@@ -3367,6 +3462,8 @@ export type RequestLines = {
 
 /** A request with a page of its messages. */
 export type RequestNow = {
+  /** The name in the client's profile. Only for staff. */
+  client_name?: string;
   /** The request as the staff see it. Only for staff. */
   desk?: DeskRequest;
   /** The messages, oldest first. */
@@ -3418,6 +3515,24 @@ export type ReturnStep = {
   percent: number;
 };
 
+/** The return terms of the caller's tickets in one order. */
+export type ReturnTerms = {
+  /** Whether the caller is the order's buyer, who gets all refunds. */
+  is_payer: boolean;
+  /** The `order_id` to pass to `return_tickets`. */
+  order_id: string;
+  /** The tickets that the caller holds. */
+  tickets: Array<HeldTicket>;
+};
+
+/** Get until when, and for how much, the caller can return a ticket and the other tickets that they hold of its order. */
+export type ReturnTermsQuery = {
+  /** The ID of the event. */
+  event_id: string;
+  /** The ID of a ticket that the caller holds. */
+  ticket_id: string;
+};
+
 /** A right of an event's staff. "edit": Edit the event, its hall, prices and rules. "orders": Find buyers and orders, reseat ticket holders, resend tickets and issue invoices. "refunds": Take tickets back and manage their refunds. "counter": Sell at the counter, including seats that are held back. "doors": Check in tickets. "figures": See the revenue. "own": Appoint staff and cancel the event. Only hosts and managers have this right. */
 export type Right = "edit" | "orders" | "refunds" | "counter" | "doors" | "figures" | "own";
 
@@ -3437,6 +3552,9 @@ export type RoomPhase = "gathering" | "sealed" | "open";
 export type RoomRate = {
   rate_per_minute: number;
 };
+
+/** The type of a row, which determines how its places are grouped. "seats": Seats side by side. "standing": Standing places, which have no neighbours. "table": A table, whose free seats are sold together. */
+export type RowKind = "seats" | "standing" | "table";
 
 /** The rules for all orders of an event have changed. */
 export type RulesSet = {
@@ -3540,15 +3658,17 @@ export type SalePaddles = {
   total: number;
 };
 
-/** The rules for all orders of an event. */
+/** An event's sales policy and status. */
 export type SaleRules = {
   /** How many days seats stay reserved for slow payment methods. */
   bank_days?: number;
   /** Present if the event is cancelled. */
   cancelled?: Cancelled;
+  /** Present if the event was moved to another date: check-ins up to this time no longer count. */
+  check_ins_lapsed_at?: string;
   /** Present if the event was rescheduled or relocated after tickets were sold. */
   moved?: EventMoved;
-  /** The return policy, earliest step first. */
+  /** The return policy for new orders, earliest step first. `return_terms` has that of an existing order. */
   returns?: Array<ReturnStep>;
   /** The time zone in which the event's times are shown, such as `America/New_York`, if it is not the operator's. */
   time_zone?: string;
@@ -3557,8 +3677,8 @@ export type SaleRules = {
 /** The status of a sale. "draft": Visible only to the staff. "open": Published, with lots that have not ended. "ended": All lots have ended. Invoices are issued and deposits are returned. "cancelled": Like `ended`, but the lots that had not ended were withdrawn. */
 export type SaleStage = "draft" | "open" | "ended" | "cancelled";
 
-/** An immediate change to an on-sale. "open": Start the on-sale, or resume it after it was closed. "close": End the on-sale. Existing holds can still be paid for. "usual_end": Restore the default end, two hours after the event starts. */
-export type SaleStep = "open" | "close" | "usual_end";
+/** An immediate change to an on-sale. "open": Start the on-sale, or resume it after it was closed. "close": End the on-sale. Existing holds can still be paid for. "usual_end": Restore the default end, two hours after the event starts. "by_hand": Sell nothing, except with presale codes, until the on-sale is opened with `open`. */
+export type SaleStep = "open" | "close" | "usual_end" | "by_hand";
 
 /** The terms of a sale. After it is published, only `title`, `description`, `place` and `staff` can change. */
 export type SaleTerms = {
@@ -3847,7 +3967,7 @@ export type SetReceivers = {
   receivers: Array<Receiver>;
 };
 
-/** Set until when buyers can return tickets, and what share of the price is refunded. */
+/** Set until when buyers can return tickets, and what share of the price is refunded. Existing orders keep any better policy. */
 export type SetReturns = {
   /** The ID of the event. */
   event_id: string;
@@ -3927,6 +4047,16 @@ export type Settlement = {
   tax: Money;
 };
 
+/** A code whose limit counts for several dates of a show together. */
+export type SharedCodeUse = {
+  /** The discount or presale code. */
+  code: string;
+  /** How many of this date's `seats_max` other dates have used or set aside. Unused ones come back when they are needed. */
+  lent: number;
+  /** The date whose `seats_max` applies, and on which it can be changed. Absent if that is this date. */
+  limit_at?: string;
+};
+
 /** The public view of an event. */
 export type Show = {
   /** The content of the event's page. */
@@ -3935,6 +4065,10 @@ export type Show = {
   artist: string;
   /** The issuer and tax rate of invoices. */
   billing: EventBilling;
+  /** Whether the organiser has closed the on-sale. It stays closed when the event is moved. */
+  closed_by_hand?: boolean;
+  /** Whether the event is an unpublished draft, which only its host and staff see. */
+  draft?: boolean;
   /** The ID of the event. */
   event_id: string;
   /** The fee that each price includes. */
@@ -3945,7 +4079,7 @@ export type Show = {
   hall_version: number;
   /** How long a hold lasts. */
   hold_seconds: number;
-  /** The most seats per buyer, counting held and sold seats together. */
+  /** The most seats per buyer, counting held, bought and transferred seats together. */
   max_seats_per_buyer: number;
   /** The event's name. */
   name: string;
@@ -3953,6 +4087,8 @@ export type Show = {
   off_sale_at?: string;
   /** When the on-sale starts. */
   on_sale_at: string;
+  /** Whether the on-sale waits for the organiser to open it. `on_sale_at` is then only a placeholder. */
+  opens_by_hand?: boolean;
   /** Prices by date. The first phase that has not ended applies; after the last one, list prices do. */
   phases: Array<PhasePrices>;
   /** The distinct list prices in the hall, ascending. */
@@ -3971,8 +4107,12 @@ export type Show = {
 export type ShowCard = {
   /** The ID of the performer's artist page. */
   artist_id?: string;
+  /** Whether the organiser has closed the on-sale. It stays closed when the event is moved. */
+  closed_by_hand?: boolean;
   /** When the doors open. */
   doors_at?: string;
+  /** Whether the event is an unpublished draft, which only its host and staff see. */
+  draft?: boolean;
   /** The hall's version, which each edit of the hall increments. Use it to request the layout. */
   hall_version: number;
   /** The minimum age, in years. */
@@ -3981,6 +4121,8 @@ export type ShowCard = {
   not_for_sale: number;
   /** When the on-sale ends, if it has an end. */
   off_sale_at?: string;
+  /** Whether the on-sale waits for the organiser to open it. `on_sale_at` is then only a placeholder. */
+  opens_by_hand?: boolean;
   /** The lowest and highest price in each phase. */
   phases?: Array<PhasePrices>;
   /** The ID of the event's main picture. */
@@ -4042,12 +4184,18 @@ export type ShowTerms = {
   about: AboutEvent;
   /** The issuer and tax rate of invoices. */
   billing: EventBilling;
+  /** Whether the organiser has closed the on-sale. It stays closed when the event is moved. */
+  closed_by_hand?: boolean;
+  /** Whether the event is an unpublished draft, which only its host and staff see. */
+  draft?: boolean;
   /** The ID of the event. */
   event_id: string;
   /** Prices by group. */
   groups: Array<PriceGroup>;
-  /** When the on-sale ends, if that was set explicitly. */
+  /** When the on-sale ends, if that was set explicitly or the on-sale was closed by hand. */
   off_sale_at?: string;
+  /** Whether the on-sale waits for the organiser to open it. `on_sale_at` is then only a placeholder. */
+  opens_by_hand?: boolean;
   /** Prices by date. */
   phases: Array<PricePhase>;
   /** The operator's fee and commission. */
@@ -4183,6 +4331,8 @@ export type StaffNow = {
   load: number;
   /** The display name that clients see. */
   name?: string;
+  /** The name in the member's profile, which clients do not see. Absent in the topic's snapshot. */
+  profile_name?: string;
   /** The number of the member's open requests. */
   requests: number;
   /** The member's role at the desk. */
@@ -4238,9 +4388,11 @@ export type TicketCame = {
   user: string;
 };
 
-/** A credit note for a refund made after the invoice was issued. */
+/** A credit note for a refund made after the invoice was issued, or for the invoice's cancellation. */
 export type TicketCreditNote = {
-  /** When the refund was ordered. */
+  /** Whether the note cancels the rest of an invoice that was replaced. No money is refunded for it. */
+  is_cancellation?: boolean;
+  /** When the refund was ordered, or the invoice was cancelled. */
   issued_at: string;
   /** The invoice's number with the credit note's own suffix, such as `-C1`. */
   number: string;
@@ -4248,7 +4400,7 @@ export type TicketCreditNote = {
   seats: Array<string>;
   /** The tax included in `total`. */
   tax: Money;
-  /** The refunded amount, including tax. */
+  /** The credited amount, including tax. */
   total: Money;
 };
 
@@ -4256,6 +4408,8 @@ export type TicketCreditNote = {
 export type TicketInvoice = {
   /** The refunds since the invoice was issued. */
   credit_notes: Array<TicketCreditNote>;
+  /** The event's details at checkout. Later edits of the event do not change them. */
+  event?: InvoicedEvent;
   /** The ID of the event. */
   event_id: string;
   /** When the invoice was issued. */
@@ -4268,6 +4422,8 @@ export type TicketInvoice = {
   number: string;
   /** The ID of the order. */
   order_id: string;
+  /** The order's earlier invoices, oldest first. */
+  replaced?: Array<ReplacedInvoice>;
   /** The tax included in `total`. */
   tax: Money;
   /** The tax rate. */
@@ -4544,7 +4700,7 @@ export type WriteNote = {
 };
 
 /** The code of a rejection. */
-export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "entity_full" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "unit_rejected" | "unit_failed" | "deployment_refused";
+export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused";
 
 /** The request and the response of each call, by its released name. */
 export interface Calls {
@@ -4808,6 +4964,7 @@ export interface Calls {
   rates: { sent: undefined; answer: Rates };
   read_news: { sent: ReadNews; answer: PersonSaved };
   read_plan: { sent: ReadPlan; answer: HallPlan };
+  refund_order: { sent: RefundOrder; answer: Order };
   refund_request: { sent: RefundRequest; answer: DeskRequest };
   register_to_bid: { sent: RegisterToBid; answer: Paddle };
   release_hold: { sent: {
@@ -4824,6 +4981,7 @@ export interface Calls {
   event_id: string;
 }; answer: RoomChanged };
   retry_refunds: { sent: RetryRefunds; answer: Order };
+  return_terms: { sent: ReturnTermsQuery; answer: ReturnTerms };
   run_lot: { sent: RunLot; answer: LotNow };
   sale_account: { sent: AskSaleAccount; answer: SaleAccount };
   sale_invoices: { sent: AskInvoices; answer: SaleInvoices };
