@@ -323,14 +323,17 @@ impl Gateway {
         self.shared.google.set(how);
     }
 
-    /// Returns a function that gives an email's template fields and attached tickets. Page URLs start with `/`.
+    /// Returns a function that gives an email's template fields and attached tickets, in a language. Page URLs start with `/`.
     pub fn mail_content_source(
         &self,
-    ) -> impl Fn(UserId, Mail) -> BoxFuture<'static, MailContent> + Send + Sync + 'static {
+    ) -> impl Fn(UserId, Mail, Option<String>) -> BoxFuture<'static, MailContent> + Send + Sync + 'static
+    {
         let shared = Arc::clone(&self.shared);
-        move |user, mail| {
+        move |user, mail, language| {
             let shared = Arc::clone(&shared);
-            Box::pin(async move { code_on_error(mails::content(&shared, user, &mail).await) })
+            Box::pin(async move {
+                code_on_error(mails::content(&shared, user, &mail, language.as_deref()).await)
+            })
         }
     }
 

@@ -1,4 +1,4 @@
-//! A ticket for Apple Wallet: a zipped package with its description, signed by the house's certificate (PKCS #7, detached).
+//! A ticket for Apple Wallet: a zipped package with its description, signed with the operator's certificate (PKCS #7, detached).
 
 use std::io::{Cursor, Write};
 use std::time::Duration;
@@ -39,12 +39,12 @@ const ICONS: [(&str, &[u8]); 2] = [
     ("icon@2x.png", include_bytes!("icon@2x.png")),
 ];
 
-/// Of what a pass shows to be known; Apple wants 16 characters or more.
+/// The length of a pass's authentication token. Apple requires at least 16 characters.
 const TOKEN_BYTES: usize = 24;
 
 pub(super) struct ApplePass;
 
-/// Where phones ask for passes that have changed, and the secret by which they are known.
+/// The web service from which phones fetch updated passes, and the key that authenticates them.
 #[derive(Clone, Debug)]
 pub struct PassService {
     url: String,
@@ -52,28 +52,28 @@ pub struct PassService {
 }
 
 impl PassService {
-    /// At this address, which begins with `https://`; the key is the grid's.
+    /// `url` must start with `https://`.
     #[must_use]
     pub fn new(url: String, ticket_key: &[u8; 32]) -> Self {
         let key = hmac::Key::new(hmac::HMAC_SHA256, ticket_key);
         Self { url, key }
     }
 
-    /// What a pass shows to be known.
+    /// A pass's authentication token.
     fn token(&self, serial: &str) -> String {
         let tag = hmac::sign(&self.key, format!("saved pass {serial}").as_bytes());
         URL_SAFE_NO_PAD.encode(&tag.as_ref()[..TOKEN_BYTES])
     }
 }
 
-/// What has phones ask for their passes.
+/// The settings for the push notification that makes phones update their passes.
 #[derive(Clone)]
 pub struct ApplePush {
-    /// Apple's address.
+    /// The URL of Apple's push service.
     pub url: String,
     /// The pass type.
     pub topic: String,
-    /// Certificate and key, in PEM: Apple knows the house by them.
+    /// The client certificate and its key, in PEM.
     pub identity: (Vec<u8>, Vec<u8>),
 }
 
@@ -84,7 +84,7 @@ impl std::fmt::Debug for ApplePush {
     }
 }
 
-/// A pass's number, by which phones ask for it: it says which ticket it is.
+/// A pass's serial number, which identifies its ticket.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "plain names")]
 pub struct Serial {
@@ -103,7 +103,7 @@ impl std::fmt::Display for Serial {
 }
 
 impl Serial {
-    /// Reads one; `None` for what is none.
+    /// Parses a serial number; `None` if it is malformed.
     #[must_use]
     pub fn read(text: &str) -> Option<Self> {
         let bytes = URL_SAFE_NO_PAD.decode(text).ok()?;
@@ -116,7 +116,7 @@ impl Serial {
     }
 }
 
-/// The house's pass type.
+/// The operator's pass type, with its certificates.
 #[derive(Debug)]
 pub(super) struct AppleIssuer {
     settings: ApplePassSettings,
@@ -137,7 +137,7 @@ impl AppleIssuer {
             text.map_err(|error| format!("{}: {error}", path.display()))
         };
         let certificate = |path: &std::path::PathBuf| {
-            // Exports of a keychain have words before it.
+            // Keychain exports have text before the certificate.
             let text = read(path)?;
             let begin = text.find("-----BEGIN CERTIFICATE-----").unwrap_or(0);
             Certificate::from_pem(&text[begin..])
@@ -243,26 +243,26 @@ impl AppleIssuer {
 
     fn describe(&self, ticket: &PrintedTicket, house: &Issuer) -> Value {
         let field = |key: &str, label: &str, value: &str| json!({"key": key, "label": label, "value": value});
-        let event = &ticket.event;
+        let (event, labels) = (&ticket.event, &ticket.language.labels);
         let at = event
             .begins(house)
             .strftime("%Y-%m-%dT%H:%M:%S%:z")
             .to_string();
         let date = json!({
-            "key": "date", "label": "Date", "value": at,
+            "key": "date", "label": labels.date, "value": at,
             "dateStyle": "PKDateStyleMedium", "timeStyle": "PKDateStyleShort",
-            // Else a phone elsewhere tells its own time.
+            // Otherwise a phone in another time zone shows its local time.
             "ignoresTimeZone": true,
         });
         let mut more = Vec::new();
         if !event.place.is_empty() {
-            more.push(field("place", "Where", &event.place));
+            more.push(field("place", labels.venue, &event.place));
         }
         if let Some(holder) = &ticket.holder {
-            more.push(field("holder", "Name", holder));
+            more.push(field("holder", labels.holder, holder));
         }
         if let Some(group) = &ticket.group {
-            more.push(field("group", "For", group));
+            more.push(field("group", labels.group, group));
         }
         let serial = Serial {
             event_id: event.event_id,
@@ -276,17 +276,17 @@ impl AppleIssuer {
             "teamIdentifier": self.settings.team,
             "organizationName": self.settings.organisation,
             "serialNumber": serial,
-            "description": format!("Ticket for {}", event.name),
+            "description": format!("{}: {}", labels.ticket, event.name),
             "logoText": self.settings.organisation,
             "relevantDate": at,
             "barcodes": [{
                 "format": "PKBarcodeFormatQR", "message": ticket.code, "messageEncoding": "iso-8859-1",
             }],
             "eventTicket": {
-                "primaryFields": [field("event", "Event", &event.name)],
-                "secondaryFields": [date, field("seat", "Seat", &ticket.seat)],
+                "primaryFields": [field("event", labels.event, &event.name)],
+                "secondaryFields": [date, field("seat", labels.seat, &ticket.seat)],
                 "auxiliaryFields": more,
-                "backFields": [field("price", "Price", &ticket.price)],
+                "backFields": [field("price", labels.price, &ticket.language.money(&ticket.price))],
             },
         });
         if let Some(service) = &self.service {

@@ -1,16 +1,16 @@
-//! The event for people's calendars (RFC 5545), at the hall's time.
+//! The event as an iCalendar entry (RFC 5545), in the venue's time zone.
 
 use jiff::Zoned;
 use jiff::tz::Offset;
 
 use super::{Issuer, PrintedTicket, TicketFormat, Unwritable};
 
-/// Lines are no longer than this, in bytes, and go on after a space.
+/// Longer lines are folded.
 const LINE_BYTES_MAX: usize = 75;
 
 pub(super) struct CalendarEntry;
 
-/// A text with nothing in it that means something.
+/// Escapes a TEXT value, and drops control characters.
 fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
@@ -44,7 +44,7 @@ fn offset(offset: Offset) -> String {
     format!("{sign}{:02}{:02}", minutes / 60, minutes % 60)
 }
 
-/// What the hall's clocks are at the event's time: calendars know no zone that is not described to them.
+/// Defines the venue's UTC offset at the event's start, because a `TZID` needs its `VTIMEZONE`.
 fn describe_zone(out: &mut String, begins: &Zoned, name: &str) {
     let offset = offset(begins.offset());
     add(out, "BEGIN", "VTIMEZONE");
@@ -82,7 +82,7 @@ impl TicketFormat for CalendarEntry {
         add(&mut out, "UID", &format!("{}@spacegrid", event.event_id));
         let now = jiff::Timestamp::now().strftime("%Y%m%dT%H%M%SZ");
         add(&mut out, "DTSTAMP", &now.to_string());
-        // A higher one takes the place of what a calendar has.
+        // An entry with a higher sequence number replaces the saved one.
         add(&mut out, "SEQUENCE", &(event.moved_ms / 60_000).to_string());
         match zone {
             Some(name) => {

@@ -1,4 +1,4 @@
-//! Ticket codes: a ticket's facts with an Ed25519 signature, as text for a QR code.
+//! Ticket codes: a ticket's IDs and seat with an Ed25519 signature, as text for a QR code.
 //!
 //! A code is `base64url(version ‖ ticket id ‖ event id ‖ seat ‖ signature)`, the same for the same
 //! ticket and key, and can be verified offline with the public key. The secret key never enters the
@@ -28,7 +28,7 @@ impl std::fmt::Debug for TicketSigner {
 }
 
 impl TicketSigner {
-    /// One with the grid's secret key.
+    /// Creates a signer with the grid's secret key.
     #[must_use]
     pub fn new(key: &[u8; 32]) -> Self {
         Self {
@@ -48,7 +48,7 @@ impl TicketSigner {
         self.key.sign(bytes).to_bytes()
     }
 
-    /// Whether it was this key that signed.
+    /// Verifies a signature of [`Self::sign`].
     #[must_use]
     pub fn is_signed(&self, bytes: &[u8], signature: &[u8]) -> bool {
         Signature::from_slice(signature)
@@ -99,7 +99,7 @@ pub fn verify_ticket_code(public_key: &str, code: &str) -> Option<VerifiedTicket
     read(&key_of(public_key)?, code).ok()
 }
 
-/// The same for what a scanner has typed, on whichever keyboard the computer believes to have.
+/// Verifies a code that a scanner has typed, in any of the common keyboard layouts.
 ///
 /// # Errors
 /// [`NotRead`] says whether it is a code at all.
@@ -132,7 +132,7 @@ fn read(key: &VerifyingKey, code: &str) -> Result<VerifiedTicket, NotRead> {
     let (signed, signature) = bytes.split_at(bytes.len() - SIGNATURE_BYTES);
     let signature = Signature::from_slice(signature);
     let is_signed = signature.is_ok_and(|signature| key.verify(signed, &signature).is_ok());
-    // A text that was read with the wrong keys has numbers in it that are none.
+    // Text in the wrong keyboard layout decodes to invalid IDs.
     let is_number = |id: Uuid| id.get_variant() == uuid::Variant::RFC4122;
     match is_signed {
         true => Ok(ticket),
@@ -143,7 +143,7 @@ fn read(key: &VerifyingKey, code: &str) -> Result<VerifiedTicket, NotRead> {
     }
 }
 
-/// What a code says, signed or not.
+/// Decodes a code without checking its signature.
 fn parts(bytes: &[u8]) -> Option<VerifiedTicket> {
     let signed = bytes.get(..bytes.len().checked_sub(SIGNATURE_BYTES)?)?;
     if signed.first() != Some(&CODE_VERSION) || signed.len() < SEAT_START {

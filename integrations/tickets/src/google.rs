@@ -1,4 +1,4 @@
-//! A ticket for Google Wallet: the address that adds it there, with the ticket in it, signed by the house's account.
+//! A ticket for Google Wallet: a link that contains the ticket, signed with the operator's service account.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -9,38 +9,38 @@ use serde_json::{Value, json};
 use super::rsa_key::RsaKey;
 use super::{Issuer, PrintedEvent, PrintedTicket, TicketFormat, Unwritable};
 
-/// Browsers cut longer ones.
+/// Browsers truncate longer links.
 const LINK_BYTES_MAX: usize = 1_800;
-/// Names are cut to so many characters where a link is too long with them.
+/// The length to which names are truncated if the link is too long.
 const SHORT_CHARS: usize = 40;
-/// How long Google may take to give a token for what is signed now, in seconds: the longest that it allows.
+/// The lifetime of an OAuth assertion, in seconds: Google's maximum.
 const ASSERTION_S: i64 = 3_600;
 const SAVE_URL: &str = "https://pay.google.com/gp/v/save/";
 
 pub(super) struct GooglePass;
 
-/// The house's account.
+/// The operator's service account.
 #[derive(Debug)]
 pub(super) struct GoogleIssuer {
     issuer: String,
     organisation: String,
     mail: String,
     key: RsaKey,
-    /// Where the account gets tokens; without it Google is asked nothing.
+    /// The OAuth token endpoint. Without it, Google's API is never called.
     token_url: Option<String>,
     api_url: String,
 }
 
-/// What Google is to know of an event, so that saved tickets show it as it is.
+/// The request that creates or updates an event's class at Google, so that saved tickets stay current.
 #[derive(Clone)]
 pub struct GoogleClass {
-    /// Google's address for it, without the class.
+    /// The API's base URL.
     pub api_url: String,
-    /// Where the assertion is changed for a token.
+    /// The endpoint that exchanges the assertion for a token.
     pub token_url: String,
-    /// Says who asks, signed by the house's account.
+    /// The OAuth assertion, signed with the service account's key.
     pub assertion: String,
-    /// The event as Google describes it; `id` names it.
+    /// The `EventTicketClass`, with its `id`.
     pub class: Value,
 }
 
@@ -79,7 +79,7 @@ impl GoogleIssuer {
         format!("{}.{}", self.issuer, event.event_id)
     }
 
-    /// An event as Google describes it, with names of at most so many characters.
+    /// An event's `EventTicketClass`, with names truncated to `chars_max`.
     fn class(&self, event: &PrintedEvent, house: &Issuer, chars_max: usize) -> Value {
         let short = |text: &str| text.chars().take(chars_max).collect::<String>();
         let mut class = json!({
@@ -128,7 +128,7 @@ impl GoogleIssuer {
         }))
     }
 
-    /// The address that adds a ticket.
+    /// The link that adds a ticket to the wallet.
     fn link(&self, object: &Value, classes: &[Value]) -> Result<String, Unwritable> {
         let claims = json!({
             "iss": self.mail,
@@ -143,7 +143,11 @@ impl GoogleIssuer {
 }
 
 fn localized(text: &str) -> Value {
-    json!({"defaultValue": {"language": "en", "value": text}})
+    localized_in("en", text)
+}
+
+fn localized_in(language: &str, text: &str) -> Value {
+    json!({"defaultValue": {"language": language, "value": text}})
 }
 
 impl TicketFormat for GooglePass {
@@ -168,7 +172,7 @@ impl TicketFormat for GooglePass {
             "classId": account.class_id(event),
             "state": "ACTIVE",
             "ticketNumber": ticket.ticket_id,
-            "seatInfo": {"seat": localized(&ticket.seat)},
+            "seatInfo": {"seat": localized_in(ticket.language.tag, &ticket.seat)},
             "barcode": {"type": "QR_CODE", "value": ticket.code},
         });
         if let Some(holder) = &ticket.holder {

@@ -1,12 +1,12 @@
-//! Codes that a hand scanner has typed on a computer which believes to have another keyboard.
+//! Corrects codes that a hand scanner has typed on a computer with another keyboard layout.
 //!
 //! Such a scanner presses the keys of an American keyboard. A German computer reads a `z` where it pressed `y`, an Italian one
-//! a `?` for `_`. Which keyboard it was, the code's signature tells: only the right reading is signed.
+//! a `?` for `_`. The signature identifies the layout, because only the right reading verifies.
 
-/// The characters of codes, in this order, and what arrives in their place.
+/// The characters that codes consist of.
 const KEYS: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
 
-/// Each as it types [`KEYS`].
+/// The characters that each layout produces for [`KEYS`].
 const KEYBOARDS: [&str; 13] = [
     // Italian, Spanish, Portuguese, Latin American.
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789'?",
@@ -36,7 +36,7 @@ const KEYBOARDS: [&str; 13] = [
     "фисвуапршолдьтщзйкыегмцчняФИСВУАПРШОЛДЬТЩЗЙКЫЕГМЦЧНЯ0123456789-_",
 ];
 
-/// A text as it was meant by whoever typed it on one of these keyboards; `None` where a character is none of its.
+/// Maps a text from one layout back to [`KEYS`]; `None` if the layout lacks one of its characters.
 fn put_right(text: &str, keyboard: &str) -> Option<String> {
     let key = |typed: char| {
         let place = keyboard.chars().position(|one| one == typed)?;
@@ -45,7 +45,7 @@ fn put_right(text: &str, keyboard: &str) -> Option<String> {
     text.chars().map(key).collect()
 }
 
-/// Small letters for capitals, and the other way round: what a key for capitals that was left pressed does.
+/// Swaps upper and lower case, as Caps Lock does.
 fn with_other_case(text: &str) -> String {
     let other = |one: char| -> Vec<char> {
         match one.is_uppercase() {
@@ -57,7 +57,7 @@ fn with_other_case(text: &str) -> String {
     text.chars().flat_map(other).collect()
 }
 
-/// What may have been meant by a text, the likeliest first.
+/// The possible readings of a text, the likeliest first.
 pub(crate) fn readings(text: &str) -> impl Iterator<Item = String> {
     let texts = [text.to_owned(), with_other_case(text)];
     let plain = texts.clone().into_iter();

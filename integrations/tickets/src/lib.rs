@@ -17,6 +17,7 @@ mod calendar;
 mod code;
 mod google;
 mod keyboards;
+mod language;
 mod page;
 mod picture;
 mod rsa_key;
@@ -35,73 +36,76 @@ pub use apple::{ApplePush, PassService, Serial};
 pub use code::{NotRead, TicketSigner, VerifiedTicket, read_scanned, verify_ticket_code};
 pub use google::GoogleClass;
 use google::GoogleIssuer;
+pub use language::{Language, Place, with_separators, zone_name};
 pub use page::pages;
 pub use picture::picture as scan_code;
 use text::Typesetter;
 
-/// An event, as it stands on tickets.
+/// The details of an event that tickets show.
 #[derive(Clone, Debug)]
 pub struct PrintedEvent {
-    /// Which.
+    /// The event's ID.
     pub event_id: Uuid,
-    /// What it is called.
+    /// The event's name.
     pub name: String,
-    /// Who performs, and where.
+    /// The artist and the venue.
     pub place: String,
-    /// When it begins, in milliseconds since the Unix epoch.
+    /// The start, in milliseconds since the Unix epoch.
     pub starts_ms: u64,
-    /// The hall's, where that is not the house's.
+    /// The venue's time zone, if it differs from the operator's.
     pub zone: Option<TimeZone>,
-    /// When it was moved last, in the same milliseconds; 0 for never.
+    /// When the event was last rescheduled, in milliseconds since the Unix epoch; 0 for never.
     pub moved_ms: u64,
-    /// Whether it does not take place.
+    /// Whether the event is cancelled.
     pub is_cancelled: bool,
 }
 
-/// What stands on a ticket.
+/// The content of a ticket.
 #[derive(Clone, Debug)]
 pub struct PrintedTicket {
-    /// Which.
+    /// The ticket's ID.
     pub ticket_id: Uuid,
-    /// For what.
+    /// The language of the ticket's fixed texts, date and price.
+    pub language: &'static Language,
+    /// The event that the ticket admits to.
     pub event: PrintedEvent,
-    /// As people say it.
+    /// The seat's name in that language: see [`Language::place`].
     pub seat: String,
-    /// As the grid calls it.
+    /// The seat's label, such as `Stalls-3-12`.
     pub seat_label: String,
-    /// Whose it is, if they have said what they are called.
+    /// The holder's name, if they gave one.
     pub holder: Option<String>,
-    /// For whom it is, where it is not for everybody.
+    /// The price group of a concession ticket.
     pub group: Option<String>,
-    /// With its currency.
+    /// The price with its currency, such as `1200.00 EUR`.
     pub price: String,
-    /// What is scanned at the door.
+    /// The signed code that is scanned at the door.
     pub code: String,
-    /// Whether Google has been told of the event: then its link says less.
+    /// Whether the event is registered with Google Wallet, so that the link can omit its details.
     pub is_known_to_google: bool,
 }
 
-/// Why a ticket cannot be written: a bug, or a font that is none.
+/// A ticket cannot be rendered, because of a bug or an invalid font.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct Unwritable(pub(crate) String);
 
-/// What the house has set for all tickets.
+/// The operator's settings for all tickets.
 #[derive(Debug, Default)]
 pub struct Issuer {
     time_zone: Option<TimeZone>,
     font: Option<Vec<u8>>,
     apple: Option<AppleIssuer>,
     google: Option<GoogleIssuer>,
-    /// Made when the first page is printed: it looks for all fonts of the machine.
+    /// Created for the first PDF, because it scans all installed fonts.
     typesetter: OnceLock<Mutex<Typesetter>>,
 }
 
 impl Issuer {
-    /// `font` is for scripts that no other font here has, `service` tells phones of changes.
+    /// `font` covers scripts that the other fonts lack. `service` is the web service from which phones update their passes.
     ///
     /// # Errors
-    /// What is wrong with the accounts for passes.
+    /// If the Apple or Google credentials are invalid.
     pub fn new(
         time_zone: Option<TimeZone>,
         font: Option<Vec<u8>>,
@@ -119,20 +123,20 @@ impl Issuer {
         })
     }
 
-    /// The clocks by which times are told where an event has none of its own.
+    /// The time zone of events that have none of their own.
     #[must_use]
     pub fn time_zone(&self) -> TimeZone {
         self.time_zone.clone().unwrap_or_else(TimeZone::system)
     }
 
-    /// The names of the passes for phones that are to be had.
+    /// The names of the wallet pass formats that are configured.
     #[must_use]
     pub fn passes(&self) -> Vec<&'static str> {
         let offered = PASSES.iter().filter(|format| format.is_offered(self));
         offered.map(|format| format.name()).collect()
     }
 
-    /// What Google is to be told of an event; `None` where the house has no account that may.
+    /// The request that registers an event with Google Wallet; `None` without an account that may call its API.
     ///
     /// # Errors
     /// When the account's key cannot sign.
@@ -143,13 +147,13 @@ impl Issuer {
         }
     }
 
-    /// How phones with Apple's wallet are told that there is something new; `None` where no pass says how to ask for it.
+    /// The settings for push notifications to Apple Wallet; `None` if passes name no web service.
     #[must_use]
     pub fn apple_push(&self) -> Option<ApplePush> {
         self.apple.as_ref()?.push()
     }
 
-    /// Whether a request is of whoever has the pass; `token` is what the pass says.
+    /// Whether `token` is the authentication token of this pass.
     #[must_use]
     pub fn is_pass_known(&self, pass_type: &str, serial: &str, token: &str) -> bool {
         let apple = self.apple.as_ref();
@@ -162,53 +166,46 @@ impl Issuer {
     }
 }
 
-/// A form of a ticket.
+/// A file format for tickets.
 pub trait TicketFormat: Sync {
-    /// The end of its address, `/v1/me/tickets/{ticket_id}/…`.
+    /// The last segment of its URL, `/v1/me/tickets/{ticket_id}/…`.
     fn name(&self) -> &'static str;
     /// Its content type.
     fn media_type(&self) -> &'static str;
-    /// Whether the house has what it takes.
+    /// Whether the operator has configured the format.
     fn is_offered(&self, _house: &Issuer) -> bool {
         true
     }
-    /// Its bytes.
+    /// Renders a ticket.
     ///
     /// # Errors
     /// See [`Unwritable`].
     fn write(&self, ticket: &PrintedTicket, house: &Issuer) -> Result<Vec<u8>, Unwritable>;
 }
 
-/// The one that people print, and get by mail.
+/// The PDF, which is also attached to emails.
 pub static PAGE: &dyn TicketFormat = &page::PdfPage;
 
-/// The one for calendars.
+/// The iCalendar entry.
 pub static CALENDAR: &dyn TicketFormat = &calendar::CalendarEntry;
 
-/// Apple's.
+/// The Apple Wallet pass.
 pub static APPLE: &dyn TicketFormat = &apple::ApplePass;
 
-/// Google's.
+/// The link that adds a ticket to Google Wallet.
 pub static GOOGLE: &dyn TicketFormat = &google::GooglePass;
 
-/// Those for the wallets of phones.
 static PASSES: [&dyn TicketFormat; 2] = [APPLE, GOOGLE];
 
-/// All of them.
+/// All formats.
 pub static FORMATS: [&dyn TicketFormat; 5] = [&picture::Picture, PAGE, CALENDAR, APPLE, GOOGLE];
 
 impl PrintedEvent {
-    /// When it begins, by the clocks of the hall.
+    /// The start, in the venue's time zone.
     fn begins(&self, house: &Issuer) -> Zoned {
         let starts_ms = i64::try_from(self.starts_ms).unwrap_or(i64::MAX);
         let at = jiff::Timestamp::from_millisecond(starts_ms).unwrap_or(jiff::Timestamp::MAX);
         at.to_zoned(self.zone.clone().unwrap_or_else(|| house.time_zone()))
-    }
-
-    /// The same for people.
-    fn starts_at(&self, house: &Issuer) -> String {
-        let at = self.begins(house);
-        at.strftime("%A, %-d %B %Y, %H:%M %Z").to_string()
     }
 }
 
@@ -221,6 +218,7 @@ mod fixtures {
     pub(super) fn ticket(event: &str) -> PrintedTicket {
         PrintedTicket {
             ticket_id: Uuid::from_u128(1),
+            language: Language::of([]),
             event: PrintedEvent {
                 event_id: Uuid::from_u128(2),
                 name: event.to_owned(),
@@ -240,7 +238,7 @@ mod fixtures {
         }
     }
 
-    /// Whether OpenSSL does that; `false`, loudly, also where there is none.
+    /// Whether an OpenSSL command succeeds. Without OpenSSL, the test is reported as skipped.
     pub(super) fn openssl(arguments: &str) -> bool {
         let done = Command::new("openssl").args(arguments.split(' ')).output();
         match done {

@@ -1,4 +1,4 @@
-//! A page to print or keep: a PDF with the code and everything that a person wants to know on the way there.
+//! The PDF ticket: one page with the event, the seat, the price and the QR code.
 
 use krilla::Document;
 use krilla::color::rgb;
@@ -17,12 +17,12 @@ use super::{Issuer, PrintedTicket, TicketFormat, Unwritable};
 const PAGE: (f32, f32) = (420.0, 595.0);
 const MARGIN: f32 = 40.0;
 const CODE_SIZE: f32 = 230.0;
-/// White around the code, in its own dots.
+/// The quiet zone around the QR code, in modules.
 const QUIET_DOTS: f32 = 4.0;
-/// Lines of a title, and of everything else; what is longer is cut. So the code is on the page, whatever stands above it.
+/// Longer titles and other texts are truncated, so that the QR code always fits on the page.
 const TITLE_LINES_MAX: usize = 3;
 const LINES_MAX: usize = 2;
-/// Letters of a title, in points.
+/// The title's font size, in points.
 const TITLE_SIZE: f32 = 24.0;
 
 pub(super) struct PdfPage;
@@ -57,7 +57,7 @@ fn black() -> Fill {
     }
 }
 
-/// Draws the code with its left upper corner there.
+/// Draws the code at the position of its top left corner.
 fn draw_code(
     surface: &mut Surface<'_>,
     code: &str,
@@ -104,7 +104,8 @@ impl TicketFormat for PdfPage {
 pub fn pages(tickets: &[PrintedTicket], house: &Issuer) -> Result<Vec<u8>, Unwritable> {
     let mut document = Document::new();
     if let Some(first) = tickets.first() {
-        document.set_metadata(Metadata::new().title(first.event.name.clone()));
+        let metadata = Metadata::new().title(first.event.name.clone());
+        document.set_metadata(metadata.language(first.language.tag.to_owned()));
     }
     for ticket in tickets {
         add_page(&mut document, ticket, house)?;
@@ -134,15 +135,16 @@ fn add_page(
     column.write(&event.name, TITLE_SIZE);
     column.write(&event.place, 13.0);
     column.y += 8.0;
-    column.write(&event.starts_at(house), 13.0);
+    column.write(&ticket.language.date(&event.begins(house)), 13.0);
     column.y += 8.0;
     column.write(&ticket.seat, 18.0);
     if let Some(holder) = &ticket.holder {
         column.write(holder, 13.0);
     }
+    let price = ticket.language.money(&ticket.price);
     match &ticket.group {
-        Some(group) => column.write(&format!("{group}: {}", ticket.price), 13.0),
-        None => column.write(&ticket.price, 11.0),
+        Some(group) => column.write(&format!("{group}: {price}"), 13.0),
+        None => column.write(&price, 11.0),
     }
     let top = column.y + 14.0;
     draw_code(
@@ -155,10 +157,7 @@ fn add_page(
         typesetter: &mut typesetter,
         y: top + CODE_SIZE + 4.0,
     };
-    column.write(
-        "One person comes in with this code, once. Whoever has a copy of it can be first.",
-        9.0,
-    );
+    column.write(ticket.language.admission, 9.0);
     surface.finish();
     page.finish();
     Ok(())

@@ -1,4 +1,4 @@
-//! A house's private RSA key, as Apple and Google want signatures by one.
+//! The operator's private RSA key, which signs Apple's and Google's passes.
 
 use ring::rand::SystemRandom;
 use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair};

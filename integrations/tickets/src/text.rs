@@ -1,7 +1,7 @@
-//! Text on paper: in every script that a font of this machine has, from right to left where it is written so.
+//! Typesets text for PDFs, in every script that an installed font covers, including right-to-left scripts.
 //!
-//! A font of the program comes first, then the house's own, then whatever is installed. A character that none of them has is
-//! left out, for a box says nothing to anybody, and whoever runs the house hears of it.
+//! The built-in font comes first, then the operator's font, then the installed fonts. A character that no font has is omitted
+//! instead of printed as a box, and logged.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,22 +16,22 @@ use krilla::geom::Point;
 use krilla::surface::Surface;
 use krilla::text::{Font, GlyphId, KrillaGlyph};
 
-/// How the program's own fonts are called here, the best one first.
+/// The family names of the built-in fonts, in order of preference.
 const OWN: [(&str, &[u8]); 3] = [
     ("Ticket", epaint_default_fonts::UBUNTU_LIGHT),
     ("Ticket Mono", epaint_default_fonts::HACK_REGULAR),
     ("Ticket Emoji", epaint_default_fonts::NOTO_EMOJI_REGULAR),
 ];
-/// And the house's.
+/// The family name of the operator's font.
 const HOUSES: &str = "Ticket House";
-/// Fonts of pictures, which paper does not need: their characters are in the program's own.
+/// Colour emoji fonts are skipped, because a built-in font has their characters.
 const PICTURES: [&str; 3] = ["Noto Color Emoji", "Apple Color Emoji", "Segoe UI Emoji"];
-/// A line's height, in parts of its letters' size.
+/// The line height, as a multiple of the font size.
 const LEADING: f32 = 1.25;
-/// Characters that are remembered to have been missing.
+/// The number of missing characters that are remembered, so that each is logged once.
 const MISSING_MAX: usize = 10_000;
 
-/// After the program's own font: the house's, then those that are made for a script.
+/// The fallback order after the built-in font: the operator's font, then fonts for the script.
 struct FontFallback;
 
 impl Fallback for FontFallback {
@@ -48,17 +48,16 @@ impl Fallback for FontFallback {
     }
 }
 
-/// A text that does not fit is cut after so many lines of a width, in points.
+/// The width in points and the number of lines at which a text is truncated.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Room {
     pub(crate) width: f32,
     pub(crate) lines: usize,
 }
 
-/// See the module.
 pub(crate) struct Typesetter {
     fonts: FontSystem,
-    /// The same fonts as the page has them.
+    /// The fonts, converted for the PDF writer.
     of_page: BTreeMap<ID, Font>,
     missing: BTreeSet<char>,
 }
@@ -69,7 +68,7 @@ impl std::fmt::Debug for Typesetter {
     }
 }
 
-/// Adds a font under a name of its own, as one of normal weight: others are found by that.
+/// Registers a font under a family name, with normal weight, because fallback fonts are matched by weight.
 fn add(fonts: &mut Database, name: &str, bytes: Arc<dyn AsRef<[u8]> + Send + Sync>) -> bool {
     let added = fonts.load_font_source(Source::Binary(bytes));
     for id in &added {
@@ -83,7 +82,7 @@ fn add(fonts: &mut Database, name: &str, bytes: Arc<dyn AsRef<[u8]> + Send + Syn
     !added.is_empty()
 }
 
-/// The fonts of the program.
+/// The built-in fonts.
 fn own() -> Database {
     let mut fonts = Database::new();
     for (name, bytes) in OWN {
@@ -92,7 +91,7 @@ fn own() -> Database {
     fonts
 }
 
-/// Families for texts that the program's own font lacks letters of: one for a whole line looks better than several.
+/// Families for texts that the built-in font does not cover. One font for a whole line looks better than several.
 const PLAIN: [&str; 8] = [
     HOUSES,
     "Noto Sans",
@@ -105,7 +104,7 @@ const PLAIN: [&str; 8] = [
 ];
 
 impl Typesetter {
-    /// One with the fonts of the program and this machine, and the house's own, if it has one. It takes a moment.
+    /// Loads the built-in fonts, the installed fonts and the operator's font. This is slow.
     pub(crate) fn new(houses: Option<Vec<u8>>) -> Self {
         let mut fonts = own();
         if houses.is_some_and(|bytes| !add(&mut fonts, HOUSES, Arc::new(bytes))) {
@@ -138,7 +137,7 @@ impl Typesetter {
 
     /// The text in the first family that has all of it, else in several.
     fn lay_out_best(&mut self, text: &str, size: f32, room: Room) -> Buffer {
-        // Emoji have a font of their own, whatever stands around them.
+        // Emoji always use their own font.
         let is_emojis = |face: &&FaceInfo| face.families.iter().any(|(name, _)| name == OWN[2].0);
         let emojis = self.fonts.db().faces().find(is_emojis).map(|face| face.id);
         let own = self.lay_out(text, size, room, OWN[0].0);
@@ -181,7 +180,7 @@ impl Typesetter {
         for line in laid_out.layout_runs().take(room.lines) {
             let y = top + line.line_y;
             bottom = top + line.line_top + line.line_height;
-            // From left to right, as they stand there: lines of some scripts are told from their other end.
+            // Sorts into visual order: right-to-left runs are listed in reverse.
             let mut glyphs: Vec<&LayoutGlyph> = line.glyphs.iter().collect();
             glyphs.sort_by(|a, b| a.x.total_cmp(&b.x));
             for run in
@@ -201,7 +200,7 @@ impl Typesetter {
         bottom
     }
 
-    /// A font as the page has it.
+    /// Converts a font for the PDF writer.
     fn font(&mut self, id: ID) -> Option<Font> {
         if let Some(known) = self.of_page.get(&id) {
             return Some(known.clone());
@@ -212,7 +211,7 @@ impl Typesetter {
         Some(font)
     }
 
-    /// Has whoever runs the house hear what cannot be printed, once a character.
+    /// Logs each unprintable character once.
     fn log_missing(&mut self, missing: &BTreeSet<char>) {
         metrics::counter!("gateway_ticket_characters_missing_total")
             .increment(missing.len() as u64);
@@ -243,7 +242,7 @@ fn drawn(glyph: &LayoutGlyph, size: f32) -> KrillaGlyph {
     )
 }
 
-/// Whether a text is whole in one font, but for what is of another one anyway.
+/// Whether one font covers a text, apart from characters that always use another font.
 fn is_of_one_font(laid_out: &Buffer, besides: Option<ID>) -> bool {
     let glyphs = laid_out.layout_runs().flat_map(|line| line.glyphs);
     let mut fonts = glyphs
@@ -275,7 +274,7 @@ mod tests {
         lines: 3,
     };
 
-    /// What stands there from left to right, a line each.
+    /// The text of each line, in visual order.
     fn seen(typesetter: &mut Typesetter, text: &str) -> Vec<String> {
         let laid_out = typesetter.lay_out_best(text, 13.0, ROOM);
         let line = |line: cosmic_text::LayoutRun<'_>| {

@@ -168,7 +168,7 @@ async fn address_phone_and_login_are_one_accounts_and_each_change_is_told() {
         ""
     );
     for address in [ANN, new] {
-        post.mail(address, "The mail address of your account was changed")
+        post.mail(address, "The email address of your account was changed")
             .await;
     }
     assert_eq!(post.enter(new).await["user"], ann["user"]);

@@ -48,10 +48,14 @@ const MAIL_TIMEOUT: Duration = Duration::from_secs(60);
 /// An attachment: its file name, media type and content.
 pub type MailAttachment = (String, &'static str, Vec<u8>);
 
-/// Looks up an email's template variables about events and orders, and the tickets to attach. Page URLs are returned as paths,
-/// without the base URL. Errors are retryable.
+/// Looks up an email's template variables about events and orders, and the tickets to attach, in a language. Page URLs are
+/// returned as paths, without the base URL. Errors are retryable.
 pub type TemplateSource = Arc<
-    dyn Fn(UserId, Mail) -> BoxFuture<'static, Result<(Value, Vec<MailAttachment>), String>>
+    dyn Fn(
+            UserId,
+            Mail,
+            Option<String>,
+        ) -> BoxFuture<'static, Result<(Value, Vec<MailAttachment>), String>>
         + Send
         + Sync,
 >;
@@ -154,7 +158,7 @@ impl Mailer {
         let Some(pushes) = &self.pushes else {
             return Attempt::Done(MailOutcome::Nowhere);
         };
-        let written = (self.facts)(user, mail.clone())
+        let written = (self.facts)(user, mail.clone(), language.clone())
             .await
             .and_then(|(facts, _)| {
                 let RenderedMail { subject, lead, .. } =
@@ -258,7 +262,8 @@ impl Mailer {
         let Some(address) = address(&addressee.mail) else {
             return Ok(None);
         };
-        let (mut facts, files) = (self.facts)(user, mail.clone()).await?;
+        let (mut facts, files) =
+            (self.facts)(user, mail.clone(), addressee.language.clone()).await?;
         self.lead_to_pages(&mut facts);
         // Otherwise a user could send any text to strangers, by entering it as their name.
         let name = addressee.name.filter(|_| !addressee.is_unproven);
@@ -379,7 +384,7 @@ mod tests {
 
     fn mailer(server_url: Option<String>) -> Mailer {
         let facts = serde_json::json!({"pages": {"orders": "/orders", "stop": STOP}});
-        let facts: TemplateSource = Arc::new(move |_, _| {
+        let facts: TemplateSource = Arc::new(move |_, _, _| {
             let told = Ok((facts.clone(), Vec::new()));
             Box::pin(std::future::ready(told))
         });

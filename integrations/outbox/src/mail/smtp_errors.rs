@@ -9,11 +9,11 @@ use lettre::transport::smtp::Error as SmtpError;
 
 use crate::net::cause::cause;
 
-/// So much is told of what a mail server says is wrong, in characters.
+/// The length to which a mail server's error is truncated, in characters.
 const REASON_CHARS_MAX: usize = 200;
 /// Of RFC 3463: the mailbox, or its whole domain, does not exist; 5.1.10 is Exchange's word for it.
 const UNKNOWN: [&str; 6] = ["5.1.1", "5.1.2", "5.1.3", "5.1.6", "5.1.10", "5.2.1"];
-/// What servers say that write no finer number.
+/// Phrases of servers that send no enhanced status code.
 const UNKNOWN_WORDS: [&str; 10] = [
     "no such user",
     "user unknown",
@@ -26,22 +26,22 @@ const UNKNOWN_WORDS: [&str; 10] = [
     "invalid recipient",
     "not exist",
 ];
-/// Of those that may come right later, the ones that are about a day's measure.
+/// The temporary errors that mean a daily quota.
 const QUOTA_WORDS: [&str; 3] = ["quota", "daily", "limit exceeded"];
 
-/// What is to be done.
+/// Whether and when to retry an email.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RetryAdvice {
-    /// Nobody reads there: give it up.
+    /// The address does not exist: do not retry.
     Unknown,
-    /// Not this mail, or none of ours, for now.
+    /// The server rejects this email, or this sender, for now.
     Tomorrow,
-    /// The server is away, busy, or wants another login.
+    /// The server is down or busy, or rejects the login.
     Soon,
 }
 
 impl RetryAdvice {
-    /// What an error of the mail server means.
+    /// Classifies an SMTP error.
     pub(super) fn of(error: &SmtpError) -> Self {
         Self::read(error.status().map(u16::from), &error.to_string())
     }
@@ -84,7 +84,7 @@ fn is_of_all(code: Option<u16>, text: &str) -> bool {
     }
 }
 
-/// The number of RFC 3463 in a server's words.
+/// The enhanced status code (RFC 3463) in a server's reply.
 fn finer(text: &str) -> Option<&str> {
     let is_number = |word: &&str| {
         let parts = word.split('.');
@@ -98,7 +98,7 @@ fn finer(text: &str) -> Option<&str> {
         .find(is_number)
 }
 
-/// What is wrong, without what the server repeats of the address.
+/// The error's text, without the recipient's address.
 pub(super) fn reason(error: &SmtpError) -> String {
     let text = match (error.status(), error.source()) {
         // The library's words for an end in the middle of an answer.

@@ -1,4 +1,4 @@
-//! The texts of mails: a file a language, with those of the house before the built-in ones.
+//! Email templates: one file per language. The operator's files take precedence over the built-in ones.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use processing_unit::accounts::person::MailKind;
 use serde::Deserialize;
 use serde_json::Value;
 
-/// What is written where nobody knows the person's language.
+/// The language for users whose own is unknown or unavailable.
 const DEFAULT_LANGUAGE: &str = "en";
 
 /// The built-in texts, by language.
@@ -22,8 +22,8 @@ pub const BUILT_IN: [(&str, &str); 5] = [
     ("ru", include_str!("texts/ru.toml")),
 ];
 
-/// What a house's own texts must have. They may have been written before there were later kinds, for which the built-in ones
-/// stand in, of the same language or else of the default one.
+/// An operator's file must have the emails up to this one. It may predate later kinds, which fall back to the built-in text of
+/// the same language, or else of the default language.
 const LAST_REQUIRED: MailKind = MailKind::EventCancelled;
 
 /// Why the texts cannot be used.
@@ -32,17 +32,17 @@ pub enum TextError {
     /// The folder or a file in it cannot be read.
     #[error("{}: {error}", path.display())]
     Unreadable {
-        /// Which.
+        /// The folder or file.
         path: PathBuf,
-        /// Why.
+        /// The cause.
         error: std::io::Error,
     },
-    /// A file is not what it should be.
+    /// A file is invalid.
     #[error("{}: {why}", path.display())]
     Wrong {
-        /// Which.
+        /// The file.
         path: PathBuf,
-        /// What is wrong, and where.
+        /// The error and its position.
         why: String,
     },
 }
@@ -59,7 +59,7 @@ struct Text {
 #[derive(Clone, Debug, Deserialize)]
 struct Language {
     date: String,
-    /// What stands before the cents of an amount, and between its thousands. Texts that do not say have `1200.00`.
+    /// The decimal separator. Without it and `thousands`, amounts read `1200.00`.
     decimal: Option<String>,
     #[serde(default)]
     thousands: String,
@@ -72,15 +72,11 @@ struct Language {
 impl Language {
     /// An amount such as `1200.00 EUR` as this language writes it.
     fn write_money(&self, money: &str) -> String {
-        let (whole, rest) = money.split_at(money.find(['.', ' ']).unwrap_or(money.len()));
-        let digits: Vec<char> = whole.chars().collect();
-        let groups: Vec<String> = digits.rchunks(3).rev().map(String::from_iter).collect();
-        let rest = rest.replacen('.', self.decimal.as_deref().unwrap_or("."), 1);
-        groups.join(&self.thousands) + &rest
+        let decimal = self.decimal.as_deref().unwrap_or(".");
+        tickets::with_separators(money, decimal, &self.thousands)
     }
 }
 
-/// A mail as it is read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct RenderedMail {
     pub(super) subject: String,
@@ -89,14 +85,14 @@ pub(super) struct RenderedMail {
     pub(super) lead: String,
 }
 
-/// All languages that the house writes in.
+/// The templates of all languages.
 #[derive(Clone, Debug)]
 pub(super) struct Texts {
     languages: BTreeMap<String, Language>,
 }
 
 impl Texts {
-    /// The built-in ones, and in their place those of a folder.
+    /// Loads the built-in templates, and replaces them with those in the operator's folder.
     ///
     /// # Errors
     /// See [`TextError`].
@@ -121,7 +117,7 @@ impl Texts {
             let name = path.file_stem().and_then(|name| name.to_str());
             if let Some(name) = name.filter(|_| is_text) {
                 let text = std::fs::read_to_string(&path).map_err(unreadable(&path))?;
-                // Windows' editors put a mark before it.
+                // Windows editors add a byte order mark.
                 let text = text.trim_start_matches('\u{feff}');
                 let name = name.to_lowercase();
                 let mut own = language(&path, text)?;
@@ -145,10 +141,10 @@ impl Texts {
         known.find(|language| language.mails.contains_key(&kind))
     }
 
-    /// Writes a mail. What the facts lack is left out.
+    /// Renders an email. Missing variables render as empty text.
     ///
     /// # Errors
-    /// What is wrong with a text of the house.
+    /// If one of the operator's templates fails.
     pub(super) fn write(
         &self,
         wanted: Option<&str>,
@@ -183,7 +179,7 @@ impl Texts {
         let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
         let subject = write(&text.subject)?;
         Ok(RenderedMail {
-            // A line's end in an event's name would be another header.
+            // A line break in an event's name would start another header.
             subject: subject.split_whitespace().collect::<Vec<_>>().join(" "),
             text: parts.join("\n\n"),
             lead,
@@ -194,7 +190,7 @@ impl Texts {
 fn engine() -> Environment<'static> {
     let mut engine = Environment::empty();
     engine.set_undefined_behavior(UndefinedBehavior::Chainable);
-    // It is plain text; the page that is made of it escapes all of it.
+    // Templates produce plain text, which is escaped when it is converted to HTML.
     engine.set_auto_escape_callback(|_| AutoEscape::None);
     engine
 }
@@ -226,32 +222,32 @@ fn language(path: &Path, text: &str) -> Result<Language, TextError> {
     Ok(language)
 }
 
-/// A moment as a language writes it, with its zone: nobody knows by which clock a mail is read.
+/// Formats a time with its zone, because the reader's time zone is unknown.
 fn write_date(at: &Zoned, format: &str) -> Option<String> {
     let text = jiff::fmt::strtime::format(format, at).ok()?;
     let names_zone = ["%Z", "%z", "%:z", "%Q", "%:Q"];
     if names_zone.iter().any(|name| format.contains(name)) {
         return Some(text);
     }
-    let zone = at.strftime("%Z").to_string();
-    // Zones without a name have a number.
-    let utc = if zone.starts_with(['+', '-']) {
-        "UTC"
-    } else {
-        ""
-    };
-    Some(format!("{text} {utc}{zone}"))
+    Some(format!("{text} {}", tickets::zone_name(at)))
 }
 
-/// Writes the moments of an event, a gift or an invoice as the language does.
+/// Formats all times among the template variables.
 fn write_dates(facts: &mut Value, format: &str) {
+    let write = |value: &mut Value| {
+        let at = value.as_str().and_then(|text| text.parse::<Zoned>().ok());
+        let text = at.and_then(|at| write_date(&at, format));
+        *value = text.map_or(Value::Null, Value::String);
+    };
     for field in ["/event/starts_at", "/event/return_until", "/until"] {
-        if let Some(value) = facts.pointer_mut(field) {
-            let at = value.as_str().and_then(|text| text.parse::<Zoned>().ok());
-            let text = at.and_then(|at| write_date(&at, format));
-            *value = text.map_or(Value::Null, Value::String);
-        }
+        facts.pointer_mut(field).into_iter().for_each(write);
     }
+    let steps = facts.get_mut("returns").and_then(Value::as_array_mut);
+    let deadlines = steps
+        .into_iter()
+        .flatten()
+        .filter_map(|step| step.get_mut("until"));
+    deadlines.for_each(write);
 }
 
 #[cfg(test)]
@@ -275,6 +271,8 @@ mod tests {
             "seats": ["Floor B, row 1, seat 2", "Floor B, row 1, seat 3"],
             "money": "378.00 EUR",
             "has_files": true,
+            "order": "3f2a9c41",
+            "returns": [{"until": "2026-12-22T18:45:00+01:00[Europe/Berlin]", "percent": 80}],
             "title": "A piano",
             "invoice": {"reference": "3F2A9C41D07E-0012", "reason": "unpaid"},
             "change": "mail",
@@ -297,9 +295,17 @@ mod tests {
                 assert!(!subject.contains(['\r', '\n']), "{subject}");
                 let wanted: &[&str] = match kind {
                     MailKind::Code | MailKind::AccessCode => &["012345"],
-                    MailKind::TicketsReady => {
-                        &["378.00 EUR", "seat 2", "seat 3", "20:00", " CET", "Arena"]
-                    }
+                    MailKind::TicketsReady => &[
+                        "378.00 EUR",
+                        "seat 2",
+                        "seat 3",
+                        "20:00",
+                        " CET",
+                        "Arena",
+                        "3f2a9c41",
+                        "18:45",
+                        "80",
+                    ],
                     MailKind::TicketCame => &["seat 2", "20:00", "Arena"],
                     MailKind::SeatsMoved | MailKind::TicketsAgain => {
                         &["seat 2", "seat 3", "20:00", "Arena", "/orders"]
@@ -335,6 +341,11 @@ mod tests {
                     | MailKind::LotSoon
                     | MailKind::BidDoubled
                     | MailKind::ProceedsPaid => &["A piano", "378.00 EUR", "/about"],
+                    MailKind::TicketsReturned | MailKind::TicketsCancelled => {
+                        &["378.00 EUR", "seat 3"]
+                    }
+                    MailKind::TicketTransferred | MailKind::GiftFailed => &["seat 3"],
+                    MailKind::TicketInvoiceCorrected => &["3f2a9c41", "/orders"],
                     MailKind::HoldEnding | MailKind::RequestAnswered => &["/about"],
                 };
                 for part in wanted {
@@ -349,6 +360,32 @@ mod tests {
                 );
             }
         }
+    }
+
+    #[test]
+    fn mails_promise_only_the_refunds_that_there_are() {
+        let texts = Texts::read(None).expect("built in");
+        let text = |kind, change: Value| {
+            let mut facts = sample_values();
+            for (name, value) in change.as_object().expect("an object") {
+                facts[name] = value.clone();
+            }
+            texts.write(None, kind, &facts).expect("written").text
+        };
+        let returnable = text(MailKind::TicketsReady, json!({}));
+        assert!(
+            returnable.contains("80% refund until Tuesday"),
+            "{returnable}"
+        );
+        let final_sale = text(MailKind::TicketsReady, json!({"returns": []}));
+        assert!(final_sale.contains("cannot be returned"), "{final_sale}");
+        let free = text(MailKind::TicketsReady, json!({"is_free": true}));
+        assert!(!free.contains("EUR"), "{free}");
+        let partial = text(MailKind::MoneyBack, json!({"seats": []}));
+        assert!(!partial.contains("no longer valid"), "{partial}");
+        let given = json!({"order": null, "money": null});
+        let given = text(MailKind::TicketsReturned, given);
+        assert!(given.contains("the person who paid"), "{given}");
     }
 
     #[test]
@@ -372,7 +409,7 @@ mod tests {
         assert_eq!(written(new_york, plain).as_deref(), Some("20:00 EDT"));
         let sao_paulo = "2027-07-09T20:00:00-03:00[America/Sao_Paulo]";
         assert_eq!(written(sao_paulo, plain).as_deref(), Some("20:00 UTC-03"));
-        // A house's own way stays as it is.
+        // A format that names the zone gets no second one.
         let own = written(new_york, "%H:%M (%Q)");
         assert_eq!(own.as_deref(), Some("20:00 (America/New_York)"));
     }
@@ -408,10 +445,13 @@ mod tests {
         let arrived = MailKind::MoneyArrived;
         assert_eq!(
             subject("de", arrived),
-            "378.00 EUR sind wieder bei Ihnen",
+            "Ihre Erstattung von 378.00 EUR ist angekommen",
             "the language's built-in one"
         );
-        assert_eq!(subject("it", arrived), "378.00 EUR are back with you");
+        assert_eq!(
+            subject("it", arrived),
+            "Your refund of 378.00 EUR has arrived"
+        );
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};
-use axum::http::header;
+use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use grid::Read;
@@ -18,7 +18,7 @@ use processing_unit::{EventId, HoldId, TicketId};
 use serde::Deserialize;
 use tickets::PAGE;
 
-use super::files::{self, KnownEvent};
+use super::files::{self, KnownEvent, Reader};
 use crate::calls;
 use crate::connection::http::{self, AuthenticatedCaller, Problem};
 use crate::failure::Failure;
@@ -34,7 +34,7 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct TicketFilter {
-    /// All, unless it names one.
+    /// Without it, all tickets of the order are printed.
     ticket_id: Option<TicketId>,
 }
 
@@ -51,7 +51,7 @@ async fn query_show(grid: &Grid, by: Actor, wanted: QueryKind) -> Result<show::A
     }
 }
 
-/// The order, if the caller may have its codes. Finding it is not enough: whoever only refunds finds all orders too.
+/// The order, if the caller may see its ticket codes. Finding it is not enough, because the right `refunds` also finds all orders.
 async fn printable(
     grid: &Grid,
     by: Actor,
@@ -87,17 +87,20 @@ async fn pages(
     known: AuthenticatedCaller,
     Path((event_id, order_id)): Path<(String, String)>,
     which: Result<Query<TicketFilter>, QueryRejection>,
+    headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let ids = (EventId(http::id(&event_id)?), HoldId(http::id(&order_id)?));
     let Query(which) = which.map_err(|_| Failure::bad_request("ticket_id: a ticket's id"))?;
     let order = printable(&shared.grid, known.caller.actor(), ids).await?;
     let event = KnownEvent::of(&shared.grid, order.event_id).await?;
-    // The counter does not ask who somebody is.
+    // Tickets from the counter have no name.
     let buyer = match order.counter {
         Some(_) => None,
         None => Some(profile::of(&shared.grid, order.buyer).await?),
     };
-    // One that was passed on is not for the order's buyer to have.
+    let staff = profile::of(&shared.grid, known.caller.user).await?;
+    let language = files::language(buyer.iter().chain([&staff]), &headers);
+    // The buyer must not get the code of a ticket that they transferred.
     let is_wanted = |ticket: &&OrderTicket| {
         ticket.passed_to.is_none_or(|to| to.user == order.buyer)
             && which.ticket_id.is_none_or(|id| id == ticket.ticket_id)
@@ -111,10 +114,12 @@ async fn pages(
         let holder = buyer
             .as_ref()
             .and_then(|buyer| buyer.name_at(order.event_id, &ticket.seat));
-        printed.push(event.printed_ticket(&shared.signer, which, Some(&good), holder.cloned()));
+        let name = holder.cloned();
+        let reader = Reader { name, language };
+        printed.push(event.printed_ticket(&shared.signer, which, Some(&good), reader));
     }
     if printed.is_empty() {
-        return Err(Failure::not_found("the order's buyer has no such good ticket").into());
+        return Err(Failure::not_found("the order's buyer has no such valid ticket").into());
     }
     let written = files::print_pages(&shared.house, printed).await?;
     Ok(([(header::CONTENT_TYPE, PAGE.media_type())], written).into_response())

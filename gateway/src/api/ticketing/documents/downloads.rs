@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{Path, State};
-use axum::http::header;
+use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use processing_unit::EventId;
 use tickets::{FORMATS, GOOGLE, TicketFormat};
 
-use super::files::{self, KnownEvent};
+use super::files::{self, KnownEvent, Reader};
 use crate::api::ticketing::queries::find_ticket;
 use crate::connection::http::{self, AuthenticatedCaller, Problem};
 use crate::failure::Failure;
@@ -20,7 +20,9 @@ use crate::shared::Shared;
 pub(crate) fn routes() -> Router<Arc<Shared>> {
     FORMATS.into_iter().fold(Router::new(), |router, format| {
         let address = format!("/v1/me/tickets/{{ticket_id}}/{}", format.name());
-        let write = move |State(shared), known, Path(id)| ticket(shared, known, id, format);
+        let write = move |State(shared), known, Path(id), headers| {
+            ticket(shared, known, id, headers, format)
+        };
         router.route(&address, get(write))
     })
 }
@@ -30,6 +32,7 @@ async fn ticket(
     shared: Arc<Shared>,
     known: AuthenticatedCaller,
     ticket_id: String,
+    headers: HeaderMap,
     format: &'static dyn TicketFormat,
 ) -> Result<Response, Problem> {
     if !format.is_offered(&shared.house) {
@@ -40,10 +43,12 @@ async fn ticket(
     let own = own.ok_or_else(|| Failure::not_found("you have no such ticket"))?;
     let event = KnownEvent::of(&shared.grid, EventId(own.event_id)).await?;
     let person = profile::of(&shared.grid, known.caller.user).await?;
-    let holder = person
-        .name_at(EventId(own.event_id), &own.ticket.seat)
-        .cloned();
-    let mut ticket = files::printed(&shared, holder, own, &event).await?;
+    let name = person.name_at(EventId(own.event_id), &own.ticket.seat);
+    let reader = Reader {
+        name: name.cloned(),
+        language: files::language([&person], &headers),
+    };
+    let mut ticket = files::printed(&shared, reader, own, &event).await?;
     if format.name() == GOOGLE.name() {
         shared.google.introduce(&shared.house, &mut ticket).await;
     }

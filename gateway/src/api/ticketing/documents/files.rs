@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use axum::http::{HeaderMap, header};
 use grid::Read;
 use jiff::tz::TimeZone;
 use processing_unit::accounts::person;
@@ -9,7 +10,9 @@ use processing_unit::domains::{Answer, DomainQuery};
 use processing_unit::ticketing::box_office::{HYPHEN, RowKind};
 use processing_unit::ticketing::{box_office, order};
 use processing_unit::{EventId, LEVEL_HALLS, TicketId};
-use tickets::{Issuer, PrintedEvent, PrintedTicket, TicketFormat, TicketSigner, Unwritable};
+use tickets::{
+    Issuer, Language, Place, PrintedEvent, PrintedTicket, TicketFormat, TicketSigner, Unwritable,
+};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::api::ticketing;
@@ -21,17 +24,36 @@ use crate::protocol::code::ErrorCode;
 use crate::protocol::view::OwnTicketView;
 use crate::shared::Shared;
 
-/// A name of more characters says something else.
+/// A longer text is not accepted as a plain name.
 const NAME_CHARS_MAX: usize = 60;
 
-/// An event as it is printed, with what holds for its tickets.
+/// The person for whom a ticket is rendered.
+pub(crate) struct Reader {
+    /// The name on the ticket.
+    pub(crate) name: Option<String>,
+    pub(crate) language: &'static Language,
+}
+
+/// The first built-in language among those of some profiles, and then those of the request's `Accept-Language`.
+pub(crate) fn language<'a>(
+    people: impl IntoIterator<Item = &'a person::Person>,
+    headers: &'a HeaderMap,
+) -> &'static Language {
+    let chosen = people.into_iter().filter_map(|one| one.language.as_deref());
+    let accepted = headers.get(header::ACCEPT_LANGUAGE);
+    let accepted = accepted.and_then(|value| value.to_str().ok());
+    // Browsers list their languages by falling weight.
+    let accepted = accepted.unwrap_or_default().split(',');
+    Language::of(chosen.chain(accepted.filter_map(|entry| entry.split(';').next())))
+}
+
+/// An event's details and rules, for its tickets and emails.
 pub(crate) struct KnownEvent {
     pub(crate) view: box_office::EventView,
     pub(crate) rules: order::SaleRules,
 }
 
 impl KnownEvent {
-    /// Asks for both.
     pub(crate) async fn of(grid: &Grid, event_id: EventId) -> Result<Self, Failure> {
         let question = DomainQuery::Tickets(order::Query::Rules { event_id });
         let asked = calls::answer(grid, event_id.0, question, Read::Linearizable);
@@ -44,7 +66,7 @@ impl KnownEvent {
         }
     }
 
-    /// The hall's clocks, where they are not the house's.
+    /// The venue's time zone, if it differs from the operator's.
     pub(crate) fn zone(&self) -> Option<TimeZone> {
         TimeZone::get(self.rules.time_zone.as_deref()?).ok()
     }
@@ -62,7 +84,7 @@ impl KnownEvent {
         }
     }
 
-    /// What is known of one of its tickets, unless that is good no more.
+    /// A ticket's holder, price and group; `None` if the ticket is no longer valid.
     pub(crate) async fn ticket(
         &self,
         grid: &Grid,
@@ -80,21 +102,23 @@ impl KnownEvent {
         }
     }
 
-    /// One of its tickets, with what [`Self::ticket`] has told of it.
+    /// A ticket's content. `good` is the result of [`Self::ticket`].
     pub(crate) fn printed_ticket(
         &self,
         signer: &TicketSigner,
         (ticket_id, seat): (TicketId, &str),
         good: Option<&order::TicketHolder>,
-        holder: Option<String>,
+        Reader { name, language }: Reader,
     ) -> PrintedTicket {
+        let kind = good.map(|good| good.kind).unwrap_or_default();
         let price = convert::money(good.map_or(0, |good| good.price), self.view.currency);
         PrintedTicket {
             ticket_id: ticket_id.0,
+            language,
             event: self.printed(),
-            seat: seat_words(seat, good.map(|good| good.kind).unwrap_or_default()),
+            seat: seat_name(language, seat, kind),
             seat_label: seat.to_owned(),
-            holder,
+            holder: name,
             group: good.and_then(|good| good.group.clone()),
             price: format!("{} {}", price.amount, price.currency),
             code: signer.code(ticket_id.0, self.view.event_id.0, seat),
@@ -114,32 +138,34 @@ async fn event(grid: &Grid, event_id: EventId) -> Result<box_office::EventView, 
     }
 }
 
-/// A seat as people say it. Fonts lack the hyphen that names of rows and seats are kept with.
-fn seat_words(label: &str, kind: RowKind) -> String {
+/// The name of the seat with this label. Only the section's name can contain a `-`; the other parts store it as [`HYPHEN`], which
+/// fonts lack.
+pub(crate) fn seat_name(language: &Language, label: &str, kind: RowKind) -> String {
     let mut parts = label.rsplitn(3, '-');
-    let words = match (kind, parts.next(), parts.next(), parts.next()) {
-        (RowKind::Standing, .., Some(section)) => format!("{section}, standing place"),
-        (RowKind::Table, Some(seat), Some(table), Some(section)) => {
-            // Plans often have the word in the name already, in their language.
-            let mut words = table.split(|one: char| !one.is_alphabetic());
-            let is_said = words.any(|word| word.chars().count() > 3);
-            let word = if is_said { "" } else { "table " };
-            format!("{section}, {word}{table}, seat {seat}")
-        }
-        _ => ticketing::seat_name(label),
+    let (Some(seat), Some(row), Some(section)) = (parts.next(), parts.next(), parts.next()) else {
+        return label.to_owned();
     };
-    words.replace(HYPHEN, "-")
+    let place = match kind {
+        RowKind::Seats => Place::Seat { section, row, seat },
+        RowKind::Standing => Place::Standing { section },
+        RowKind::Table => Place::Table {
+            section,
+            table: row,
+            seat,
+        },
+    };
+    language.place(place).replace(HYPHEN, "-")
 }
 
-/// Somebody's ticket as it is printed; `holder` is what they are called (see `person`).
+/// The content of one of a user's tickets.
 pub(crate) async fn printed(
     shared: &Shared,
-    holder: Option<String>,
+    reader: Reader,
     own: OwnTicketView,
     event: &KnownEvent,
 ) -> Result<PrintedTicket, Failure> {
     let which = (TicketId(own.ticket.ticket_id), own.ticket.seat.as_str());
-    // Before, there are neither groups nor tables, and a node may not know the question.
+    // Below this level there are no groups or tables, and a node may not know the query.
     let good = match shared.grid.client.feature_level() >= LEVEL_HALLS {
         true => event.ticket(&shared.grid, which).await?,
         false => None,
@@ -147,11 +173,11 @@ pub(crate) async fn printed(
     let price = &own.ticket.price;
     Ok(PrintedTicket {
         price: format!("{} {}", price.amount, price.currency),
-        ..event.printed_ticket(&shared.signer, which, good.as_ref(), holder)
+        ..event.printed_ticket(&shared.signer, which, good.as_ref(), reader)
     })
 }
 
-/// Writes a ticket in one of its forms.
+/// Renders a ticket in one format.
 pub(crate) async fn print(
     house: &Arc<Issuer>,
     ticket: PrintedTicket,
@@ -161,7 +187,7 @@ pub(crate) async fn print(
     aside(move || format.write(&ticket, &house)).await
 }
 
-/// Writes one PDF of several.
+/// Renders several tickets as one PDF.
 pub(crate) async fn print_pages(
     house: &Arc<Issuer>,
     all: Vec<PrintedTicket>,
@@ -170,7 +196,7 @@ pub(crate) async fn print_pages(
     aside(move || tickets::pages(&all, &house)).await
 }
 
-/// Drawing takes some milliseconds.
+/// Renders on a blocking thread, because a PDF takes some milliseconds.
 async fn aside(
     write: impl FnOnce() -> Result<Vec<u8>, Unwritable> + Send + 'static,
 ) -> Result<Vec<u8>, Failure> {
@@ -183,7 +209,7 @@ async fn aside(
     })
 }
 
-/// What stands on the tickets of somebody: where nobody has confirmed their address, only what can be nothing but a name.
+/// The name on an attached ticket. An unconfirmed address only gets a plain name, so that tickets cannot carry spam.
 pub(crate) fn name_for_mail(
     person: &person::Person,
     (event_id, seat): (EventId, &str),
@@ -193,9 +219,9 @@ pub(crate) fn name_for_mail(
         .cloned()
 }
 
-/// Whether a text has no address, number or sentence in it.
+/// Whether a text is free of URLs, numbers and sentences.
 fn is_plain_name(text: &str) -> bool {
-    // Also in letters that only look like those of an address.
+    // Normalisation reveals look-alike characters in URLs.
     let text: String = text.nfkc().collect();
     let is_odd = |one: char| {
         let is_ascii_sign = one.is_ascii() && !one.is_ascii_alphabetic() && !" .'-,".contains(one);
@@ -215,15 +241,32 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_are_said_as_what_they_are() {
-        for (label, kind, words) in [
-            ("Pit-GA-17", RowKind::Standing, "Pit, standing place"),
-            ("Gala-4-2", RowKind::Table, "Gala, table 4, seat 2"),
-            ("Gala-Table 4-2", RowKind::Table, "Gala, Table 4, seat 2"),
-            ("A-B-C\u{2010}1-2", RowKind::Seats, "A-B, row C-1, seat 2"),
+    fn seats_tables_and_standing_places_are_named_in_the_readers_language() {
+        use RowKind::{Seats, Standing, Table};
+        for (tag, label, kind, name) in [
+            ("en", "Pit-GA-17", Standing, "Pit, standing"),
+            ("en", "Gala-4-2", Table, "Gala, table 4, seat 2"),
+            ("en", "Gala-Table 4-2", Table, "Gala, Table 4, seat 2"),
+            ("en", "A-B-C\u{2010}1-2", Seats, "A-B, row C-1, seat 2"),
+            ("de", "Parkett-3-12", Seats, "Parkett, Reihe 3, Platz 12"),
+            ("de", "Innenraum-GA-9", Standing, "Innenraum, Stehplatz"),
+            ("ru", "Зал-4-2", Table, "Зал, стол 4, место 2"),
         ] {
-            assert_eq!(seat_words(label, kind), words);
+            assert_eq!(seat_name(Language::of([tag]), label, kind), name);
         }
+    }
+
+    #[test]
+    fn the_profiles_language_comes_before_the_browsers() {
+        let accepted = header::HeaderValue::from_static("it-IT,fr;q=0.9,en;q=0.8");
+        let headers = HeaderMap::from_iter([(header::ACCEPT_LANGUAGE, accepted)]);
+        let person = |tag: Option<&str>| -> person::Person {
+            let fields = serde_json::json!({"language": tag});
+            serde_json::from_value(fields).expect("a profile")
+        };
+        let chosen = |tag| language([&person(tag)], &headers);
+        assert_eq!(chosen(Some("ru")), Language::of(["ru"]));
+        assert_eq!(chosen(None), Language::of(["fr"]));
     }
 
     #[test]

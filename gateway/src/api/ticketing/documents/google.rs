@@ -1,4 +1,4 @@
-//! Events that Google knows, so that the links to its wallet are short.
+//! Registers events with Google Wallet, which keeps the links to it short.
 
 use std::fmt;
 use std::sync::OnceLock;
@@ -10,15 +10,15 @@ use tickets::{GoogleClass, Issuer, PrintedTicket};
 
 use crate::cache::Cache;
 
-/// Events that are remembered to be known to Google.
+/// The number of registered events that are remembered.
 const EVENTS_CACHED_MAX: usize = 128;
 
-/// How long somebody waits who wants a ticket in Google's wallet, while Google is told of the event.
+/// How long a download waits for the event's registration.
 const INTRODUCE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Has Google know an event; says whether it does.
+/// Registers an event with Google, and returns whether that succeeded.
 pub struct IntroducesEvents(
-    /// Returns it when Google has answered.
+    /// Resolves when Google has responded.
     pub Box<dyn Fn(GoogleClass) -> BoxFuture<'static, bool> + Send + Sync>,
 );
 
@@ -28,11 +28,11 @@ impl fmt::Debug for IntroducesEvents {
     }
 }
 
-/// Who tells Google of events, once that is known, and which it knows.
+/// The function that registers events, and the events that are registered.
 #[derive(Debug)]
 pub(crate) struct GoogleWallet {
     introduces: OnceLock<IntroducesEvents>,
-    /// With when they were moved last.
+    /// The time at which each was last rescheduled.
     introduced: Cache<EventId, u64>,
 }
 
@@ -46,12 +46,12 @@ impl Default for GoogleWallet {
 }
 
 impl GoogleWallet {
-    /// Who does it does not change while it runs.
+    /// Only the first call has an effect.
     pub(crate) fn set(&self, how: IntroducesEvents) {
         let _ = self.introduces.set(how);
     }
 
-    /// Has Google know the event of a ticket, where it can; the link to its wallet is short then.
+    /// Registers a ticket's event if possible, and marks the ticket for a short link.
     pub(crate) async fn introduce(&self, house: &Issuer, ticket: &mut PrintedTicket) {
         let event = &ticket.event;
         let event_id = EventId(event.event_id);

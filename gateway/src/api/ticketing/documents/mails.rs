@@ -1,7 +1,6 @@
-//! What mails say of events, tickets and sales, and the way to stop them.
+//! The template variables and attachments of emails, and the unsubscribe link.
 //!
-//! Whoever sends mails asks here for all that a text may name, as JSON, and for the tickets to attach. Names and mail
-//! addresses are not among it: those are asked of the person's own partition.
+//! The recipient's name and email address are not among the variables: the mailer reads them from the user's partition.
 
 use std::sync::Arc;
 
@@ -16,14 +15,14 @@ use jiff::tz::TimeZone;
 use processing_unit::accounts::person::{self, AccountPart, Mail, MailKind, Mute, Subject};
 use processing_unit::auctions::saleroom::{self, InvoiceQuery, OwnSaleQuery, QueryKind};
 use processing_unit::domains::{self, Command};
-use processing_unit::ticketing::box_office;
-use processing_unit::{Moment, Money, Named, UserId};
+use processing_unit::ticketing::{box_office, order};
+use processing_unit::{LEVEL_TERMS, Moment, Money, Named, UserId};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tickets::{CALENDAR, Issuer, PAGE, PrintedTicket, TicketSigner};
+use tickets::{CALENDAR, Issuer, Language, PAGE, PrintedTicket, TicketSigner};
 use uuid::Uuid;
 
-use super::files::{self, KnownEvent};
+use super::files::{self, KnownEvent, Reader};
 use crate::api::accounts::gifts;
 use crate::api::accounts::store;
 use crate::api::ticketing;
@@ -34,39 +33,46 @@ use crate::failure::Failure;
 use crate::people::{ReturnLink, guest_access, profile};
 use crate::shared::Shared;
 
-/// More tickets than these are not attached: the mail says where they are.
+/// An email with more tickets only links to them.
 const ATTACHED_MAX: usize = 10;
-/// Tickets that are looked through for those of a mail.
+/// The number of a user's tickets that are searched for an email's seats.
 const TICKETS_MAX: usize = 1_000;
+const HOUR_MS: u64 = 3_600_000;
 
-/// A file that goes with a mail: its name, its type and its bytes.
+/// An attachment: its file name, media type and content.
 pub type Attached = (String, &'static str, Vec<u8>);
 
-/// What a mail's text may name, and the tickets that go with it; or why that is not known just now.
+/// An email's template variables and attachments. Errors are retryable.
 pub type MailContent = Result<(Value, Vec<Attached>), String>;
 
-/// The address where mails are stopped, by people and by their mail programs.
+/// The unsubscribe route, for the page and for mail clients.
 pub(crate) fn routes() -> Router<Arc<Shared>> {
     Router::new().route("/stop-mail", post(stop))
 }
 
-/// What a mail says: what its text may name, and the tickets that go with it. Addresses of pages begin with `/`.
+/// An email's template variables and attachments. Seat names and tickets are in `language`, and page URLs start with `/`.
 pub(crate) async fn content(
     shared: &Shared,
     user: UserId,
     mail: &Mail,
+    language: Option<&str>,
 ) -> Result<(Value, Vec<Attached>), Failure> {
+    let language = Language::of(language);
     let mut facts = match mail.kind {
         MailKind::LoginCode => return Ok((login_link(shared, user.0).await?, Vec::new())),
-        // A mail with a code has nothing else that opens anything: it goes where nobody may read who has bought here.
+        // An email with a code may go to an unconfirmed address, so it has no links that give access.
         kind if kind.has_code() => return Ok((json!({}), Vec::new())),
         MailKind::GiftOffered => gift_link(shared, user, mail.about.unwrap_or_default()).await?,
         _ => json!({"pages": own_pages(shared, user, mail).await?}),
     };
     facts["title"] = mail.title.clone().into();
     facts["change"] = mail.change.map(AccountPart::as_str).into();
-    let seats = mail.seats.iter().map(|seat| ticketing::seat_name(seat));
-    facts["seats"] = seats.collect::<Vec<_>>().into();
+    facts["seats"] = seat_names(shared, mail, language).await?.into();
+    facts["order"] = mail
+        .order_id
+        .map(|id| format!("{:.8}", id.to_string()))
+        .into();
+    facts["is_free"] = mail.money.is_some_and(|money| money.minor == 0).into();
     facts["money"] = mail.money.map(money).into();
     add_of_sale(shared, user, mail, &mut facts).await?;
     let Some(event_id) = mail.event_id else {
@@ -74,6 +80,9 @@ pub(crate) async fn content(
     };
     let event = KnownEvent::of(&shared.grid, event_id).await?;
     facts["event"] = event_fields(&shared.house, &event);
+    if mail.kind == MailKind::TicketsReady {
+        facts["returns"] = return_policy(&shared.house, &event).into();
+    }
     let has_tickets = matches!(
         mail.kind,
         MailKind::TicketsReady
@@ -82,7 +91,7 @@ pub(crate) async fn content(
             | MailKind::TicketsAgain
     );
     let mut files = match has_tickets && mail.seats.len() <= ATTACHED_MAX {
-        true => tickets(shared, user, &event, &mail.seats).await?,
+        true => tickets(shared, (user, language), &event, &mail.seats).await?,
         false => Vec::new(),
     };
     let is_news = matches!(mail.kind, MailKind::EventMoved | MailKind::EventCancelled);
@@ -92,7 +101,35 @@ pub(crate) async fn content(
     Ok((facts, files))
 }
 
-/// What an invoice is called and when it is due, or until when a lot is offered.
+async fn seat_names(
+    shared: &Shared,
+    mail: &Mail,
+    language: &Language,
+) -> Result<Vec<String>, Failure> {
+    let mut kinds = Vec::new();
+    // Below this level, a node may not know the query.
+    if let Some(event_id) = mail.event_id
+        && !mail.seats.is_empty()
+        && shared.grid.client.feature_level() >= LEVEL_TERMS
+    {
+        let seats = mail.seats.iter().take(TICKETS_MAX).cloned().collect();
+        let query = domains::DomainQuery::Tickets(order::Query::SeatKinds { event_id, seats });
+        let asked = calls::answer(&shared.grid, event_id.0, query, Read::Linearizable);
+        let (domains::Answer::Tickets(order::Answer::SeatKinds(found)), _) = asked.await? else {
+            return Err(Failure::unexpected("the kinds of seats were asked for"));
+        };
+        kinds = found;
+    }
+    let kinds = kinds
+        .into_iter()
+        .chain(std::iter::repeat(box_office::RowKind::Seats));
+    let seats = mail.seats.iter().zip(kinds);
+    Ok(seats
+        .map(|(label, kind)| files::seat_name(language, label, kind))
+        .collect())
+}
+
+/// Adds an auction invoice's reference and due date, or the deadline of a second-chance offer.
 async fn add_of_sale(
     shared: &Shared,
     user: UserId,
@@ -121,7 +158,7 @@ async fn add_of_sale(
         }
         _ => {
             return Err(Failure::unexpected(
-                "somebody's part in a sale was asked for",
+                "a bidder's part in a sale was asked for",
             ));
         }
     };
@@ -130,7 +167,7 @@ async fn add_of_sale(
     Ok(())
 }
 
-/// The page that news of a sale or of a single auction lead to. None of them logs anybody in: invoices get passed on.
+/// The page for an email about a sale or an auction. These links never log in, because invoices get forwarded.
 fn page_of_lots(id: Uuid, mail: &Mail) -> String {
     match (mail.kind, mail.invoice, mail.lot) {
         (MailKind::SecondOffer, ..) => "/bids".to_owned(),
@@ -142,7 +179,7 @@ fn page_of_lots(id: Uuid, mail: &Mail) -> String {
     }
 }
 
-/// The link that does what the code of a handle does, if it has one.
+/// The magic link that is equivalent to a handle's login code, if it has one.
 async fn login_link(shared: &Shared, handle: Uuid) -> Result<Value, Failure> {
     let code = store::handle(&shared.grid, handle).await?.code;
     let secret = code.map(|code| code.link).filter(|secret| !secret.is_nil());
@@ -150,7 +187,7 @@ async fn login_link(shared: &Shared, handle: Uuid) -> Result<Value, Failure> {
     Ok(json!({"pages": {"login": secret.map(link)}}))
 }
 
-/// The way to a gift, and to nothing else of its sender's.
+/// The link to a gift, which gives no access to the sender's other data.
 async fn gift_link(shared: &Shared, from: UserId, gift_id: Uuid) -> Result<Value, Failure> {
     let gift = gifts::one(&shared.grid, from, gift_id).await?;
     let until = gift.map(|gift| zoned(gift.until, &shared.house.time_zone()));
@@ -158,9 +195,9 @@ async fn gift_link(shared: &Shared, from: UserId, gift_id: Uuid) -> Result<Value
     Ok(json!({"pages": {"gift": page}, "until": until}))
 }
 
-/// The pages that a mail to somebody about their own things leads to.
+/// The links to a user's own pages.
 async fn own_pages(shared: &Shared, user: UserId, mail: &Mail) -> Result<Value, Failure> {
-    // Somebody without an account has no other way to their tickets than this mail.
+    // For a guest, this email is the only way back to their tickets.
     let is_guest =
         shared.identity.is_guest(user) && store::account(&shared.grid, user).await?.is_none();
     let way_back = match is_guest {
@@ -221,10 +258,25 @@ fn event_fields(house: &Issuer, event: &KnownEvent) -> Value {
     })
 }
 
-/// The event for people's calendars. A later one takes its place there.
+/// The steps of the event's return policy whose deadlines have not passed.
+fn return_policy(house: &Issuer, event: &KnownEvent) -> Vec<Value> {
+    let zone = event.zone().unwrap_or_else(|| house.time_zone());
+    let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or_default();
+    let open = |step: &order::ReturnStep| {
+        let before_ms = u64::from(step.hours_before) * HOUR_MS;
+        let until_ms = event.view.starts_at.as_millis().checked_sub(before_ms)?;
+        let until = Moment(grid_core::Timestamp::from_millis(until_ms));
+        (until_ms > now_ms && step.percent > 0)
+            .then(|| json!({"until": zoned(until, &zone), "percent": step.percent}))
+    };
+    event.rules.returns.iter().filter_map(open).collect()
+}
+
+/// The calendar entry. A later entry for the same event replaces it.
 async fn calendar(house: &Arc<Issuer>, event: &KnownEvent) -> Result<Attached, Failure> {
     let entry = PrintedTicket {
         ticket_id: Uuid::nil(),
+        language: Language::of([]),
         event: event.printed(),
         seat: String::new(),
         seat_label: String::new(),
@@ -238,7 +290,7 @@ async fn calendar(house: &Arc<Issuer>, event: &KnownEvent) -> Result<Attached, F
     Ok(("event.ics".to_owned(), CALENDAR.media_type(), written))
 }
 
-/// What a file is called that is about a seat: no name of a section is a folder there, or means anything.
+/// The file name of a seat's ticket, without path separators or reserved characters.
 fn file_name(seat: &str) -> String {
     let plain = |one: char| match one {
         '/' | '\\' | ':' | '*' | '?' | '"' | '<' | '>' | '|' => '-',
@@ -249,10 +301,10 @@ fn file_name(seat: &str) -> String {
     format!("{}.pdf", name.trim_start_matches(['.', ' ']))
 }
 
-/// The person's tickets for these seats, as pages to print. Those that have gone on meanwhile are left out.
+/// The PDFs of the user's tickets for these seats. Tickets that the user no longer holds are omitted.
 async fn tickets(
     shared: &Shared,
-    buyer: UserId,
+    (buyer, language): (UserId, &'static Language),
     event: &KnownEvent,
     seats: &[String],
 ) -> Result<Vec<Attached>, Failure> {
@@ -275,21 +327,25 @@ async fn tickets(
         let own = ticketing::own_ticket(own, &shared.signer);
         let name = file_name(&own.ticket.seat);
         let holder = files::name_for_mail(&person, (event_id, &own.ticket.seat));
-        let ticket = files::printed(shared, holder, own, event).await?;
+        let reader = Reader {
+            name: holder,
+            language,
+        };
+        let ticket = files::printed(shared, reader, own, event).await?;
         let written = files::print(&shared.house, ticket, PAGE).await?;
         files.push((name, PAGE.media_type(), written));
     }
     Ok(files)
 }
 
-/// What a link to stop mails says.
+/// The parameters of an unsubscribe link.
 #[derive(Debug, Deserialize)]
 struct Stop {
     user: Uuid,
     about: Subject,
-    /// Only who got the mail knows it.
+    /// The signature, which only the email's recipient has.
     sign: String,
-    /// `push` where it is pushes that stop.
+    /// `push` to stop push notifications instead of emails.
     by: Option<String>,
 }
 
@@ -300,11 +356,11 @@ fn signed(user: Uuid, about: Subject) -> Vec<u8> {
 fn stop_address(signer: &TicketSigner, user: UserId, about: Subject) -> String {
     let sign = URL_SAFE_NO_PAD.encode(signer.sign(&signed(user.0, about)));
     let about = about.as_str();
-    // Nothing in it needs another spelling in an address.
+    // None of these values needs percent-encoding.
     format!("/stop-mail?user={user}&about={about}&sign={sign}")
 }
 
-/// `POST /stop-mail`: one click, as RFC 8058 has it, also of somebody who is not logged in.
+/// `POST /stop-mail`: one-click unsubscribe (RFC 8058), without a login.
 async fn stop(
     State(shared): State<Arc<Shared>>,
     asked: Result<Asked<Stop>, axum::extract::rejection::QueryRejection>,

@@ -1,12 +1,12 @@
-//! Tickets in the wallets of phones, which follow an event that is moved.
+//! Keeps wallet passes current when their event is rescheduled or cancelled.
 //!
 //! ```text
-//!   phone ──► /passes/v1/devices/…: tell me of changes ──► the device's slot
-//!   event moved ──► errand ──► whoever tells Apple and Google ──► phone ──► /passes/v1/passes/…: the ticket as it is now
+//!   phone ──► /passes/v1/devices/…: registers for updates ──► the device's slot
+//!   event moved ──► outbox job ──► Apple and Google ──► phone ──► /passes/v1/passes/…: the current pass
 //! ```
 //!
-//! The addresses below `/passes/v1/` and their answers are Apple's (Wallet's web service). A pass has a token of its own, so
-//! that nobody but its phone asks for it.
+//! The routes below `/passes/v1/` implement Apple Wallet's web service. Each pass has its own token, so that only a phone with
+//! the pass can fetch it.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ use serde_json::json;
 use tickets::{APPLE, ApplePush, GoogleClass, Issuer, Serial};
 use uuid::Uuid;
 
-use super::files::{self, KnownEvent};
+use super::files::{self, KnownEvent, Reader};
 use crate::calls;
 use crate::connection::http::{Body, Problem, ok};
 use crate::failure::Failure;
@@ -33,11 +33,10 @@ use crate::people::profile;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
-/// What tells the library's name of a device from other ids.
+/// The UUID namespace of device library identifiers.
 const DEVICES: Uuid = Uuid::from_u128(0x7061_7373_6573_8000_8000_0000_0000_0001);
 
-/// What the makers of phones are told of an event: Google all of it, Apple which phones are to ask. An error is worth another
-/// try.
+/// The updates for an event: its class for Google, and the devices that Apple must notify. Errors are retryable.
 pub type PassUpdate = Result<PassChanges, String>;
 
 type PassChanges = (
@@ -45,7 +44,6 @@ type PassChanges = (
     Option<(ApplePush, Vec<(Uuid, String)>)>,
 );
 
-/// Apple's addresses.
 pub(crate) fn routes() -> Router<Arc<Shared>> {
     Router::new()
         .route(
@@ -60,7 +58,7 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
         .route("/passes/v1/log", post(log))
 }
 
-/// What phones are to know of an event that was moved or cancelled.
+/// The pass updates for a rescheduled or cancelled event.
 pub(crate) async fn pass_changes(
     grid: &Grid,
     house: &Issuer,
@@ -77,7 +75,7 @@ pub(crate) async fn pass_changes(
     Ok((google, push.map(|push| (push, devices))))
 }
 
-/// Forgets devices that cannot be told any more.
+/// Unregisters devices that can no longer be notified.
 pub(crate) async fn forget(grid: &Grid, devices: Vec<Uuid>) {
     for device in devices {
         let ticket_id = None;
@@ -122,12 +120,12 @@ async fn order(grid: &Grid, order: passes::Command) -> Result<PassesSaved, Failu
     }
 }
 
-/// What a device calls itself, as an id.
+/// The UUID of a device library identifier.
 fn device_id(name: &str) -> Uuid {
     Uuid::new_v5(&DEVICES, name.as_bytes())
 }
 
-/// The pass that a request is about, if it shows that pass's token.
+/// The pass that a request is about, if the request has that pass's token.
 fn known_pass(
     shared: &Shared,
     headers: &HeaderMap,
@@ -195,12 +193,12 @@ async fn drop_pass(
 
 #[derive(Deserialize)]
 struct Since {
-    /// What the last answer gave.
+    /// The `lastUpdated` of the previous response.
     #[serde(rename = "passesUpdatedSince")]
     tag: Option<String>,
 }
 
-/// Which passes of a device are not as they were.
+/// Lists a device's passes that have changed.
 async fn changed(
     State(shared): State<Arc<Shared>>,
     Path((device, _)): Path<(String, String)>,
@@ -241,7 +239,7 @@ async fn changed(
     }
 }
 
-/// The pass as it is now.
+/// The current pass.
 async fn show(
     State(shared): State<Arc<Shared>>,
     Path((pass_type, serial)): Path<(String, String)>,
@@ -253,14 +251,18 @@ async fn show(
     let which = (TicketId(pass.ticket_id), pass.seat_label.as_str());
     let found = event.ticket(&shared.grid, which).await?;
     let holder = match &found {
-        Some(found) => {
-            let person = profile::of(&shared.grid, found.holder).await?;
-            person.name_at(event_id, &pass.seat_label).cloned()
-        }
+        Some(found) => Some(profile::of(&shared.grid, found.holder).await?),
         None => None,
     };
-    let mut ticket = event.printed_ticket(&shared.signer, which, found.as_ref(), holder);
-    // One that was given away or back is shown to be good no more.
+    let name = holder
+        .as_ref()
+        .and_then(|holder| holder.name_at(event_id, &pass.seat_label));
+    let reader = Reader {
+        name: name.cloned(),
+        language: files::language(&holder, &headers),
+    };
+    let mut ticket = event.printed_ticket(&shared.signer, which, found.as_ref(), reader);
+    // The pass of a transferred or returned ticket is voided.
     ticket.event.is_cancelled |= found.is_none();
     let written = files::print(&shared.house, ticket, APPLE).await?;
     Ok(([(header::CONTENT_TYPE, APPLE.media_type())], written).into_response())
@@ -271,7 +273,7 @@ pub(crate) struct Logs {
     logs: Vec<String>,
 }
 
-/// What phones say is wrong with this service.
+/// Logs the errors that phones report about this service.
 async fn log(body: Body) -> Result<Response, Problem> {
     let Logs { logs } = body.json().await?;
     for line in logs.iter().take(8) {
