@@ -64,7 +64,7 @@ async function change(wanted, message) {
 function endSession(which) {
   void attempt(at("sessions-said"), async () => {
     draw(await withFreshLogin(account, () => grid.post("/v1/account/end-session", which)));
-    sayForNow(at("sessions-said"), "good", t("Logged out there."));
+    sayForNow(at("sessions-said"), "good", t("That device has been logged out."));
   });
 }
 
@@ -72,7 +72,7 @@ function endSession(which) {
 function typedPhone() {
   const phone = at("own-phone").value.replace(/[\s()./\p{Pd}\p{Cf}]/gu, "").replace(/^00/, "+");
   if (!/^(\+\d{6,15})?$/.test(phone)) {
-    throw new Mistake(at("own-phone"), t("Please type the number with your country's code, such as +49."));
+    throw new Mistake(at("own-phone"), t("Please include the country code, such as +49."));
   }
   return phone;
 }
@@ -106,8 +106,8 @@ async function saveName() {
 }
 
 async function savePassword() {
-  const old = account.has_password ? filled(at("old-password"), t("Please type your password.")) : undefined;
-  await change({ password: filled(at("next-password"), t("Please type a new password.")), old_password: old }, at("password-said"));
+  const old = account.has_password ? filled(at("old-password"), t("Please enter your password.")) : undefined;
+  await change({ password: filled(at("next-password"), t("Please enter a new password.")), old_password: old }, at("password-said"));
   at("password-form").reset();
 }
 

@@ -20,7 +20,7 @@ async function logInAgain({ mail: who, has_password: hasPassword, passkeys }) {
   };
   at("again-form").reset();
   at("again-who").value = who;
-  at("again-text").textContent = t("For this change, please log in once more.");
+  at("again-text").textContent = t("Please log in again to make this change.");
   say(message, "info", "");
   ask(hasPassword ? "password" : "");
   show(at("again-passkey"), passkeys.length > 0 && hasPasskeys());
@@ -30,7 +30,7 @@ async function logInAgain({ mail: who, has_password: hasPassword, passkeys }) {
     ask("code");
     at("again-code").focus();
   };
-  const typed = () => (at("again-code-part").hidden ? { password: filled(at("again-password"), t("Please type your password.")) } : { code: typedCode(at("again-code")) });
+  const typed = () => (at("again-code-part").hidden ? { password: filled(at("again-password"), t("Please enter your password.")) } : { code: typedCode(at("again-code")) });
   at("again-send").onclick = () => attempt(message, sendCode);
   at("again-passkey").onclick = () => attempt(message, async () => enter(await provePasskey(passkeys.map(({ id }) => id))));
   at("again-cancel").onclick = () => dialog.close();

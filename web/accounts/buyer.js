@@ -18,7 +18,7 @@ export async function keepBuyer(person) {
   const name = at("buyer-name").value.trim();
   const mail = at("buyer-mail").value.trim();
   const isSameMail = mail === (person.new_mail ?? person.mail ?? "");
-  if (name !== (person.name ?? "") || !isSameMail) {
+  if (name !== (person.name ?? "") || !isSameMail || !person.language) {
     const spoken = person.language ? {} : { language };
     await grid.call("set_person", { name, ...(isSameMail ? {} : { mail }), ...spoken });
     rename(name);
@@ -35,7 +35,7 @@ export function offerCode(onProven) {
       await grid.call("confirm_mail", { code: at("mail-code").value });
       at("mail-code").value = "";
       show(at("code-form"), false);
-      announce(t("Your mail address is confirmed."));
+      announce(t("Your email address is confirmed."));
       onProven();
     } catch (error) {
       say(said, "error", failureText(error));
@@ -45,7 +45,7 @@ export function offerCode(onProven) {
   at("new-code").addEventListener("click", async () => {
     try {
       await grid.call("set_person", { mail });
-      say(said, "good", t("A new code is on its way."));
+      say(said, "good", t("We have sent you a new code."));
     } catch (error) {
       say(said, "error", failureText(error));
     }

@@ -46,9 +46,9 @@ function showProof() {
   showForm("proof-form");
   const who = asked?.who ?? "";
   const sent = who.includes("@")
-    ? t("We have sent a code to {who}. Type it here, or open the link in the mail.", { who })
-    : t("If {who} has an account, a code is on its way. Type it here.", { who });
-  at("login-text").textContent = link ? t("Log in on this device? Continue only if you asked for this mail yourself.") : sent;
+    ? t("We have sent a code to {who}. Enter it here, or open the link in the email.", { who })
+    : t("If {who} has an account, we have sent a code. Enter it here.", { who });
+  at("login-text").textContent = link ? t("Log in on this device? Continue only if you requested this email.") : sent;
   at("proof-who").value = who;
   show(at("login-code-part"), !link);
   show(at("another-code"), !link);
@@ -70,7 +70,7 @@ function done() {
   goBack();
 }
 
-const typedWho = () => filled(at("who"), t("Please type your mail address or login name."));
+const typedWho = () => filled(at("who"), t("Please enter your email address or username."));
 
 async function enter() {
   const [who, password] = [typedWho(), at("password").value];
@@ -85,7 +85,7 @@ async function enter() {
 async function prove() {
   const proof = link ? { link } : { who: asked?.who, code: typedCode(at("login-code")) };
   const field = at("first-password");
-  const password = asked?.purpose === "forgotten" ? filled(field, t("Please type a new password.")) : field.value;
+  const password = asked?.purpose === "forgotten" ? filled(field, t("Please enter a new password.")) : field.value;
   const more = { name: asked?.name, new_password: asked?.purpose === "log_in" ? undefined : password || undefined };
   await (asked ? logIn : logInAfresh)({ ...proof, ...more, ...(asked?.consent ? { consent: asked.consent } : {}) });
   done();
@@ -108,7 +108,7 @@ function listen() {
   onClick(at("another-code"), async () => {
     if (asked) {
       await sendCode(asked.who, asked.purpose, asked.name, asked.consent);
-      say(message, "good", t("A new code is on its way."));
+      say(message, "good", t("We have sent you a new code."));
     }
   });
   at("start-over").addEventListener("click", () => {
@@ -138,7 +138,7 @@ export function offerAccounts({ phone, consent }, text) {
     at("register").before(consentBox.field);
   }
   if (phone) {
-    at("who-label").textContent = t("Mail address, phone number or login name");
+    at("who-label").textContent = t("Email address, phone number or username");
   }
   offerToShowPasswords();
   show(at("use-passkey"), hasPasskeys());

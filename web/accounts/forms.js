@@ -26,7 +26,7 @@ export const isMail = (text) => /^[^\s@]+@[^\s@]+\.[^\s@]+$/.test(text);
 
 /** The mail address in a field. @param {HTMLInputElement} field */
 export function typedMail(field) {
-  const wanted = t("Please type a mail address, such as ann@example.com.");
+  const wanted = t("Please enter an email address, such as ann@example.com.");
   const mail = filled(field, wanted);
   if (!isMail(mail)) {
     throw new Mistake(field, wanted);
@@ -35,7 +35,7 @@ export function typedMail(field) {
 }
 
 /** The code in a field, also where it was pasted with spaces. @param {HTMLInputElement} field */
-export const typedCode = (field) => filled(field, t("Please type the code.")).replace(/\s/g, "");
+export const typedCode = (field) => filled(field, t("Please enter the code.")).replace(/\s/g, "");
 
 /** Where a deed is under way. Buttons are not disabled for it: they would lose the focus. @type {Set<HTMLElement>} */
 const busy = new Set();

@@ -26,11 +26,11 @@ function standing({ state }) {
   const texts = {
     offered: ["info", ""],
     taking: ["info", t("The ticket is being transferred…")],
-    accepted: isMine ? ["good", t("It is yours now.")] : ["info", t("This was accepted already.")],
-    declined: ["info", t("Declined. It stays with the sender.")],
-    withdrawn: ["info", t("The sender has withdrawn this offer.")],
-    lapsed: ["info", t("This offer has run out. Ask the sender for a new one.")],
-    failed: ["error", t("This ticket cannot be transferred any more. Please ask the sender.")],
+    accepted: isMine ? ["good", t("Transfer accepted.")] : ["info", t("This transfer has already been accepted.")],
+    declined: ["info", t("This transfer was declined.")],
+    withdrawn: ["info", t("The sender has cancelled this transfer.")],
+    lapsed: ["info", t("This transfer has expired. Please ask the sender for a new one.")],
+    failed: ["error", t("This ticket can no longer be transferred. Please contact the sender.")],
   };
   return texts[state];
 }
@@ -51,7 +51,7 @@ function showState(gift) {
 async function showGift(gift) {
   const { ticket, from_name: name } = gift;
   if (ticket) {
-    at("gift-title").textContent = name ? t("{name} sends you a ticket", { name }) : t("A ticket for you");
+    at("gift-title").textContent = name ? t("{name} has sent you a ticket", { name }) : t("A ticket for you");
     at("gift-detail").textContent = seatName(ticket.seat);
     /** The seat is shown without it. @type {EventDescription | null} */
     const event = await grid.get(`/v1/events/${ticket.event_id}?read=stale`).catch(() => null);
@@ -59,11 +59,11 @@ async function showGift(gift) {
     at("gift-when").textContent = event ? `${when(event.starts_at, event.time_zone)} · ${event.venue}` : "";
     say(at("gift-message"), "error", event?.cancelled ? t("This event is cancelled.") : "");
   } else if (gift.money) {
-    at("gift-title").textContent = name ? t("{name} sends you money", { name }) : t("Money for you");
+    at("gift-title").textContent = name ? t("{name} has sent you money", { name }) : t("Money for you");
     at("gift-name").textContent = money(gift.money);
-    at("gift-when").textContent = t("It goes into your wallet here.");
+    at("gift-when").textContent = t("The money will be added to your wallet.");
   }
-  at("gift-until").textContent = t("Can be accepted until {time}", { time: when(gift.until) });
+  at("gift-until").textContent = t("Accept by {time}", { time: when(gift.until) });
   show(at("gift-what"), true);
   showState(gift);
 }
@@ -106,7 +106,7 @@ async function start() {
 /** @param {unknown} error */
 function failed(error) {
   const isWrong = ["not_found", "bad_request", "forbidden"].includes(codeOf(error));
-  say(at("gift-message"), "error", isWrong ? t("This link is not whole, or too old. Ask the sender for a new one.") : failureText(error));
+  say(at("gift-message"), "error", isWrong ? t("This link is incomplete or has expired. Please ask the sender for a new one.") : failureText(error));
 }
 
 startPage();

@@ -22,7 +22,7 @@ async function enter(tokens) {
   try {
     await tried.get("/v1/me/holds?limit=1", { partial: true });
   } catch (error) {
-    throw codeOf(error) === "unauthenticated" ? new LoginFailed(t("This login does not count here. It may have run out, or be for another site.")) : error;
+    throw codeOf(error) === "unauthenticated" ? new LoginFailed(t("This login is not valid. It may have expired, or belong to another site.")) : error;
   } finally {
     tried.close();
   }
@@ -37,7 +37,7 @@ async function enterFromMail(page, link) {
   /** @type {Tokens} */
   const tokens = await nobody.post("/v1/guests/return", { link }).catch((error) => {
     const isRefused = ["unauthenticated", "forbidden", "bad_request"].includes(codeOf(error));
-    throw isRefused ? new LoginFailed(t("This link is not whole, or counts no more. Please open the one in our newest mail.")) : error;
+    throw isRefused ? new LoginFailed(t("This link is incomplete or has expired. Please use the link in our latest email.")) : error;
   });
   // Their account may do more than the link.
   if (isOwnToken(tokens.access_token)) {
@@ -77,12 +77,12 @@ function arrival(login, provider) {
 /** @param {Login} login */
 function welcome({ mode, accounts, guests_may_watch: isPublic }) {
   if (mode !== "trusted" && !isPublic) {
-    return t("This site is for people who are logged in.");
+    return t("You need to log in to use this site.");
   }
   if (accounts) {
-    return t("With an account you have your tickets on every device, and hear when you are outbid.");
+    return t("Create an account to see your tickets on every device.");
   }
-  return mode === "trusted" ? t("There is nothing to log in to: this site takes visitors at their word.") : t("To bid and to buy. Looking around needs no login.");
+  return mode === "trusted" ? t("This site does not require a login.") : t("Log in to buy tickets or place bids. You can browse without logging in.");
 }
 
 /** @param {Login} login @param {OpenId} [provider] */
@@ -124,4 +124,4 @@ async function main() {
 }
 
 startPage();
-main().catch(() => say(message, "error", t("The service is interrupted for a moment. Please load this page again.")));
+main().catch(() => say(message, "error", t("The service is temporarily unavailable. Please reload this page.")));

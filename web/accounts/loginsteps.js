@@ -32,7 +32,7 @@ function secondFactorStep() {
   // No numeric keyboard: recovery codes have letters.
   const input = make("input", { id: "step-code", autocomplete: "one-time-code", autocapitalize: "off", spellcheck: "false", maxlength: 60, dir: "ltr" });
   const label = make("label", { for: "step-code" }, t("Code from your authenticator app, or a recovery code"));
-  return { title: t("Second factor"), field: make("div", {}, label, input), read: () => ({ second_factor: typedCode(input) }) };
+  return { title: t("Two-factor authentication"), field: make("div", {}, label, input), read: () => ({ second_factor: typedCode(input) }) };
 }
 
 /** Repeats the login from a dialog until it succeeds or the user cancels. @param {Step} step @param {(more: object) => Promise<Entered>} send */

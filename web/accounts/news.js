@@ -12,14 +12,14 @@ import { moment } from "./times.js";
 
 /** @type {[Subject, string][]} */
 const SUBJECTS = [
-  ["tickets", t("Tickets that you get")],
+  ["tickets", t("Your tickets")],
   ["payments", t("Payments and refunds")],
-  ["events", t("Events that are moved or cancelled")],
+  ["events", t("Rescheduled or cancelled events")],
   ["outbid", t("You have been outbid")],
   ["results", t("Auctions that you won or lost")],
   ["lots", t("Lots that end soon")],
-  ["holds", t("Held seats that run out")],
-  ["requests", t("Answers to your requests")],
+  ["holds", t("Expiring reservations")],
+  ["requests", t("Replies from support")],
 ];
 
 /** What was unread when this page showed it first stays marked while it is open. @type {Set<number>} */
@@ -71,8 +71,8 @@ function showChoices(person, isPushOffered) {
     return make("td", {}, make("label", { class: "choice" }, box, make("span", { class: "unseen" }, label)));
   };
   const rows = SUBJECTS.map(([subject, text]) => {
-    const byPush = isPushOffered ? cell("muted_push", subject, t("By push: {subject}", { subject: text })) : null;
-    return make("tr", {}, make("th", { scope: "row" }, text), cell("muted", subject, t("By mail: {subject}", { subject: text })), byPush);
+    const byPush = isPushOffered ? cell("muted_push", subject, t("Push: {subject}", { subject: text })) : null;
+    return make("tr", {}, make("th", { scope: "row" }, text), cell("muted", subject, t("Email: {subject}", { subject: text })), byPush);
   });
   at("choices").replaceChildren(...rows);
   show(at("push-column"), isPushOffered);
@@ -80,7 +80,7 @@ function showChoices(person, isPushOffered) {
 
 /** @param {boolean} isOn */
 function showPush(isOn) {
-  at("push-state").textContent = isOn ? t("Push is on: you hear of news here also while no page is open.") : t("Push is off on this device.");
+  at("push-state").textContent = isOn ? t("Push notifications are on. You get them even when this site is closed.") : t("Push notifications are off on this device.");
   show(at("push-on"), !isOn);
   show(at("push-off"), isOn);
 }
@@ -89,7 +89,7 @@ function showPush(isOn) {
 async function offerPush(key) {
   show(at("push-part"), true);
   if (!hasPush()) {
-    at("push-state").textContent = t("This browser has no push. On an iPhone, add this site to the home screen first.");
+    at("push-state").textContent = t("This browser does not support push notifications. On an iPhone, add this site to the home screen first.");
     return;
   }
   at("push-on").addEventListener("click", () => attempt(at("push-said"), () => turnPushOn(key).then(() => showPush(true))));

@@ -15,13 +15,13 @@ const ENDED_SHOWN_MAX = 5;
 
 /** @type {Record<OwnGift["state"], [kind: string, text: string]>} */
 const STATES = {
-  offered: ["", t("Not accepted yet")],
+  offered: ["", t("Pending")],
   taking: ["", t("Being transferred")],
   accepted: ["good", t("Accepted")],
-  declined: ["muted", t("Not wanted")],
-  withdrawn: ["muted", t("Offer withdrawn")],
-  lapsed: ["muted", t("Not accepted in time")],
-  failed: ["bad", t("Could not be transferred")],
+  declined: ["muted", t("Declined")],
+  withdrawn: ["muted", t("Transfer cancelled")],
+  lapsed: ["muted", t("Expired")],
+  failed: ["bad", t("Transfer failed")],
 };
 
 /** @param {OwnGift} gift */
@@ -43,13 +43,13 @@ function row({ client, gift }, onChange) {
   const withdraw = async () => {
     // Where it is refused, somebody has just accepted: the list is to say so.
     await client.post("/v1/gifts/withdraw", { gift_id: gift.gift_id }).finally(onChange);
-    sayForNow(at("offers-said"), "good", t("Withdrawn. It is yours again."));
+    sayForNow(at("offers-said"), "good", t("The transfer has been cancelled."));
   };
   const buttons = make(
     "div",
     { class: "row wrap note" },
-    gift.link ? make("button", { type: "button", click: () => void showLink(gift, giftName(gift)) }, t("Show the link")) : null,
-    make("button", { type: "button", class: "withdraw", "data-person": "click", click: () => void attempt(at("offers-said"), withdraw) }, t("Withdraw the offer")),
+    gift.link ? make("button", { type: "button", click: () => void showLink(gift, giftName(gift)) }, t("Show link")) : null,
+    make("button", { type: "button", class: "withdraw", "data-person": "click", click: () => void attempt(at("offers-said"), withdraw) }, t("Cancel transfer")),
   );
   const isOffered = gift.state === "offered";
   return make(
@@ -58,7 +58,7 @@ function row({ client, gift }, onChange) {
     make("strong", {}, giftName(gift)),
     make("span", { class: `badge ${kind}` }, text),
     make("span", { class: "hint note" }, gift.to_mail ?? (isOffered ? t("By link") : "")),
-    isOffered ? make("span", { class: "hint note" }, t("Can be accepted until {time}", { time: when(gift.until) })) : null,
+    isOffered ? make("span", { class: "hint note" }, t("Accept by {time}", { time: when(gift.until) })) : null,
     isOffered ? buttons : null,
   );
 }

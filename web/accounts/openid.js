@@ -72,7 +72,7 @@ export class OpenId {
     const document = await this.ask(`${this.address.replace(/\/$/, "")}/.well-known/openid-configuration`);
     // Whoever set another address than the issuer's name knows that they differ.
     if (!this.provider.url && document.issuer !== this.provider.issuer) {
-      throw new LoginFailed(t("The login service calls itself by another name than this site expects."));
+      throw new LoginFailed(t("The login service is not the one that this site expects."));
     }
     return document;
   }
@@ -87,7 +87,7 @@ export class OpenId {
     }
     const answer = await response.json().catch(() => null);
     if (!response.ok || answer === null) {
-      const failure = new LoginFailed(t("The login service refused. Please log in again."));
+      const failure = new LoginFailed(t("The login service rejected the request. Please log in again."));
       failure.isFinal = FINAL.includes(response.status);
       throw failure;
     }
@@ -111,7 +111,7 @@ export class OpenId {
     }
     const claims = claimsOf(tokens.id_token ?? "");
     if (!tokens.id_token || !claims) {
-      const failure = new LoginFailed(t("The login service does not say who you are. Please log in again."));
+      const failure = new LoginFailed(t("The login service did not identify you. Please log in again."));
       failure.isFinal = true;
       throw failure;
     }
@@ -121,7 +121,7 @@ export class OpenId {
   /** Leaves for the provider. */
   async begin() {
     if (!crypto.subtle) {
-      throw new LoginFailed(t("Logging in needs an encrypted connection: open this site by https://."));
+      throw new LoginFailed(t("Logging in needs an encrypted connection. Please open this site with https://."));
     }
     const { authorization_endpoint: endpoint } = await this.discover();
     const attempt = { state: random(), nonce: random(), verifier: random() };
@@ -148,17 +148,17 @@ export class OpenId {
     const attempt = stored(tab, ATTEMPT_AS);
     store(tab, ATTEMPT_AS, null);
     if (attempt === null || parameters.get("state") !== attempt.state) {
-      throw new LoginFailed(t("This login was not begun here, or is over. Please begin anew."));
+      throw new LoginFailed(t("This login was started elsewhere, or has expired. Please start again."));
     }
     const code = parameters.get("code");
     if (code === null) {
       const isDenied = parameters.get("error") === "access_denied";
-      throw new LoginFailed(isDenied ? t("You did not log in.") : t("The login service could not log you in. Please try again."));
+      throw new LoginFailed(isDenied ? t("You were not logged in.") : t("The login service could not log you in. Please try again."));
     }
     const { issuer, token_endpoint: endpoint } = await this.discover();
     const sender = parameters.get("iss");
     if (sender !== null && !isNameOf(issuer, sender)) {
-      throw new LoginFailed(t("Another login service answered than this site asked. Please begin anew."));
+      throw new LoginFailed(t("The response came from an unexpected login service. Please start again."));
     }
     const tokens = await this.redeem(endpoint, {
       grant_type: "authorization_code",
@@ -169,7 +169,7 @@ export class OpenId {
     const claims = claimsOf(tokens.id_token ?? "");
     const isForUs = [claims?.aud].flat().includes(this.provider.client_id);
     if (!isNameOf(issuer, claims?.iss) || !isForUs || claims?.nonce !== attempt.nonce) {
-      throw new LoginFailed(t("The login service answered for another login. Please begin anew."));
+      throw new LoginFailed(t("The response belongs to another login attempt. Please start again."));
     }
     return tokens;
   }

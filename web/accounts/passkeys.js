@@ -16,13 +16,13 @@ const challenge = async () => bytesOf((await grid.post("/v1/accounts/challenge",
 async function given(asked) {
   const credential = await asked.catch((/** @type {DOMException} */ error) => {
     if (error.name === "InvalidStateError") {
-      throw new Said(t("This device has a passkey for your account already."));
+      throw new Said(t("This device already has a passkey for your account."));
     }
     return null;
   });
   // Password managers return objects of their own, which need not inherit from PublicKeyCredential.
   if (credential?.type !== "public-key") {
-    throw new Said(t("No passkey was used. Please try again, or choose another way."));
+    throw new Said(t("No passkey was used. Please try again, or choose another method."));
   }
   return /** @type {PublicKeyCredential} */ (credential);
 }

@@ -43,12 +43,12 @@ async function look() {
     showBuyer(person);
     showCode(isByLink() ? {} : person);
     const mail = person.mail ?? person.new_mail ?? "";
-    say(at("mail-unknown"), "error", person.mail_unknown ? t("Nobody gets our mails at {mail}: there is no such address. Is it written right?", { mail }) : "");
+    say(at("mail-unknown"), "error", person.mail_unknown ? t("We could not deliver our email to {mail}. Please check the address for typos.", { mail }) : "");
     chooseLanguage(person.language ?? language);
     SUBJECTS.forEach(([subject, box]) => (box.checked = !person.muted?.includes(subject)));
     const consent = person.consents?.find(({ purpose }) => purpose === NEWS);
     at("consent").checked = consent?.is_given ?? false;
-    at("news-since").textContent = consent ? t("Your choice of {time}.", { time: when(consent.at) }) : "";
+    at("news-since").textContent = consent ? t("Choice saved: {time}.", { time: when(consent.at) }) : "";
   } catch (error) {
     say(at("problem"), "error", failureText(error));
   }
@@ -131,7 +131,7 @@ async function forget() {
     at("buyer-name").value = "";
     at("buyer-mail").value = "";
     await look();
-    sayForNow(at("said"), "good", t("Forgotten."));
+    sayForNow(at("said"), "good", t("Your details have been deleted."));
   } catch (error) {
     say(at("said"), "error", failureText(error));
   }

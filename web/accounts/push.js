@@ -33,7 +33,7 @@ async function tellGateway(own) {
       throw error;
     }
     await own.unsubscribe();
-    throw new Said(t("This site does not send to the push service of your browser. You can get news by mail."));
+    throw new Said(t("Your browser's push service is not supported. You can get notifications by email."));
   }
 }
 
@@ -51,11 +51,11 @@ export async function isPushOn(key) {
 /** @param {string} key the gateway's */
 export async function turnPushOn(key) {
   if ((await Notification.requestPermission()) !== "granted") {
-    throw new Said(t("Your browser blocks notifications of this site. You can allow them in its settings."));
+    throw new Said(t("Your browser blocks notifications from this site. You can allow them in its settings."));
   }
   const { pushManager } = await startWorker();
   const own = await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: bytesOf(key) }).catch(() => {
-    throw new Said(t("Your browser could not turn push on. Please try again later."));
+    throw new Said(t("Your browser could not turn on push notifications. Please try again later."));
   });
   await tellGateway(own);
 }

@@ -7,10 +7,10 @@ import { t } from "./language.js";
 import { at, codeOf, failureText, grid, make, say, sayForNow, show, startPage } from "./page.js";
 
 const ROLES = [
-  ["host", t("Organiser"), t("Offers events and auctions, and runs their own.")],
+  ["host", t("Organiser"), t("Creates events and auctions, and manages their own.")],
   ["cashier", t("Cashier"), t("Confirms payments that were made elsewhere.")],
-  ["steward", t("Door staff"), t("Scans tickets and lets people in.")],
-  ["manager", t("Manager"), t("May do everything, and gives roles.")],
+  ["steward", t("Door staff"), t("Scans and checks in tickets.")],
+  ["manager", t("Manager"), t("Has full access, and assigns roles.")],
 ].map(([role, title, text]) => ({ role, title, text, box: make("input", { type: "checkbox", value: role }) }));
 
 /** @type {Member[]} */
@@ -30,7 +30,7 @@ function row(member) {
   };
   const badges = ROLES.filter(({ role }) => member.roles.some((own) => own === role)).map(({ title }) => make("span", { class: "badge" }, title));
   if (member.has_second_factor) {
-    badges.push(make("span", { class: "badge good" }, t("Second factor")));
+    badges.push(make("span", { class: "badge good" }, t("Two-factor authentication")));
   }
   const who = make("div", {}, make("strong", {}, member.name ?? ""), make("p", { class: "hint" }, member.mail), ...badges);
   return make("li", { class: "entry" }, who, make("button", { type: "button", click: edit }, t("Change roles")));
@@ -44,7 +44,7 @@ async function look() {
 }
 
 async function save() {
-  const who = filled(at("staff-who"), t("Please type a mail address, such as ann@example.com."));
+  const who = filled(at("staff-who"), t("Please enter an email address, such as ann@example.com."));
   const roles = ROLES.filter(({ box }) => box.checked).map(({ role }) => role);
   await grid.post("/v1/staff/roles", { who, roles }).catch((error) => {
     throw codeOf(error) === "not_found" ? new Mistake(at("staff-who"), t("There is no account for {who}. Ask them to register first.", { who })) : error;
@@ -55,9 +55,9 @@ async function save() {
 }
 
 async function resetSecondFactor() {
-  const who = filled(at("reset-who"), t("Please type a mail address, such as ann@example.com."));
+  const who = filled(at("reset-who"), t("Please enter an email address, such as ann@example.com."));
   await grid.post("/v1/staff/reset-second-factor", { who }).catch((error) => {
-    throw codeOf(error) === "not_found" ? new Mistake(at("reset-who"), t("Nobody has an account with this address or name.")) : error;
+    throw codeOf(error) === "not_found" ? new Mistake(at("reset-who"), t("No account has this email address or username.")) : error;
   });
   at("reset-form").reset();
   await look();

@@ -12,11 +12,11 @@ async function stop() {
       const { code, detail } = await answer.json();
       throw errorOf(code, detail);
     }
-    say(at("said"), "good", t("Done. You get no more of it."));
+    say(at("said"), "good", t("You have been unsubscribed."));
     show(at("stop"), false);
   } catch (error) {
     const isWrong = ["bad_request", "forbidden"].includes(codeOf(error));
-    say(at("said"), "error", isWrong ? t("This link is not whole, or counts no more. Please open the one in our newest mail.") : failureText(error));
+    say(at("said"), "error", isWrong ? t("This link is incomplete or has expired. Please use the link in our latest email.") : failureText(error));
     at("stop").disabled = false;
   }
 }

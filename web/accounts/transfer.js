@@ -45,7 +45,7 @@ export async function showLink({ link = "", until }, name) {
   const url = `${page}#${link}`;
   const field = make("input", { id: "transfer-link", readonly: true, value: url, dir: "ltr" });
   field.addEventListener("focus", () => field.select());
-  const picture = make("img", { id: "transfer-code", class: "code-picture", alt: t("Code to scan"), width: 220, height: 220, hidden: true });
+  const picture = make("img", { id: "transfer-code", class: "code-picture", alt: t("QR code"), width: 220, height: 220, hidden: true });
   const copy = button("transfer-copy", t("Copy"), async () => {
     field.select();
     // Without a clipboard the link is marked, to be copied by hand.
@@ -55,7 +55,7 @@ export async function showLink({ link = "", until }, name) {
   const share = "share" in navigator ? button("transfer-share", t("Share"), () => void navigator.share({ url }).catch(() => {})) : null;
   showStep(
     name,
-    hint(t("Whoever has this link or scans this code can accept, until {time}.", { time: when(until) })),
+    hint(t("This link or QR code lets its holder accept the transfer until {time}.", { time: when(until) })),
     picture,
     make("div", {}, make("label", { for: "transfer-link" }, t("Link")), field),
     make("div", { class: "row wrap end" }, share, copy, button("transfer-close", t("Close"), () => dialog.close())),
@@ -72,11 +72,11 @@ export async function showLink({ link = "", until }, name) {
 function reach(to, { is_known: isKnown, name }) {
   const who = name ? `${name} (${to})` : to;
   if (isMail(to)) {
-    const text = isKnown ? t("To {who}.", { who }) : t("To {who}. There is no account with this address yet: is it written right?", { who });
-    return [text, t("They get a mail, and have 7 days to accept. Until then you can withdraw it; after that it is yours again.")];
+    const text = isKnown ? t("To {who}.", { who }) : t("To {who}. This address has no account yet, so please check it for typos.", { who });
+    return [text, t("The recipient gets an email and has 7 days to accept. You can cancel the transfer until then. If it is not accepted, nothing changes.")];
   }
-  const text = isKnown ? t("To {who}.", { who }) : t("Nobody with the number {who} is known here. If it is mistyped, what you transfer is lost.", { who });
-  return [text, t("It goes at once, and you cannot take it back.")];
+  const text = isKnown ? t("To {who}.", { who }) : t("We do not know the user ID {who}. If it has a typo, your transfer will be lost.", { who });
+  return [text, t("The transfer is immediate and cannot be undone.")];
 }
 
 /** @param {Thing} thing @param {string} to an address or a number */
@@ -91,7 +91,7 @@ async function confirm(thing, to) {
     thing.name,
     make("p", { id: "transfer-whom", class: `message ${isRisky ? "error" : "info"}` }, text),
     hint(then),
-    !isOffer && "money" in thing.gift ? make("div", {}, make("label", { for: note.id }, t("What for (optional)")), note) : null,
+    !isOffer && "money" in thing.gift ? make("div", {}, make("label", { for: note.id }, t("Reference (optional)")), note) : null,
     message,
     make(
       "div",
@@ -109,7 +109,7 @@ async function confirm(thing, to) {
       throw error;
     });
     dialog.close();
-    thing.onDone(isOffer ? t("Offered to {who}: {what}.", { who: to, what: thing.name }) : t("Transferred: {what}.", { what: thing.name }));
+    thing.onDone(isOffer ? t("Sent to {who}: {what}.", { who: to, what: thing.name }) : t("Transferred: {what}.", { what: thing.name }));
   });
 }
 
@@ -124,16 +124,16 @@ export function transfer(thing, typed = "") {
   };
   const form = showStep(
     "money" in thing.gift ? t("Transfer {money}", { money: thing.name }) : t("Transfer this ticket"),
-    "money" in thing.gift ? null : hint(t("{seat}. Your own code stops working once the other person has the ticket.", { seat: thing.name })),
-    make("div", {}, make("label", { for: field.id }, t("Their mail address or number")), field),
+    "money" in thing.gift ? null : hint(t("{seat}. Your QR code stops working once the recipient has the ticket.", { seat: thing.name })),
+    make("div", {}, make("label", { for: field.id }, t("Recipient's email address or user ID")), field),
     message,
     make("button", { id: "transfer-next", class: "primary" }, t("Continue")),
-    button("transfer-by-link", t("Make a link or a code to scan"), () => void attempt(message, byLink)),
+    button("transfer-by-link", t("Create a link or QR code"), () => void attempt(message, byLink)),
     button("transfer-cancel", t("Not now"), () => dialog.close()),
   );
   field.focus();
   onSubmit(form, message, async () => {
-    const wanted = t("Please type a mail address, or the number that stands on their page.");
+    const wanted = t("Please enter an email address or a user ID.");
     const to = filled(field, wanted);
     if (!isMail(to) && !isNumber(to)) {
       throw new Mistake(field, wanted);

@@ -21,7 +21,7 @@ async function showVisitor() {
   show(at("frame-login"), couldLogIn && !isNobody && (!hasLogin() || isPassing()));
   at("account-title").textContent = name ? t("You are logged in as {name}", { name }) : t("You are logged in");
   if (isPassing()) {
-    at("account-hint").textContent = t("You have no account. The links in our mails still lead to your tickets after you log out. Logging out everywhere ends those links, too.");
+    at("account-hint").textContent = t("You do not have an account. The links in our emails still open your tickets after you log out. Logging out everywhere also disables those links.");
   }
   show(at("log-out-everywhere"), isPassing());
 }
@@ -122,7 +122,7 @@ function sendGuestsToLogin() {
 function startSession() {
   const ended = () => {
     forget();
-    askToLogIn(t("You are not logged in any more."));
+    askToLogIn(t("You have been logged out."));
     void showVisitor();
   };
   onSession((what, token) => {
@@ -132,7 +132,7 @@ function startSession() {
     } else if (what === "named") {
       void showVisitor();
     } else if (what === "ending") {
-      askToLogIn(t("Your login ends in a minute."));
+      askToLogIn(t("Your session expires in a minute."));
     } else {
       ended();
     }

@@ -32,7 +32,7 @@ export function chart(title, days, rows, text) {
     make("figcaption", {}, title),
     make("ul", { class: "legend" }, ...legend),
     make("div", { class: "columns", "aria-hidden": "true" }, make("span", { class: "highest" }, text(highest)), ...columns),
-    make("div", { class: "scroll", tabindex: 0, role: "group", "aria-label": t("{title}, as numbers", { title }) }, make("table", { class: "figures-table" }, make("thead", {}, head), make("tbody", {}, ...lines.reverse()))),
+    make("div", { class: "scroll", tabindex: 0, role: "group", "aria-label": t("{title}, as a table", { title }) }, make("table", { class: "figures-table" }, make("thead", {}, head), make("tbody", {}, ...lines.reverse()))),
   );
 }
 
@@ -41,7 +41,7 @@ export function table(title, heads, lines) {
   const head = make("tr", {}, ...heads.map((text) => make("th", { scope: "col" }, text)));
   const body = lines.map(([name, ...cells]) => make("tr", {}, make("th", { scope: "row" }, name), ...cells.map((cell) => make("td", {}, cell))));
   const whole = make("table", { class: "figures-table" }, make("thead", {}, head), make("tbody", {}, ...body));
-  return make("div", { class: "scroll", tabindex: 0, role: "group", "data-key": title, "aria-label": t("{title}, as numbers", { title }) }, whole);
+  return make("div", { class: "scroll", tabindex: 0, role: "group", "data-key": title, "aria-label": t("{title}, as a table", { title }) }, whole);
 }
 
 /** @param {string} title @param {HTMLElement[]} parts none where there is nothing to show */

@@ -41,13 +41,13 @@ export class Field {
   /** Undefined where it is empty. */
   read() {
     // A date without its time has no value, and is not meant as none.
-    this.input.validity.badInput && this.refuse(t("Please fill this in."));
+    this.input.validity.badInput && this.refuse(t("Please fill in this field."));
     const text = this.input.value.trim();
     return text === "" ? undefined : this.parse(text);
   }
 
   needed() {
-    return this.read() ?? this.refuse(t("Please fill this in."));
+    return this.read() ?? this.refuse(t("Please fill in this field."));
   }
 }
 
@@ -66,7 +66,7 @@ export function moneyField(name, label, value, unit, options = {}) {
   /** @type {Field<Money>} */
   const field = new Field(name, label, decimalInput(value?.amount), options, (text) => {
     const { currency, digits } = unit();
-    return { amount: typed(withoutSign(text, currency), digits) ?? field.refuse(t("Please type an amount, such as 25.")), currency };
+    return { amount: typed(withoutSign(text, currency), digits) ?? field.refuse(t("Please enter an amount, such as 25.")), currency };
   });
   return field;
 }
@@ -76,7 +76,7 @@ export function percentField(name, label, value, { max = 100, ...options } = {})
   /** @type {Field<string>} */
   const field = new Field(name, label, decimalInput(value), options, (text) => {
     const share = typed(text.replace("%", ""), 2);
-    return share !== null && Number(share) <= max ? share : field.refuse(t("Please type a number from {least} to {most}.", { least: 0, most: max }));
+    return share !== null && Number(share) <= max ? share : field.refuse(t("Please enter a number from {least} to {most}.", { least: 0, most: max }));
   });
   return field;
 }
@@ -86,7 +86,7 @@ export function wholeField(name, label, value, [least, most], options = {}) {
   /** @type {Field<number>} */
   const field = new Field(name, label, make("input", { inputmode: "numeric", autocomplete: "off", value: value ?? "" }), options, (text) => {
     const isRight = /^\d+$/.test(text) && Number(text) >= least && Number(text) <= most;
-    return isRight ? Number(text) : field.refuse(t("Please type a number from {least} to {most}.", { least, most }));
+    return isRight ? Number(text) : field.refuse(t("Please enter a number from {least} to {most}.", { least, most }));
   });
   return field;
 }
@@ -101,7 +101,7 @@ export function timeField(name, label, value, { zone, ...options } = {}) {
   /** @type {Field<string>} */
   const field = new Field(name, label, make("input", { type: "datetime-local", value: shown }), options, (text) =>
     // The field has no seconds, and what is not touched keeps them.
-    (text === shown ? value : fromField(text, zone?.())) ?? field.refuse(t("Please fill this in.")),
+    (text === shown ? value : fromField(text, zone?.())) ?? field.refuse(t("Please fill in this field.")),
   );
   return field;
 }

@@ -35,7 +35,7 @@ export function countAnswers(requests) {
   requests.forEach((request) => unread.set(request.request_id, request.unread));
   const count = unreadCount();
   at("help-count").textContent = String(count);
-  at("help").ariaLabel = t("{count} new answers", { count });
+  at("help").ariaLabel = t("{count} new replies", { count });
   show(at("help"), count > 0);
   if (count !== before) {
     showTitle();
@@ -45,7 +45,7 @@ export function countAnswers(requests) {
 /** @param {number} count */
 function countNews(count) {
   at("bell-count").textContent = String(count);
-  at("bell").ariaLabel = count > 0 ? t("News: {count} unread", { count }) : t("News");
+  at("bell").ariaLabel = count > 0 ? t("Notifications: {count} unread", { count }) : t("Notifications");
   show(at("bell-count"), count > 0);
 }
 

@@ -14,7 +14,7 @@ export async function transfer() {
   if (!kind) {
     throw new Mistake(at("host-link"), noLink);
   }
-  const who = filled(at("host-who"), t("Please type a mail address, such as ann@example.com."));
+  const who = filled(at("host-who"), t("Please enter an email address, such as ann@example.com."));
   await grid.post("/v1/hosts/set", { kind, id, who }).catch((error) => {
     const texts = /** @type {Record<string, string | undefined>} */ ({
       not_found: t("Nothing was found. Please check the link and the account."),

@@ -11,7 +11,7 @@ const UPLOAD_MS_MAX = 180_000;
 /** Returns the picture's id. @param {File} file @returns {Promise<string>} */
 async function upload(file) {
   if (file.size > FILE_MB_MAX * 1_000_000) {
-    throw new Said(t("A picture may have {size} MB at most.", { size: FILE_MB_MAX }));
+    throw new Said(t("Pictures can be up to {size} MB.", { size: FILE_MB_MAX }));
   }
   const request = { method: "POST", headers: await identity().headers(), body: file, signal: AbortSignal.timeout(UPLOAD_MS_MAX) };
   const response = await renewingFetch("/v1/pictures", request);
@@ -19,9 +19,9 @@ async function upload(file) {
     return (await response.json()).picture_id;
   }
   if (response.status === 403) {
-    throw new Said(t("Only hosts and managers can add pictures."));
+    throw new Said(t("Only organisers and managers can add pictures."));
   }
-  throw new Said([400, 413].includes(response.status) ? t("This cannot be read as a picture, or is too large. Please use a JPEG or PNG.") : t("Pictures cannot be stored just now. Please try again later."));
+  throw new Said([400, 413].includes(response.status) ? t("This file is not a supported picture, or is too large. Please use a JPEG or PNG.") : t("Pictures cannot be uploaded right now. Please try again later."));
 }
 
 export class LotPictures {
@@ -51,10 +51,10 @@ export class LotPictures {
     this.isSending = true;
     for (const file of files) {
       if (this.ids.length >= PICTURES_MAX) {
-        failures.push(t("There is room for {most} pictures.", { most: PICTURES_MAX }));
+        failures.push(t("You can add up to {most} pictures.", { most: PICTURES_MAX }));
         break;
       }
-      say(this.message, "info", t("Sending {name}…", { name: file.name }));
+      say(this.message, "info", t("Uploading {name}…", { name: file.name }));
       try {
         const id = await upload(file);
         this.ids = this.isOne ? [id] : [...new Set([...this.ids, id])];
@@ -78,7 +78,7 @@ export class LotPictures {
   draw() {
     const items = this.ids.map((id, place) => {
       const others = () => this.ids.filter((other) => other !== id);
-      const first = place === 0 ? null : make("button", { type: "button", click: () => this.arrange([id, ...others()]) }, t("Show first"));
+      const first = place === 0 ? null : make("button", { type: "button", click: () => this.arrange([id, ...others()]) }, t("Use as main picture"));
       return make("li", {}, photo(id, "small", t("Picture {number}", { number: place + 1 })), first, make("button", { type: "button", click: () => this.arrange(others()) }, t("Remove")));
     });
     this.list.replaceChildren(...items);

@@ -8,15 +8,13 @@ import { t } from "./language.js";
 import { show as money } from "./money.js";
 import { at, countAnswers, grid, show, watchOwn } from "./page.js";
 import { OwnBids, row } from "./standings.js";
-import { moment, when } from "./times.js";
+import { hasEnded, moment, when } from "./times.js";
 
 /** Of each kind, the newest. */
 const SHOWN_MAX = 6;
 const LIST_LIMIT = 1_000;
 /** Changes that come within it are read together. */
 const TOGETHER_MS = 300;
-/** A ticket is of no use so long after the beginning. */
-const EVENT_MS_MAX = 12 * 3_600_000;
 
 /** By what they belong to, in order. @template {{event_id: string}} Thing @param {Thing[]} things */
 function byEvent(things) {
@@ -45,8 +43,8 @@ function holdRows(holds, isPromised) {
       return cancelledRow(event);
     }
     const count = own.flatMap((hold) => hold.seats).length;
-    const held = t("{count} seats held for you until {time}", { count, time: moment(own.map(endOf).sort()[0], grid.serverNow()) });
-    return isPromised ? row("/orders", ["", t("With your bank")], event.name, held) : row(`/event/${id}`, ["bad", t("Buy now")], event.name, held);
+    const held = t("{count} seats reserved until {time}", { count, time: moment(own.map(endOf).sort()[0], grid.serverNow()) });
+    return isPromised ? row("/orders", ["", t("Payment pending")], event.name, held) : row(`/event/${id}`, ["bad", t("Buy now")], event.name, held);
   });
 }
 
@@ -64,8 +62,7 @@ async function withOrders(holds) {
 function ticketRows(tickets) {
   return byEvent(tickets).map(async ([id, own]) => {
     const event = await eventOf(id);
-    const isOver = Date.parse(event.starts_at) + EVENT_MS_MAX < grid.serverNow();
-    if (isOver) {
+    if (hasEnded(event.starts_at, null, grid.serverNow())) {
       return null;
     }
     return event.cancelled ? cancelledRow(event) : row("/orders", ["good", t("{count} tickets", { count: own.length })], event.name, when(event.starts_at, event.time_zone));

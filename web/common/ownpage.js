@@ -20,7 +20,7 @@ export const withRole = (address) => (actsAsManager ? `${address}${address.inclu
 /** Offers to be a manager, where saying so is enough. */
 export async function offerToManage() {
   if (!actsAsManager && (await isBelieved())) {
-    at("main").append(make("p", {}, make("a", { class: "ask", href: `?${AS_MANAGER}` }, t("See this page as a manager"))));
+    at("main").append(make("p", {}, make("a", { class: "ask", href: `?${AS_MANAGER}` }, t("View this page as a manager"))));
   }
 }
 
@@ -36,9 +36,9 @@ export const sayProblem = (error) => say(at("problem"), "error", error ? failure
 async function admit(start) {
   if (!(await isKnown())) {
     const button = make("button", { type: "button", class: "primary", click: goToLogin }, t("Log in"));
-    at("problem").after(make("p", { class: "hint" }, t("Log in to see what is yours.")), make("p", {}, button));
+    at("problem").after(make("p", { class: "hint" }, t("Please log in to use this page.")), make("p", {}, button));
   } else if (isByLink()) {
-    const button = make("button", { type: "button", class: "primary", "data-person": "click", click: () => location.reload() }, t("Open it with a code"));
+    const button = make("button", { type: "button", class: "primary", "data-person": "click", click: () => location.reload() }, t("Unlock with a code"));
     at("problem").after(make("p", {}, button));
   } else {
     actsAsManager = new URLSearchParams(location.search).has(AS_MANAGER) && (await isBelieved());

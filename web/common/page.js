@@ -99,12 +99,12 @@ function tellOld(isNowOld) {
     return;
   }
   isOld = isNowOld;
-  at("connection").textContent = isOld ? t("Connection lost. Reconnecting; what you see may be out of date.") : "";
+  at("connection").textContent = isOld ? t("Connection lost. Reconnecting… This page may be out of date.") : "";
   show(at("connection"), isOld);
   at("main").classList.toggle("old", isOld);
   oldListeners.forEach((listener) => listener(isOld));
   if (!isOld) {
-    announce(t("Connected again. What you see is up to date."));
+    announce(t("Reconnected. This page is up to date."));
   }
 }
 

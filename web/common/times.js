@@ -95,6 +95,12 @@ export function briefly(text, nowMs) {
   return isTodayHere(text, nowMs) ? timeHere(text) : dayHere(text, nowMs);
 }
 
+/** An event without a later end counts as over this long after its start. */
+const EVENT_MS_MAX = 12 * 3_600_000;
+
+/** Whether an event is over, so that its tickets show as expired. @param {string} startsAt @param {string | null | undefined} endsAt @param {number} nowMs */
+export const hasEnded = (startsAt, endsAt, nowMs) => Math.max(Date.parse(startsAt) + EVENT_MS_MAX, Date.parse(endsAt ?? startsAt)) < nowMs;
+
 /** @param {number} count @param {string} unit */
 const inUnit = (count, unit) => new Intl.NumberFormat(locale, { style: "unit", unit, maximumFractionDigits: 0 }).format(count);
 

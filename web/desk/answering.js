@@ -12,22 +12,22 @@ import { momentHere } from "./times.js";
 export const STATUS = {
   new: ["bad", t("New")],
   open: ["", t("Open")],
-  waiting: ["muted", t("Waits for the client")],
+  waiting: ["muted", t("Waiting for customer")],
   solved: ["good", t("Solved")],
   closed: ["muted", t("Closed")],
-  cancelled: ["muted", t("Settled by the client")],
+  cancelled: ["muted", t("Closed by customer")],
 };
 
 /** Why somebody has a request. @param {Why} why @param {string} owner @param {(user: string) => string} nameOf */
 function whyText({ by, load, present }, owner, nameOf) {
   const name = nameOf(owner);
   if (by) {
-    return by === owner ? t("{name}: taken by hand", { name }) : t("{name}: assigned by {other}", { name, other: nameOf(by) });
+    return by === owner ? t("{name}: self-assigned", { name }) : t("{name}: assigned by {other}", { name, other: nameOf(by) });
   }
   if (present === 1) {
-    return t("{name}: nobody else was there", { name });
+    return t("{name}: the only agent online", { name });
   }
-  return t("{name}: the least to do ({load}) of {present} who were there", { name, load: String(load), present: String(present) });
+  return t("{name}: lowest workload ({load}) of {present} agents online", { name, load: String(load), present: String(present) });
 }
 
 export class Answering {
@@ -56,12 +56,12 @@ export class Answering {
     const { status, assigned_to: owner, number, refunds = [] } = request;
     at("subject").textContent = thread.subject || t("Request {number}", { number: String(number) });
     const [kind, text] = STATUS[status];
-    at("head-line").replaceChildren(make("span", { class: `badge ${kind}` }, text), " ", owner ? (owner === me ? t("You have it") : t("{name} has it", { name: this.nameOf(owner) })) : t("Nobody has it"));
+    at("head-line").replaceChildren(make("span", { class: `badge ${kind}` }, text), " ", owner ? (owner === me ? t("Assigned to you") : t("Assigned to {name}", { name: this.nameOf(owner) })) : t("Unassigned"));
     const isOpen = !isOver(status) && status !== "solved";
     show(at("take"), isOpen && owner !== me);
     show(at("solve"), isOpen && owner === me);
     show(at("writing"), !isOver(status));
-    const drawn = JSON.stringify([request, isLead, staff]);
+    const drawn = JSON.stringify([request, isLead, staff, thread.clientName]);
     if (this.drawn === drawn) {
       return;
     }
@@ -69,7 +69,7 @@ export class Answering {
     at("stands").disabled = isOver(status);
     at("stands").value = status === "new" ? "open" : status;
     show(at("give-part"), isLead && isOpen);
-    void this._known(request, isLead);
+    void this._known(request, isLead, thread.clientName ?? t("Unnamed customer"));
     const { about } = request;
     show(at("refund-part"), !isOver(status) && (about?.kind === "ticket" || about?.kind === "order") && refunds.length === 0);
     if (document.activeElement === at("give")) {
@@ -81,12 +81,12 @@ export class Answering {
       const facts = [this.nameOf(user), t("{count} open requests", { count }), ...(isPresent ? [] : [t("away")])];
       return make("option", { value: user }, facts.join(" · "));
     });
-    at("give").replaceChildren(...(owner ? [] : [make("option", { value: "" }, t("nobody"))]), ...options);
+    at("give").replaceChildren(...(owner ? [] : [make("option", { value: "" }, t("unassigned"))]), ...options);
     at("give").value = owner ?? "";
   }
 
-  /** @param {DeskRequest} request @param {boolean} isLead */
-  async _known({ request_id: id, about, client, number, filed_at, answered_at, assigned_to: owner, why, refunds = [] }, isLead) {
+  /** @param {DeskRequest} request @param {boolean} isLead @param {string} clientName */
+  async _known({ request_id: id, about, client, number, filed_at, answered_at, assigned_to: owner, why, refunds = [] }, isLead, clientName) {
     const what = await aboutText(about);
     if (this.request?.request_id !== id) {
       return;
@@ -95,13 +95,13 @@ export class Answering {
     const sale = about?.event_id ?? (about?.kind === "event" ? about.id : "");
     /** @type {[string, string | Node][]} */
     const rows = [
-      [t("Concerns"), sale ? make("a", { href: `/sale/${sale}` }, what) : what],
+      [t("Regarding"), sale ? make("a", { href: `/sale/${sale}` }, what) : what],
       [t("Number"), String(number)],
-      [t("Client"), isLead ? make("a", { href: `?view=all&client=${client}` }, client) : client],
+      [t("Customer"), isLead ? make("a", { href: `?view=all&client=${client}`, dir: "auto" }, clientName) : clientName],
       [t("Received"), momentHere(filed_at, now)],
       [t("Answered"), answered_at ? momentHere(answered_at, now) : t("not yet")],
-      [t("Why"), owner && why ? whyText(why, owner, this.nameOf) : ""],
-      ...refunds.map((refund) => /** @type {[string, string]} */ ([t("Money"), refundText(refund)])),
+      [t("Assignment"), owner && why ? whyText(why, owner, this.nameOf) : ""],
+      ...refunds.map((refund) => /** @type {[string, string]} */ ([t("Refund"), refundText(refund)])),
     ];
     at("known").replaceChildren(...rows.filter(([, value]) => value !== "").map(([name, value]) => make("div", {}, make("dt", {}, name), make("dd", {}, value))));
   }
@@ -130,12 +130,12 @@ export class Answering {
       at("stands").value = this.request?.status ?? "open";
       return;
     }
-    await this._do(() => grid.call("set_status", { ...of, status }), status === "solved" ? t("Solved. If the client writes, it is open again.") : t("Saved."));
+    await this._do(() => grid.call("set_status", { ...of, status }), status === "solved" ? t("Solved. The request reopens if the customer replies.") : t("Saved."));
   }
 
   /** @param {string} [to] */
   async _give(to) {
-    await this._do(() => grid.call("assign", { ...this._of, ...(to ? { to } : {}) }), to ? t("Assigned to: {name}.", { name: this.nameOf(to) }) : t("It is yours."));
+    await this._do(() => grid.call("assign", { ...this._of, ...(to ? { to } : {}) }), to ? t("Assigned to {name}.", { name: this.nameOf(to) }) : t("Assigned to you."));
   }
 
   /** Gives back what a request is about, once the sum is said. */
@@ -143,7 +143,7 @@ export class Answering {
     const { about } = /** @type {DeskRequest} */ (this.request);
     const eventId = about?.event_id;
     if (!about || !eventId) {
-      say(at("chat-said"), "error", t("It does not say of which event the tickets are. Refund them at the sale's page."));
+      say(at("chat-said"), "error", t("This request does not name the tickets' event. Refund them from the event dashboard."));
       return;
     }
     const of = this._of;
@@ -154,7 +154,7 @@ export class Answering {
     }
     const what = about.kind === "ticket" ? { tickets: [about.id] } : { order_id: about.id };
     const toWallet = at("to-wallet").checked ? { to_wallet: true } : {};
-    await this._do(() => grid.call("refund_request", { ...of, event_id: eventId, ...what, ...toWallet }), t("The money is being sent. How that goes is told above."));
+    await this._do(() => grid.call("refund_request", { ...of, event_id: eventId, ...what, ...toWallet }), t("The refund has been started. Its status is shown above."));
   }
 }
 
@@ -175,9 +175,9 @@ async function costOf(eventId, kind, id) {
       }
       before = page.next;
     } while (before);
-    return t("No ticket of it is good any more: perhaps the money went back already.");
+    return t("None of these tickets is still valid. They may have been refunded already.");
   } catch {
     // Whoever answers requests need not run sales.
-    return t("What these tickets cost goes back: the sum is told as soon as it is on its way.");
+    return t("The price of these tickets will be refunded. The amount is shown once the refund has started.");
   }
 }

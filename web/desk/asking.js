@@ -74,7 +74,7 @@ export class Asking {
       [t("Orders"), own.orders.map(({ order_id: id, event_id, total, ordered_at }) => ({ about: { kind: "order", id, event_id }, text: nameOf("events", event_id).then((name) => `${name}: ${money(total)}, ${day(ordered_at)}`) }))],
       [t("Auctions"), auctions.map((id) => ({ about: { kind: "auction", id }, text: nameOf("auctions", id) }))],
       [t("Payments"), [
-        ...own.payments.map((payment) => ({ about: /** @type {About} */ ({ kind: "payment", id: payment.payment_id }), text: t("{money}, under way", { money: money(payment.money) }) })),
+        ...own.payments.map((payment) => ({ about: /** @type {About} */ ({ kind: "payment", id: payment.payment_id }), text: t("{money}, pending", { money: money(payment.money) }) })),
         ...own.wallets.flatMap(({ newest }) => newest).map((entry) => ({ about: /** @type {About} */ ({ kind: "payment", id: entry.movement_id }), text: `${money(entry.change)}, ${day(entry.at)}` })),
       ]],
     ];
@@ -124,7 +124,7 @@ export class Asking {
   async _file() {
     const text = at("question").value.trim();
     if (text === "") {
-      say(at("asked"), "error", t("Write what you want to know."));
+      say(at("asked"), "error", t("Please enter your question."));
       at("question").focus();
       return;
     }

@@ -27,10 +27,10 @@ export function lengthText(text) {
     return "";
   }
   if (share >= 2) {
-    return t("This is {count} times as long as a message can be. Send it in parts.", { count: Math.floor(share) });
+    return t("This message is {count} times the maximum length. Please send it in parts.", { count: Math.floor(share) });
   }
   const percent = (Math.ceil((share - 1) * 100) / 100).toLocaleString(locale, { style: "percent" });
-  return t("This is {percent} longer than a message can be. Send it in parts.", { percent });
+  return t("This message is {percent} over the maximum length. Please send it in parts.", { percent });
 }
 
 /** A text as it was written. Addresses in it can be followed. @param {string} text */
@@ -158,9 +158,9 @@ export class Chat {
     return make(
       "li",
       { class: `said own ${isNote ? "note" : this.side}` },
-      make("div", { class: "bubble unsent" }, written(text), make("span", { class: "state" }, grid.isLive ? t("Sending…") : t("Is sent once there is a connection"))),
+      make("div", { class: "bubble unsent" }, written(text), make("span", { class: "state" }, grid.isLive ? t("Sending…") : t("Will be sent when you are back online"))),
       problem ? make("span", { class: "by problem" }, `${t("Not sent.")} ${problem}`) : null,
-      problem ? make("button", { type: "button", class: "quiet", click: edit }, t("Edit the message")) : null,
+      problem ? make("button", { type: "button", class: "quiet", click: edit }, t("Edit message")) : null,
     );
   }
 

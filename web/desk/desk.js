@@ -39,6 +39,8 @@ let isLead = false;
 const requests = new Map();
 /** @type {Map<string, Thread>} */
 const threads = new Map();
+/** The agents' profile names, which the desk's topic does not have. @type {Map<string, string>} */
+const profileNames = new Map();
 /** Which one is open. */
 let chosen = "";
 
@@ -55,7 +57,7 @@ function threadOf(of) {
 /** What people of the desk are called there. @param {string} user */
 function nameOf(user) {
   const { name } = /** @type {{name?: string}} */ (desk?.staff.find((one) => one.user === user) ?? {});
-  return user === me ? t("You") : (name ?? user.slice(0, 8));
+  return user === me ? t("You") : (name ?? profileNames.get(user) ?? t("Unnamed user {number}", { number: user.slice(0, 8) }));
 }
 
 const outbox = new Outbox(`${TEXTS}desk`, tab, threadOf, ({ request_id: id }) => id === chosen && chat.draw());
@@ -63,7 +65,7 @@ const chat = new Chat({
   side: "desk",
   outbox,
   sides: { answer: at("as-answer"), note: at("as-note") },
-  nameOf: ({ from, by, name }) => (from === "client" ? t("Client") : by ? (name ?? nameOf(by)) : t("Noted automatically")),
+  nameOf: ({ from, by, name }) => (from === "client" ? t("Customer") : by ? (name ?? nameOf(by)) : t("Automatic note")),
 });
 const answering = new Answering({ nameOf, onChange: take });
 const presence = new Presence(here);
@@ -73,12 +75,12 @@ const overview = new Overview(here, nameOf);
 function talkOf(request) {
   const { request_id: id, number, about, status, waits_since: since, unread, assigned_to: owner } = request;
   const waitsS = since ? Math.max(0, grid.serverNow() - Date.parse(since)) / 1_000 : 0;
-  const who = owner === me ? "" : owner ? t("{name} has it", { name: nameOf(owner) }) : t("Nobody has it");
+  const who = owner === me ? "" : owner ? t("Assigned to {name}", { name: nameOf(owner) }) : t("Unassigned");
   return {
     href: `?request=${id}`,
     isOpen: id === chosen,
     subject: threadOf(request).subject || t("Request {number}", { number: String(number) }),
-    time: since ? t("waits {time}", { time: lasting(waitsS) }) : "",
+    time: since ? t("waiting {time}", { time: lasting(waitsS) }) : "",
     isLate: waitsS > (desk?.settings.answer_within_minutes ?? Infinity) * 60,
     about: [about ? KINDS[about.kind] : "", who].filter(Boolean).join(" · "),
     unread,
@@ -95,7 +97,7 @@ function draw() {
   open.sort((a, b) => (a.waits_since ?? NEVER).localeCompare(b.waits_since ?? NEVER) || a.number - b.number);
   const mine = open.filter((request) => request.assigned_to === me);
   const waiting = open.filter((request) => request.waits_since && request.assigned_to !== me);
-  at("desk-name").textContent = desk.settings.name ?? t("Request desk");
+  at("desk-name").textContent = desk.settings.name ?? t("Support desk");
   drawTalks(at("mine"), mine.map(talkOf));
   drawTalks(at("waiting"), waiting.map(talkOf));
   at("mine").setAttribute("aria-busy", "false");
@@ -103,7 +105,7 @@ function draw() {
   at("waiting-count").textContent = String(waiting.length || "");
   show(at("no-mine"), mine.length === 0);
   show(at("no-waiting"), waiting.length === 0);
-  setTitle(`${mine.some((request) => request.unread > 0) ? "● " : ""}${t("Request desk")}`);
+  setTitle(`${mine.some((request) => request.unread > 0) ? "● " : ""}${t("Support desk")}`);
   drawOpen();
 }
 
@@ -153,7 +155,7 @@ function take(request) {
     void thread.newer(countOf(request), 1).then(draw, fail);
   }
   if (request.assigned_to === me && before?.assigned_to !== me) {
-    announce(t("A request for you."));
+    announce(t("A request was assigned to you."));
   }
   draw();
   void readOpen().catch(fail);
@@ -218,6 +220,7 @@ async function findOutRole() {
       throw error;
     }
   });
+  now?.staff.forEach(({ user, profile_name: name }) => name && profileNames.set(user, name));
   isLead = await mayLead;
   show(at("views"), isLead);
   const isStaff = now?.staff.some(({ user }) => user === me);
@@ -227,7 +230,7 @@ async function findOutRole() {
   } else {
     const mayJoin = await grid.get(`/v1/desk/signals?${new URLSearchParams(here)}`).then(...YES_OR_NO);
     show(at("join-part"), mayJoin);
-    say(at("problem"), "info", mayJoin ? "" : t("You do not answer at this desk."));
+    say(at("problem"), "info", mayJoin ? "" : t("You are not an agent of this desk."));
   }
   return now !== undefined;
 }

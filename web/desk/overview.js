@@ -56,7 +56,7 @@ export class Overview {
     this.desk = now;
     this.running.take(now.settings);
     const people = now.staff.map(({ user }) => make("option", { value: user }, this.nameOf(user)));
-    const options = [make("option", { value: "" }, t("anybody")), ...people];
+    const options = [make("option", { value: "" }, t("any agent")), ...people];
     if (at("by-person").textContent !== options.map((one) => one.textContent).join("")) {
       const chosen = at("by-person").value;
       at("by-person").replaceChildren(...options);
@@ -91,7 +91,7 @@ export class Overview {
       href: `?request=${id}`,
       subject: subject || t("Request {number}", { number: String(number) }),
       time: briefly(filedAt, grid.serverNow()),
-      about: [`${number}`, about ? KINDS[about.kind] : "", owner ? this.nameOf(owner) : t("Nobody has it")].filter(Boolean).join(" · "),
+      about: [`${number}`, about ? KINDS[about.kind] : "", owner ? this.nameOf(owner) : t("Unassigned")].filter(Boolean).join(" · "),
       badge: STATUS[status],
     });
   }
@@ -107,8 +107,8 @@ export class Overview {
       const names = days.map(({ from }) => /** @type {[string, string]} */ ([DAY.format(new Date(from)), DATE.format(new Date(from))]));
       const spread = (/** @type {"first_answer_s" | "solution_s"} */ what) =>
         /** @type {import("./chart.js").Row[]} */ ([
-          { name: t("Half within"), kind: "first", values: days.map((day) => day[what]?.p50 ?? null) },
-          { name: t("Nine of ten within"), kind: "second", values: days.map((day) => day[what]?.p90 ?? null) },
+          { name: t("Median"), kind: "first", values: days.map((day) => day[what]?.p50 ?? null) },
+          { name: t("90th percentile"), kind: "second", values: days.map((day) => day[what]?.p90 ?? null) },
         ]);
       const count = (/** @type {number} */ value) => value.toLocaleString(locale);
       at("charts").replaceChildren(
@@ -122,8 +122,8 @@ export class Overview {
           ],
           count,
         ),
-        chart(t("Time to the first answer"), names, spread("first_answer_s"), lasting),
-        chart(t("Time to the solution"), names, spread("solution_s"), lasting),
+        chart(t("First response time"), names, spread("first_answer_s"), lasting),
+        chart(t("Resolution time"), names, spread("solution_s"), lasting),
       );
       at("charts").setAttribute("aria-busy", "false");
       say(at("problem"), "error", "");
@@ -133,13 +133,13 @@ export class Overview {
   }
 
   _drawPeople() {
-    const head = [t("Who"), t("Open (load)"), t("Answered"), t("Solved"), t("First answer")].map((text) => make("th", { scope: "col" }, text));
+    const head = [t("Agent"), t("Open (workload)"), t("Answered"), t("Solved"), t("First response")].map((text) => make("th", { scope: "col" }, text));
     const rows = (this.desk?.staff ?? []).map(({ user, role, is_present: isPresent, load, requests }) => {
       const { answered = 0, solved = 0, first_answer_s: answer } = this.people.get(user) ?? {};
-      const badge = make("span", { class: `badge ${isPresent ? "good live" : "muted"}` }, isPresent ? t("there") : t("away"));
+      const badge = make("span", { class: `badge ${isPresent ? "good live" : "muted"}` }, isPresent ? t("online") : t("away"));
       const cells = [`${requests} (${load})`, String(answered), String(solved), answer ? lasting(answer.p50) : "–"];
       const name = this.nameOf(user);
-      return make("tr", {}, make("th", { scope: "row" }, role === "lead" ? t("{name}, lead", { name }) : name, " ", badge), ...cells.map((cell) => make("td", {}, cell)));
+      return make("tr", {}, make("th", { scope: "row" }, role === "lead" ? t("{name}, team lead", { name }) : name, " ", badge), ...cells.map((cell) => make("td", {}, cell)));
     });
     at("people").replaceChildren(make("thead", {}, make("tr", {}, ...head)), make("tbody", {}, ...rows));
   }

@@ -49,7 +49,7 @@ export class Presence {
   async _set(isThere) {
     this.isThere = isThere;
     at("be-there").setAttribute("aria-pressed", String(isThere));
-    at("be-there").replaceChildren(make("span", { class: `badge ${isThere ? "good live" : "muted"}` }, isThere ? t("You are there") : t("You are away")));
+    at("be-there").replaceChildren(make("span", { class: `badge ${isThere ? "good live" : "muted"}` }, isThere ? t("You are online") : t("You are away")));
     show(at("away"), !isThere);
     await this._tell(isThere ? FOR_S : 0);
   }

@@ -28,17 +28,17 @@ const READERS = 4;
 /** @type {Record<RequestStatus, [kind: string, text: string]>} */
 const STATUS = {
   new: ["", t("Sent")],
-  open: ["", t("We are on it")],
-  waiting: ["bad", t("Waits for you")],
+  open: ["", t("In progress")],
+  waiting: ["bad", t("Awaiting your reply")],
   solved: ["good", t("Solved")],
-  closed: ["muted", t("Over")],
-  cancelled: ["muted", t("Settled")],
+  closed: ["muted", t("Closed")],
+  cancelled: ["muted", t("Closed by you")],
 };
 /** What follows from it for whoever would write. @type {Partial<Record<RequestStatus, string>>} */
 const ENDINGS = {
-  solved: t("We think that this is solved. If it is not, write: then it is open again."),
-  closed: t("This request is over."),
-  cancelled: t("You needed no answer any more."),
+  solved: t("We have marked this request as solved. If you still need help, reply to reopen it."),
+  closed: t("This request is closed."),
+  cancelled: t("You closed this request."),
 };
 
 /** @typedef {{request: OwnRequest, subject: string | null, messages: Said[]}} Kept */
@@ -108,7 +108,7 @@ function draw() {
   at("requests").setAttribute("aria-busy", String(!isRead));
   show(at("more"), all.length > shownMax);
   show(at("nothing"), isRead && all.length === 0);
-  at("as-of").textContent = asOf === null ? "" : t("As it stood: {time}", { time: momentHere(asOf, grid.serverNow()) });
+  at("as-of").textContent = asOf === null ? "" : t("Last updated: {time}", { time: momentHere(asOf, grid.serverNow()) });
   show(at("as-of"), asOf !== null && all.length > 0);
   drawChosen();
 }
@@ -125,7 +125,7 @@ function drawChosen() {
   at("request-status").textContent = text;
   show(at("cancel"), !isOver(request.status) && request.status !== "solved");
   show(at("writing"), !isOver(request.status));
-  const ending = thread.subject === "" ? t("What was said here is no longer kept.") : (ENDINGS[request.status] ?? "");
+  const ending = thread.subject === "" ? t("These messages are no longer stored.") : (ENDINGS[request.status] ?? "");
   at("ending").textContent = ending;
   show(at("ending"), ending !== "");
   show(at("again"), isOver(request.status));
@@ -272,7 +272,7 @@ function take(request) {
   const before = requests.get(request.request_id);
   requests.set(request.request_id, request);
   if (request.unread > (before?.unread ?? 0)) {
-    announce(request.request_id === chosen ? t("A new answer.") : t("A new answer in another request."));
+    announce(request.request_id === chosen ? t("New reply.") : t("New reply in another request."));
   }
   draw();
   void readNews();

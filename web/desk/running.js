@@ -11,10 +11,10 @@ import { momentHere } from "./times.js";
 const SIGNALS_SHOWN_MAX = 10;
 /** @type {Record<SignalKind, string>} */
 const SIGNALS = {
-  "request.solved": t("A request was solved"),
-  "request.closed": t("A request was closed"),
-  "request.cancelled": t("A request was settled by the client"),
-  "request.reopened": t("A request was opened again"),
+  "request.solved": t("Request solved"),
+  "request.closed": t("Request closed"),
+  "request.cancelled": t("Request closed by customer"),
+  "request.reopened": t("Request reopened"),
 };
 
 export class Running {
@@ -59,7 +59,7 @@ export class Running {
   _drawStaff() {
     const items = this.staff.map((one) => {
       const name = this.nameOf(one.user);
-      const role = make("select", { id: `role-${one.user}`, "aria-label": t("{name}: role", { name }) }, make("option", { value: "agent" }, t("answers requests")), make("option", { value: "lead" }, t("leads the desk")));
+      const role = make("select", { id: `role-${one.user}`, "aria-label": t("{name}: role", { name }) }, make("option", { value: "agent" }, t("agent")), make("option", { value: "lead" }, t("team lead")));
       role.value = one.role;
       role.addEventListener("change", () => (one.role = /** @type {Staff["role"]} */ (role.value)));
       const remove = () => {
@@ -67,7 +67,7 @@ export class Running {
         this._drawStaff();
         at("new-staff").focus();
       };
-      return make("li", { class: "row" }, make("label", { class: "who", for: role.id }, name), role, make("button", { type: "button", "aria-label": t("Take {name} off the staff", { name }), class: "quiet", click: remove }, "✕"));
+      return make("li", { class: "row" }, make("label", { class: "who", for: role.id }, name), role, make("button", { type: "button", "aria-label": t("Remove {name} from the team", { name }), class: "quiet", click: remove }, "✕"));
     });
     at("staff").replaceChildren(...items);
   }
@@ -75,13 +75,13 @@ export class Running {
   _add() {
     const user = at("new-staff").value.trim().toLowerCase();
     if (!isNumber(user) || this.staff.some((one) => one.user === user)) {
-      say(at("set-said"), "error", isNumber(user) ? t("They are in the list already.") : t("Write somebody's number, as it stands on their page of wallets."));
+      say(at("set-said"), "error", isNumber(user) ? t("This person is already on the list.") : t("Please enter a user ID, as shown on the person's wallet page."));
       at("new-staff").focus();
       return;
     }
     this.staff.push({ user, role: "agent" });
     at("new-staff").value = "";
-    say(at("set-said"), "info", t("Save, and they answer here."));
+    say(at("set-said"), "info", t("Save to add this agent."));
     this._drawStaff();
   }
 
@@ -115,15 +115,15 @@ export class Running {
     const remove = make("button", { type: "button", click: () => item.remove() }, t("Remove"));
     const signals = (receiver?.signals ?? []).slice(0, SIGNALS_SHOWN_MAX).map((signal) => this._signalItem(/** @type {ReceiverNow} */ (receiver), signal));
     item.append(
-      make("div", { class: "row wrap" }, field(t("Name"), "name", receiver?.name ?? "", "text"), field(t("Web address"), "url", receiver?.url ?? "", "url"), remove),
-      signals.length > 0 ? make("ol", { class: "signals" }, ...signals) : make("p", { class: "hint" }, receiver ? t("It was told nothing yet.") : ""),
+      make("div", { class: "row wrap" }, field(t("Name"), "name", receiver?.name ?? "", "text"), field(t("URL"), "url", receiver?.url ?? "", "url"), remove),
+      signals.length > 0 ? make("ol", { class: "signals" }, ...signals) : make("p", { class: "hint" }, receiver ? t("No deliveries yet.") : ""),
     );
     return item;
   }
 
   /** @param {ReceiverNow} receiver @param {SignalNow} signal */
   _signalItem({ receiver }, { number, at: time, kind, stage, status, reason }) {
-    const stages = { waiting: ["", t("on its way")], taken: ["good", t("taken")], given_up: ["bad", t("not taken")] };
+    const stages = { waiting: ["", t("pending")], taken: ["good", t("delivered")], given_up: ["bad", t("failed")] };
     const [badge, text] = stages[stage];
     const again = async () => {
       try {
@@ -133,7 +133,7 @@ export class Running {
         say(at("receivers-said"), "error", failureText(error));
       }
     };
-    const answer = status ? t("it answers {status}", { status: String(status) }) : "";
+    const answer = status ? t("HTTP status {status}", { status: String(status) }) : "";
     // For whoever looks after the other system, as the network has said it.
     const why = stage === "taken" ? "" : reason ? make("code", { lang: "en", translate: "no" }, reason) : answer;
     return make(
@@ -143,7 +143,7 @@ export class Running {
       ` ${number} · ${SIGNALS[kind]} · ${momentHere(time, grid.serverNow())}${why ? " · " : ""}`,
       why,
       " ",
-      stage === "given_up" ? make("button", { type: "button", click: () => void again() }, t("Send again")) : null,
+      stage === "given_up" ? make("button", { type: "button", click: () => void again() }, t("Resend")) : null,
     );
   }
 

@@ -20,6 +20,8 @@ export class Thread {
     this.messages = [];
     /** How it stands, for those who answer. @type {DeskRequest | null} */
     this.desk = null;
+    /** The client's name, for the staff. @type {string | undefined} */
+    this.clientName = undefined;
     /** @type {Promise<unknown>} */
     this._reading = Promise.resolve();
   }
@@ -71,6 +73,7 @@ export class Thread {
     const now = await grid.call("request", { ...this.of, after });
     this.subject = now.subject;
     this.desk = now.desk ?? null;
+    this.clientName = now.client_name ?? undefined;
     const known = new Map([...this.messages, ...now.messages].map((message) => [message.number, message]));
     // Its texts go some time after it is over, and with the person who asked.
     this.messages = now.subject === "" ? [] : [...known.values()].sort((a, b) => a.number - b.number);

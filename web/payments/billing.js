@@ -20,8 +20,8 @@ export class BillingFields {
       "div",
       { class: "stack billing" },
       labelled(t("Name on the invoice"), this.name),
-      labelled(t("Address, with town and country"), this.address),
-      labelled(t("VAT number, if you have one"), this.taxId),
+      labelled(t("Billing address, with town and country"), this.address),
+      labelled(t("VAT number (optional)"), this.taxId),
     );
   }
 
@@ -34,8 +34,8 @@ export class BillingFields {
 
   /** Throws a `Mistake` where something is missing. @returns {Party} */
   read() {
-    const name = filled(this.name, t("Please type the name for the invoice."));
-    const address = filled(this.address, t("Please type the address for the invoice."));
+    const name = filled(this.name, t("Please enter the name for the invoice."));
+    const address = filled(this.address, t("Please enter the billing address."));
     const taxId = this.taxId.value.trim();
     return { name, address, ...(taxId ? { tax_id: taxId } : {}) };
   }

@@ -1,5 +1,5 @@
 /** What pages that sell and show tickets and money have in common: seats' names, codes, one's number, the way to a payment page and back, and how money that goes back stands. */
-/** @import { Money, Order, Refund, RefundDetail, RefundStage } from "./calls.js" */
+/** @import { Money, Order, Refund, RefundDetail, RefundStage, RowKind } from "./calls.js" */
 import { t } from "./language.js";
 import { digitsOf, minorOf, show as moneyText, sum } from "./money.js";
 import { announce, at, grid, make } from "./page.js";
@@ -7,13 +7,24 @@ import { announce, at, grid, make } from "./page.js";
 /** Codes by ticket, each asked for once: they never change. @type {Map<string, HTMLImageElement>} */
 const pictures = new Map();
 
-/** "Block 1, row 2, seat 3" of "Block 1-2-3": only the section's name may have a dash. @param {string} label */
-export function seatName(label) {
+/** "Block 1, row 2, seat 3" of "Block 1-2-3": only the section's name may have a dash. @param {string} label @param {RowKind} [kind] */
+export function seatName(label, kind = "seats") {
   const parts = label.split("-");
   const seat = parts.pop() ?? "";
   const row = parts.pop() ?? "";
-  return t("{section}, row {row}, seat {seat}", { section: parts.join("-"), row, seat });
+  const section = parts.join("-");
+  if (kind === "standing") {
+    return t("{place}, standing", { place: section });
+  }
+  if (kind === "table") {
+    // Plans often have the word for a table in its name already.
+    return t("{place}, seat {seat}", { place: /\p{L}{4}/u.test(row) ? `${section}, ${row}` : t("{section}, table {table}", { section, table: row }), seat });
+  }
+  return t("{section}, row {row}, seat {seat}", { section, row, seat });
 }
+
+/** The start of an order's ID, which emails show and the staff can search for. @param {Pick<Order, "order_id">} order */
+export const orderNumber = (order) => order.order_id.slice(0, 8);
 
 /** What is scanned at the door. Without it the code's text is still there. @param {string} ticketId @param {string} seat as people say it @param {number} size */
 export function codePicture(ticketId, seat, size) {
@@ -60,7 +71,7 @@ export function shortOf({ total, tickets = [], refunds = [] }) {
   const minor = (/** @type {Money[]} */ all) => minorOf(sum(all)?.amount ?? "0", digitsOf(total.amount));
   const own = refunds.filter((refund) => !refund.payment_reference);
   const kept = minor([total]) - minor(own.map((refund) => refund.money));
-  if (minor(tickets.map((ticket) => ticket.price)) <= kept) {
+  if (minor(tickets.map((ticket) => ticket.price)) - minor(tickets.flatMap((ticket) => ticket.refunded ?? [])) <= kept) {
     return "";
   }
   return kept > 0 ? "part" : "all";
@@ -85,18 +96,18 @@ export function wordsFor(words, { stage, detail }) {
 
 /** @type {RefundWords<(money: string) => string>} */
 const REFUNDS = {
-  under_way: (money) => t("{money} on its way back", { money }),
-  "under_way with_bank": (money) => t("{money} on its way back, with the buyer's bank", { money }),
-  "under_way no_funds": (money) => t("{money} waits: you have too little money at the payment provider", { money }),
-  "under_way to_wallet": (money) => t("{money} on its way into the buyer's wallet", { money }),
-  "under_way disputed": (money) => t("{money} waits until the buyer's bank has decided", { money }),
-  sent: (money) => t("{money} sent back", { money }),
-  "sent to_wallet": (money) => t("{money} sent back into the buyer's wallet", { money }),
-  "sent elsewhere": (money) => t("{money} sent back at the payment provider's page", { money }),
-  "sent disputed": (money) => t("{money} taken back by the buyer's bank", { money }),
-  "sent by_hand": (money) => t("{money} settled by other means", { money }),
-  failed: (money) => t("{money} could not be sent back", { money }),
-  "failed came_back": (money) => t("{money} came back from the buyer's bank", { money }),
+  under_way: (money) => t("Refund of {money} in progress", { money }),
+  "under_way with_bank": (money) => t("Refund of {money} sent, pending at the buyer's bank", { money }),
+  "under_way no_funds": (money) => t("Refund of {money} delayed: your balance at the payment provider is too low", { money }),
+  "under_way to_wallet": (money) => t("Refund of {money} to the buyer's wallet in progress", { money }),
+  "under_way disputed": (money) => t("Refund of {money} on hold until the payment dispute is resolved", { money }),
+  sent: (money) => t("{money} refunded", { money }),
+  "sent to_wallet": (money) => t("{money} refunded to the buyer's wallet", { money }),
+  "sent elsewhere": (money) => t("{money} refunded in the payment provider's dashboard", { money }),
+  "sent disputed": (money) => t("{money} charged back by the buyer's bank", { money }),
+  "sent by_hand": (money) => t("{money} refunded manually", { money }),
+  failed: (money) => t("Refund of {money} failed", { money }),
+  "failed came_back": (money) => t("Refund of {money} rejected by the buyer's bank", { money }),
 };
 
 /** A sum that goes back and how it stands, for people of the house. @param {Pick<Refund, "money" | "stage" | "detail">} refund */

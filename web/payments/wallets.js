@@ -26,34 +26,34 @@ const SHOWN_MAX = 20;
 const DEEDS = {
   top_up: { button: "do-top-up", verb: t("Top up") },
   send: { button: "do-send", verb: t("Continue") },
-  exchange: { button: "do-exchange", verb: t("See what you get") },
-  withdraw: { button: "do-withdraw", verb: t("Pay out") },
+  exchange: { button: "do-exchange", verb: t("Get a quote") },
+  withdraw: { button: "do-withdraw", verb: t("Withdraw") },
 };
 /** @type {Record<Movement, string>} */
 const REASONS = {
   sent: t("Transferred"),
   received: t("Received"),
-  returned: t("Came back"),
-  topped_up: t("Topped up"),
-  withdrawal_held: t("Set aside"),
-  withdrawn: t("Paid out"),
-  withdrawal_returned: t("Came back"),
-  exchanged: t("Exchanged"),
-  gift_held: t("Set aside for a transfer"),
+  returned: t("Returned"),
+  topped_up: t("Top-up"),
+  withdrawal_held: t("Reserved"),
+  withdrawn: t("Withdrawal"),
+  withdrawal_returned: t("Returned"),
+  exchanged: t("Currency exchange"),
+  gift_held: t("Reserved for a transfer"),
   gift_released: t("Transfer not accepted"),
-  tickets_held: t("Set aside for tickets"),
-  tickets_released: t("Not needed for tickets"),
-  tickets_bought: t("Tickets bought"),
-  tickets_refunded: t("Back for tickets"),
-  deposit_held: t("Set aside for a sale"),
-  deposit_released: t("Not needed for a sale"),
-  deposit_taken: t("Deposit or promoter's budget taken"),
+  tickets_held: t("Reserved for tickets"),
+  tickets_released: t("Released from a ticket order"),
+  tickets_bought: t("Ticket purchase"),
+  tickets_refunded: t("Ticket refund"),
+  deposit_held: t("Reserved for an auction"),
+  deposit_released: t("Released from an auction"),
+  deposit_taken: t("Deposit or promotion budget charged"),
   invoice_paid: t("Invoice paid"),
-  sale_refunded: t("Back from a sale"),
+  sale_refunded: t("Auction refund"),
   proceeds: t("Proceeds of your lots"),
-  proceeds_reversed: t("Proceeds taken back"),
-  sale_charged: t("Paid for a sale"),
-  sale_earned: t("The house's part"),
+  proceeds_reversed: t("Proceeds reversed"),
+  sale_charged: t("Auction payment"),
+  sale_earned: t("Platform fees"),
 };
 /** Movements at whose other end is a sale, not a person, and where more is told of them. @type {Partial<Record<Movement, (saleId: string) => string>>} */
 const SALE_PAGES = {
@@ -119,7 +119,7 @@ async function offerCurrencies() {
 }
 
 /** A movement of a payment has its number. @param {string} id */
-const askAbout = (id) => make("a", { class: "ask", href: askAddress({ kind: "payment", id }) }, t("Ask about this"));
+const askAbout = (id) => make("a", { class: "ask", href: askAddress({ kind: "payment", id }) }, t("Get help"));
 
 /** The way to the sale that a movement is of, if it is of one. @param {Entry} entry */
 function saleLink({ movement, with: saleId, note = "" }) {
@@ -166,12 +166,12 @@ async function end({ payment_id }) {
 function paymentRow(payment) {
   const { money: sum, stage, url, detail } = payment;
   if (stage === "paying_out" || detail === "promised") {
-    const text = detail ? t("With your bank") : t("On its way to you");
+    const text = detail ? t("Payment pending") : t("Withdrawal in progress");
     return make("li", {}, make("span", { class: "card" }, make("strong", {}, money(sum)), make("span", { class: "hint" }, text), askAbout(payment.payment_id)));
   }
   const page = url
-    ? make("a", { class: "card grow", href: payAt(url, location.href) }, make("span", { class: "badge bad" }, t("Not paid")), make("strong", {}, money(sum)), make("span", { class: "hint" }, t("To the payment page")))
-    : make("span", { class: "card grow" }, make("strong", {}, money(sum)), make("span", { class: "hint" }, t("Being prepared")));
+    ? make("a", { class: "card grow", href: payAt(url, location.href) }, make("span", { class: "badge bad" }, t("Not paid")), make("strong", {}, money(sum)), make("span", { class: "hint" }, t("Continue to payment")))
+    : make("span", { class: "card grow" }, make("strong", {}, money(sum)), make("span", { class: "hint" }, t("Preparing payment")));
   const button = make("button", { type: "button", "aria-label": t("Cancel the payment of {money}", { money: money(sum) }), click: () => void end(payment) }, t("Cancel the payment"));
   return make("li", { class: "row wrap" }, page, button);
 }
@@ -182,7 +182,7 @@ function draw() {
   }
   const cards = mine.wallets.map(({ balance }) => {
     const isHeld = /[1-9]/.test(balance.held.amount);
-    const held = isHeld ? make("span", { class: "hint" }, t("{money} more is set aside", { money: money(balance.held) })) : null;
+    const held = isHeld ? make("span", { class: "hint" }, t("Plus {money} reserved", { money: money(balance.held) })) : null;
     const sum = make("strong", { class: "price" }, money(balance.available));
     return make("li", { class: "card" }, make("span", { class: "label" }, balance.available.currency), sum, held);
   });
@@ -218,7 +218,7 @@ function take(posted, timeMs) {
   draw();
   void readOffers();
   if (["received", "topped_up", "proceeds"].includes(posted.movement)) {
-    const text = t("{money} is in your wallet", { money: money(posted.change) });
+    const text = t("{money} was added to your wallet", { money: money(posted.change) });
     sayForNow(at("said"), "good", text);
     announce(text);
   }
@@ -240,7 +240,7 @@ function follow(payment) {
   }
   if ((payment.stage === "declined" || payment.stage === "lapsed") && !isGivenUp(before)) {
     const sum = { money: money(payment.money) };
-    const text = payment.stage === "declined" ? t("The payment of {money} was declined. Nothing was taken.", sum) : t("The payment of {money} was not made in time. Nothing was taken.", sum);
+    const text = payment.stage === "declined" ? t("The payment of {money} was declined. You have not been charged.", sum) : t("The payment of {money} was not completed in time. You have not been charged.", sum);
     say(at("said"), "error", text);
   }
 }
@@ -307,8 +307,8 @@ function earlierRow(client, sum, to) {
     await client.call("transfer", { to, money: sum });
     await showEarlierMoney(to);
   };
-  const button = make("button", { type: "button", class: "primary", click: () => void attempt(at("problem"), move) }, t("Move it into this wallet"));
-  return make("li", { class: "card" }, make("strong", {}, money(sum)), make("span", { class: "hint note" }, t("From before you had an account")), button);
+  const button = make("button", { type: "button", class: "primary", click: () => void attempt(at("problem"), move) }, t("Move to this wallet"));
+  return make("li", { class: "card" }, make("strong", {}, money(sum)), make("span", { class: "hint note" }, t("From before you registered")), button);
 }
 
 /** Shows what lies under numbers that have moved into the account. @param {string} user the account's own */
@@ -332,7 +332,7 @@ async function carryOut(wanted) {
     }
     const payment = await grid.call("top_up", { money: wanted });
     begun = payment.payment_id;
-    say(at("said"), "info", t("You are taken to the payment page…"));
+    say(at("said"), "info", t("Taking you to the payment page…"));
     // It may be ready before the answer is read.
     const known = mine?.payments.find(({ payment_id }) => payment_id === begun);
     follow(known ?? payment);
@@ -340,7 +340,7 @@ async function carryOut(wanted) {
   }
   if (deed === "withdraw") {
     await grid.call("withdraw", { money: wanted });
-    say(at("said"), "good", t("{money} is on its way to you.", { money: money(wanted) }));
+    say(at("said"), "good", t("Your withdrawal of {money} is on its way.", { money: money(wanted) }));
   } else if (deed === "send") {
     transferMoney(wanted);
     return;
@@ -350,7 +350,7 @@ async function carryOut(wanted) {
       return;
     }
     await grid.call("exchange", { quote_id: quote.quote_id });
-    say(at("said"), "good", t("{money} is in your wallet", { money: money(quote.buy) }));
+    say(at("said"), "good", t("{money} was added to your wallet", { money: money(quote.buy) }));
   }
   at("sum").value = "";
 }
@@ -358,7 +358,7 @@ async function carryOut(wanted) {
 async function order() {
   const wanted = sum();
   if (wanted === null) {
-    say(at("said"), "error", t("Please type an amount, such as 25."));
+    say(at("said"), "error", t("Please enter an amount, such as 25."));
     at("sum").focus();
     return;
   }

@@ -1,6 +1,6 @@
 /** What of an event needs somebody, and who did what to it. */
 /** @import { BuyerName, DeedKind, EventDeed, EventOrders, FoundOrders, Order } from "./calls.js" */
-import { nameOf, showOrders } from "./boxorder.js";
+import { showOrders } from "./boxorder.js";
 import { ask, may, number, redraw, shortTime, stand } from "./boxstand.js";
 import { t } from "./language.js";
 import { at, make, show } from "./page.js";
@@ -11,22 +11,33 @@ const NAMED_MAX = 20;
 const DEEDS = {
   edited: t("Event edited"),
   prices_set: t("Prices changed"),
-  staff_set: t("Staff changed"),
-  sale_opened: t("Sale opened"),
-  sale_closed: t("Sale closed"),
-  hall_edited: t("Hall edited"),
+  staff_set: t("Team changed"),
+  sale_opened: t("Sales started"),
+  sale_closed: t("Sales closed"),
+  hall_edited: t("Seating plan edited"),
   seats_added: t("Seats added"),
   seats_repriced: t("Seats repriced"),
-  seats_held_back: t("Seats held back"),
+  seats_held_back: t("Seats blocked"),
   seats_released: t("Seats released"),
-  seats_taken_out: t("Seats taken out"),
-  moved: t("Event moved"),
+  seats_taken_out: t("Seats removed"),
+  moved: t("Event rescheduled"),
   cancelled: t("Event cancelled"),
-  tickets_taken_back: t("Tickets taken back"),
-  tickets_moved: t("Ticket moved to another seat"),
-  tickets_sent: t("Tickets mailed again"),
-  refund_settled: t("Refund paid by hand"),
+  tickets_taken_back: t("Tickets cancelled"),
+  tickets_moved: t("Seat changed"),
+  tickets_sent: t("Tickets resent"),
+  refund_settled: t("Refunded manually"),
+  part_refunded: t("Partial refund"),
+  invoice_corrected: t("Invoice corrected"),
+  published: t("Event published"),
+  unpublished: t("Event reverted to draft"),
 };
+
+/** A user's name, or else their part in the event. @param {string} user */
+function actorName(user) {
+  const { people, host, terms } = stand.office;
+  const role = user === host ? t("Organiser") : terms?.staff?.some((member) => member.user === user) ? t("Team member") : t("Manager or former team member");
+  return people.find((one) => one.user === user)?.name ?? role;
+}
 
 /** @param {EventDeed} deed */
 function deedLine({ at: time, by, kind, seats, note }) {
@@ -34,7 +45,7 @@ function deedLine({ at: time, by, kind, seats, note }) {
     "li",
     {},
     make("strong", {}, seats ? `${DEEDS[kind]}: ${number(seats)}` : DEEDS[kind]),
-    make("span", { class: "hint" }, make("bdi", {}, nameOf(by, stand.office.people)), ` · ${shortTime(time)}`),
+    make("span", { class: "hint" }, make("bdi", {}, actorName(by)), ` · ${shortTime(time)}`),
     note ? make("p", { class: "hint", dir: "auto" }, note) : null,
   );
 }
@@ -59,8 +70,8 @@ export async function countNeeding() {
   show(at("needing-count"), orders.length > 0);
   show(at("needing-part"), sees);
   showOrders(at("needing"), orders, await peopleOf(orders));
-  const more = typeof next === "number" ? t("Only the newest are shown. Search to find others.") : "";
-  at("needing-note").textContent = orders.length === 0 ? t("None. Money that goes back is on its way.") : more;
+  const more = typeof next === "number" ? t("Only the latest orders are shown. Use the search to find others.") : "";
+  at("needing-note").textContent = orders.length === 0 ? t("No payments need attention.") : more;
 }
 
 export function lookAtActivity() {

@@ -68,10 +68,10 @@ function change(total) {
   }
   const amount = typed(withoutSign(field.value, total.currency), digitsOf(total.amount));
   if (amount === null) {
-    throw new Mistake(field, t("Please type an amount, such as 25."));
+    throw new Mistake(field, t("Please enter an amount, such as 25."));
   }
   if (isBelow({ ...total, amount }, total)) {
-    throw new Mistake(field, t("{money} is missing.", { money: money(less(total, { ...total, amount })) }));
+    throw new Mistake(field, t("{money} still to pay.", { money: money(less(total, { ...total, amount })) }));
   }
   return less({ ...total, amount }, total);
 }
@@ -103,8 +103,8 @@ function withoutCash() {
 /** @param {unknown} error */
 function refusalText(error) {
   const own = /** @type {Record<string, string>} */ ({
-    not_enough_seats: t("There are not that many seats side by side. Choose another section, or let them sit apart."),
-    price_changed: t("Nothing was sold: the sum is another one now. Please look at it, and sell again."),
+    not_enough_seats: t("There are not enough seats next to each other. Choose another section, or allow separate seats."),
+    price_changed: t("The total has changed, so nothing was sold. Please check it and try again."),
   });
   return own[codeOf(error)] ?? failureText(error);
 }
@@ -150,8 +150,8 @@ function startOver() {
 
 /** @param {Order} order @param {Money | null} back */
 function showSold(order, back) {
-  const printing = make("button", { id: "counter-print", type: "button", click: () => trying(() => printTickets(order)) }, t("Print the tickets"));
-  const sold = [t("Sold for {money}.", { money: money(order.total) }), back ? t("Change to give: {money}.", { money: money(back) }) : ""];
+  const printing = make("button", { id: "counter-print", type: "button", click: () => trying(() => printTickets(order)) }, t("Print tickets"));
+  const sold = [t("Sold for {money}.", { money: money(order.total) }), back ? t("Change due: {money}.", { money: money(back) }) : ""];
   at("counter-done").replaceChildren(make("div", {}, make("strong", {}, sold.join(" ")), make("p", {}, placesName(order.seats))), printing);
   if (at("counter-auto-print").checked) {
     trying(() => printTickets(order));
@@ -163,7 +163,7 @@ function showSold(order, back) {
 /** @param {Sending} sale */
 function doubt(sale) {
   become("doubt", sale.offer);
-  say(at("counter-message"), "error", t("No answer came, so this may have been sold. Try again: it will not count twice."));
+  say(at("counter-message"), "error", t("The server did not respond, so the sale may have gone through. Try again: it will not be processed twice."));
 }
 
 /** @param {Sending} sale */
@@ -191,7 +191,7 @@ async function send(sale) {
 async function sell() {
   if (state === "doubt" && sending && Date.now() - sending.sinceMs > RETRY_MS_MAX) {
     startOver();
-    say(at("counter-message"), "error", t("That was too long ago to try again. Look among the last sales whether it was sold."));
+    say(at("counter-message"), "error", t("It is too late to retry. Check the recent sales to see whether it went through."));
   } else if (state === "doubt" && sending) {
     await send(sending);
   } else if (state === "ready" && offer) {

@@ -4,15 +4,12 @@
 import { followHall, isToBeHad, newHall, placeName, typedLabel } from "./boxhall.js";
 import { ask, done, eventId, order as command, stand } from "./boxstand.js";
 import { save } from "./download.js";
-import { choiceField, textField } from "./fields.js";
+import { choiceField, moneyField, textField } from "./fields.js";
 import { t } from "./language.js";
-import { show as money, sum } from "./money.js";
+import { digitsOf, isBelow, less, show as money, sum } from "./money.js";
 import { grid, make, Said } from "./page.js";
-import { shortOf } from "./paying.js";
+import { orderNumber, shortOf } from "./paying.js";
 import { askFirst } from "./question.js";
-
-/** The beginning of its id, by which it is found. @param {Order} order */
-export const orderNumber = (order) => order.order_id.slice(0, 8);
 
 /** Those that its buyer has not passed on. @param {Order} order */
 export const ownTickets = ({ tickets = [], buyer }) => tickets.filter(({ passed_to: to }) => !to || to.user === buyer);
@@ -57,37 +54,63 @@ async function notePaidOut(orderId, seats) {
   }
 }
 
+/** The part of a ticket's price that has not been refunded. @param {OrderTicket} ticket */
+const unrefunded = ({ price, refunded }) => (refunded ? less(price, refunded) : price);
+
+/** Whether an order's tickets still have an amount to refund. @param {Order} order */
+export const refundable = ({ tickets = [] }) => tickets.some((ticket) => Number(unrefunded(ticket).amount) > 0);
+
+/** Refunds an amount, and leaves the tickets valid. @param {Order} order */
+export function refundPart({ order_id, total, counter, tickets = [] }) {
+  const choice = ticketChoice(tickets);
+  const amount = moneyField("refund-amount", t("Amount"), undefined, () => ({ currency: total.currency, digits: digitsOf(total.amount) }), { hint: t("Amounts are in {currency}.", { currency: total.currency }) });
+  return askFirst({
+    title: t("Refund part of the price?"),
+    text: t("The tickets stay valid. The amount is split among the selected tickets, and deducted from any later refund."),
+    parts: [choice.element, amount.element],
+    yes: t("Issue refund"),
+    deed: async () => {
+      const [chosen, wanted] = [choice.needed(), amount.needed()];
+      const most = sum(chosen.map(unrefunded)) ?? total;
+      (Number(wanted.amount) > 0 && !isBelow(most, wanted)) || amount.refuse(t("Please enter an amount above zero, up to {money}.", { money: money(most) }));
+      await command("/v1/orders/refund", { order_id, money: wanted, tickets: chosen.map(({ ticket_id }) => ticket_id) });
+      const back = { money: money(wanted) };
+      done(counter ? t("{money} is still to be refunded at the box office.", back) : t("Refund of {money} in progress", back));
+    },
+  });
+}
+
 /** @param {Order} order */
 export function refund(order) {
   const { order_id, counter, tickets = [] } = order;
   const choice = ticketChoice(tickets);
-  const atOnce = counter ? tick(t("I pay it back now, here at the counter"), true) : null;
+  const atOnce = counter ? tick(t("I am paying this refund now, at the box office"), true) : null;
   const effect = make("p", { class: "message", role: "status" });
   const count = () => {
-    const worth = sum(choice.chosen().map(({ price }) => price));
+    const worth = sum(choice.chosen().map(unrefunded));
     const values = { count: choice.chosen().length, money: worth ? money(worth) : "" };
-    effect.textContent = worth ? t("{count} tickets end, and up to {money} goes back to their buyer.", values) : t("Please choose at least one ticket.");
+    effect.textContent = worth ? t("{count} tickets will be cancelled, and up to {money} refunded to the buyer.", values) : t("Please choose at least one ticket.");
   };
   choice.element.addEventListener("change", count);
   count();
   return askFirst({
-    title: t("Take these tickets back?"),
-    text: t("Their seats are for sale again, and what is left of their money goes back to the buyer."),
+    title: t("Cancel and refund these tickets?"),
+    text: t("The seats go back on sale, and the remaining amount is refunded to the buyer."),
     parts: [choice.element, effect, atOnce?.element ?? null],
-    yes: t("Take the tickets back"),
+    yes: t("Cancel and refund"),
     deed: async () => {
       /** @type {GivenBack} */
       const given = await command("/v1/orders/give-back", { order_id, tickets: choice.needed().map(({ ticket_id }) => ticket_id) });
       if (!given.money || Number(given.money.amount) === 0 || shortOf(order) === "all") {
-        return done(t("The seats are free again."));
+        return done(t("The seats are back on sale."));
       }
       const back = { money: money(given.money) };
       if (!atOnce) {
-        return done(t("{money} is on its way back", back));
+        return done(t("Refund of {money} in progress", back));
       }
       // The tickets have ended whatever comes of this; money that is not noted stays among the errors.
       const isNoted = atOnce.input.checked && (await notePaidOut(order_id, given.seats).then(() => true, () => false));
-      return done(isNoted ? t("Taken back. Pay out {money}.", back) : t("{money} is still to be paid back at the counter.", back));
+      return done(isNoted ? t("Tickets cancelled. Pay out {money}.", back) : t("{money} is still to be refunded at the box office.", back));
     },
   });
 }
@@ -106,19 +129,19 @@ export async function move({ tickets = [], counter }) {
   const hall = hallForMoves();
   await followHall();
   const which = choiceField("ticket", t("Ticket"), undefined, Object.fromEntries(tickets.map((ticket) => [ticket.ticket_id, ticketName(ticket)])));
-  const to = textField("to-seat", t("New seat"), "", { max: 100, hint: t("Choose it on the drawing, or type section, row and seat.") });
+  const to = textField("to-seat", t("New seat"), "", { max: 100, hint: t("Select it on the seating plan, or enter the section, row and seat.") });
   hall.picker.select([]);
   hall.onChoice = (label) => (to.input.value = label);
   await askFirst({
-    title: t("Move to another seat?"),
-    text: counter ? t("The price stays. The old ticket is good no more: print the new one.") : t("The price stays. The old ticket is good no more: its holder gets a mail with the new one."),
+    title: t("Change the seat?"),
+    text: counter ? t("The price stays the same. The old ticket becomes invalid, so print the new one.") : t("The price stays the same. The old ticket becomes invalid, and the holder gets the new one by email."),
     parts: [which.element, to.element, hall.element],
-    yes: t("Move this ticket"),
+    yes: t("Change seat"),
     deed: async () => {
       const { ticket_id, seat } = tickets.find((ticket) => ticket.ticket_id === which.needed()) ?? tickets[0];
-      const wanted = hall.picker.seat(typedLabel(to.needed()) ?? "") ?? to.refuse(t("The hall has no such seat."));
+      const wanted = hall.picker.seat(typedLabel(to.needed()) ?? "") ?? to.refuse(t("This seat is not on the seating plan."));
       if (!isToBeHad(wanted)) {
-        to.refuse(t("This seat is not free."));
+        to.refuse(t("This seat is not available."));
       }
       await command("/v1/tickets/move", { ticket_id, seat, to: wanted.label });
       done(t("Moved to {seat}.", { seat: placeName(wanted.label) }));
@@ -129,12 +152,12 @@ export async function move({ tickets = [], counter }) {
 /** @param {Order} order @param {string} who */
 export function send(order, who) {
   return askFirst({
-    title: t("Send the tickets again?"),
-    text: t("One mail with {count} tickets goes to {who}.", { count: ownTickets(order).length, who }),
-    yes: t("Send again"),
+    title: t("Resend the tickets?"),
+    text: t("We will email {count} tickets to {who}.", { count: ownTickets(order).length, who }),
+    yes: t("Resend"),
     deed: async () => {
       await command("/v1/tickets/send", { order_id: order.order_id });
-      done(t("It is being sent again."));
+      done(t("Resending."));
     },
   });
 }
@@ -152,19 +175,19 @@ export async function printSome(order) {
     return printTickets(order);
   }
   const names = Object.fromEntries(tickets.map((ticket) => [ticket.ticket_id, ticketName(ticket)]));
-  const which = choiceField("ticket", t("Tickets"), undefined, names, { none: t("All of this order") });
-  await askFirst({ title: t("Print the tickets"), parts: [which.element], yes: t("Print"), deed: () => printTickets(order, which.read()) });
+  const which = choiceField("ticket", t("Tickets"), undefined, names, { none: t("All tickets of this order") });
+  await askFirst({ title: t("Print tickets"), parts: [which.element], yes: t("Print"), deed: () => printTickets(order, which.read()) });
 }
 
 /** @param {Order} order @param {Refund[]} refunds those that could not be sent */
 export function sendMoneyAgain({ order_id, total }, refunds) {
   return askFirst({
-    title: t("Send the money again?"),
-    text: t("{money} goes to one buyer, by the payment provider.", { money: money(sum(refunds.map((one) => one.money)) ?? total) }),
-    yes: t("Send again"),
+    title: t("Retry the refund?"),
+    text: t("{money} will be refunded to the buyer through the payment provider.", { money: money(sum(refunds.map((one) => one.money)) ?? total) }),
+    yes: t("Resend"),
     deed: async () => {
       await command("/v1/sales/retry-refunds", { order_id });
-      done(t("It is being sent again."));
+      done(t("Resending."));
     },
   });
 }
@@ -172,12 +195,12 @@ export function sendMoneyAgain({ order_id, total }, refunds) {
 /** Has money that was given by other means no longer sent. @param {Order} order @param {Refund} refund */
 export function settle({ order_id }, { refund_id, money: owed }) {
   return askFirst({
-    title: t("Is this settled?"),
-    text: t("The buyer has got {money} from you, such as in cash or by a transfer of your own. It is not sent any more, and the buyer reads that they have it.", { money: money(owed) }),
-    yes: t("It is settled"),
+    title: t("Mark as refunded?"),
+    text: t("Confirm that you have paid {money} to the buyer yourself, for example in cash or by bank transfer. The automatic refund stops, and the buyer sees it as completed.", { money: money(owed) }),
+    yes: t("Mark as refunded"),
     deed: async () => {
       await command("/v1/sales/settle-refund", { order_id, refund_id });
-      done(t("Settled: {money}.", { money: money(owed) }));
+      done(t("Marked as refunded: {money}.", { money: money(owed) }));
     },
   });
 }

@@ -50,15 +50,15 @@ function charts({ sections, groups, ways, sales, doors }) {
   const every = (/** @type {FiguresOverTime} */ { span_seconds: seconds }) => t("Per {time}", { time: exactly(seconds) });
   return [
     spanChart(t("Sales over time"), [every(sales), t("Tickets"), t("Paid")], withoutGaps(sales), number),
-    barChart(t("By section"), [t("Section"), t("Seats sold"), t("Seats free"), t("Takings")], bySection, [
-      { name: t("Seats sold"), kind: "first" },
-      { name: t("Being bought"), kind: "second" },
-      { name: t("Seats held back"), kind: "third" },
-      { name: t("Seats free"), kind: "rest" },
+    barChart(t("By section"), [t("Section"), t("Tickets sold"), t("Available"), t("Revenue")], bySection, [
+      { name: t("Tickets sold"), kind: "first" },
+      { name: t("In baskets"), kind: "second" },
+      { name: t("Seats blocked"), kind: "third" },
+      { name: t("Available"), kind: "rest" },
     ]),
-    barChart(t("By price group"), [t("Price group"), t("Tickets"), t("Takings")], byGroup),
-    barChart(t("By way of paying"), [t("Way of paying"), t("Orders"), t("Takings")], byWay),
-    spanChart(t("At the doors"), [every(doors), t("People let in")], withoutGaps(doors), number),
+    barChart(t("By ticket type"), [t("Ticket type"), t("Tickets"), t("Revenue")], byGroup),
+    barChart(t("By payment method"), [t("Payment method"), t("Orders"), t("Revenue")], byWay),
+    spanChart(t("Attendance"), [every(doors), t("Checked in")], withoutGaps(doors), number),
   ];
 }
 
@@ -68,12 +68,12 @@ function tiles({ sections, let_in: letIn, being_paid: paying, settlement }) {
   const share = (/** @type {number} */ part, /** @type {number} */ whole) =>
     whole > 0 ? t("{share} of {all}", { share: (part / whole).toLocaleString(locale, { style: "percent" }), all: number(whole) }) : "";
   return [
-    figure(t("Takings"), money(less(settlement.paid, settlement.gone_back)), t("Refunded: {money}", { money: money(settlement.gone_back) })),
-    figure(t("For the host"), money(settlement.for_host)),
-    figure(t("Seats sold"), number(all("sold")), share(all("sold"), all("sold") + all("held") + all("available") + all("held_back"))),
-    figure(t("Being bought"), number(all("held")), t("Open payments: {number}", { number: number(paying) })),
-    figure(t("Seats free"), number(all("available")), t("Held back besides: {number}", { number: number(all("held_back")) })),
-    figure(t("People let in"), number(letIn), share(letIn, all("sold"))),
+    figure(t("Revenue"), money(less(settlement.paid, settlement.gone_back)), t("Refunded: {money}", { money: money(settlement.gone_back) })),
+    figure(t("Organiser's share"), money(settlement.for_host)),
+    figure(t("Tickets sold"), number(all("sold")), share(all("sold"), all("sold") + all("held") + all("available") + all("held_back"))),
+    figure(t("In baskets"), number(all("held")), t("Pending payments: {number}", { number: number(paying) })),
+    figure(t("Available"), number(all("available")), t("Blocked: {number}", { number: number(all("held_back")) })),
+    figure(t("Checked in"), number(letIn), share(letIn, all("sold"))),
   ];
 }
 

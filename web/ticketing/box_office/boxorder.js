@@ -3,21 +3,21 @@
  * @import { BuyerName, DisputeState, Order, OrderTicket, Stage } from "./calls.js"
  * @import { RefundWords } from "./paying.js"
  */
-import { isOwedAtCounter, move, orderNumber, ownTickets, printSome, refund, send, sendMoneyAgain, settle, ticketName } from "./boxdeeds.js";
+import { isOwedAtCounter, move, ownTickets, printSome, refund, refundable, refundPart, send, sendMoneyAgain, settle, ticketName } from "./boxdeeds.js";
 import { WAYS } from "./boxfigures.js";
 import { placeName } from "./boxhall.js";
 import { lookAgain, may, redraw, shortTime, stand, trying } from "./boxstand.js";
 import { t } from "./language.js";
 import { show as money } from "./money.js";
 import { grid, make } from "./page.js";
-import { refundText, shortOf, wordsFor } from "./paying.js";
+import { orderNumber, refundText, shortOf, wordsFor } from "./paying.js";
 import { mayHaveInvoice, openInvoice } from "./ticketinvoice.js";
 
 /** @type {Record<Stage, string>} */
 const STAGES = {
-  opening: t("being prepared"),
-  open: t("not paid yet"),
-  promised: t("with the buyer's bank"),
+  opening: t("preparing payment"),
+  open: t("awaiting payment"),
+  promised: t("pending at the bank"),
   paid: t("paid"),
   declined: t("declined"),
   lapsed: t("not paid"),
@@ -25,28 +25,28 @@ const STAGES = {
 };
 /** What somebody can do about it. @type {RefundWords} */
 const REMEDIES = {
-  under_way: t("It takes unusually long. The payment provider's page says how it stands."),
-  "under_way with_bank": t("Banks may take days. Nothing is left to do here."),
-  "under_way no_funds": t("Pay money in there. It is tried again every hour by itself."),
-  "under_way disputed": t("It is sent by itself if the bank leaves the money with you."),
+  under_way: t("This is taking longer than usual. Check the status in the payment provider's dashboard."),
+  "under_way with_bank": t("Banks can take several days. No action is needed."),
+  "under_way no_funds": t("Top up that balance. The refund is retried every hour."),
+  "under_way disputed": t("It is sent automatically if you win the dispute."),
   sent: "",
-  failed: t("The payment provider refuses it, and its page says why. Send it again, or give the buyer the money by other means."),
-  "failed came_back": t("The buyer's card or account may be closed. Ask them where the money is to go, and settle it by other means."),
+  failed: t("The payment provider rejected it: see their dashboard for the reason. Retry it, or refund the buyer manually."),
+  "failed came_back": t("The buyer's card or account may be closed. Ask for their bank details and refund them manually."),
 };
 /** What becomes of a payment that the buyer's bank was asked to take back. @type {Record<DisputeState, (money: string) => string>} */
 const DISPUTES = {
-  open: (money) => t("{money} disputed: the buyer's bank decides", { money }),
-  won: (money) => t("{money} was disputed, and is yours", { money }),
-  lost: (money) => t("{money} was disputed, and taken back by the buyer's bank", { money }),
+  open: (money) => t("{money} disputed, awaiting the bank's decision", { money }),
+  won: (money) => t("Dispute over {money} won", { money }),
+  lost: (money) => t("Dispute over {money} lost and charged back", { money }),
 };
-const DISPUTE_REMEDY = t("Answer at the payment provider's page before its time is up. Until the bank has decided, no door takes these tickets.");
+const DISPUTE_REMEDY = t("Respond in the payment provider's dashboard before the deadline. These tickets are blocked until the bank has decided.");
 /** Money that is on its way for longer is worth a word, as the grid has it. */
 const LATE_MS = 600_000;
 
 /** @param {string} user @param {BuyerName[]} people */
-export function nameOf(user, people) {
+function nameOf(user, people) {
   const { name, mail } = people.find((one) => one.user === user) ?? {};
-  return name ?? mail ?? t("Person {number}", { number: user.slice(0, 8) });
+  return name ?? mail ?? t("Unnamed customer");
 }
 
 /** What is over, or going well; and what needs somebody. @param {Order} order */
@@ -54,7 +54,7 @@ function moneyNotes(order) {
   const { refunds = [], disputes = [], from_wallet: wallet } = order;
   const isWell = (/** @type {(typeof refunds)[number]} */ one) => one.stage === "sent" || (one.stage === "under_way" && grid.serverNow() - Date.parse(one.since) < LATE_MS);
   const well = [
-    ...(wallet ? [t("{money} of it from the buyer's wallet", { money: money(wallet) })] : []),
+    ...(wallet ? [t("including {money} from the buyer's wallet", { money: money(wallet) })] : []),
     ...refunds.filter(isWell).map(refundText),
     ...disputes.filter(({ state }) => state !== "open").map((one) => DISPUTES[one.state](money(one.money))),
   ];
@@ -62,11 +62,11 @@ function moneyNotes(order) {
     ...disputes.filter(({ state }) => state === "open").map((one) => `${DISPUTES.open(money(one.money))}. ${DISPUTE_REMEDY}`),
     ...refunds
       .filter((one) => !isWell(one))
-      .map((one) => (isOwedAtCounter(one) ? t("{money} is still to be paid back at the counter.", { money: money(one.money) }) : `${refundText(one)}. ${wordsFor(REMEDIES, one)}`)),
+      .map((one) => (isOwedAtCounter(one) ? t("{money} is still to be refunded at the box office.", { money: money(one.money) }) : `${refundText(one)}. ${wordsFor(REMEDIES, one)}`)),
   ];
   const short = shortOf(order);
   if (short) {
-    wrong.push(`${t("More money went back than for the tickets that were returned.")} ${short === "all" ? t("No door takes the others.") : t("The others are still good.")}`);
+    wrong.push(`${t("The refunds exceed the value of the returned tickets.")} ${short === "all" ? t("The remaining tickets are not valid.") : t("The remaining tickets are still valid.")}`);
   }
   return { well, wrong };
 }
@@ -83,27 +83,29 @@ function buttons(order, people) {
   const person = people.find(({ user }) => user === buyer);
   const invoice = () => openInvoice(order, { to: person?.name ? { name: person.name } : {} }).then(lookAgain);
   const settling = failed.map((one) => {
-    const text = failed.length > 1 ? t("{money} settled by other means", { money: money(one.money) }) : t("Settled by other means");
-    return button("settle", isOwedAtCounter(one) ? t("{money} paid out", { money: money(one.money) }) : text, () => settle(order, one));
+    const text = failed.length > 1 ? t("{money} refunded manually", { money: money(one.money) }) : t("Mark as refunded");
+    return button("settle", isOwedAtCounter(one) ? t("Mark {money} as paid out", { money: money(one.money) }) : text, () => settle(order, one));
   });
   return [
-    again.length > 0 && button("retry", t("Send the money again"), () => sendMoneyAgain(order, again)),
+    again.length > 0 && button("retry", t("Retry refund"), () => sendMoneyAgain(order, again)),
     ...settling,
     looksAfter && ownTickets(order).length > 0 && button("print", t("Print"), () => printSome(order)),
-    may("orders") && !counter && ownTickets(order).length > 0 && button("send", t("Mail again"), () => send(order, person?.mail ?? nameOf(buyer, people))),
-    may("orders") && tickets.length > 0 && button("move", t("Other seat"), () => move(order)),
+    may("orders") && !counter && ownTickets(order).length > 0 && button("send", t("Resend tickets"), () => send(order, person?.mail ?? nameOf(buyer, people))),
+    may("orders") && tickets.length > 0 && button("move", t("Change seat"), () => move(order)),
     looksAfter && order.stage === "paid" && mayHaveInvoice(order, stand.office.show) && button("invoice", t("Invoice"), invoice),
-    may("refunds") && tickets.length > 0 && button("refund", t("Take back"), () => refund(order)),
+    may("refunds") && refundable(order) && button("refund-part", t("Partial refund"), () => refundPart(order)),
+    may("refunds") && tickets.length > 0 && button("refund", t("Cancel tickets"), () => refund(order)),
   ].filter((one) => one !== false);
 }
 
 /** @param {OrderTicket} ticket @param {BuyerName[]} people */
 function ticketLine(ticket, people) {
-  const { price, passed_to: to, let_in: letIn, moved_from: from } = ticket;
+  const { price, passed_to: to, let_in: letIn, moved_from: from, refunded } = ticket;
   const notes = [
-    to ? t("passed on to {who}", { who: nameOf(to.user, people) }) : "",
+    refunded ? t("{money} refunded", { money: money(refunded) }) : "",
+    to ? t("transferred to {who}", { who: nameOf(to.user, people) }) : "",
     from ? t("moved from {seat}", { seat: placeName(from) }) : "",
-    letIn ? t("Used, {time}", { time: shortTime(letIn) }) : "",
+    letIn ? t("Checked in: {time}", { time: shortTime(letIn) }) : "",
   ];
   const name = make("span", {}, ticketName(ticket), ...notes.filter(Boolean).map((note) => make("span", { class: "hint" }, ` · ${note}`)));
   return make("li", {}, name, make("span", {}, money(price)));
@@ -113,12 +115,12 @@ function ticketLine(ticket, people) {
 function card(order, people) {
   const { buyer, counter, stage, total, seats, tickets = [] } = order;
   const person = people.find(({ user }) => user === buyer);
-  const who = counter && !person?.name && !person?.mail ? t("Sold at the counter") : nameOf(buyer, people);
+  const who = counter && !person?.name && !person?.mail ? t("Box office sale") : nameOf(buyer, people);
   const facts = [person?.name && person.mail, counter && WAYS[counter.way], STAGES[stage], shortTime(order.ordered_at), orderNumber(order)];
   const without = seats.filter((seat) => !tickets.some((ticket) => ticket.seat === seat));
   const lines = [
     ...tickets.map((ticket) => ticketLine(ticket, people)),
-    ...without.map((seat) => make("li", { class: "hint" }, make("span", {}, placeName(seat)), stage === "paid" ? t("taken back") : null)),
+    ...without.map((seat) => make("li", { class: "hint" }, make("span", {}, placeName(seat)), stage === "paid" ? t("cancelled or returned") : null)),
   ];
   const { well, wrong } = moneyNotes(order);
   const deeds = buttons(order, people);

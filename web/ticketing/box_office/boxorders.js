@@ -34,8 +34,8 @@ export async function lookAtOrders(isRoutine = false) {
   if (at("orders-title").textContent !== title) {
     at("orders-title").textContent = title;
   }
-  const none = asked === "" ? t("None yet.") : t("Try a part of the name, or section, row and seat.");
-  const more = orders.length >= FOUND_MAX ? t("Only the newest are shown. Search to find others.") : "";
+  const none = asked === "" ? t("None yet.") : t("Try part of the name, or the section, row and seat.");
+  const more = orders.length >= FOUND_MAX ? t("Only the latest orders are shown. Use the search to find others.") : "";
   at("orders-note").textContent = orders.length === 0 ? none : more;
 }
 

@@ -16,28 +16,28 @@ const PASSES_PERCENT = { least: 100, most: 1_000 };
 const ENTRIES_MAX = 500_000;
 const SECRET_DIGITS = 64;
 
-const rateField = (/** @type {number} */ rate) => wholeField("rate", t("People a minute"), rate, [1, RATE.most]);
+const rateField = (/** @type {number} */ rate) => wholeField("rate", t("Admissions per minute"), rate, [1, RATE.most]);
 
 /** @param {string} hint */
 function secretField(hint) {
-  const field = textField("secret", t("Your secret"), "", { max: SECRET_DIGITS, hint });
-  field.parse = (text) => (/^[0-9a-f]{64}$/i.test(text) ? text.toLowerCase() : field.refuse(t("Please type 64 digits from 0 to 9 and a to f.")));
+  const field = textField("secret", t("Your draw secret"), "", { max: SECRET_DIGITS, hint });
+  field.parse = (text) => (/^[0-9a-f]{64}$/i.test(text) ? text.toLowerCase() : field.refuse(t("Please enter 64 characters from 0 to 9 and a to f.")));
   return field;
 }
 
 function create() {
   const rate = rateField(RATE.usual);
-  const opens = timeField("opens", t("Time of the draw"), undefined, { hint: t("Empty: when the sale begins.") });
-  opens.parse = (text) => fromField(text, stand.event.time_zone) ?? opens.refuse(t("Please fill this in."));
-  const pass = wholeField("pass", t("Seconds that a turn lasts"), PASS_SECONDS.usual, [1, PASS_SECONDS.most]);
-  const passes = wholeField("passes", t("Turns at a time, in percent of what the seats suffice for"), PASSES_PERCENT.least, [PASSES_PERCENT.least, PASSES_PERCENT.most]);
-  const entries = wholeField("entries", t("People in the room at most"), ENTRIES_MAX, [1, ENTRIES_MAX]);
-  const secret = secretField(t("Only if you keep the draw's secret yourself: 64 random hexadecimal digits. Without them nobody can open the room."));
+  const opens = timeField("opens", t("Time of the draw"), undefined, { hint: t("If empty, the draw is held when sales start.") });
+  opens.parse = (text) => fromField(text, stand.event.time_zone) ?? opens.refuse(t("Please fill in this field."));
+  const pass = wholeField("pass", t("Time to choose seats (seconds)"), PASS_SECONDS.usual, [1, PASS_SECONDS.most]);
+  const passes = wholeField("passes", t("Customers admitted at once, as a percentage of those the remaining seats can serve"), PASSES_PERCENT.least, [PASSES_PERCENT.least, PASSES_PERCENT.most]);
+  const entries = wholeField("entries", t("Waiting room capacity"), ENTRIES_MAX, [1, ENTRIES_MAX]);
+  const secret = secretField(t("Only if you want to keep the draw secret yourself: 64 random hexadecimal digits. The draw cannot be held without them."));
   return askFirst({
-    title: t("Put a waiting room before this sale?"),
-    text: t("From then on only those whose turn it is can choose seats. The room stays as long as the event."),
+    title: t("Add a waiting room to this event?"),
+    text: t("Customers will only be able to choose seats when it is their turn. The waiting room cannot be removed."),
     parts: [beside(rate), opens.element, folded(t("More settings"), pass.element, passes.element, entries.element, secret.element)],
-    yes: t("Create the waiting room"),
+    yes: t("Create waiting room"),
     deed: async () => {
       const own = secret.read();
       const terms = { rate_per_minute: rate.needed(), opens_at: opens.read(), pass_seconds: pass.needed(), oversubscription_percent: passes.needed(), entries_max: entries.needed() };
@@ -49,10 +49,10 @@ function create() {
 
 /** @param {Room} room */
 function open({ phase, entries, left }) {
-  const secret = phase === "sealed" ? secretField(t("The one that you typed when you created the room.")) : null;
+  const secret = phase === "sealed" ? secretField(t("The secret that you entered when you created the waiting room.")) : null;
   return askFirst({
-    title: t("Draw the order now?"),
-    text: t("{count} people take part. Whoever comes later stands behind them.", { count: entries - left }),
+    title: t("Hold the draw now?"),
+    text: t("{count} people are taking part. Later arrivals join the back of the queue.", { count: entries - left }),
     parts: [secret?.element ?? null],
     yes: t("Draw now"),
     deed: async () => {
@@ -72,19 +72,19 @@ function changeRate({ rate_per_minute: before }) {
     await grid.post(`${PATH}/rate`, { rate_per_minute: rate.needed() });
     done(t("Saved."));
   };
-  return askFirst({ title: t("Change the pace"), parts: [rate.element], yes: t("Save"), deed });
+  return askFirst({ title: t("Change admission rate"), parts: [rate.element], yes: t("Save"), deed });
 }
 
 /** @param {"pause" | "resume"} step */
 async function run(step) {
   await grid.post(`${PATH}/${step}`, undefined);
-  done(step === "pause" ? t("Paused: nobody is admitted.") : t("People are admitted again."));
+  done(step === "pause" ? t("Admission is paused.") : t("Admission has resumed."));
 }
 
 /** @param {Room} room */
 async function check({ commitment }) {
   const { people, wrong } = await checkDraw(eventId, { commitment, own: null, onProgress: () => {} });
-  tell(wrong.length > 0 ? "error" : "good", wrong.join(" ") || t("The order of {count} people is the one that was drawn.", { count: people }));
+  tell(wrong.length > 0 ? "error" : "good", wrong.join(" ") || t("The order of {count} people matches the draw.", { count: people }));
 }
 
 /** @param {string} key @param {string} text @param {() => Promise<unknown>} deed */
@@ -95,36 +95,36 @@ function button(key, text, deed) {
 /** @param {Room} room */
 function shown(room) {
   const phases = {
-    gathering: t("People gather. The draw is {time}.", { time: when(room.opens_at, stand.event.time_zone) }),
-    sealed: t("The list is closed. The draw waits for your secret."),
-    open: t("People are admitted in their order."),
+    gathering: t("The waiting room is open. Draw: {time}.", { time: when(room.opens_at, stand.event.time_zone) }),
+    sealed: t("The list is closed. Enter your secret to hold the draw."),
+    open: t("Customers are being admitted in queue order."),
   };
-  const stands = [room.paused && room.phase === "open" ? "" : phases[room.phase], room.paused ? t("Paused: nobody is admitted.") : ""];
+  const stands = [room.paused && room.phase === "open" ? "" : phases[room.phase], room.paused ? t("Admission is paused.") : ""];
   const deeds = [
     room.phase === "open" ? null : button("open", t("Draw now"), () => open(room)),
-    button("pause", room.paused ? t("Admit again") : t("Pause admission"), () => run(room.paused ? "resume" : "pause")),
-    button("rate", t("Change the pace"), () => changeRate(room)),
-    room.phase === "open" ? button("check", t("Check the draw"), () => check(room)) : null,
+    button("pause", room.paused ? t("Resume admission") : t("Pause admission"), () => run(room.paused ? "resume" : "pause")),
+    button("rate", t("Change admission rate"), () => changeRate(room)),
+    room.phase === "open" ? button("check", t("Verify the draw"), () => check(room)) : null,
   ];
   const figures = [
-    figure(t("People waiting"), number(room.waiting), t("Came in all: {number}", { number: number(room.entries) })),
-    figure(t("People a minute"), number(room.rate_per_minute)),
-    figure(t("Choosing now"), number(room.passes_open), t("At most: {number}", { number: number(room.passes_open_max) })),
+    figure(t("In the queue"), number(room.waiting), t("Joined in total: {number}", { number: number(room.entries) })),
+    figure(t("Admissions per minute"), number(room.rate_per_minute)),
+    figure(t("Choosing seats"), number(room.passes_open), t("Maximum: {number}", { number: number(room.passes_open_max) })),
     figure(t("Admitted so far"), number(room.admitted)),
-    figure(t("Have bought"), number(room.bought)),
-    figure(t("Gave up"), number(room.left + room.given_back), t("Too slow besides: {number}", { number: number(room.expired) })),
+    figure(t("Purchased"), number(room.bought)),
+    figure(t("Left the queue"), number(room.left + room.given_back), t("Timed out: {number}", { number: number(room.expired) })),
   ];
   return [
     make("div", { class: "card stack" }, make("h2", { id: "room-stands" }, stands.filter(Boolean).join(" ")), make("div", { class: "row wrap" }, ...deeds)),
     make("dl", { class: "box-figures" }, ...figures),
-    make("p", { class: "hint" }, `${t("The seal of the draw, to publish beforehand:")} `, make("code", {}, room.commitment)),
+    make("p", { class: "hint" }, `${t("Fingerprint of the draw, to publish in advance:")} `, make("code", {}, room.commitment)),
   ];
 }
 
 function offer() {
-  const why = t("For a sale that everybody wants at once: who comes early gets a place by lot, and people are admitted at your pace.");
-  const creating = stand.rules.cancelled ? null : make("div", { class: "row" }, button("create", t("Create the waiting room"), create));
-  return [make("div", { class: "card stack box-narrow" }, make("h2", {}, t("This sale has no waiting room")), make("p", { class: "hint" }, why), creating)];
+  const why = t("For high-demand events: early arrivals get a random queue position, and customers are admitted at the rate you set.");
+  const creating = stand.rules.cancelled ? null : make("div", { class: "row" }, button("create", t("Create waiting room"), create));
+  return [make("div", { class: "card stack box-narrow" }, make("h2", {}, t("This event has no waiting room")), make("p", { class: "hint" }, why), creating)];
 }
 
 export async function lookAtRoom() {

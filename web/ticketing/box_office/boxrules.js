@@ -25,14 +25,14 @@ function addStep({ hours_before: hours, percent }) {
   const number = at("steps").children.length;
   const field = (/** @type {string} */ name, /** @type {string} */ text, /** @type {number | undefined} */ value, /** @type {number} */ max) =>
     make("div", { class: "grow" }, make("label", { for: `${name}-${number}` }, text), make("input", { id: `${name}-${number}`, class: name, type: "number", min: 0, max, value: value ?? "" }));
-  at("steps").append(make("div", { class: "row wrap" }, field("hours", t("Hours before"), hours, 10_000), field("percent", t("Percent"), percent, 100)));
+  at("steps").append(make("div", { class: "row wrap" }, field("hours", t("Hours before the event"), hours, 10_000), field("percent", t("Refund (%)"), percent, 100)));
   show(at("add-step"), number + 1 < STEPS_MAX);
 }
 
 async function saveReturns() {
   const typed = [...at("steps").children].map((step) => [...step.querySelectorAll("input")].map((input) => input.value.trim()));
   if (typed.some(([hours, percent]) => (hours === "") !== (percent === ""))) {
-    return tell("error", t("A step needs both numbers, or neither."));
+    return tell("error", t("Please fill in both fields of a tier, or neither."));
   }
   const steps = typed.filter(([hours]) => hours !== "").map(([hours, percent]) => ({ hours_before: Number(hours), percent: Number(percent) }));
   const spelt = (/** @type {ReturnStep[]} */ all) => all.map((step) => `${step.hours_before} ${step.percent}`).sort().join();
@@ -46,13 +46,13 @@ async function saveReturns() {
 async function savePayments() {
   const days = Number(at("bank-days").value);
   if (at("bank-days").value.trim() === "" || !Number.isInteger(days) || days < 0) {
-    return mistake(at("bank-days"), t("Write for how many days seats may wait; 0 for none."));
+    return mistake(at("bank-days"), t("Please enter a number of days, or 0 to turn this off."));
   }
   if (days === (stand.rules.bank_days ?? 0)) {
     return unchanged();
   }
   await order("/v1/sales/payments", { bank_days: days });
-  done(t("Saved. It holds for payments that begin from here on."));
+  done(t("Saved. This applies to new payments."));
 }
 
 async function saveZone() {
@@ -61,13 +61,13 @@ async function saveZone() {
     return unchanged();
   }
   await order("/v1/sales/time-zone", zone ? { time_zone: zone } : {});
-  done(t("Saved. Pages, mails and tickets tell the time by these clocks."));
+  done(t("Saved. Pages, emails and tickets now use this time zone."));
 }
 
 /** How many tickets there are at this moment. */
 async function concerned() {
   stand.event = await grid.get(`/v1/events/${eventId}`);
-  return t("This concerns {count} tickets.", { count: seats("sold") });
+  return t("This affects {count} tickets.", { count: seats("sold") });
 }
 
 /** Moves the event if something else stands there than is so: everybody who has a ticket is written to. */
@@ -76,25 +76,30 @@ async function move() {
   const [typed, venue] = [at("new-start").value, at("new-venue").value.trim()];
   const starts = fromField(typed, zone);
   if (starts === undefined) {
-    return mistake(at("new-start"), t("Say when the event begins."));
+    return mistake(at("new-start"), t("Please enter the start time."));
   }
   if (Date.parse(starts) <= grid.serverNow()) {
-    return mistake(at("new-start"), t("That time is over. Say when the event begins."));
+    return mistake(at("new-start"), t("This time is in the past. Please enter a new start time."));
   }
   const [isLater, isElsewhere] = [typed !== forField(before, zone), venue !== place];
   if (!isLater && !isElsewhere) {
-    return tell("info", t("That is when and where it takes place already. Nobody was written to."));
+    return tell("info", t("The date and venue are unchanged. No emails were sent."));
   }
-  const where = venue ? t("It takes place here: {venue}.", { venue }) : t("It has no place yet.");
-  const changes = [isLater ? t("It begins {time}, and not {before}.", { time: when(starts, zone), before: when(before, zone) }) : "", isElsewhere ? where : ""];
+  const where = venue ? t("New venue: {venue}.", { venue }) : t("The venue is to be announced.");
+  const changes = [isLater ? t("New start: {time} instead of {before}.", { time: when(starts, zone), before: when(before, zone) }) : "", isElsewhere ? where : ""];
+  const follows = isLater
+    ? t("The end of sales, price phases and promo codes move with the date. So does the start of sales, unless it has passed or there is a waiting room.")
+    : t("If you only correct the venue's spelling, no emails are sent and no refunds are offered.");
   await askFirst({
-    title: t("Move this event?"),
+    title: t("Reschedule this event?"),
     text: changes.filter(Boolean).join(" "),
-    parts: [make("p", { class: "message" }, `${await concerned()} ${t("Everybody who has a ticket gets a mail, and can return it for the full price.")}`)],
-    yes: t("Move the event"),
+    parts: [make("p", { class: "message" }, `${await concerned()} ${t("All ticket holders get an email, and can return their tickets for a full refund.")}`), make("p", { class: "hint" }, follows)],
+    yes: t("Reschedule event"),
     deed: async () => {
+      const earlier = stand.rules.moved?.at;
       await order("/v1/sales/move", { starts_at: isLater ? starts : before, ...(isElsewhere ? { venue } : {}) });
-      done(t("The event is moved, and buyers are told."));
+      const { moved } = await ask("/v1/sales/rules");
+      done(isLater || moved?.at !== earlier ? t("The event has been rescheduled. Ticket holders are being notified.") : t("Saved."));
     },
   });
 }
@@ -103,14 +108,14 @@ async function cancel() {
   /** @type {[string, EventFigures]} */
   const [tickets, { sections }] = await Promise.all([concerned(), ask("/v1/shows/figures")]);
   const worth = sum(sections.map(({ takings }) => takings));
-  const reason = textField("reason", t("What buyers are told"), "", { max: REASON_CHARS_MAX });
+  const reason = textField("reason", t("Message to ticket holders"), "", { max: REASON_CHARS_MAX });
   await askFirst({
-    title: t("Cancel this event for good?"),
-    parts: [make("p", { class: "message error" }, `${tickets} ${worth ? t("Their holders get a mail, and up to {money} goes back.", { money: money(worth) }) : ""}`), reason.element],
-    yes: t("Cancel the event"),
+    title: t("Cancel this event permanently?"),
+    parts: [make("p", { class: "message error" }, `${tickets} ${worth ? t("Ticket holders get an email, and up to {money} is refunded.", { money: money(worth) }) : ""}`), reason.element],
+    yes: t("Cancel event"),
     deed: async () => {
       await order("/v1/sales/cancel", { reason: reason.read() });
-      done(t("The event is cancelled. The money goes back."));
+      done(t("The event has been cancelled. Refunds are being issued."));
     },
   });
 }

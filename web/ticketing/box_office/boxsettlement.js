@@ -16,24 +16,24 @@ const negative = (/** @type {Money} */ sum) => less(less(sum, sum), sum);
 
 /** The last is what the others add up to. @param {EventFigures} figures @returns {[string, Money][]} */
 const sums = ({ settlement: sum }) => [
-  [t("Paid by buyers"), sum.paid],
-  [t("Refunded, or to be"), negative(sum.gone_back)],
-  [t("The house's fees"), negative(sum.fees)],
-  [t("The house's commission"), negative(sum.commission)],
-  [t("For the host"), sum.for_host],
+  [t("Gross sales"), sum.paid],
+  [t("Refunds, including pending"), negative(sum.gone_back)],
+  [t("Platform ticket fees"), negative(sum.fees)],
+  [t("Platform commission"), negative(sum.commission)],
+  [t("Organiser's share"), sum.for_host],
 ];
 
 /** @param {EventFigures} figures @returns {[string, Money][]} */
 const besides = ({ settlement: { tax, by_shops: shops } }) => [
-  [t("Tax contained in the takings"), tax],
-  ...(Number(shops.amount) === 0 ? [] : [/** @type {[string, Money]} */ ([t("Sold by other shops, which have the money"), shops])]),
+  [t("Tax included in revenue"), tax],
+  ...(Number(shops.amount) === 0 ? [] : [/** @type {[string, Money]} */ ([t("Sold and collected by resellers"), shops])]),
 ];
 
 /** @param {EventFigures} figures @returns {Part[]} */
 const parts = ({ ways, sections, groups }) => [
-  { title: t("By way of paying"), heads: [t("Way of paying"), t("Orders"), t("Paid"), t("Refunded")], lines: ways.map((one) => [WAYS[one.way], one.orders, one.paid, one.gone_back]) },
-  { title: t("By section"), heads: [t("Section"), t("Tickets"), t("Takings")], lines: sections.map((one) => [one.name, one.sold, one.takings]) },
-  { title: t("By price group"), heads: [t("Price group"), t("Tickets"), t("Takings")], lines: groups.map((one) => [one.group ?? t("Full price"), one.tickets, one.takings]) },
+  { title: t("By payment method"), heads: [t("Payment method"), t("Orders"), t("Paid"), t("Refunded")], lines: ways.map((one) => [WAYS[one.way], one.orders, one.paid, one.gone_back]) },
+  { title: t("By section"), heads: [t("Section"), t("Tickets"), t("Revenue")], lines: sections.map((one) => [one.name, one.sold, one.takings]) },
+  { title: t("By ticket type"), heads: [t("Ticket type"), t("Tickets"), t("Revenue")], lines: groups.map((one) => [one.group ?? t("Full price"), one.tickets, one.takings]) },
 ];
 
 /** @param {string | number | Money} cell */
@@ -48,7 +48,7 @@ function shown(cell) {
 function sheet(figures, time) {
   const line = (/** @type {[string, Money]} */ [name, sum], isTotal = false) => make("div", { class: isTotal && "cost-total" }, make("dt", {}, name), make("dd", {}, money(sum)));
   return [
-    make("div", {}, make("h2", {}, t("Settlement for the host")), make("p", { class: "hint" }, t("As things stand on {time}. Nothing is paid out from here.", { time }))),
+    make("div", {}, make("h2", {}, t("Organiser settlement")), make("p", { class: "hint" }, t("As of {time}. This statement does not trigger a payout.", { time }))),
     make("dl", { class: "cost" }, ...sums(figures).map((sum, place, all) => line(sum, place === all.length - 1))),
     make("dl", { class: "cost hint" }, ...besides(figures).map((sum) => line(sum))),
     ...parts(figures).map(({ title, heads, lines }) => make("div", {}, make("h3", {}, title), table(title, heads, lines.map((cells) => cells.map(shown))))),
@@ -60,7 +60,7 @@ async function saveCsv() {
   const figures = await ask("/v1/shows/figures");
   const { name, currency, starts_at: starts } = stand.event;
   const tables = parts(figures).flatMap(({ heads, lines }) => [[], heads, ...lines]);
-  const rows = [[name, starts], [t("Settlement for the host"), now()], [t("Currency"), currency], [], ...sums(figures), ...besides(figures), ...tables];
+  const rows = [[name, starts], [t("Organiser settlement"), now()], [t("Currency"), currency], [], ...sums(figures), ...besides(figures), ...tables];
   saveTable(rows.map((row) => row.map((cell) => (typeof cell === "object" ? cell.amount : cell))), `${t("Settlement")} ${name}`);
 }
 

@@ -19,7 +19,7 @@ const typedSeats = () => at("counter-seats").value.split(";").filter((text) => t
 function countIn(field) {
   const count = Number(field.value);
   if (field.validity.badInput || !Number.isInteger(count) || count < 0 || count > SEATS_MAX) {
-    throw new Said(t("Please type a number from {least} to {most}.", { least: 0, most: SEATS_MAX }));
+    throw new Said(t("Please enter a number from {least} to {most}.", { least: 0, most: SEATS_MAX }));
   }
   return count;
 }
@@ -28,7 +28,7 @@ function countIn(field) {
 function labelOf(text) {
   const label = typedLabel(text);
   if (label === undefined) {
-    throw new Said(`${text.trim()}: ${t("The hall has no such seat.")}`);
+    throw new Said(`${text.trim()}: ${t("This seat is not on the seating plan.")}`);
   }
   return label;
 }
@@ -40,13 +40,13 @@ export function readWish() {
   if (at("counter-by-map").checked) {
     const seats = [...new Set(typedSeats().map(labelOf))];
     if (seats.length > 0 && groups.length > seats.length) {
-      throw new Said(t("There are more at a lower price than tickets."));
+      throw new Said(t("There are more concessions than tickets."));
     }
     return seats.length > 0 ? { wish: { seats, code }, groups } : null;
   }
   const [quantity, wheelchairs] = [countIn(at("counter-quantity")), countIn(at("counter-wheelchairs"))];
   if (groups.length > quantity) {
-    throw new Said(t("There are more at a lower price than tickets."));
+    throw new Said(t("There are more concessions than tickets."));
   }
   return quantity > 0 ? { wish: { quantity, wheelchairs, section: at("counter-section").value || undefined, apart: at("counter-apart").checked, code }, groups } : null;
 }
@@ -70,7 +70,7 @@ export function showChoices() {
     list.replaceChildren(make("option", { value: "" }, t("Any section")), ...sections.map(({ name }) => make("option", { value: name, selected: name === chosen })));
   }
   sections.forEach(({ name, available }, place) => {
-    const text = t("{section}: {number} free", { section: name, number: number(available) });
+    const text = t("{section}: {number} available", { section: name, number: number(available) });
     // A list that is open would close.
     if (list.options[place + 1].textContent === "" || document.activeElement !== list) {
       list.options[place + 1].textContent = text;

@@ -78,7 +78,7 @@ async function mayOpen() {
   if (isSure || evening === null || Date.parse(evening.starts_at) - grid.serverNow() < EARLY_MS) {
     return true;
   }
-  at("early-text").textContent = t("{name} begins {time}.", { name: evening.name, time: when(evening.starts_at, evening.time_zone) });
+  at("early-text").textContent = t("{name} starts {time}.", { name: evening.name, time: when(evening.starts_at, evening.time_zone) });
   isSure = (await answerOf(at("early-dialog"))) === "yes";
   at("code").focus();
   return isSure;
@@ -106,9 +106,9 @@ async function undo() {
     letIn -= 1;
     last = { code: "", at: 0 };
     offerUndo(null);
-    say("info", t("Undone"), t("{seat}: the ticket is good again", { seat: seatName(seat) }));
+    say("info", t("Check-in undone"), t("{seat}: the ticket is valid again", { seat: seatName(seat) }));
   } catch (error) {
-    say("info", t("Not undone"), failureText(error));
+    say("info", t("Could not undo check-in"), failureText(error));
   }
   showCounts();
   at("code").focus();
@@ -142,13 +142,13 @@ function say(kind, text, detail) {
 /** Stands out, for it is the one thing that a welcome leaves to do. @param {string} group */
 function askForProof(group) {
   const proof = groups.find(({ name }) => name === group)?.proof;
-  at("verdict").append(make("b", { class: "verdict-group" }, proof ? t("{group}: ask for {proof}", { group, proof }) : t("Reduced ticket: {group}", { group })));
+  at("verdict").append(make("b", { class: "verdict-group" }, proof ? t("{group}: ask for {proof}", { group, proof }) : t("Concession: {group}", { group })));
 }
 
 function showCounts() {
   at("let-in").textContent = letIn.toLocaleString(locale);
   const count = kept.untold.length;
-  at("untold").textContent = count > 0 ? t("{count} scans will be told to the other doors when there is a network.", { count }) : "";
+  at("untold").textContent = count > 0 ? t("{count} scans will be synced when you are back online.", { count }) : "";
 }
 
 /** @param {Admission | undefined} first */
@@ -157,11 +157,11 @@ function before(first) {
     return "";
   }
   const [seat, time, door] = [seatName(first.seat), clockTime(first.at), first.door];
-  return door ? t("{seat}: since {time} at {door}", { seat, time, door }) : t("{seat}: since {time}", { seat, time });
+  return door ? t("{seat}: checked in at {time}, entrance {door}", { seat, time, door }) : t("{seat}: checked in at {time}", { seat, time });
 }
 
 /** What is said where the payment for a ticket is in doubt: the ticket itself is the right one. */
-const DISPUTED = /** @type {const} */ ([t("Payment disputed"), t("The buyer's bank was asked to take the money back. Ask whoever runs the sale.")]);
+const DISPUTED = /** @type {const} */ ([t("Payment disputed"), t("The payment for this ticket is disputed. Please refer the guest to the organiser.")]);
 
 /** What the grid says of a scan. @param {Scan} scan @param {boolean} isLate */
 async function tell({ code, at: time, door }, isLate) {
@@ -175,12 +175,16 @@ async function tell({ code, at: time, door }, isLate) {
 async function decideHere(scan) {
   const seat = await seatOf(scan.code);
   if (seat === null) {
-    say("bad", t("Not a ticket"), t("There is no network, and the code is not signed for this event."));
+    say("bad", t("Not a ticket"), t("You are offline, and this code is not signed for this event."));
+    return;
+  }
+  if (evening?.cancelled) {
+    say("bad", t("Not valid"), t("This event is cancelled."));
     return;
   }
   const known = kept.seen[scan.code];
   if (known) {
-    say("bad", t("Already in"), t("{seat}: since {time} at this door", { seat: seatName(seat), time: clockTime(known) }));
+    say("bad", t("Already checked in"), t("{seat}: checked in at {time}, at this entrance", { seat: seatName(seat), time: clockTime(known) }));
     return;
   }
   kept.seen[scan.code] = scan.at;
@@ -188,7 +192,7 @@ async function decideHere(scan) {
   store(device, SCANS_AS, kept);
   letIn += 1;
   offerUndo({ code: scan.code, seat, ticketId: null });
-  say("good", t("Welcome"), t("{seat} (without a network)", { seat: seatName(seat) }));
+  say("good", t("Welcome"), t("{seat} (offline)", { seat: seatName(seat) }));
 }
 
 /** @param {string} text */
@@ -216,11 +220,13 @@ async function scan(text) {
   } catch (error) {
     const { detail } = error instanceof SpacegridError ? error : { detail: undefined };
     if (codeOf(error) === "already_let_in") {
-      say("bad", t("Already in"), before(detail?.first));
+      say("bad", t("Already checked in"), before(detail?.first));
     } else if (codeOf(error) === "unreadable_code") {
-      say("info", t("Cannot be read"), t("This is no ticket's code. Scan it again. If that does not help, see which keyboard this computer believes to have."));
+      say("info", t("Unreadable code"), t("This is not a ticket code. Scan it again. If that does not help, check this computer's keyboard layout."));
     } else if (codeOf(error) === "ticket_ended") {
-      say("bad", t("Not good"), t("This is no ticket for tonight, or it was returned or transferred."));
+      say("bad", t("Not valid"), t("This ticket is for another event, or was returned or transferred."));
+    } else if (codeOf(error) === "event_cancelled") {
+      say("bad", t("Not valid"), failureText(error));
     } else if (codeOf(error) === "payment_disputed") {
       say("bad", ...DISPUTED);
     } else if (codeOf(error) === "" || OFFLINE.includes(codeOf(error))) {
@@ -244,9 +250,11 @@ async function tellLater() {
       }
       const detail = error instanceof SpacegridError ? before(error.detail?.first) : "";
       if (codeOf(error) === "payment_disputed") {
-        say("info", DISPUTED[0], t("{seat} came in, though the buyer's bank was asked to take the money back", { seat: seatName(oldest.seat) }));
+        say("info", DISPUTED[0], t("{seat} was checked in although its payment is disputed", { seat: seatName(oldest.seat) }));
+      } else if (codeOf(error) === "event_cancelled") {
+        say("info", t("Not valid"), failureText(error));
       } else {
-        say("info", t("Came in twice"), detail || t("{seat}: that ticket was good no more", { seat: seatName(oldest.seat) }));
+        say("info", t("Checked in twice"), detail || t("{seat}: this ticket was no longer valid", { seat: seatName(oldest.seat) }));
       }
     }
     kept.untold.shift();
@@ -274,6 +282,17 @@ async function useCamera() {
   void look();
 }
 
+/** Forgets this device's scans for an event's former date. @param {string | null | undefined} lapsedAt */
+function forgetLapsed(lapsedAt) {
+  if (lapsedAt) {
+    const isValid = (/** @type {string} */ time) => Date.parse(time) > Date.parse(lapsedAt);
+    kept.seen = Object.fromEntries(Object.entries(kept.seen).filter(([, time]) => isValid(time)));
+    kept.untold = kept.untold.filter((one) => isValid(one.at));
+    store(device, SCANS_AS, kept);
+    showCounts();
+  }
+}
+
 async function start() {
   actAs("steward");
   startPage();
@@ -291,7 +310,7 @@ async function start() {
     void scan(code);
   });
   show(at("use-camera"), "BarcodeDetector" in globalThis && Boolean(navigator.mediaDevices));
-  at("use-camera").addEventListener("click", () => void useCamera().catch(() => say("info", t("No camera"), t("This browser may not use it."))));
+  at("use-camera").addEventListener("click", () => void useCamera().catch(() => say("info", t("No camera"), t("This browser has no permission to use the camera."))));
   at("code").focus();
   showCounts();
   setInterval(() => void tellLater(), TELL_PAUSE_MS);
@@ -299,8 +318,11 @@ async function start() {
   // A browser that cannot check signatures lets nobody in without a network.
   key = await crypto.subtle.importKey("raw", bytesOf(publicKey), "Ed25519", false, ["verify"]).catch(() => null);
   // Without a network the door still works, and nothing is said of this.
-  const readAgain = () => void readEvent().catch(() => {});
-  grid.watchRules(eventId, { onSnapshot: readAgain, onEvent: readAgain });
+  const takeRules = (/** @type {import("./calls.js").SaleRules | null} */ rules) => {
+    forgetLapsed(rules?.check_ins_lapsed_at);
+    readEvent().catch(() => {});
+  };
+  grid.watchRules(eventId, { onSnapshot: takeRules, onEvent: (_, { rules }) => takeRules(rules) });
   grid.watchShow(eventId, { onSnapshot: (said) => (groups = said?.groups ?? []), onEvent: (_, said) => (groups = said.groups), onError: () => {} });
   await readEvent("?read=stale");
 }
@@ -312,7 +334,7 @@ async function readEvent(query = "") {
   show(at("cancelled"), Boolean(event.cancelled));
   at("name").textContent = event.name;
   at("about").textContent = `${when(event.starts_at, event.time_zone)} · ${event.venue}`;
-  setTitle(t("Door: {name}", { name: event.name }));
+  setTitle(t("Check-in: {name}", { name: event.name }));
 }
 
-start().catch((error) => say("info", t("No network"), failureText(error)));
+start().catch((error) => say("info", t("Offline"), failureText(error)));

@@ -38,8 +38,11 @@ function stage() {
   if (stand.rules.cancelled) {
     return [t("Cancelled"), "bad"];
   }
+  if (stand.office.show.draft) {
+    return [t("Draft"), ""];
+  }
   if (ends && Date.parse(ends) <= grid.serverNow()) {
-    return [t("The sale has ended"), "muted"];
+    return [t("Sales ended"), "muted"];
   }
   return Date.parse(opens) <= grid.serverNow() ? [t("On sale"), "good"] : [t("Not on sale yet"), "muted"];
 }
@@ -93,7 +96,7 @@ async function look(isRoutine = false) {
       stand.office.may = [];
       showTab();
     }
-    const text = codeOf(error) === "forbidden" ? t("This page is for the event's host and staff. Ask the host to add you.") : failureText(error);
+    const text = codeOf(error) === "forbidden" ? t("This page is for the event's organiser and team. Ask the organiser to add you.") : failureText(error);
     if (at("problem").textContent !== text) {
       say(at("problem"), "error", text);
     }

@@ -22,7 +22,7 @@ export class HallList {
     this.section = make("select", { change: () => this.showRows() });
     this.row = make("select", { change: () => this.showSeats() });
     this.wheelchairs = make("input", { type: "checkbox", change: () => this.build() });
-    this.filter = make("label", { class: "choice" }, this.wheelchairs, t("Only wheelchair places and companions' seats"));
+    this.filter = make("label", { class: "choice" }, this.wheelchairs, t("Only wheelchair spaces and companion seats"));
     this.seats = make("ul", { class: "hall-seats" });
     /** @type {[Seat, HTMLButtonElement][]} */
     this.lines = [];
@@ -41,7 +41,7 @@ export class HallList {
 
   /** @param {string} name @param {Seat[]} seats */
   words(name, seats) {
-    const free = t("{count} seats free", { count: seats.filter((seat) => seat.state === "available").length });
+    const free = t("{count} seats available", { count: seats.filter((seat) => seat.state === "available").length });
     return [name, priceWords(pricesOf(seats).map(this.view.map.priceNow)), free, ...signWords(seats)].filter(Boolean).join(" · ");
   }
 
@@ -84,7 +84,7 @@ export class HallList {
     const all = this.wanted(row?.seats ?? []);
     if (row?.kind === "standing") {
       this.lines = [];
-      this.seats.replaceChildren(make("li", {}, make("button", { type: "button", click: () => view.areas.goTo(row) }, t("Choose how many standing places"))));
+      this.seats.replaceChildren(make("li", {}, make("button", { type: "button", click: () => view.areas.goTo(row) }, t("Choose the number of standing tickets"))));
       return;
     }
     const isOne = row?.kind === "table" && !view.options.isForHouse;

@@ -128,7 +128,7 @@ export class HallPainter {
     this.fill(shape, colour, alpha * 0.7);
     const isAt = this.map.cursor?.row === row;
     this.stroke(isAt ? theme().focus : own > 0 ? theme().picked : colour, isAt || own > 0 ? 3 : 1);
-    const free = prices.length > 0 ? t("{count} standing places free", { count: row.available }) : t("not for sale");
+    const free = prices.length > 0 ? t("{count} standing tickets available", { count: row.available }) : t("not for sale");
     this.caption([own > 0 ? `✓ ${own} · ${rowWords(row)}` : rowWords(row), priceWords(prices.map(this.map.priceNow)), free], boxOf(shape));
   }
 

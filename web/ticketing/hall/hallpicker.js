@@ -44,7 +44,7 @@ export class HallPicker {
       return make("button", { type: "button", "aria-pressed": String(place === 0), click }, words);
     });
     if (options.onChange && !options.seatsOnly) {
-      this.view.tools.prepend(make("div", { class: "floors", role: "group", "aria-label": t("What a tap selects") }, ...buttons));
+      this.view.tools.prepend(make("div", { class: "floors", role: "group", "aria-label": t("Selection mode") }, ...buttons));
     }
   }
 
@@ -94,7 +94,7 @@ export class HallPicker {
     const added = seats.filter((seat) => !this.labels.has(seat.label) && this.canSelect(seat));
     const labels = new Set(most === 1 && added.length > 0 ? [] : this.labels);
     if (labels.size + added.length > most) {
-      announce(t("At most {count} seats can be selected.", { count: most }));
+      announce(t("You can select up to {count} seats.", { count: most }));
       return;
     }
     added.length > 0 ? added.forEach((seat) => labels.add(seat.label)) : seats.forEach((seat) => labels.delete(seat.label));

@@ -30,7 +30,7 @@ const ZOOM_STEP = 1.6;
 const LEGEND_PX = 20;
 
 /** @param {number} count @param {number} total */
-export const freeWords = (count, total) => t("{count} of {total} seats free", { count, total: total.toLocaleString(locale) });
+export const freeWords = (count, total) => t("{count} of {total} seats available", { count, total: total.toLocaleString(locale) });
 
 /** @param {string} label @param {string} sign @param {() => void} click */
 const tool = (label, sign, click) => make("button", { type: "button", "aria-label": label, click }, sign);
@@ -48,12 +48,12 @@ export class HallView {
     /** What the words on the map are about. @type {{seat?: Seat, section?: Section}} */
     this.at = {};
     this.tip = make("p", { class: "tip", dir: "auto", hidden: true });
-    this.floors = make("div", { class: "floors", role: "group", "aria-label": t("Floors") });
+    this.floors = make("div", { class: "floors", role: "group", "aria-label": t("Levels") });
     this.prices = make("ul", { class: "legend", "aria-label": t("Prices") });
-    this.legend = make("ul", { class: "legend", "aria-label": t("What the marks mean") });
-    const keys = t("With the keyboard: arrow keys move, Enter takes or leaves a seat, Page Up and Page Down change section, plus and minus zoom, Escape shows the whole venue.");
-    const help = make("p", { class: "hint keys" }, `${t("Tap a section, then a seat. Two fingers move and enlarge the map.")} `, make("span", { class: "for-keys" }, keys));
-    const canvas = make("canvas", { id: options.id ?? false, tabindex: 0, role: "application", "aria-label": t("Seat map"), "aria-roledescription": t("Seat map"), "aria-description": keys });
+    this.legend = make("ul", { class: "legend", "aria-label": t("Legend") });
+    const keys = t("Keyboard: arrow keys move, Enter selects or deselects a seat, Page Up and Page Down change section, plus and minus zoom, Escape shows the whole venue.");
+    const help = make("p", { class: "hint keys" }, `${t("Tap a section, then a seat. Use two fingers to move and zoom.")} `, make("span", { class: "for-keys" }, keys));
+    const canvas = make("canvas", { id: options.id ?? false, tabindex: 0, role: "application", "aria-label": t("Seating plan"), "aria-roledescription": t("Seating plan"), "aria-description": keys });
     /** @type {SeatMap} */
     this.map = new SeatMap(canvas, {
       onSeat: (seat) => this.pick(seat),
@@ -200,7 +200,7 @@ export class HallView {
     /** @type {string[]} */
     let words = [];
     if (seat?.row.kind === "standing") {
-      words = [rowWords(seat.row), prices(seat.row.seats), t("{count} standing places free", { count: seat.row.available })];
+      words = [rowWords(seat.row), prices(seat.row.seats), t("{count} standing tickets available", { count: seat.row.available })];
     } else if (seat) {
       words = Object.values(this.describe(seat));
     } else if (section) {

@@ -7,18 +7,18 @@ import { show as money } from "./money.js";
 
 /** @type {Record<Kind, string>} */
 export const KIND_WORDS = {
-  available: t("free"),
-  held: t("being bought"),
+  available: t("available"),
+  held: t("reserved"),
   sold: t("sold"),
   kept: t("not for sale"),
-  taken_out: t("taken out"),
-  picked: t("chosen"),
-  mine: t("held for you"),
+  taken_out: t("removed"),
+  picked: t("selected"),
+  mine: t("in your basket"),
   ticket: t("your ticket"),
 };
 
 /** @type {[Exclude<Sign, "">, string][]} */
-export const SIGN_WORDS = [["accessible", t("wheelchair place")], ["companion", t("companion's seat")], ["poorView", t("restricted view")]];
+export const SIGN_WORDS = [["accessible", t("wheelchair space")], ["companion", t("companion seat")], ["poorView", t("restricted view")]];
 
 /** "wheelchair place", "restricted view" @param {Seat[]} seats any of which has it */
 export const signWords = (seats) => SIGN_WORDS.filter(([sign]) => seats.some((seat) => seat[sign])).map(([, words]) => words);
@@ -40,7 +40,7 @@ export function seatWords({ row, name, section }) {
   if (row.kind === "seats") {
     return t("{section}, row {row}, seat {seat}", { section: section.name, row: row.name, seat: name });
   }
-  return row.kind === "table" ? t("{place}, seat {seat}", { place: rowWords(row), seat: name }) : t("{place}, standing place", { place: rowWords(row) });
+  return row.kind === "table" ? t("{place}, seat {seat}", { place: rowWords(row), seat: name }) : t("{place}, standing", { place: rowWords(row) });
 }
 
 /** Some seats by what they have in common. @template Key @param {Seat[]} seats @param {(seat: Seat) => Key} keyOf */
@@ -79,7 +79,7 @@ export function seatsWords(seats) {
     if (row.kind === "seats") {
       return t("{place}, seats {seats}", { place, seats: spans(some) });
     }
-    return `${place}, ${row.kind === "table" ? t("{count} seats", { count }) : t("{count} standing places", { count })}`;
+    return `${place}, ${row.kind === "table" ? t("{count} seats", { count }) : t("{count} standing tickets", { count })}`;
   });
   return words.join("; ");
 }

@@ -43,15 +43,15 @@ function card({ badge: [kind, stage], title, picture, lines, part: [done, all], 
 /** @param {ShowLine} line */
 function eventCard(line) {
   const { event_id: id, may = [], sold, time_zone: zone } = line;
-  const stage = stageOf({ ...line, off_sale_at: line.card.off_sale_at });
+  const stage = stageOf({ ...line.card, ...line });
   const seats = sold + line.held + line.available;
-  const lines = [[when(line.starts_at, zone), line.venue].filter(Boolean).join(" · "), stage === "coming" ? t("Sale begins: {time}", { time: when(line.on_sale_at, zone) }) : ""];
+  const lines = [[when(line.starts_at, zone), line.venue].filter(Boolean).join(" · "), stage === "coming" ? t("On sale from {time}", { time: when(line.on_sale_at, zone) }) : ""];
   const figure = t("{count} of {total} sold", { count: sold, total: seats.toLocaleString(locale) });
   return card({ badge: STAGES[stage], title: line.name, picture: line.card.picture, lines, part: [sold, seats], figure, takings: line.takings }, [
-    may.some((right) => right !== "doors") && link(withRole(`/sale/${id}`), t("Run the sale")),
+    may.some((right) => right !== "doors") && link(withRole(`/sale/${id}`), t("Dashboard")),
     may.includes("edit") && link(withRole(`/organiser/${id}`), t("Edit")),
-    may.includes("doors") && !line.cancelled && link(`/door/${id}`, t("Door")),
-    link(`/event/${id}`, t("Shop page")),
+    may.includes("doors") && !line.cancelled && link(`/door/${id}`, t("Check-in")),
+    link(`/event/${id}`, stage === "draft" ? t("Preview") : t("View in shop")),
   ]);
 }
 
@@ -60,9 +60,9 @@ async function saleCard(sale) {
   const { sale_id: id, lots, stage } = sale;
   const account = stage === "draft" ? null : await ask("/v1/saleroom/account", { sale_id: id }).catch(() => null);
   const ended = lots - sale.unfinished;
-  const figure = t("Lots that have ended: {number} of {total}", { number: ended, total: lots });
+  const figure = t("Lots ended: {number} of {total}", { number: ended, total: lots });
   return card({ badge: SALE_STAGES[stage], title: sale.terms.title, picture: sale.picture, lines: [lastEndText(sale)], part: [ended, lots], figure, takings: account?.hammer }, [
-    link(withRole(sellingAddress(id)), t("Run the sale")),
+    link(withRole(sellingAddress(id)), t("Dashboard")),
     stage !== "draft" && link(catalogueAddress(id), t("Catalogue")),
   ]);
 }
@@ -73,7 +73,7 @@ function drawEvents() {
   const [coming, gone] = lists.map((lines) => lines.filter(isWanted));
   refill(at("coming-events"), coming.map(eventCard));
   refill(at("gone-events"), gone.map(eventCard));
-  at("no-coming").textContent = lists[0].length === 0 ? t("None yet.") : t("No event matches.");
+  at("no-coming").textContent = lists[0].length === 0 ? t("None yet.") : t("No events found.");
   show(at("no-coming"), coming.length === 0);
   show(at("gone-part"), gone.length > 0);
 }
@@ -114,7 +114,7 @@ function artistCard(artist) {
   const { name, kind = "solo", genre, picture } = artist.about;
   const words = make("div", {}, make("h3", { dir: "auto" }, name), make("p", { class: "hint" }, [KINDS[kind], genre].filter(Boolean).join(" · ")));
   const edit = make("button", { id: `edit-${artist.artist_id}`, type: "button", "aria-haspopup": "dialog", click: () => void editArtist(artist) }, t("Edit"));
-  return make("li", { class: "card" }, make("div", { class: "org-head" }, words, picture ? photo(picture) : null), make("div", { class: "row" }, edit, link(`/artist/${artist.artist_id}`, t("Artist's page"))));
+  return make("li", { class: "card" }, make("div", { class: "org-head" }, words, picture ? photo(picture) : null), make("div", { class: "row" }, edit, link(`/artist/${artist.artist_id}`, t("Artist page"))));
 }
 
 async function showArtists() {

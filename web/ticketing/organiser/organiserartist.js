@@ -24,10 +24,10 @@ export const KINDS = { solo: t("Solo artist"), band: t("Band"), orchestra: t("Or
 /** @type {Names} */
 const NAMES = {
   name: [t("Name")],
-  kind: [t("Kind"), (/** @type {ArtistKind} */ kind) => KINDS[kind]],
+  kind: [t("Type"), (/** @type {ArtistKind} */ kind) => KINDS[kind]],
   genre: [t("Genre")],
   biography: [t("Biography")],
-  works: [t("Works, one a line"), (works) => works.join("\n")],
+  works: [t("Works, one per line"), (works) => works.join("\n")],
   picture: [t("Picture"), () => t("{count} pictures", { count: 1 })],
 };
 
@@ -59,7 +59,7 @@ export async function askArtist(artist, called = "") {
   };
   const deed = async () => {
     const lines = (works.read() ?? "").split("\n").map((line) => line.trim()).filter(Boolean);
-    lines.length <= WORKS_MAX || works.refuse(t("This list has room for {most}.", { most: WORKS_MAX }));
+    lines.length <= WORKS_MAX || works.refuse(t("This list is limited to {most} entries.", { most: WORKS_MAX }));
     const typed = { name: name.needed(), kind: kind.needed(), genre: genre.read(), biography: biography.read(), works: lines, picture: (await picture.read())[0] };
     const changes = changesOf(typed, seen);
     const clashes = Object.keys(changes).length > 0 ? await saveOver(kept, seen, changes) : null;
@@ -81,11 +81,11 @@ export class ArtistChoice {
     /** @type {Artist[]} */
     this.artists = [];
     this.isCutShort = false;
-    this.called = textField("artist", t("Who performs"), called, { hint: t("As tickets say it.") });
-    this.page = choiceField("artist-page", t("Artist's page"), null, {}, { none: t("Not set") });
+    this.called = textField("artist", t("Performer"), called, { hint: t("As printed on tickets.") });
+    this.page = choiceField("artist-page", t("Artist page"), null, {}, { none: t("Not set") });
     const [adding, editing] = [() => void this.ask(undefined), () => void this.ask(this.chosen())];
     this.add = make("button", { id: "artist-new", type: "button", "aria-haspopup": "dialog", hidden: true, click: adding }, t("New artist"));
-    this.edit = make("button", { id: "artist-edit", type: "button", "aria-haspopup": "dialog", hidden: true, click: editing }, t("Edit the artist"));
+    this.edit = make("button", { id: "artist-edit", type: "button", "aria-haspopup": "dialog", hidden: true, click: editing }, t("Edit artist"));
     this.element = make("div", { class: "stack" }, beside(this.called, this.page), make("div", { class: "row" }, this.add, this.edit));
     const look = rereading(() => this.look(), sayProblem, SEARCH_PAUSE_MS);
     this.called.input.addEventListener("input", () => this.isCutShort && void look());

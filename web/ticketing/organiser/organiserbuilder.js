@@ -19,7 +19,7 @@ const [ROWS_MAX, ROW_SEATS_MAX, TABLE_SEATS_MAX] = [500, 500, 100];
 /** The names of so many rows or tables, counted on from what a field has. @param {ReturnType<typeof textField>} first @param {number} count */
 function namesFrom(first, count) {
   const names = [first.needed()];
-  /(^[A-Za-z]+|\d)$/.test(names[0]) || first.refuse(t("Please type a letter or a number, such as A or 1."));
+  /(^[A-Za-z]+|\d)$/.test(names[0]) || first.refuse(t("Please enter a letter or a number, such as A or 1."));
   while (names.length < count) {
     names.push(nameAfter(names[names.length - 1]));
   }
@@ -29,12 +29,12 @@ function namesFrom(first, count) {
 /** @param {string} id @returns {Shape} */
 function rowsShape(id) {
   const count = wholeField(`${id}-rows`, t("Number of rows"), 10, [1, ROWS_MAX]);
-  const seats = wholeField(`${id}-seats`, t("Seats in each"), 12, [1, ROW_SEATS_MAX]);
-  const first = textField(`${id}-first`, t("The first is called"), "A", { max: 8 });
-  const aisles = textField(`${id}-aisles`, t("Aisles after seats"), "", { hint: t("Such as 4, 8") });
+  const seats = wholeField(`${id}-seats`, t("Seats per row or table"), 12, [1, ROW_SEATS_MAX]);
+  const first = textField(`${id}-first`, t("Numbering starts at"), "A", { max: 8 });
+  const aisles = textField(`${id}-aisles`, t("Aisles after seats"), "", { hint: t("For example: 4, 8") });
   const read = () => {
     const row = { name: "", seats: seats.needed() };
-    const after = namedIn(aisles.read() ?? "", namesOf(row).slice(0, -1)) ?? aisles.refuse(t("Please type a number from {least} to {most}.", { least: 1, most: row.seats - 1 }));
+    const after = namedIn(aisles.read() ?? "", namesOf(row).slice(0, -1)) ?? aisles.refuse(t("Please enter a number from {least} to {most}.", { least: 1, most: row.seats - 1 }));
     return { rows: namesFrom(first, count.needed()).map((name) => ({ ...row, name, aisles_after: after })) };
   };
   return { parts: [beside(count, seats, first, aisles)], read };
@@ -49,14 +49,14 @@ function standingShape(id) {
 /** @param {string} id @returns {Shape} */
 function tablesShape(id) {
   const count = wholeField(`${id}-tables`, t("Number of tables"), 4, [1, ROWS_MAX]);
-  const seats = wholeField(`${id}-seats`, t("Seats in each"), 4, [1, TABLE_SEATS_MAX]);
-  const first = textField(`${id}-first`, t("The first is called"), "1", { max: 8 });
+  const seats = wholeField(`${id}-seats`, t("Seats per row or table"), 4, [1, TABLE_SEATS_MAX]);
+  const first = textField(`${id}-first`, t("Numbering starts at"), "1", { max: 8 });
   const read = () => ({ rows: namesFrom(first, count.needed()).map((name) => ({ name, seats: seats.needed(), table: true })) });
-  return { parts: [beside(count, seats, first), make("p", { class: "hint" }, t("A table is sold whole, at this price for each seat."))], read };
+  return { parts: [beside(count, seats, first), make("p", { class: "hint" }, t("Tables are sold as a whole. The price is per seat."))], read };
 }
 
 /** @type {Record<Kind, [title: string, shape: (id: string) => Shape]>} */
-const KINDS = { rows: [t("Rows of seats"), rowsShape], standing: [t("Standing area"), standingShape], tables: [t("Tables"), tablesShape] };
+const KINDS = { rows: [t("Seated rows"), rowsShape], standing: [t("Standing area"), standingShape], tables: [t("Tables"), tablesShape] };
 
 export class HallBuilder {
   /** @param {string} name @param {() => Unit} unit @param {Kind[]} first */
@@ -64,7 +64,7 @@ export class HallBuilder {
     /** A sketch is drawn before its names and prices are typed. */
     this.isSketching = false;
     const build = (/** @type {Kind} */ kind, /** @type {string} */ id) => {
-      const [[title, shapeOf], called, price] = [KINDS[kind], textField(`${id}-name`, t("Section"), "", { max: NAME_BYTES_MAX }), moneyField(`${id}-price`, t("Price of one place"), null, unit)];
+      const [[title, shapeOf], called, price] = [KINDS[kind], textField(`${id}-name`, t("Section"), "", { max: NAME_BYTES_MAX }), moneyField(`${id}-price`, t("Price per seat"), null, unit)];
       const shape = shapeOf(id);
       const read = () => {
         const section = this.isSketching ? (called.read() ?? `${title} ${id.replace(/\D/g, "")}`) : called.needed();
@@ -84,7 +84,7 @@ export class HallBuilder {
     const sections = this.rows.read();
     const seats = sections.reduce((sum, { capacity = 0, rows = [] }) => rows.reduce((more, row) => more + Number(row.seats), sum + capacity), 0);
     if (seats === 0 || seats > SEATS_MAX) {
-      throw new Said(seats === 0 ? t("Please add a section first.") : t("A hall has {count} places at most.", { count: SEATS_MAX }));
+      throw new Said(seats === 0 ? t("Please add a section first.") : t("A seating plan can have up to {count} places.", { count: SEATS_MAX }));
     }
     return sections;
   }

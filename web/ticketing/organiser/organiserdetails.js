@@ -20,18 +20,18 @@ const ABOUT = ["description", "pictures", "doors_at", "ends_at", "least_age", "a
 /** @param {EditedEvent} event @returns {Names} */
 const namesFor = ({ when }) => ({
   name: [t("Name")],
-  artist: [t("Who performs")],
-  artist_id: [t("Artist's page"), () => t("Another artist")],
+  artist: [t("Performer")],
+  artist_id: [t("Artist page"), () => t("Another artist")],
   description: [t("Description")],
   pictures: [t("Pictures"), (ids) => t("{count} pictures", { count: ids.length })],
   doors_at: [t("Doors open"), when],
   ends_at: [t("End"), when],
   least_age: [t("Minimum age")],
-  address: [t("Address of the hall")],
-  on_sale_at: [t("The sale begins"), when],
-  off_sale_at: [t("The sale ends"), when],
-  max_seats_per_buyer: [t("Seats for one buyer")],
-  hold_seconds: [t("Minutes to pay"), exactly],
+  address: [t("Venue address")],
+  on_sale_at: [t("Sales start"), when],
+  off_sale_at: [t("Sales end"), when],
+  max_seats_per_buyer: [t("Ticket limit per customer")],
+  hold_seconds: [t("Reservation time (minutes)"), exactly],
 });
 
 /** @param {EditedEvent} event @returns {Values} */
@@ -50,25 +50,26 @@ function editOf({ show }, changes) {
   return {
     ...edit,
     ...(Object.keys(about).length > 0 ? { about: { ...show.about, ...about } } : {}),
-    ...(isEmptied("on_sale_at") ? { on_sale_at: neverBy(show.starts_at) } : {}),
-    ...(isEmptied("off_sale_at") ? { sale: "usual_end" } : {}),
+    ...(isEmptied("on_sale_at") ? { sale: "by_hand" } : {}),
+    // An edit has one `sale` step. A start after the event's also means "by hand".
+    ...(isEmptied("off_sale_at") ? { sale: "usual_end", ...(isEmptied("on_sale_at") ? { on_sale_at: neverBy(show.starts_at) } : {}) } : {}),
   };
 }
 
 /** @param {EditedEvent} event @param {Names} names @param {Values} values */
 function saleFields({ zone }, names, values) {
-  const opens = timeField("opens", names.on_sale_at[0], values.on_sale_at, { zone, hint: t("Leave it empty to open the sale by hand.") });
-  const closes = timeField("closes", names.off_sale_at[0], values.off_sale_at, { zone, hint: t("Leave it empty for two hours after the beginning.") });
+  const opens = timeField("opens", names.on_sale_at[0], values.on_sale_at, { zone, hint: t("Leave empty to start sales manually.") });
+  const closes = timeField("closes", names.off_sale_at[0], values.off_sale_at, { zone, hint: t("If empty, sales end two hours after the event starts.") });
   const most = wholeField("most", names.max_seats_per_buyer[0], values.max_seats_per_buyer, [1, Math.max(SEATS_A_BUYER[1], values.max_seats_per_buyer)]);
   const minutes = Math.ceil(values.hold_seconds / 60);
   const hold = wholeField("hold", names.hold_seconds[0], minutes, HOLD_MINUTES);
   const read = () => {
     const [from, until] = [opens.read(), closes.read()];
     const isAsItWas = from === values.on_sale_at && until === values.off_sale_at;
-    isAsItWas || until === undefined || Date.parse(from ?? "") < Date.parse(until) || closes.refuse(t("This must be after the sale begins."));
+    isAsItWas || until === undefined || Date.parse(from ?? "") < Date.parse(until) || closes.refuse(t("This must be after sales start."));
     return { on_sale_at: from, off_sale_at: until, max_seats_per_buyer: most.needed(), hold_seconds: hold.needed() === minutes ? values.hold_seconds : hold.needed() * 60 };
   };
-  return { element: titled(t("Ticket sale"), beside(opens, closes), beside(most, hold)), read };
+  return { element: titled(t("Ticket sales"), beside(opens, closes), beside(most, hold)), read };
 }
 
 /** @param {EditedEvent} event @param {Names} names @param {Values} values */
@@ -83,15 +84,15 @@ function fields(event, names, values) {
   const age = wholeField("age", names.least_age[0], values.least_age, [0, 99]);
   const address = textField("address", names.address[0], values.address, { max: 500, rows: 2 });
   const sale = saleFields(event, names, values);
-  const moving = make("p", { class: "hint" }, t("By the hall's clocks."), " ", make("a", { href: withRole(`/sale/${event.id}`) }, t("Another beginning or place is set where you run the sale.")));
+  const moving = make("p", { class: "hint" }, t("In the venue's local time."), " ", make("a", { href: `${withRole(`/sale/${event.id}`)}#rules` }, t("To change the date or venue, open the dashboard's settings.")));
   const read = () => {
     const starts = Date.parse(event.show.starts_at);
-    Date.parse(doors.read() ?? "") > starts && doors.refuse(t("This must be before the event begins."));
-    Date.parse(ends.read() ?? "") <= starts && ends.refuse(t("This must be after the event begins."));
+    Date.parse(doors.read() ?? "") > starts && doors.refuse(t("This must be before the event starts."));
+    Date.parse(ends.read() ?? "") <= starts && ends.refuse(t("This must be after the event starts."));
     const evening = { doors_at: doors.read(), ends_at: ends.read(), least_age: age.read() || undefined, address: address.read() };
     return { name: name.needed(), ...artist.read(), description: description.read(), pictures: pictures.ids, ...evening, ...sale.read() };
   };
-  const parts = [titled(t("What buyers read"), name.element, artist.element, description.element, pictures.element), titled(t("On the day"), beside(doors, ends, age), moving, address.element), sale.element];
+  const parts = [titled(t("Event page"), name.element, artist.element, description.element, pictures.element), titled(t("Visitor information"), beside(doors, ends, age), moving, address.element), sale.element];
   return { parts, read, ready: () => pictures.read() };
 }
 

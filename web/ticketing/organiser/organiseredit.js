@@ -8,7 +8,7 @@ import { HallPart } from "./organiserhall.js";
 import { pricesPart } from "./organiserprices.js";
 import { saveOver } from "./organisersaving.js";
 import { staffPart } from "./organiserstaff.js";
-import { STAGES } from "./organiserstage.js";
+import { stageOf, STAGES } from "./organiserstage.js";
 import { offerToManage, sayProblem, startOwnPage, withRole } from "./ownpage.js";
 import { at, codeOf, grid, idInAddress, make, Said, say, sayForNow, setTitle, show } from "./page.js";
 import { askFirst } from "./question.js";
@@ -21,7 +21,7 @@ const CLEARING_PERIOD_MS = 1_000;
 /** @type {Record<string, [title: string, build: (event: EditedEvent) => Part]>} */
 const PARTS = {
   details: [t("Details"), detailsPart],
-  hall: [t("Hall"), (event) => new HallPart(event)],
+  hall: [t("Seating plan"), (event) => new HallPart(event)],
   prices: [t("Prices"), pricesPart],
   dates: [t("Dates"), datesPart],
   staff: [t("Staff"), staffPart],
@@ -50,8 +50,12 @@ function showHead(event) {
   at("org-stage").className = `badge ${kind}`;
   at("org-stage").textContent = text;
   at("org-about").textContent = [event.when(shown.starts_at), shown.venue].filter(Boolean).join(" · ");
-  const ends = stage === "open" && shown.off_sale_at ? t("Sale ends: {time}", { time: event.when(shown.off_sale_at) }) : "";
-  at("org-selling").textContent = stage === "coming" ? t("Sale begins: {time}", { time: event.when(shown.on_sale_at) }) : ends;
+  const ends = stage === "open" && shown.off_sale_at ? t("Sales end: {time}", { time: event.when(shown.off_sale_at) }) : "";
+  at("org-selling").textContent = stage === "coming" ? t("On sale from {time}", { time: event.when(shown.on_sale_at) }) : ends;
+  const isUnsold = event.description.sections.every(({ sold, held }) => sold + held === 0);
+  at("org-shop").textContent = stage === "draft" ? t("Preview") : t("View in shop");
+  show(at("publish"), mayEdit && stage === "draft");
+  show(at("unpublish"), mayEdit && isUnsold && !["draft", "over"].includes(stage));
   show(at("open-sale"), mayEdit && ["undated", "coming", "closed"].includes(stage));
   show(at("close-sale"), mayEdit && stage === "open");
   show(at("org-run"), event.office.may.some((right) => right !== "doors"));
@@ -59,7 +63,7 @@ function showHead(event) {
   [at("org-stage"), at("office-deeds")].forEach((part) => show(part, true));
   [at("org-tabs"), at("org-parts")].forEach((part) => show(part, mayEdit));
   document.getElementById("org-tab-staff")?.toggleAttribute("hidden", !event.may("own"));
-  say(at("problem"), "info", mayEdit ? "" : stage === "cancelled" ? t("This event is cancelled.") : t("You work for this event, but may not edit it."));
+  say(at("problem"), "info", mayEdit ? "" : stage === "cancelled" ? t("This event is cancelled.") : t("You are on this event's team, but do not have permission to edit it."));
 }
 
 /** @param {EditedEvent} event @param {"open" | "close"} step */
@@ -68,8 +72,8 @@ async function askStep(event, step) {
   const seen = kept.now();
   const isDone = await askFirst({
     title: event.show.name,
-    text: step === "open" ? t("Everybody can buy tickets from now on.") : t("Nobody can choose seats any more. Whoever holds some can still pay, and tickets stay good. You can open the sale again."),
-    yes: step === "open" ? t("Open the sale") : t("Close the sale"),
+    text: step === "open" ? t("Tickets will go on sale immediately.") : t("No new seats can be reserved. Existing reservations can still be paid for, and sold tickets stay valid. You can restart sales later."),
+    yes: step === "open" ? t("Start sales") : t("Stop sales"),
     deed: () => saveOver(kept, seen, { sale: step }),
   });
   if (isDone) {
@@ -79,12 +83,31 @@ async function askStep(event, step) {
   }
 }
 
+/** @param {EditedEvent} event @param {boolean} draft */
+async function askVisibility(event, draft) {
+  const kept = event.kept(() => ({ draft: Boolean(event.show.draft) }));
+  const seen = kept.now();
+  const isOnSale = stageOf({ ...event.show, draft: false }) === "open";
+  const published = isOnSale ? t("The event will be listed in the shop, and tickets go on sale immediately.") : t("The event will be listed in the shop. Tickets do not go on sale yet.");
+  const isDone = await askFirst({
+    title: event.show.name,
+    text: draft ? t("The event will be hidden from the shop, and only you and your team can see it.") : published,
+    yes: draft ? t("Revert to draft") : t("Publish event"),
+    deed: () => saveOver(kept, seen, { draft }),
+  });
+  if (isDone) {
+    await event.reread().catch(sayProblem);
+    at(draft ? "publish" : "org-shop").focus();
+    sayForNow(at("office-said"), "good", t("Done."));
+  }
+}
+
 /** @param {EditedEvent} event */
 function watch(event) {
   const look = rereading(() => event.reread(), sayProblem, CLEARING_PERIOD_MS);
   const showClearing = () => {
     const { is_clearing: isClearing, show: { version } } = event.office;
-    const text = isClearing ? t("Buyers of seats that were taken out are being moved or refunded. This goes on if you leave the page.") : t("All buyers of those seats have been moved or refunded.");
+    const text = isClearing ? t("Ticket holders of the removed seats are being reseated or refunded. This continues if you leave the page.") : t("All ticket holders of the removed seats have been reseated or refunded.");
     if ((isClearing || version >= event.clearedFrom) && at("org-clearing").textContent !== text) {
       say(at("org-clearing"), isClearing ? "info" : "good", text);
     }
@@ -103,11 +126,13 @@ startOwnPage(async () => {
   at("org-back").href = withRole("/organiser");
   const event = await EditedEvent.open(idInAddress()).catch(async (error) => {
     await offerToManage();
-    throw ["not_found", "forbidden", "bad_request"].includes(codeOf(error)) ? new Said(t("You neither run such an event nor work for it.")) : error;
+    throw ["not_found", "forbidden", "bad_request"].includes(codeOf(error)) ? new Said(t("This event does not exist, or you are not on its team.")) : error;
   });
   at("org-run").href = withRole(`/sale/${event.id}`);
   at("org-door").href = `/door/${event.id}`;
   at("org-shop").href = `/event/${event.id}`;
+  at("publish").addEventListener("click", () => askVisibility(event, false));
+  at("unpublish").addEventListener("click", () => askVisibility(event, true));
   at("open-sale").addEventListener("click", () => askStep(event, "open"));
   at("close-sale").addEventListener("click", () => askStep(event, "close"));
   for (const [name, [title]] of Object.entries(PARTS)) {

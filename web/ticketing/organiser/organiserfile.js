@@ -19,7 +19,7 @@ function base64Of(file) {
   return new Promise((done, fail) => {
     const reader = new FileReader();
     reader.onload = () => done(/** @type {string} */ (reader.result).replace(/^.*,/, ""));
-    reader.onerror = () => fail(new Said(t("Cannot be read")));
+    reader.onerror = () => fail(new Said(t("Unreadable file")));
     reader.readAsDataURL(file);
   });
 }
@@ -41,8 +41,8 @@ export class HallFile {
     // They name the file's own rows and fields, and only the gateway can word them.
     this.notes = make("ul", { id: "plan-notes", class: "org-notes", lang: "en", hidden: true });
     this.list = make("ul", { id: "plan-categories", class: "org-rows org-categories" });
-    const hint = make("p", { id: "field-plan-hint", class: "hint" }, t("A seating plan of pretix or a chart of seats.io (JSON), or a table of sections, rows and seats (CSV)."));
-    this.element = make("div", { class: "stack" }, make("div", {}, make("label", { for: this.input.id }, t("The plan's file")), this.input, hint), this.message, this.notes, this.list);
+    const hint = make("p", { id: "field-plan-hint", class: "hint" }, t("A pretix seating plan or a seats.io chart (JSON), or a table of sections, rows and seats (CSV)."));
+    this.element = make("div", { class: "stack" }, make("div", {}, make("label", { for: this.input.id }, t("Seating plan file")), this.input, hint), this.message, this.notes, this.list);
   }
 
   /** @param {string[]} lines */
@@ -61,15 +61,15 @@ export class HallFile {
     [this.file, this.last] = [null, null];
     this.list.replaceChildren();
     this.note([]);
-    say(this.message, "info", file ? t("Sending {name}…", { name: file.name }) : "");
+    say(this.message, "info", file ? t("Uploading {name}…", { name: file.name }) : "");
     try {
       if (file?.size > FILE_MB_MAX * 1_000_000) {
-        throw new Said(t("A plan may have {size} MB at most.", { size: FILE_MB_MAX }));
+        throw new Said(t("The file can be up to {size} MB.", { size: FILE_MB_MAX }));
       }
       file && (await this.begin(await base64Of(file)));
     } catch (error) {
       const isRefused = codeOf(error) === "bad_request" && error instanceof Error;
-      say(this.message, "error", isRefused ? t("This file cannot be used as a hall. Please mend what is listed, and choose it again.") : failureText(error));
+      say(this.message, "error", isRefused ? t("This file cannot be imported. Please fix the errors below and upload it again.") : failureText(error));
       this.note(isRefused ? error.message.replace(/^file: /, "").split("\n") : []);
       // Else the browser says nothing when the mended file is chosen.
       this.input.value = "";
@@ -82,13 +82,13 @@ export class HallFile {
     const { currency } = this.unit();
     const rows = categories.map(({ name, seats: count, price: amount, held_back: isHeldBack }, place) => {
       const price = moneyField(`category-${place}`, t("Price for {name}", { name }), amount ? { amount, currency } : null, this.unit, { hint: t("{count} places", { count }) });
-      const heldBack = tick(t("Hold places back"), isHeldBack, { id: `category-held-${place}`, "aria-label": `${t("Hold places back")}: ${name}` });
+      const heldBack = tick(t("Block seats"), isHeldBack, { id: `category-held-${place}`, "aria-label": `${t("Block seats")}: ${name}` });
       return { name, price, heldBack: heldBack.input, element: make("li", {}, price.element, heldBack.element) };
     });
     this.list.replaceChildren(...rows.map(({ element }) => element));
     [this.file, this.categories] = [file, rows];
     this.note(notes);
-    say(this.message, "good", `${t("{count} places", { count: seats })}. ${t("Say what each category costs. What is held back is sold at the counter only, until you release it.")}`);
+    say(this.message, "good", `${t("{count} places", { count: seats })}. ${t("Enter a price for each category. Blocked seats can only be sold at the box office until you release them.")}`);
   }
 
   /** @returns {Promise<Plan>} */
@@ -96,7 +96,7 @@ export class HallFile {
     await this.taking;
     const { file } = this;
     if (file === null) {
-      throw new Mistake(this.input, t("Please choose the plan's file."));
+      throw new Mistake(this.input, t("Please choose a seating plan file."));
     }
     const prices = this.categories.map(({ name, price }) => ({ category: name, price: (isSketch ? price.read() : price.needed())?.amount ?? "0" }));
     const said = { prices, held_back: this.categories.filter(({ heldBack }) => heldBack.checked).map(({ name }) => name) };

@@ -25,10 +25,10 @@ import { rereading } from "./rereading.js";
 
 /** What changes whom seats are there for, and which of a selection it is for. @type {Record<string, [title: string, from: Seat["use"][], to: Seat["use"]]>} */
 const USES = {
-  "hold-back": [t("Hold places back"), ["on_sale"], "held_back"],
-  release: [t("Put on sale"), ["held_back"], "on_sale"],
-  "take-out": [t("Take out"), ["on_sale", "held_back"], "taken_out"],
-  "put-back": [t("Put back"), ["taken_out"], "on_sale"],
+  "hold-back": [t("Block seats"), ["on_sale"], "held_back"],
+  release: [t("Release for sale"), ["held_back"], "on_sale"],
+  "take-out": [t("Remove seats"), ["on_sale", "held_back"], "taken_out"],
+  "put-back": [t("Restore"), ["taken_out"], "on_sale"],
 };
 
 export class HallPart {
@@ -49,7 +49,7 @@ export class HallPart {
     this.areas = make("ul", { id: "standing-areas", class: "org-areas" });
     this.areasPart = titled(t("Standing areas"), this.areas);
     const chosen = make("div", { class: "org-chosen stack" }, this.selection, make("div", { class: "row" }, ...this.deeds.map(([button]) => button)), this.message);
-    const hall = make("section", { class: "card stack", "aria-label": t("Hall") }, drawing, folded(t("Select by name"), this.byName.element), chosen);
+    const hall = make("section", { class: "card stack", "aria-label": t("Seating plan") }, drawing, folded(t("Select by name"), this.byName.element), chosen);
     this.element = make("div", { class: "stack" }, hall, this.areasPart, make("div", { class: "card" }, this.addingPart()), make("div", { class: "card" }, this.replacingPart()));
     show(this.areasPart, false);
     this.showSelection();
@@ -94,16 +94,16 @@ export class HallPart {
     ]);
     return [
       ...uses,
-      [button("reprice", t("Change the price"), () => this.reprice()), (seats) => seats.length > 0],
-      [button("mark", t("Wheelchair or view"), () => this.mark()), (seats) => seats.some(({ row }) => row.kind !== "standing")],
-      [button("clear", t("Clear the choice"), async () => this.clear()), (seats) => seats.length > 0],
+      [button("reprice", t("Change price"), () => this.reprice()), (seats) => seats.length > 0],
+      [button("mark", t("Accessibility and view"), () => this.mark()), (seats) => seats.some(({ row }) => row.kind !== "standing")],
+      [button("clear", t("Clear selection"), async () => this.clear()), (seats) => seats.length > 0],
     ];
   }
 
   showSelection() {
     const seats = this.selected();
     const words = seats.length === 0 ? "" : `${t("{count} places", { count: seats.length })}: ${this.picker.words(this.picker.selected)}`;
-    this.selection.textContent = words || t("Select seats, rows or sections to hold them back, take them out or change their price.");
+    this.selection.textContent = words || t("Select seats, rows or sections to block them, remove them or change their price.");
     // It would lie on the buttons.
     seats.length > 0 && show(at("office-said"), false);
     this.selection.parentElement?.classList.toggle("org-some", seats.length > 0);
@@ -147,34 +147,34 @@ export class HallPart {
   async reprice() {
     const seats = this.selected();
     const isAlike = seats.every(({ price }) => price.amount === seats[0].price.amount);
-    const price = moneyField("new-price", t("Price of one place"), isAlike ? seats[0].price : null, this.event.unit, { hint: t("Whoever holds seats already pays what they were shown.") });
+    const price = moneyField("new-price", t("Price per seat"), isAlike ? seats[0].price : null, this.event.unit, { hint: t("Existing reservations keep their price.") });
     const standing = seats.filter(({ row }) => row.kind === "standing");
     // An area has one price, also for the places that it may get back.
     const areas = areasOf(this.picker.venue.sections).filter(({ section, row }) => standing.some((seat) => seat.section.name === section && seat.row.name === row));
     const all = [...seats.filter(({ row }) => row.kind !== "standing"), ...areas.flatMap(({ places }) => places)];
     const edit = this.editOf(() => ({ changes: changesFor(all, { price: price.needed() }) }));
-    (await this.askFor(edit, t("Change the price"), this.words(all), [price.element])) && this.clear();
+    (await this.askFor(edit, t("Change price"), this.words(all), [price.element])) && this.clear();
   }
 
   async mark() {
     const seats = this.selected().filter(({ row }) => row.kind !== "standing");
     const field = (/** @type {"accessible" | "companion" | "poorView"} */ mark, /** @type {string} */ label) => {
       const isMixed = seats.some((seat) => Boolean(seat[mark]) !== Boolean(seats[0][mark]));
-      return choiceField(mark, label, isMixed ? null : seats[0][mark] ? "yes" : "no", { yes: t("Yes"), no: t("No") }, { none: isMixed ? t("As each is now") : undefined });
+      return choiceField(mark, label, isMixed ? null : seats[0][mark] ? "yes" : "no", { yes: t("Yes"), no: t("No") }, { none: isMixed ? t("Leave unchanged") : undefined });
     };
-    const fields = [field("accessible", t("For a wheelchair")), field("companion", t("For a companion")), field("poorView", t("With a poor view"))];
+    const fields = [field("accessible", t("Wheelchair space")), field("companion", t("Companion seat")), field("poorView", t("Restricted view"))];
     const edit = this.editOf(() => {
       const [accessible, companion, poor_view] = fields.map((one) => (one.read() ? one.read() === "yes" : undefined));
       return { changes: changesFor(seats, { accessible, companion, poor_view }) };
     });
-    (await this.askFor(edit, t("Wheelchair or view"), this.words(seats), fields.map(({ element }) => element))) && this.clear();
+    (await this.askFor(edit, t("Accessibility and view"), this.words(seats), fields.map(({ element }) => element))) && this.clear();
   }
 
   showAreas() {
     const areas = areasOf(this.picker.venue.sections);
     const rows = areas.map((area, place) => {
       const name = areas.some((other) => other !== area && other.section === area.section) ? `${area.section} ${area.row}` : area.section;
-      const figures = `${t("Capacity")}: ${area.capacity} · ${t("Places held back")}: ${area.heldBack}`;
+      const figures = `${t("Capacity")}: ${area.capacity} · ${t("Blocked places")}: ${area.heldBack}`;
       const click = () => void attempt(this.message, () => this.resize(area, name).then(() => document.getElementById(`area-${place}`)?.focus()));
       const button = make("button", { id: `area-${place}`, type: "button", "aria-haspopup": "dialog", "aria-label": `${t("Edit")}: ${name}`, click }, t("Edit"));
       return make("li", {}, make("div", {}, make("strong", { dir: "auto" }, name), make("p", { class: "hint" }, figures)), button);
@@ -186,13 +186,13 @@ export class HallPart {
   /** @param {Area} area @param {string} name */
   resize(area, name) {
     const capacity = wholeField("capacity", t("Capacity"), area.capacity, [0, SEATS_MAX]);
-    const heldBack = wholeField("held-back", t("Places held back"), area.heldBack, [0, SEATS_MAX]);
+    const heldBack = wholeField("held-back", t("Blocked places"), area.heldBack, [0, SEATS_MAX]);
     const edit = this.editOf(() => {
       const now = areasOf(this.picker.venue.sections).find(({ section, row }) => section === area.section && row === area.row) ?? area;
-      heldBack.needed() <= capacity.needed() || heldBack.refuse(t("Please type a number from {least} to {most}.", { least: 0, most: capacity.needed() }));
+      heldBack.needed() <= capacity.needed() || heldBack.refuse(t("Please enter a number from {least} to {most}.", { least: 0, most: capacity.needed() }));
       return editOfArea(now, capacity.needed(), heldBack.needed());
     });
-    return this.askFor(edit, t("Change the capacity"), name, [beside(capacity, heldBack)]);
+    return this.askFor(edit, t("Change capacity"), name, [beside(capacity, heldBack)]);
   }
 
   /** @param {string} id @param {string} title @param {(HTMLElement | null)[]} parts @param {() => Promise<unknown>} deed */
@@ -205,7 +205,7 @@ export class HallPart {
 
   addingPart() {
     const [builder, title] = [new HallBuilder("more", this.event.unit, ["rows"]), t("Add rows or sections")];
-    const hint = make("p", { class: "hint" }, t("Rows join a section that is there if you give its name."));
+    const hint = make("p", { class: "hint" }, t("To add rows to an existing section, enter its name."));
     return this.foldedForm("hall-add", title, [hint, builder.element], async () => {
       const add = builder.read();
       await this.carryOut(this.editOf(() => ({ add })), title, "");
@@ -214,8 +214,8 @@ export class HallPart {
 
   replacingPart() {
     const { event } = this;
-    const [source, title] = [new HallSource(event.unit, null), t("Replace the hall")];
-    const text = t("Seats of the same section, row and number stay with their buyers. All others are taken out.");
+    const [source, title] = [new HallSource(event.unit, null), t("Replace the seating plan")];
+    const text = t("Tickets stay valid for seats with the same section, row and number. All other seats are removed.");
     return this.foldedForm("hall-replace", title, [make("p", { class: "hint" }, text), source.element], async () => {
       const { sections, landmarks } = await source.read();
       if (await this.carryOut(this.editOf(() => ({ replace: sections })), title, text)) {

@@ -21,20 +21,20 @@ const said = (lines) => lines.filter(([, value]) => value !== 0).map(([label, va
 const seatLines = (effect) =>
   said([
     [t("Seats added"), effect.added],
-    [t("Seats with a new price"), effect.repriced],
-    [t("Places held back"), effect.held_back],
-    [t("Seats put on sale"), effect.released],
-    [t("Seats taken out"), effect.taken_out],
+    [t("Seats repriced"), effect.repriced],
+    [t("Blocked places"), effect.held_back],
+    [t("Seats released"), effect.released],
+    [t("Seats removed"), effect.taken_out],
   ]);
 
 /** @param {HallEffect} effect */
 const peopleLines = (effect) =>
   said([
-    [t("People concerned"), effect.people],
-    [t("Seats being bought, which they lose"), effect.on_hold],
-    [t("Tickets for these seats"), effect.tickets],
-    [t("Paid for them: the most that goes back"), effect.tickets && money(effect.paid)],
-    [t("Free seats that cost no less"), effect.tickets && effect.equal_free.toLocaleString(locale)],
+    [t("Customers affected"), effect.people],
+    [t("Reserved seats that will be cancelled"), effect.on_hold],
+    [t("Tickets sold for these seats"), effect.tickets],
+    [t("Maximum refund"), effect.tickets && money(effect.paid)],
+    [t("Available seats at the same or a higher price"), effect.tickets && effect.equal_free.toLocaleString(locale)],
   ]);
 
 export class HallEdit {
@@ -55,13 +55,13 @@ export class HallEdit {
       await this.drawn();
       if (event.show.hall_version !== this.hallVersion) {
         this.hallVersion = event.show.hall_version;
-        throw new Said(t("Somebody else has just changed the hall, and the drawing shows that now. Look at it, and do yours again if it still fits."));
+        throw new Said(t("Another user has just changed the seating plan. Please review it, and repeat your change if it still applies."));
       }
       try {
         return await grid.post("/v1/shows/hall", { event_id: event.id, version: event.show.version, ...this.edit(), ...how }, { deadlineMs: EDIT_MS_MAX });
       } catch (error) {
         if (codeOf(error) === "forbidden" && event.may("edit") && !event.may("refunds")) {
-          throw new Said(t("Some of these seats are sold. Only somebody who may refund can take them out."));
+          throw new Said(t("Some of these seats are sold. You need permission to issue refunds to remove them."));
         }
         (codeOf(error) === "edited_meanwhile" && tries < TRIES_MAX) || hallRefusal(error);
         await event.reread();
@@ -79,11 +79,11 @@ export class HallEdit {
   confirm(title, text) {
     const figures = make("dl", { id: "hall-effect", class: "org-effect" });
     /** @type {Record<Displaced, string>} */
-    const ways = { move: t("Move them to equal seats, and refund those for whom there are none"), refund: t("Refund them all") };
-    const buyers = oneOf("buyers", t("What becomes of their buyers"), ways, "move");
-    buyers.element.append(make("p", { class: "hint" }, t("Whoever is moved can return their tickets for the full price.")));
-    const told = make("p", { class: "hint" }, t("They get a mail, unless they bought at the counter without an address. What was paid there is paid back there."));
-    const note = textField("note", t("Why, for your staff (optional)"), "");
+    const ways = { move: t("Move them to equivalent seats, and refund them if there are none"), refund: t("Refund them all") };
+    const buyers = oneOf("buyers", t("Affected ticket holders"), ways, "move");
+    buyers.element.append(make("p", { class: "hint" }, t("Reseated customers can return their tickets for a full refund.")));
+    const told = make("p", { class: "hint" }, t("Customers are notified by email if we have their address. Box office sales are refunded at the box office."));
+    const note = textField("note", t("Internal note (optional)"), "");
     const draw = (/** @type {HallEffect | null} */ effect) => {
       const lines = effect ? [...seatLines(effect), ...peopleLines(effect)] : [];
       figures.replaceChildren(...lines.map(([label, value]) => make("div", {}, make("dt", {}, label), make("dd", {}, value))));
@@ -95,7 +95,7 @@ export class HallEdit {
         this.effect = await this.send({ buyers: buyers.read(), tickets_max: this.effect?.tickets ?? 0, note: note.read() });
       } catch (error) {
         draw(await this.try().catch(() => this.effect));
-        throw codeOf(error) === "more_concerned" ? new Said(t("More of these seats were sold just now. Please look at the new figures, and confirm again.")) : error;
+        throw codeOf(error) === "more_concerned" ? new Said(t("More of these seats have just been sold. Please check the new figures and confirm again.")) : error;
       }
     };
     draw(this.effect);

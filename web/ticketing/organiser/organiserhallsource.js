@@ -23,16 +23,16 @@ export function hallRefusal(error) {
   const rule = codeOf(error) === "bad_request" && error instanceof Error ? error.message : "";
   const [seat, table] = [/: (.+) is there already$/.exec(rule)?.[1], /a table of (\d+)/.exec(rule)?.[1]];
   if (seat) {
-    throw new Said(t("{seat} is there already. Please begin with another row, or name another section.", { seat }));
+    throw new Said(t("{seat} already exists. Please start with another row, or use another section name.", { seat }));
   }
   if (table) {
-    throw new Said(`${t("Seats for one buyer")}: ${t("Tables are sold whole, and the largest has {number} seats.", { number: table })}`);
+    throw new Said(`${t("Ticket limit per customer")}: ${t("Tables are sold as a whole, and the largest has {number} seats.", { number: table })}`);
   }
   if (/^sections: at most \d+ seats/.test(rule) || codeOf(error) === "message_too_large") {
-    throw new Said(rule ? t("A hall has {count} places at most.", { count: SEATS_MAX }) : t("This hall is too large to be sent."));
+    throw new Said(rule ? t("A seating plan can have up to {count} places.", { count: SEATS_MAX }) : t("This seating plan is too large to upload."));
   }
   if (rule.startsWith("standing:")) {
-    throw new Said(t("All places of a standing area are alike: they have one price, and no marks."));
+    throw new Said(t("A standing area has a single price, and no accessibility or view settings."));
   }
   throw /^[\w.]*prices?:/.test(rule) ? new Said(t("Please check the amount: it is too small or too large.")) : error;
 }
@@ -42,7 +42,7 @@ class EarlierHall {
   constructor(unit, onCurrency) {
     this.unit = unit;
     this.isFixed = onCurrency === null;
-    this.field = choiceField("earlier", t("Event"), null, {}, { none: t("Please choose"), hint: t("With its prices, and the seats that it holds back.") });
+    this.field = choiceField("earlier", t("Event"), null, {}, { none: t("Please choose"), hint: t("Prices and blocked seats are copied too.") });
     this.element = this.field.element;
     /** @type {ShowLine[] | null} */
     this.lines = null;
@@ -81,11 +81,11 @@ export class HallSource {
   constructor(unit, onCurrency) {
     this.unit = unit;
     this.redraw = rereading(() => this.draw(), (error) => this.sayInstead(failureText(error)), REDRAW_PAUSE_MS);
-    this.choice = oneOf("source", t("Where the hall comes from"), { file: t("A file"), hand: t("Built by hand"), earlier: t("An earlier event") }, "file");
+    this.choice = oneOf("source", t("Seating plan source"), { file: t("Import a file"), hand: t("Create manually"), earlier: t("Copy from another event") }, "file");
     this.sources = { file: new HallFile(unit, () => void this.redraw()), hand: new HallBuilder("build", unit, ["rows"]), earlier: new EarlierHall(unit, onCurrency) };
     this.instead = make("p", { class: "hint", hidden: true });
     const drawing = make("div", { id: "hall-preview" });
-    this.preview = make("div", { class: "stack", hidden: true }, make("h3", {}, t("As buyers will see it")), drawing);
+    this.preview = make("div", { class: "stack", hidden: true }, make("h3", {}, t("Preview")), drawing);
     const fields = make("div", { class: "stack" }, this.choice.element, ...Object.values(this.sources).map(({ element }) => element));
     this.element = make("div", { class: "stack" }, fields, this.instead, this.preview);
     this.picker = new HallPicker(drawing);

@@ -8,7 +8,6 @@ import { HOLD_MINUTES, postOnce, SEATS_A_BUYER } from "./organiserevent.js";
 import { hallRefusal, HallSource } from "./organiserhallsource.js";
 import { oneOf } from "./organiserrows.js";
 import { namesOf } from "./organiserseats.js";
-import { neverBy } from "./organiserstage.js";
 import { isHost, startOwnPage, withRole } from "./ownpage.js";
 import { at, grid, Said, show } from "./page.js";
 
@@ -17,9 +16,9 @@ function detailsPart() {
   const zones = Object.fromEntries([...new Set([house, ...Intl.supportedValuesOf("timeZone")])].map((zone) => [zone, zone.replaceAll("_", " ")]));
   const name = textField("name", t("Name"), "");
   const artist = new ArtistChoice("", undefined);
-  const venue = textField("venue", t("Where"), "", { hint: t("The hall and its town.") });
-  const zone = choiceField("zone", t("The hall's clocks"), house, zones);
-  const starts = timeField("starts", t("Begins"), "", { zone: () => zone.read() });
+  const venue = textField("venue", t("Venue"), "", { hint: t("The venue's name and town.") });
+  const zone = choiceField("zone", t("Venue time zone"), house, zones);
+  const starts = timeField("starts", t("Starts"), "", { zone: () => zone.read() });
   at("new-details").append(name.element, artist.element, venue.element, beside(starts, zone));
   const read = () => {
     const [called, { artist: performer, artist_id }] = [name.needed(), artist.read()];
@@ -43,20 +42,20 @@ function hallPart() {
 
 /** @param {() => string | undefined} zone */
 function sellingPart(zone) {
-  const opening = oneOf("opening", t("On sale"), { later: t("When I open the sale"), now: t("At once"), timed: t("At a set time") }, "later");
-  const opens = timeField("opens", t("The sale begins"), "", { zone, hint: t("By the hall's clocks.") });
-  const most = wholeField("most", t("Seats for one buyer"), 8, SEATS_A_BUYER);
-  const hold = wholeField("hold", t("Minutes to pay"), 10, HOLD_MINUTES);
+  const opening = oneOf("opening", t("On sale"), { later: t("When I start sales manually"), now: t("Immediately"), timed: t("At a scheduled time") }, "later");
+  const opens = timeField("opens", t("Sales start"), "", { zone, hint: t("In the venue's local time.") });
+  const most = wholeField("most", t("Ticket limit per customer"), 8, SEATS_A_BUYER);
+  const hold = wholeField("hold", t("Reservation time (minutes)"), 10, HOLD_MINUTES);
   show(opens.element, false);
   opening.element.addEventListener("change", () => show(opens.element, opening.read() === "timed"));
   at("new-selling").append(opening.element, opens.element, beside(most, hold));
   // The same in each try, so that a repeated one is known as such.
   const now = new Date(grid.serverNow() - 60_000).toISOString();
   return (/** @type {string} */ startsAt, /** @type {number} */ largestTable) => {
-    const onSaleAt = { later: () => neverBy(startsAt), now: () => now, timed: () => opens.needed() }[opening.read()]();
-    opening.read() !== "timed" || Date.parse(onSaleAt) < Date.parse(startsAt) || opens.refuse(t("This must be before the event begins."));
-    most.needed() >= largestTable || most.refuse(t("Tables are sold whole, and the largest has {number} seats.", { number: largestTable }));
-    return { on_sale_at: onSaleAt, max_seats_per_buyer: most.needed(), hold_seconds: hold.needed() * 60 };
+    const onSaleAt = { later: () => undefined, now: () => now, timed: () => opens.needed() }[opening.read()]();
+    opening.read() !== "timed" || Date.parse(onSaleAt ?? "") < Date.parse(startsAt) || opens.refuse(t("This must be before the event starts."));
+    most.needed() >= largestTable || most.refuse(t("Tables are sold as a whole, and the largest has {number} seats.", { number: largestTable }));
+    return { ...(onSaleAt ? { on_sale_at: onSaleAt } : { opens_by_hand: true }), max_seats_per_buyer: most.needed(), hold_seconds: hold.needed() * 60 };
   };
 }
 
@@ -73,7 +72,7 @@ startOwnPage(async () => {
     const { sections, landmarks, currency } = await readHall();
     const tables = sections.flatMap(({ rows = [] }) => rows.filter((row) => row.table));
     const selling = readSelling(event.starts_at, tables.reduce((most, row) => Math.max(most, namesOf(row).length), 0));
-    const made = await post({ ...event, ...selling, currency, sections, about: { ...event.about, landmarks } }).catch(hallRefusal);
+    const made = await post({ ...event, ...selling, ...(at("publish-now").checked ? {} : { draft: true }), currency, sections, about: { ...event.about, landmarks } }).catch(hallRefusal);
     location.assign(withRole(`/organiser/${made.event_id}`));
   });
 });

@@ -33,13 +33,13 @@ const offText = (off) => [off?.percent ? `−${off.percent}%` : "", off?.amount 
 
 /** @param {EditedEvent} event @returns {Names} */
 const namesFor = ({ when }) => ({
-  phases: [t("Prices by date"), (/** @type {PricePhase[]} */ all) => all.map((one) => `${one.name} ${offText(one.off)} · ${when(one.until)}`).join("\n")],
-  groups: [t("Prices by group"), (/** @type {PriceGroup[]} */ all) => all.map((one) => `${one.name} ${offText(one.off)}`).join("\n")],
-  codes: [t("Codes"), (/** @type {PriceCode[]} */ all) => all.map((one) => `${one.code} ${offText(one.off)}`).join("\n")],
-  issuer: [t("Who issues the invoices"), (/** @type {Party} */ party) => [party.name, party.address, party.tax_id].filter(Boolean).join("\n")],
-  tax: [t("Tax that the price contains, %")],
-  fee: [t("Fee for each ticket"), money],
-  commission: [t("Commission on the rest, %")],
+  phases: [t("Early-bird prices"), (/** @type {PricePhase[]} */ all) => all.map((one) => `${one.name} ${offText(one.off)} · ${when(one.until)}`).join("\n")],
+  groups: [t("Concessions"), (/** @type {PriceGroup[]} */ all) => all.map((one) => `${one.name} ${offText(one.off)}`).join("\n")],
+  codes: [t("Promo codes"), (/** @type {PriceCode[]} */ all) => all.map((one) => `${one.code} ${offText(one.off)}`).join("\n")],
+  issuer: [t("Invoice issuer"), (/** @type {Party} */ party) => [party.name, party.address, party.tax_id].filter(Boolean).join("\n")],
+  tax: [t("Tax included in prices (%)")],
+  fee: [t("Fee per ticket"), money],
+  commission: [t("Commission after the fee (%)")],
 });
 
 /** @param {EditedEvent} event @returns {Values} */
@@ -57,8 +57,8 @@ function editOf(event, changes) {
 
 /** @param {EditedEvent} event @param {string} name @param {Reduction | undefined} off */
 function reductionFields({ unit }, name, off) {
-  const percent = wholeField(`${name}-percent`, t("Percent off"), off?.percent ?? undefined, [0, 100]);
-  const amount = moneyField(`${name}-amount`, t("Amount off"), off?.amount, unit);
+  const percent = wholeField(`${name}-percent`, t("Discount (%)"), off?.percent ?? undefined, [0, 100]);
+  const amount = moneyField(`${name}-amount`, t("Discount (amount)"), off?.amount, unit);
   return { fields: [percent, amount], read: () => ({ percent: percent.read(), amount: amount.read() }) };
 }
 
@@ -66,22 +66,22 @@ function reductionFields({ unit }, name, off) {
 function phaseRows(event, items) {
   const build = (/** @type {Partial<PricePhase>} */ phase, /** @type {string} */ id) => {
     const name = textField(`${id}-name`, t("Name"), phase.name, { max: NAME_LETTERS_MAX });
-    const until = timeField(`${id}-until`, t("Good until"), phase.until, { zone: event.zone });
+    const until = timeField(`${id}-until`, t("Valid until"), phase.until, { zone: event.zone });
     const off = reductionFields(event, id, phase.off);
     return { parts: [beside(name, until), beside(...off.fields)], read: () => ({ name: name.needed(), until: until.needed(), off: off.read() }) };
   };
-  return new FieldRows({ name: "phases", items, adders: [[t("Add a period"), {}]], most: PHASES_MAX, build, keyOf: ({ until }) => String(Date.parse(until)) });
+  return new FieldRows({ name: "phases", items, adders: [[t("Add a price phase"), {}]], most: PHASES_MAX, build, keyOf: ({ until }) => String(Date.parse(until)) });
 }
 
 /** @param {EditedEvent} event @param {Partial<PriceGroup>[]} items */
 function groupRows(event, items) {
   const build = (/** @type {Partial<PriceGroup>} */ group, /** @type {string} */ id) => {
     const name = textField(`${id}-name`, t("Name"), group.name, { max: NAME_LETTERS_MAX });
-    const proof = textField(`${id}-proof`, t("What they show at the door"), group.proof);
+    const proof = textField(`${id}-proof`, t("Proof required at the door"), group.proof);
     const off = reductionFields(event, id, group.off);
     return { parts: [beside(name, proof), beside(...off.fields)], read: () => ({ name: name.needed(), proof: proof.read(), off: off.read() }) };
   };
-  return new FieldRows({ name: "groups", items, adders: [[t("Add a group"), {}]], most: GROUPS_MAX, build, keyOf: ({ name }) => name });
+  return new FieldRows({ name: "groups", items, adders: [[t("Add a concession"), {}]], most: GROUPS_MAX, build, keyOf: ({ name }) => name });
 }
 
 /** @param {EditedEvent} event @param {Partial<PriceCode>[]} items */
@@ -89,26 +89,29 @@ function codeRows(event, items) {
   const build = (/** @type {Partial<PriceCode>} */ known, /** @type {string} */ id) => {
     const code = textField(`${id}-code`, t("Code"), known.code ?? randomCode(), { max: NAME_LETTERS_MAX });
     const off = reductionFields(event, id, known.off);
-    const most = wholeField(`${id}-most`, t("Seats at most"), known.seats_max ?? undefined, [0, CODE_SEATS_MAX]);
-    const until = timeField(`${id}-until`, t("Good until"), known.until, { zone: event.zone });
-    const early = tick(t("Buys before the sale begins"), known.early ?? false);
+    const most = wholeField(`${id}-most`, t("Maximum number of tickets"), known.seats_max ?? undefined, [0, CODE_SEATS_MAX]);
+    const limitAt = event.office.shared_codes?.find((shared) => shared.code === known.code)?.limit_at;
+    most.input.toggleAttribute("readonly", Boolean(limitAt));
+    const shared = limitAt ? make("p", { class: "hint" }, make("a", { href: `/organiser/${limitAt}#prices` }, t("This limit is shared by all dates. Change it on the original date."))) : null;
+    const until = timeField(`${id}-until`, t("Valid until"), known.until, { zone: event.zone });
+    const early = tick(t("Presale access"), known.early ?? false);
     const read = () => {
       const spelt = code.needed().replace(/\s/g, "").toUpperCase();
-      [...spelt].length >= CODE_LETTERS_MIN || code.refuse(t("A code has at least {number} letters or digits.", { number: CODE_LETTERS_MIN }));
+      [...spelt].length >= CODE_LETTERS_MIN || code.refuse(t("A code needs at least {number} letters or digits.", { number: CODE_LETTERS_MIN }));
       return { code: spelt, off: off.read(), seats_max: most.read(), until: until.read(), early: early.input.checked };
     };
     const uses = known.code ? make("p", { class: "hint", "data-code": known.code }, usesText(event, known.code)) : null;
-    return { parts: [beside(code, until), uses, beside(...off.fields, most), early.element], read };
+    return { parts: [beside(code, until), uses, beside(...off.fields, most), shared, early.element], read };
   };
-  return new FieldRows({ name: "codes", items, adders: [[t("Add a code"), {}]], most: CODES_MAX, build, keyOf: ({ code }) => code });
+  return new FieldRows({ name: "codes", items, adders: [[t("Add a promo code"), {}]], most: CODES_MAX, build, keyOf: ({ code }) => code });
 }
 
 /** @param {EditedEvent} event @param {string | null} code */
-const usesText = ({ office }, code) => t("Seats held or sold with it: {number}", { number: office.code_uses.find((use) => use.code === code)?.seats ?? 0 });
+const usesText = ({ office }, code) => t("Tickets reserved or sold with this code: {number}", { number: office.code_uses.find((use) => use.code === code)?.seats ?? 0 });
 
 /** @param {Names} names @param {Values} values */
 function invoiceFields(names, values) {
-  const offered = tick(t("Buyers can ask for an invoice"), Boolean(values.issuer), { id: "invoices-offered" });
+  const offered = tick(t("Customers can request an invoice"), Boolean(values.issuer), { id: "invoices-offered" });
   const issuer = new BillingFields("issuer");
   issuer.fill(values.issuer);
   const party = make("fieldset", { class: "stack", hidden: !values.issuer }, make("legend", {}, names.issuer[0]), issuer.element);
@@ -126,11 +129,11 @@ function fields(event, names, values) {
   const fee = moneyField("fee", names.fee[0], values.fee, event.unit, { isFixed });
   const commission = percentField("commission", names.commission[0], values.commission, { isFixed });
   const parts = [
-    titled(names.phases[0], hint(t("All seats cost less until a time, as for early birds. Each period begins when the one before ends.")), phases.element),
-    titled(names.groups[0], hint(t("Such as children or students. Buyers choose it for each seat.")), groups.element),
-    titled(names.codes[0], hint(t("Whoever types one pays less, or buys sooner.")), codes.element),
+    titled(names.phases[0], hint(t("A discount on all seats until a set date. Each phase starts when the previous one ends.")), phases.element),
+    titled(names.groups[0], hint(t("For example, children or students. Customers choose a ticket type for each seat.")), groups.element),
+    titled(names.codes[0], hint(t("A promo code gives a discount, presale access, or both.")), codes.element),
     invoices.element,
-    isFixed && !values.fee && !values.commission ? null : titled(t("The house's part"), hint(t("It comes out of the price: buyers pay nothing on top. Managers set it.")), beside(fee, commission)),
+    isFixed && !values.fee && !values.commission ? null : titled(t("Platform fees"), hint(t("Fees are deducted from the ticket price, so customers pay nothing extra. Only managers can change them.")), beside(fee, commission)),
   ];
   return { parts, read: () => ({ phases: phases.read(), groups: groups.read(), codes: codes.read(), ...invoices.read(), fee: fee.read(), commission: plainPercent(commission.read()) }) };
 }
@@ -140,8 +143,8 @@ export function pricesPart(event) {
   const names = namesFor(event);
   const form = new SavedForm("prices", event.kept(() => valuesOf(event), (changes) => editOf(event, changes)), names, (values) => fields(event, names, values));
   const list = make("p", {});
-  const where = make("p", { class: "hint" }, make("a", { href: "#hall" }, t("Change them in the hall.")), " ", t("Whoever holds seats already pays what they were shown."));
-  const element = make("div", { class: "stack" }, titled(t("Full prices"), list, where), form.element);
+  const where = make("p", { class: "hint" }, make("a", { href: "#hall" }, t("Change them in the seating plan.")), " ", t("Existing reservations keep their price."));
+  const element = make("div", { class: "stack" }, titled(t("Standard prices"), list, where), form.element);
   const follow = () => {
     const prices = event.show.prices.map(money);
     list.textContent = prices.length > PRICES_NAMED_MAX ? t("{least} to {most}", { least: prices[0], most: prices[prices.length - 1] }) : prices.join(" · ");

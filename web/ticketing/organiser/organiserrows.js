@@ -42,7 +42,7 @@ export class FieldRows {
     this.list = make("ul", { id: `${name}-rows`, class: "org-rows" });
     const message = make("p", { class: "message", role: "alert", hidden: true });
     const add = (/** @type {Begun} */ begun) => {
-      say(message, "error", this.rows.size < most ? "" : t("This list has room for {most}.", { most }));
+      say(message, "error", this.rows.size < most ? "" : t("This list is limited to {most} entries.", { most }));
       this.rows.size < most && this.add(begun).querySelector("input")?.focus();
     };
     this.buttons = adders.map(([label, begun], place) => make("button", { id: `${name}-add-${place}`, type: "button", click: () => add(begun) }, label));
@@ -71,7 +71,7 @@ export class FieldRows {
     return [...this.rows].map(([row, read]) => {
       const item = read();
       if (keys.has(this.keyOf(item))) {
-        throw new Mistake(row.querySelector("input") ?? row, t("This is in the list twice. Please change or remove one."));
+        throw new Mistake(row.querySelector("input") ?? row, t("This entry appears twice. Please change or remove one."));
       }
       keys.add(this.keyOf(item));
       return item;

@@ -60,7 +60,7 @@ export function tellClash(list, names, theirs) {
   });
   list.replaceChildren(...lines);
   show(list, true);
-  throw new Said(t("Somebody else has just saved what you see here. Yours is still in the form: save again to put it in the place of theirs."));
+  throw new Said(t("Another user has just saved the value shown here. Your version is still in the form: save again to overwrite theirs."));
 }
 
 /** A form that follows what others save for as long as nothing is typed into it. */
@@ -85,7 +85,7 @@ export class SavedForm {
       this.draw();
       sayForNow(this.message, "info", t("Nothing was changed."));
     };
-    const buttons = make("div", { class: "row" }, this.save, make("button", { type: "button", class: "quiet", click: discard }, t("Discard my changes")));
+    const buttons = make("div", { class: "row" }, this.save, make("button", { type: "button", class: "quiet", click: discard }, t("Discard changes")));
     this.element = make("form", { class: "stack", novalidate: true }, this.body, this.theirs, this.message, buttons);
     onSubmit(this.element, this.message, () => this.submit());
     this.body.append(...this.fields.parts.filter((part) => part !== null));

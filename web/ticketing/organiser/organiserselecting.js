@@ -9,17 +9,17 @@ import { make } from "./page.js";
 /** @param {HallPicker} picker @param {() => void} onSelected */
 export function selectingForm(picker, onSelected) {
   const section = choiceField("select-section", t("Section"), null, {});
-  const rows = textField("select-rows", t("Rows or tables"), "", { hint: t("Such as A, C-E. Empty for all.") });
-  const seats = textField("select-seats", t("Their seats"), "", { hint: t("Such as 1-4, 9. Empty for all.") });
+  const rows = textField("select-rows", t("Rows or tables"), "", { hint: t("For example: A, C-E. Leave empty for all.") });
+  const seats = textField("select-seats", t("Seat numbers"), "", { hint: t("For example: 1-4, 9. Leave empty for all.") });
   const message = make("p", { class: "message", role: "alert", hidden: true });
-  const element = make("form", { class: "stack", novalidate: true }, beside(section, rows, seats), message, make("div", { class: "row" }, make("button", { id: "select-named" }, t("Add to the selection"))));
+  const element = make("form", { class: "stack", novalidate: true }, beside(section, rows, seats), message, make("div", { class: "row" }, make("button", { id: "select-named" }, t("Add to selection"))));
   onSubmit(element, message, async () => {
     let chosen = picker.venue.sections.find(({ name }) => name === section.input.value)?.seats ?? [];
     for (const field of [rows, seats]) {
       const nameOf = (/** @type {typeof chosen[0]} */ seat) => (field === rows ? seat.row.name : seat.name);
       const [all, typed] = [[...new Set(chosen.map(nameOf))], field.read()];
       const named = typed === undefined ? all : namedIn(typed, all);
-      const meant = new Set(named ?? field.refuse(t("Not all of these are there. They go from {first} to {last}.", { first: all[0], last: all[all.length - 1] })));
+      const meant = new Set(named ?? field.refuse(t("Some of these do not exist. The range is {first} to {last}.", { first: all[0], last: all[all.length - 1] })));
       chosen = chosen.filter((seat) => meant.has(nameOf(seat)));
     }
     picker.select([...new Set([...picker.selected, ...chosen.map(({ label }) => label)])]);

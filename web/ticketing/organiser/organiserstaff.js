@@ -15,12 +15,12 @@ const STAFF_MAX = 200;
 
 /** In the grid's order. @type {[Right, string][]} */
 const RIGHTS = [
-  ["edit", t("Edit the event, its hall and its prices")],
-  ["orders", t("Find buyers, move and resend tickets")],
-  ["refunds", t("Take tickets back and refund")],
-  ["counter", t("Sell at the counter")],
-  ["doors", t("Let people in")],
-  ["figures", t("See the money")],
+  ["edit", t("Edit the event, seating plan and prices")],
+  ["orders", t("View orders, change seats and resend tickets")],
+  ["refunds", t("Cancel tickets and issue refunds")],
+  ["counter", t("Sell at the box office")],
+  ["doors", t("Check in tickets")],
+  ["figures", t("View sales reports")],
 ];
 
 /** @param {EditedEvent} event @param {string} who @returns {Promise<{user: string, name?: string}>} */
@@ -41,13 +41,13 @@ function find(event, who) {
 export function staffPart(event) {
   /** Of those who were found on this page. @type {Map<string, string>} */
   const found = new Map();
-  const nameOf = (/** @type {string} */ user) => event.office.people.find((one) => one.user === user)?.name ?? found.get(user) ?? user;
+  const nameOf = (/** @type {string} */ user) => event.office.people.find((one) => one.user === user)?.name ?? found.get(user) ?? t("Unnamed user {number}", { number: user.slice(0, 8) });
   const build = (/** @type {EventStaff} */ { user, may }, /** @type {string} */ id) => {
     const boxes = RIGHTS.map(([right, label]) => ({ right, ...tick(label, may.includes(right), { id: `${id}-${right}`, value: right }) }));
     const read = () => {
       const rights = boxes.filter(({ input }) => input.checked).map(({ right }) => right);
       if (rights.length === 0) {
-        throw new Mistake(boxes[0].input, t("Please tick what {name} may do, or remove them.", { name: nameOf(user) }));
+        throw new Mistake(boxes[0].input, t("Please choose at least one permission for {name}, or remove them.", { name: nameOf(user) }));
       }
       return { user, may: rights };
     };
@@ -55,12 +55,12 @@ export function staffPart(event) {
   };
   const fields = (/** @type {{staff?: EventStaff[]}} */ { staff = [] }) => {
     const rows = new FieldRows({ name: "staff", items: staff, adders: [], most: STAFF_MAX, build, keyOf: ({ user }) => user });
-    const who = textField("staff-who", t("Their mail address or number"), "");
+    const who = textField("staff-who", t("Recipient's email address or user ID"), "");
     const message = make("p", { id: "staff-found", class: "message", role: "alert", hidden: true });
     const add = async () => {
-      rows.rows.size < STAFF_MAX || who.refuse(t("This list has room for {most}.", { most: STAFF_MAX }));
+      rows.rows.size < STAFF_MAX || who.refuse(t("This list is limited to {most} entries.", { most: STAFF_MAX }));
       const { user, name } = await find(event, who.needed());
-      rows.list.querySelector(`[data-user="${user}"]`) && who.refuse(t("They are in the list already."));
+      rows.list.querySelector(`[data-user="${user}"]`) && who.refuse(t("This person is already on the list."));
       found.set(user, name ?? who.needed());
       const row = rows.add({ user, may: [] });
       row.dataset.user = user;
@@ -76,9 +76,9 @@ export function staffPart(event) {
         button.click();
       }
     });
-    const hint = make("p", { class: "hint" }, t("They find the event on their organiser's page. You and the managers may do everything."));
+    const hint = make("p", { class: "hint" }, t("Team members see the event on their organiser page. You and the managers have all permissions."));
     const read = () => {
-      who.read() && who.refuse(t("Please add this person first, or empty the field."));
+      who.read() && who.refuse(t("Please add this person first, or clear the field."));
       return { staff: rows.read() };
     };
     return { parts: [titled(t("Staff"), hint, rows.list, who.element, message, make("div", { class: "row" }, button))], read };

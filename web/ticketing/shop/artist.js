@@ -27,5 +27,5 @@ async function start() {
 
 startPage();
 void start()
-  .catch((error) => say(at("problem"), "error", ["not_found", "bad_request"].includes(codeOf(error)) ? t("There is no such artist.") : failureText(error)))
+  .catch((error) => say(at("problem"), "error", ["not_found", "bad_request"].includes(codeOf(error)) ? t("This artist was not found.") : failureText(error)))
   .finally(() => at("main").setAttribute("aria-busy", "false"));

@@ -84,9 +84,9 @@ export class Basket {
         this.paysHere = login.pays_here ?? false;
         if (hasAccount()) {
           at("buyer-mail").readOnly = true;
-          at("buyer-hint").textContent = t("The address is that of your account, and is changed there.");
+          at("buyer-hint").textContent = t("This is your account's email address. You can change it in your account.");
         } else if (isPassing()) {
-          at("buyer-hint").textContent = t("Without an account, only a mail leads you back to your tickets when this tab is closed.");
+          at("buyer-hint").textContent = t("Without an account, you need the link in our email to get back to your tickets after closing this tab.");
         }
         this.showAll();
       },
@@ -96,7 +96,7 @@ export class Basket {
     );
     this.clock = new Countdown({
       tick: (leftMs) => this.showClock(leftMs),
-      speak: (leftMs) => announce(t("{time} left to buy your seats", { time: spokenDuration(leftMs) })),
+      speak: (leftMs) => announce(t("{time} left to complete your order", { time: spokenDuration(leftMs) })),
     });
     at("clear").addEventListener("click", () => {
       this.picked.clear();
@@ -241,7 +241,7 @@ export class Basket {
 
   /** Why no seat can be chosen now, if so. */
   get whyNot() {
-    return this.stage === "closed" ? t("The sale has ended.") : this.isOpen ? "" : NOT_YET;
+    return this.stage === "closed" ? t("Ticket sales have ended.") : this.isOpen ? "" : NOT_YET;
   }
 
   /** Takes free seats that go together, or leaves chosen ones. @param {Seat[]} seats */
@@ -254,16 +254,16 @@ export class Basket {
       announce(this.whyNot);
     } else if (more.length === 0) {
       seats.forEach((one) => this.picked.delete(one.label));
-      announce(t("{seat} is no longer chosen.", { seat }));
+      announce(t("{seat} deselected.", { seat }));
     } else if (["mine", "ticket"].includes(this.marks().get(label) ?? "")) {
-      announce(t("{seat} is yours already.", { seat }));
+      announce(t("You already have {seat}.", { seat }));
     } else if (state !== "available") {
-      tell("info", { held: t("Somebody is buying that seat just now. It may come back."), sold: t("That seat is sold."), kept: t("That seat is not for sale.") }[state]);
+      tell("info", { held: t("This seat is in another customer's basket. It may become available again."), sold: t("This seat is sold."), kept: t("This seat is not for sale.") }[state]);
     } else if (this.ownCount + this.picked.size + more.length > this.seatsMax) {
-      tell("error", t("One buyer may have {count} seats.", { count: this.seatsMax }));
+      tell("error", t("The limit is {count} tickets per customer.", { count: this.seatsMax }));
     } else {
       more.forEach((one) => this.picked.add(one.label));
-      announce(t("{seat} chosen. {number} in all.", { seat, number: this.picked.size }));
+      announce(t("{seat} selected. {number} in total.", { seat, number: this.picked.size }));
     }
     this.changed();
   }
@@ -318,7 +318,7 @@ export class Basket {
     const owned = this.marks();
     const taken = lost.filter((label) => !owned.has(label));
     if (taken.length > 0) {
-      tell("error", t("No longer free: {seats}.", { seats: this.seatsText(taken) }));
+      tell("error", t("No longer available: {seats}.", { seats: this.seatsText(taken) }));
     }
     this.changed();
   }
@@ -326,7 +326,7 @@ export class Basket {
   /** The server ended a hold. @param {string} holdId */
   holdExpired(holdId) {
     if (this.holds.delete(holdId)) {
-      tell("error", t("Your time ran out and the seats went back on sale."));
+      tell("error", t("Your reservation has expired and the seats are back on sale."));
       this.changed();
     }
   }
@@ -354,7 +354,7 @@ export class Basket {
         /** @type {SpacegridError} */ (error).detail?.seats?.forEach((label) => this.picked.add(label));
       } else if (codeOf(error) === "code_unknown") {
         this.code = "";
-        say(at("price-code-message"), "info", t("No code is used."));
+        say(at("price-code-message"), "info", t("No promo code applied."));
       } else if (codeOf(error) === "waiting_room_required") {
         this.onNotAdmitted();
       }
@@ -374,7 +374,7 @@ export class Basket {
     this.changed();
     void this.readPrices([hold]);
     this.hall.map.goTo(this.choice.seatsOf(hold.seats).flatMap((seat) => seat.row.seats));
-    announce(t("Held for you: {seats}.", { seats: this.seatsText(hold.seats) }));
+    announce(t("Reserved for you: {seats}.", { seats: this.seatsText(hold.seats) }));
     at(this.paysHere ? "confirm" : "payment").focus();
   }
 
@@ -393,17 +393,17 @@ export class Basket {
   /** @param {unknown} error @param {Wish} [wish] */
   refusal(error, wish) {
     if (error instanceof SeatTaken) {
-      return t("Already taken: {seats}. Nothing was held; please choose again.", { seats: this.seatsText(error.seats) });
+      return t("No longer available: {seats}. Nothing was reserved. Please choose again.", { seats: this.seatsText(error.seats) });
     }
     const { available = 0, has, limit } = (error instanceof SpacegridError && error.detail) || {};
     if (codeOf(error) === "not_enough_seats") {
       const isPicky = wish && "quantity" in wish && available >= wish.quantity;
-      return isPicky ? t("There are not so many free seats of that kind. Try another price or section.") : t("Not so many are left: {count} seats are free.", { count: available });
+      return isPicky ? t("Not enough seats match your choice. Try another price or section.") : t("Only {count} seats are left.", { count: available });
     }
     if (codeOf(error) === "too_many_seats") {
-      return t("One buyer may have {count} seats; you have {number}.", { count: limit ?? this.seatsMax, number: has ?? this.ownCount });
+      return t("The limit is {count} tickets per customer, and you already have {number}, including any that you transferred.", { count: limit ?? this.seatsMax, number: has ?? this.ownCount });
     }
-    return codeOf(error) === "on_sale_closed" && this.stage === "early" ? t("The sale has not begun yet.") : failureText(error);
+    return codeOf(error) === "on_sale_closed" && this.stage === "early" ? t("Ticket sales have not started yet.") : failureText(error);
   }
 
   /** @param {Event} submit */
@@ -434,7 +434,7 @@ export class Basket {
       }
       at("payment").value = "";
       this.tabs.postMessage("bought");
-      tell("good", t("Bought. Your tickets are below."));
+      tell("good", t("Thank you for your order. Your tickets are below."));
       this.changed();
       at("tickets-title").focus();
     } catch (error) {
@@ -443,7 +443,7 @@ export class Basket {
       if (["hold_expired", "hold_not_found"].includes(codeOf(error))) {
         await this.load();
         if (wanted.every((label) => this.marks().get(label) === "ticket")) {
-          tell("good", t("You have bought them already. Your tickets are below."));
+          tell("good", t("You have already bought these seats. Your tickets are below."));
         }
       }
     } finally {
@@ -456,11 +456,11 @@ export class Basket {
   async pay() {
     at("confirm").disabled = true;
     this.isTaking = true;
-    tell("info", t("You are taken to the payment page…"));
+    tell("info", t("Taking you to the payment page…"));
     try {
       if (!(await this.till?.pay())) {
         await this.load();
-        tell("error", t("You changed your seats elsewhere. Please look at the sum, and pay again."));
+        tell("error", t("Your basket was changed in another window. Please check the total and try again."));
       }
     } catch (error) {
       tell("error", this.refusal(error));
@@ -480,7 +480,7 @@ export class Basket {
     try {
       await grid.call("leave_seats", { event_id: this.eventId, hold_id, seats }, { key: `leave-${hold_id}-${all.indexOf(label)}` });
       this.tabs.postMessage("given back");
-      announce(t("{seat} is back on sale.", { seat: this.seatsText(seats) }));
+      announce(t("{seat} was removed from your basket.", { seat: this.seatsText(seats) }));
     } catch (error) {
       tell("error", this.refusal(error));
     } finally {
@@ -501,7 +501,7 @@ export class Basket {
         this.holds.delete(holdId);
       }
       this.tabs.postMessage("given back");
-      tell("info", t("The seats are back on sale."));
+      tell("info", t("Your basket is now empty."));
     } catch (error) {
       tell("error", this.refusal(error));
       void this.load();
@@ -534,7 +534,7 @@ export class Basket {
     show(at("next-bar"), seats.length > 0);
     at("next-total").textContent = [t("{count} seats", { count: seats.length }), ...(total ? [money(total)] : [])].join(" · ");
     at("next-seats").textContent = this.seatsText(seats);
-    at("next").textContent = this.picked.size > 0 ? t("Hold") : this.isFormSeen ? t("Order and pay") : t("Continue");
+    at("next").textContent = this.picked.size > 0 ? t("Reserve now") : this.isFormSeen ? t("Order and pay") : t("Continue");
     at("next").disabled = this.picked.size > 0 && at("hold").disabled;
     show(at("next-clock"), this.picked.size === 0);
   }
@@ -563,7 +563,7 @@ export class Basket {
     const { total, seats } = this.choice;
     const lines = grouped(seats, (seat) => (seat.row.kind === "seats" ? seat : seat.row));
     fillSeats(at("picked"), lines.map((some) => seatLine({ name: seatsWords(some), seats: some, price: this.choice.totalOf(some), leave: () => this.toggle(some) })));
-    at("hold").textContent = total ? t("Hold {count} seats for {money}", { count: this.picked.size, money: money(total) }) : t("Hold these seats");
+    at("hold").textContent = total ? t("Reserve {count} seats for {money}", { count: this.picked.size, money: money(total) }) : t("Reserve these seats");
     // A code may buy before the sale begins; the grid knows which.
     at("hold").disabled = at("best").disabled = this.stage === "early" && this.code === "";
   }
@@ -585,7 +585,7 @@ export class Basket {
     show(at("picked-part"), this.picked.size > 0);
     show(at("held-part"), holds.length > 0);
     show(at("basket-empty"), this.picked.size === 0 && holds.length === 0);
-    at("basket-empty").textContent = this.whyNot || t("Choose seats on the map, or let us find the best ones.");
+    at("basket-empty").textContent = this.whyNot || t("Choose seats on the seating plan, or let us find the best available.");
     show(at("best-part"), this.whyNot === "");
     this.showPicked();
     this.showHeld();

@@ -49,7 +49,7 @@ export class BestForm {
     const quantity = Number(at("quantity").value);
     const wheelchairs = at("wheelchairs-part").hidden ? 0 : Number(at("wheelchairs").value);
     if (!Number.isInteger(quantity) || quantity < 1 || quantity > QUANTITY_MAX) {
-      throw new Said(t("Please enter how many seats."));
+      throw new Said(t("Please enter the number of tickets."));
     }
     const { prices } = this;
     const price = prices.find(({ amount }) => amount === at("best-price").value);

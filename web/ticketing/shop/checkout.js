@@ -58,9 +58,9 @@ export class PaymentPage {
     } else if (order.stage === "paid" || order.stage === "promised") {
       location.assign(BACK);
     } else if (begun.from_wallet && !order.from_wallet) {
-      this.onNone(t("There is less money in your wallet than that. Nothing was taken: please look at the sum, and pay again."));
+      this.onNone(t("Your wallet balance is too low. You have not been charged. Please check the amount and try again."));
     } else {
-      this.onNone(t("There is no payment page just now, and nothing was taken. Please try again in a moment."));
+      this.onNone(t("The payment page is unavailable right now. You have not been charged. Please try again in a moment."));
     }
   }
 }

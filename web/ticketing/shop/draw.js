@@ -69,16 +69,16 @@ export async function checkDraw(eventId, { commitment, own, onProgress }) {
   const must = (/** @type {boolean} */ isSo, /** @type {string} */ otherwise) => isSo || wrong.push(otherwise);
 
   const secret = bytesOf(room.secret ?? "");
-  must(sealOf(room.secret ?? "") === commitment, t("The secret is not the one that was sealed before the draw."));
+  must(sealOf(room.secret ?? "") === commitment, t("The secret does not match the fingerprint published before the draw."));
   const isWhole = rows.length === room.early && rows.every((row, index) => row.number === index);
-  must(isWhole, t("The list has gaps."));
-  must(own === null || rows[own.number]?.pseudonym === own.pseudonym, t("You are not in the list."));
+  must(isWhole, t("The list is incomplete."));
+  must(own === null || rows[own.number]?.pseudonym === own.pseudonym, t("You are not on the list."));
   const digest = rows.reduce((before, row) => sha256(before, bytesOf(row.pseudonym)), new Uint8Array(32));
   must(digitsOf(digest) === room.list_digest, t("The list was changed after it was closed."));
   const event = bytesOf(eventId.replaceAll("-", ""));
   const seed = hash("spacegrid room seed", secret, bytesOf(room.entropy ?? ""), digest, event);
-  must(digitsOf(seed) === room.seed, t("The order was not drawn from the secret, the chance and the list."));
+  must(digitsOf(seed) === room.seed, t("The order does not follow from the secret, the random value and the list."));
   const isDrawn = drawn(seed, rows).every((number, rank) => rows[number]?.rank === rank);
-  must(isDrawn, t("Somebody has a place that was not drawn."));
+  must(isDrawn, t("A participant has a position that does not match the draw."));
   return { people: rows.length, wrong };
 }

@@ -10,11 +10,12 @@
 import { t } from "./language.js";
 import { askAddress } from "./about.js";
 import { at, codeOf, failureText, grid, idInAddress, say, setTitle, show, startPage } from "./page.js";
-import { when } from "./times.js";
+import { hasEnded, when } from "./times.js";
 import { Basket } from "./basket.js";
 import { BestForm } from "./bestform.js";
 import { freeWords, HallView } from "./hallview.js";
-import { phaseOf, pricesIn, showBadge, showSale, stageOf } from "./salestate.js";
+import { openDeadlines, policyText } from "./returnpolicy.js";
+import { phaseOf, pricesIn, showBadge, showSale, stageOf, write } from "./salestate.js";
 
 const LAYOUT_DEADLINE_MS = 60_000;
 /** All who watch hear of an edit at once: they ask for the hall over so long. */
@@ -38,6 +39,8 @@ let drawn = "";
 /** What the shown prices are taken from. @type {{of: Show | null, phase?: PhasePrices}} */
 let pricing = { of: null };
 let isCancelled = false;
+/** @type {SaleRules | null} */
+let saleRules = null;
 /** What the rules said of a move and of the hall's clocks when the event was read for them. */
 let shownTiming = "";
 /** @type {WaitingRoom | null} */
@@ -82,7 +85,7 @@ function showCancelled(reason) {
   at("main").classList.add("cancelled");
   at("on-sale").textContent = "";
   show(at("phase"), false);
-  say(at("missing"), "error", [t("This event is cancelled."), reason, t("Whoever has paid here gets the money back automatically.")].filter(Boolean).join(" "));
+  say(at("missing"), "error", [t("This event is cancelled."), reason, t("Tickets paid for on this site are refunded automatically.")].filter(Boolean).join(" "));
 }
 
 /** Shows the prices that hold now by what an edit says. @param {Show | null} of */
@@ -101,6 +104,11 @@ function tick() {
   if (event && !isCancelled) {
     showSale(event, pricing.phase, drawn !== "" && hall.venue.available === 0);
     const stage = stageOf(event);
+    told?.draft && showBadge(t("Draft"), "");
+    show(at("draft"), Boolean(told?.draft));
+    show(at("tickets-expired"), hasEnded(event.starts_at, told?.about.ends_at, grid.serverNow()));
+    const policy = saleRules && stage !== "closed" ? policyText(openDeadlines(saleRules, event.starts_at, grid.serverNow()), event.time_zone) : "";
+    [at("return-policy"), at("return-policy-due")].forEach((element) => write(element, policy));
     show(at("available"), stage !== "closed");
     basket.setStage(stage);
   }
@@ -217,7 +225,7 @@ async function readEvent() {
     const read = await grid.get(`/v1/events/${eventId}`);
     event = { ...read, off_sale_at: read.show?.off_sale_at, ...(told && told.version > (read.show?.version ?? 0) ? termsOf(told) : {}) };
   } catch (error) {
-    say(at("missing"), "error", codeOf(error) === "bad_request" ? t("This is not the address of an event.") : failureText(error));
+    say(at("missing"), "error", codeOf(error) === "bad_request" ? t("This event was not found.") : failureText(error));
     event || showBadge(t("Not found"), "");
     return false;
   }
@@ -230,6 +238,7 @@ async function readEvent() {
 
 /** Takes in that the event is cancelled, moved or told by other clocks. @param {SaleRules | null} rules */
 async function takeRules(rules) {
+  saleRules = rules ?? {};
   if (rules?.cancelled) {
     showCancelled(rules.cancelled.reason);
   }

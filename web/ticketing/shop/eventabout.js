@@ -41,9 +41,9 @@ function pictures({ name, about: { pictures: ids = [] } }) {
 /** @param {Show} show */
 function priceNote({ billing: { tax = "0" }, fee }) {
   const notes = [
-    t("All prices are final: nothing is added when you pay."),
-    Number(tax) > 0 && t("They contain {percent} tax.", { percent: percentText(tax) }),
-    fee && Number(fee.amount) > 0 && t("Each ticket's price contains a fee of {money}.", { money: money(fee) }),
+    t("Prices include all taxes and fees."),
+    Number(tax) > 0 && t("The tax rate is {percent}.", { percent: percentText(tax) }),
+    fee && Number(fee.amount) > 0 && t("Each ticket includes a booking fee of {money}.", { money: money(fee) }),
   ];
   return notes.filter(Boolean).join(" ");
 }
@@ -55,10 +55,10 @@ function facts(show, zone) {
   /** @type {[string, string | null | undefined][]} */
   const all = [
     [t("Doors open"), time(doors)],
-    [t("Beginning"), time(show.starts_at)],
-    [t("Expected end"), time(end)],
+    [t("Starts"), time(show.starts_at)],
+    [t("Ends around"), time(end)],
     [t("Age"), age ? t("Age {years} and over", { years: age }) : ""],
-    [t("Where"), [show.venue, address].filter(Boolean).join("\n")],
+    [t("Venue"), [show.venue, address].filter(Boolean).join("\n")],
     [t("Sold by"), show.billing.issuer?.name],
   ];
   const pairs = all.flatMap(([name, text]) => (text ? [make("div", {}, make("dt", { class: "label" }, name), make("dd", { class: "written", dir: "auto" }, text))] : []));
@@ -75,7 +75,7 @@ function artistPart({ artist_id: id, about: { name, genre, biography, picture } 
     t("Artist"),
     make("a", { class: "told-artist", href: `/artist/${id}` }, cover(name, picture), words),
     begin ? make("p", { dir: "auto" }, begin) : null,
-    ...(next.length > 0 ? [make("h3", {}, t("Also on")), make("ul", { class: "dates" }, ...next)] : []),
+    ...(next.length > 0 ? [make("h3", {}, t("More events")), make("ul", { class: "dates" }, ...next)] : []),
   );
 }
 

@@ -43,16 +43,16 @@ function standOf(line) {
     return { text: t("Cancelled"), kind: "muted" };
   }
   if (isPast(line) || hasCome(line.card.off_sale_at)) {
-    return { text: t("No longer on sale"), kind: "muted" };
+    return { text: t("Sales ended"), kind: "muted" };
   }
   if (!hasCome(opens)) {
     const hasDate = Date.parse(opens) < Date.parse(line.starts_at);
-    return { text: t("Not on sale yet"), kind: "", note: hasDate ? t("Sale begins: {time}", { time: when(opens, line.time_zone) }) : "", isToHave: true };
+    return { text: t("Not on sale yet"), kind: "", note: hasDate ? t("On sale from {time}", { time: when(opens, line.time_zone) }) : "", isToHave: true };
   }
   if (available === 0) {
-    return { text: held > 0 ? t("None free just now") : t("Sold out"), kind: "bad" };
+    return { text: held > 0 ? t("Currently unavailable") : t("Sold out"), kind: "bad" };
   }
-  return available <= FEW * (available + held + sold) ? { text: t("Few left"), kind: "few", isToHave: true } : { text: t("On sale"), kind: "good", isToHave: true };
+  return available <= FEW * (available + held + sold) ? { text: t("Few tickets left"), kind: "few", isToHave: true } : { text: t("On sale"), kind: "good", isToHave: true };
 }
 
 /** @param {Line} line */

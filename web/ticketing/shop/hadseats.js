@@ -34,8 +34,8 @@ export class HadSeats {
     });
     const [held, bought] = ["mine", "ticket"].map((kind) => seatsWords(lost.filter(({ mark }) => mark === kind).map(({ seat }) => seat)));
     return [
-      held && t("The organiser has taken out seats that were held for you: {seats}. That hold has ended, and anything that you paid for it comes back. Please choose again.", { seats: held }),
-      bought && t("The organiser has taken out seats that you have tickets for: {seats}. You get other seats or your money back; your tickets' page says which.", { seats: bought }),
+      held && t("The organiser has removed seats that you had reserved: {seats}. Your reservation is cancelled, and any payment will be refunded. Please choose other seats.", { seats: held }),
+      bought && t("The organiser has removed seats that you have tickets for: {seats}. You will get other seats or a refund. See your tickets for details.", { seats: bought }),
     ].filter(Boolean);
   }
 }

@@ -49,12 +49,12 @@ export class Holding {
       const { total, available = 0 } = /** @type {{total?: Money, available?: number}} */ (error.detail ?? {});
       if (codeOf(error) === "price_changed" && total && wish.total) {
         const sums = { money: money(total), before: money(wish.total) };
-        const title = wish.code ? t("The price with your code") : t("The price has changed");
-        const isWanted = await isAgreed(title, t("These seats cost {money} in all, not {before}. Nothing is held yet.", sums), t("Hold for {money}", { money: sums.money }));
+        const title = wish.code ? t("Price with your promo code") : t("The price has changed");
+        const isWanted = await isAgreed(title, t("These seats cost {money} in total instead of {before}. Nothing is reserved yet.", sums), t("Reserve for {money}", { money: sums.money }));
         return isWanted ? this.take({ ...wish, total }, swaps) : null;
       }
       if (codeOf(error) === "not_enough_seats" && "quantity" in wish && !wish.apart && wish.quantity > 1 && available >= wish.quantity) {
-        const isWanted = await isAgreed(t("Sit apart?"), t("There are not so many seats side by side."), t("Find seats apart"));
+        const isWanted = await isAgreed(t("Sit separately?"), t("There are not enough seats next to each other."), t("Find separate seats"));
         return isWanted ? this.take({ ...wish, apart: true }, swaps) : null;
       }
       if (error instanceof SeatTaken && "seats" in wish && swaps > 0) {

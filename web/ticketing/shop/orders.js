@@ -8,8 +8,9 @@
 import { onNews } from "./bell.js";
 import { offerCode, readPerson } from "./buyer.js";
 import { PaymentPage } from "./checkout.js";
+import { confirmLatest, notePaid, setBuyer } from "./confirmation.js";
 import { attempt } from "./forms.js";
-import { description, goToRegister, hasLogin, isByLink, isKnown, isPassing, offersAccounts, onSession, ownName } from "./identity.js";
+import { description, goToLogin, goToRegister, hasAccount, hasLogin, isByLink, isKnown, isPassing, offersAccounts, onSession, ownName } from "./identity.js";
 import { t } from "./language.js";
 import { earlierNumbers } from "./numbers.js";
 import { isOpen, offersOf, showOffers } from "./offers.js";
@@ -17,13 +18,13 @@ import { at, announce, Countdown, duration, failureText, grid, make, onOld, say,
 import { offerNumber, seatName } from "./paying.js";
 import { pocketOf } from "./pocket.js";
 import { isGone, isWaiting, pastRow, stageNews, waitingRow } from "./purchases.js";
+import { withTerms } from "./returning.js";
 import { mayHaveInvoice, openInvoice } from "./ticketinvoice.js";
-import { forPocket, outingCard, shareNow } from "./tickets.js";
+import { expiredCard, forPocket, outingCard, sharesNow } from "./tickets.js";
+import { hasEnded } from "./times.js";
 import { hideTickets, keepTickets, showKept, startUnplugged } from "./unplugged.js";
 
 const LIST_LIMIT = 1_000;
-/** A ticket is of no use so long after the beginning. */
-const EVENT_MS_MAX = 12 * 3_600_000;
 /** How often it is looked for what nobody tells the page: of earlier numbers, offers, and all of whoever came by a link. */
 const READ_PERIOD_MS = 15_000;
 /** The same where there is nothing of that: events are many, and what is kept for the door has an age. */
@@ -67,17 +68,17 @@ function eventOf(id) {
   return known;
 }
 
-/** @param {Order} order */
-async function offersInvoice(order) {
-  const id = order.event_id;
-  if (order.stage === "paid" && !shows.has(id) && (await eventOf(id))[0].show) {
-    shows.set(id, shows.get(id) ?? grid.get(`/v1/shows/one?event_id=${id}`).catch(() => null));
-  }
-  return mayHaveInvoice(order, await shows.get(id));
+/** @param {EventDescription} event */
+function showOf({ event_id: id, show: card }) {
+  card && shows.set(id, shows.get(id) ?? grid.get(`/v1/shows/one?event_id=${id}`).catch(() => null));
+  return shows.get(id);
 }
 
-/** @param {EventDescription} event */
-const isOver = (event) => Date.parse(event.starts_at) + EVENT_MS_MAX < grid.serverNow();
+/** @param {Order} order */
+const offersInvoice = async (order) => order.stage === "paid" && mayHaveInvoice(order, await showOf((await eventOf(order.event_id))[0]));
+
+/** Reads an event's own end only once it could be over. @param {EventDescription} event */
+const hasPassed = async (event) => hasEnded(event.starts_at, null, grid.serverNow()) && hasEnded(event.starts_at, (await showOf(event))?.about.ends_at, grid.serverNow());
 
 /** All that stands under one number. @param {Spacegrid} client @returns {Promise<Holdings>} */
 async function holdingsOf(client) {
@@ -128,25 +129,24 @@ async function withPicture(ticket) {
 /** @param {Ticket} a @param {Ticket} b */
 const bySeat = (a, b) => a.seat.localeCompare(b.seat, undefined, { numeric: true });
 
-/** Events to come that the visitor has tickets for, or had until they were cancelled; the next first. @param {Holdings} holdings */
+/** Events that the visitor has tickets for, or had until they were cancelled; the earliest first. @param {Holdings} holdings */
 async function outingsOf({ tickets, orders: all }) {
   tickets.forEach((ticket) => seen.add(ticket.event_id));
   const ids = new Set([...seen, ...all.filter((order) => order.stage === "paid").map((order) => order.event_id)]);
   const found = [...ids].map(async (id) => {
     const [event, rules] = await eventOf(id);
-    if (isOver(event)) {
-      return [];
-    }
-    const own = await Promise.all(tickets.filter((ticket) => ticket.event_id === id).sort(bySeat).map(withPicture));
+    const isOver = await hasPassed(event);
+    const held = tickets.filter((ticket) => ticket.event_id === id).sort(bySeat);
+    const own = await withTerms(isOver ? held : await Promise.all(held.map(withPicture)));
     const isOfCounter = all.some((order) => order.event_id === id && order.counter);
-    return own.length > 0 || rules.cancelled ? [{ event, rules, tickets: own, isOfCounter }] : [];
+    return own.length > 0 || (rules.cancelled && !isOver) ? [{ event, rules, tickets: own, isOfCounter, isOver }] : [];
   });
   return (await Promise.all(found)).flat().sort((a, b) => Date.parse(a.event.starts_at) - Date.parse(b.event.starts_at));
 }
 
 /** Pays for the seats of a declined payment once more. @param {Order} order */
 async function tryAgain({ event_id, order_id, total, from_wallet }) {
-  say(at("said"), "info", t("You are taken to the payment page…"));
+  say(at("said"), "info", t("Taking you to the payment page…"));
   const wanted = { event_id, hold_id: order_id, ...(from_wallet ? { from_wallet } : {}) };
   // Seats that an earlier number holds are not this one's to pay for.
   if (!orders.has(order_id) || !(await paymentPage.open(wanted, total))) {
@@ -189,13 +189,13 @@ function onDone(text) {
   lookSoon();
 }
 
-/** @param {Outing[]} outings @param {Named[]} all @param {boolean} isPartial */
-function draw(outings, all, isPartial) {
+/** @param {Outing[]} outings @param {Outing[]} past @param {Named[]} all @param {boolean} isPartial */
+function draw(outings, past, all, isPartial) {
   const waiting = all.filter(({ order }) => isWaiting(order));
   const ends = waiting.map(({ order }) => order.pay_until ?? "").filter((end) => Date.parse(end) > grid.serverNow());
   clock.at = ends.sort()[0] ?? null;
   // What is open or has the focus stays so while nothing changes; how many seats are free is not shown.
-  const now = JSON.stringify([outings, outings.map(shareNow), all, ends, isPartial], (name, value) => (name === "client" || name === "sections" ? undefined : value));
+  const now = JSON.stringify([outings, past, outings.map(sharesNow), all, ends, isPartial], (name, value) => (name === "client" || name === "sections" ? undefined : value));
   if (now === shownAs) {
     return;
   }
@@ -204,9 +204,13 @@ function draw(outings, all, isPartial) {
   at("past").replaceChildren(...all.filter(({ order }) => !isWaiting(order)).map(paymentRow));
   at("events").replaceChildren(...outings.map((outing) => outingCard(outing, { forms, onDone })));
   at("events").setAttribute("aria-busy", "false");
+  at("expired").replaceChildren(...past.map(expiredCard));
+  show(at("expired-part"), past.length > 0);
+  confirmLatest(all);
   show(at("waiting"), waiting.length > 0);
   show(at("past-part"), at("past").children.length > 0);
   show(at("nothing"), !isPartial && outings.length === 0 && waiting.length === 0);
+  show(at("elsewhere"), !at("nothing").hidden && past.length + all.length === 0);
 }
 
 /** @param {Outing} outing */
@@ -225,11 +229,12 @@ async function look() {
   const unreachable = await unreachableEvents(holdings, owner);
   unreachable.forEach((id) => seen.delete(id));
   holdings.orders = holdings.orders.filter((order) => !unreachable.has(order.event_id));
-  const [outings, all] = await Promise.all([outingsOf(holdings), named(holdings.orders)]);
+  const [ever, all] = await Promise.all([outingsOf(holdings), named(holdings.orders)]);
   if (number !== looks) {
     return;
   }
-  draw(outings, all, holdings.isPartial);
+  const outings = ever.filter(({ isOver }) => !isOver);
+  draw(outings, ever.filter(({ isOver }) => isOver).reverse(), all, holdings.isPartial);
   outings.forEach(watchRules);
   showOffers(holdings.offers, async () => lookSoon());
   say(at("problem"), "info", "");
@@ -266,6 +271,7 @@ function take(order) {
   const before = orders.get(order.order_id)?.stage;
   paymentPage.hear(order);
   if (before !== undefined && before !== order.stage && !order.replaced_by) {
+    order.stage === "paid" && notePaid(order);
     sayForNow(at("said"), ...stageNews(order));
   }
   events.delete(order.event_id);
@@ -312,7 +318,7 @@ function watch() {
       if (type === "own_order_changed") {
         take(/** @type {OrderChanged} */ (data).order);
       } else if (type === "ticket_came") {
-        onDone(t("You got a ticket: {seat}.", { seat: seatName(/** @type {TicketCame} */ (data).seat) }));
+        onDone(t("You received a ticket: {seat}.", { seat: seatName(/** @type {TicketCame} */ (data).seat) }));
       }
     },
     onError: (error) => say(at("problem"), "error", failureText(error)),
@@ -325,14 +331,15 @@ function stop() {
   looks += 1;
   clearTimeout(looking);
   hideTickets();
-  [at("waiting"), at("offers-part"), at("past-part"), at("earlier-part"), at("number-part")].forEach((part) => show(part, false));
+  [at("confirmation"), at("expired-part"), at("waiting"), at("offers-part"), at("past-part"), at("earlier-part"), at("number-part")].forEach((part) => show(part, false));
 }
 
 async function start() {
   startPage();
   offerNumber();
   at("to-register").addEventListener("click", goToRegister);
-  const showCode = offerCode(() => sayForNow(at("said"), "good", t("Confirmed. Your tickets are on their way to you by mail.")));
+  at("elsewhere-login").addEventListener("click", goToLogin);
+  const showCode = offerCode(() => sayForNow(at("said"), "good", t("Your email address is confirmed.")));
   await startUnplugged();
   if (!(await isKnown())) {
     at("events").setAttribute("aria-busy", "false");
@@ -343,10 +350,12 @@ async function start() {
   // They may have paid in another tab, or in their bank's app.
   document.addEventListener("visibilitychange", () => document.hidden || lookAgain());
   forms = [...forms, ...((await description()).passes ?? [])];
+  show(at("elsewhere-login"), !hasAccount() && (await offersAccounts()));
   const showPerson = (/** @type {Person} */ person) => {
+    setBuyer(person);
     showCode(isByLink() ? {} : person);
     const mail = person.mail ?? person.new_mail ?? "";
-    say(at("mail-unknown"), "error", person.mail_unknown ? t("Nobody gets our mails at {mail}: there is no such address. Is it written right?", { mail }) : "");
+    say(at("mail-unknown"), "error", person.mail_unknown ? t("We could not deliver our email to {mail}. Please check the address for typos.", { mail }) : "");
   };
   readPerson().then(showPerson, () => {
     // Tickets are shown without it.

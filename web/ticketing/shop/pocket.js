@@ -3,7 +3,7 @@
  * as long as the login does, unless the visitor wants them kept.
  */
 /**
- * @typedef {{ticket_id: string, seat: string, code: string, name?: string, picture?: string, group?: string | null, warning?: string}} KeptTicket
+ * @typedef {{ticket_id: string, seat: string, kind?: import("./calls.js").RowKind, code: string, name?: string, picture?: string, group?: string | null, warning?: string}} KeptTicket
  * @typedef {{event_id: string, name: string, place: string, starts_at: string, time_zone?: string, is_cancelled: boolean,
  *   tickets: KeptTicket[]}} KeptEvent
  * @typedef {{owner: string, at: string, events: KeptEvent[]}} Pocket

@@ -5,14 +5,14 @@ import { askAddress } from "./about.js";
 import { t } from "./language.js";
 import { show as shown } from "./money.js";
 import { grid, make } from "./page.js";
-import { payAt, seatName, wordsFor } from "./paying.js";
+import { orderNumber, payAt, seatName, wordsFor } from "./paying.js";
 import { moment } from "./times.js";
 
 /** @type {Record<Stage, [kind: string, text: string]>} */
 const STAGES = {
-  opening: ["", t("Being prepared")],
-  open: ["", t("Payment begun")],
-  promised: ["", t("With your bank")],
+  opening: ["", t("Preparing payment")],
+  open: ["", t("Awaiting payment")],
+  promised: ["", t("Payment pending")],
   paid: ["good", t("Paid")],
   declined: ["bad", t("Declined")],
   lapsed: ["muted", t("Not paid")],
@@ -20,19 +20,19 @@ const STAGES = {
 };
 /** @type {RefundWords<(money: string) => string>} */
 const MONEY_BACK = {
-  under_way: (money) => t("{money} is on its way back", { money }),
-  "under_way with_bank": (money) => t("{money} is on its way back: your bank has it, which may take some days", { money }),
-  "under_way no_funds": (money) => t("{money} waits for the organiser's payment provider, and is sent to you as soon as possible", { money }),
-  "under_way to_wallet": (money) => t("{money} is on its way into your wallet", { money }),
-  "under_way disputed": (money) => t("{money} waits until your bank has decided", { money }),
-  sent: (money) => t("{money} went back", { money }),
-  "sent to_wallet": (money) => t("{money} is in your wallet", { money }),
-  "sent elsewhere": (money) => t("{money} was sent back by the organiser", { money }),
-  "sent disputed": (money) => t("{money} was taken back by your bank", { money }),
-  "sent by_hand": (money) => t("{money} was paid back to you by the organiser", { money }),
-  failed: (money) => t("{money} could not go back yet. The organiser is told", { money }),
-  "failed at_counter": (money) => t("{money} is yours: you get it back at the counter", { money }),
-  "failed came_back": (money) => t("{money} came back from your bank. The organiser is told", { money }),
+  under_way: (money) => t("Refund of {money} in progress", { money }),
+  "under_way with_bank": (money) => t("Refund of {money} sent. Your bank may need a few days", { money }),
+  "under_way no_funds": (money) => t("Refund of {money} delayed at the organiser's payment provider. It will be sent as soon as possible", { money }),
+  "under_way to_wallet": (money) => t("Refund of {money} to your wallet in progress", { money }),
+  "under_way disputed": (money) => t("Refund of {money} on hold until the payment dispute is resolved", { money }),
+  sent: (money) => t("{money} refunded", { money }),
+  "sent to_wallet": (money) => t("{money} refunded to your wallet", { money }),
+  "sent elsewhere": (money) => t("{money} refunded by the organiser", { money }),
+  "sent disputed": (money) => t("{money} charged back by your bank", { money }),
+  "sent by_hand": (money) => t("{money} refunded directly by the organiser", { money }),
+  failed: (money) => t("Refund of {money} failed. The organiser has been notified", { money }),
+  "failed at_counter": (money) => t("Collect your refund of {money} at the box office", { money }),
+  "failed came_back": (money) => t("Your bank rejected the refund of {money}. The organiser has been notified", { money }),
 };
 
 /** Whether its seats are held for another try. @param {Order} order */
@@ -48,32 +48,32 @@ const note = (/** @type {string} */ text) => make("span", { class: "hint note" }
 
 /** What whoever waits for a payment should know, and can do. @param {Order} order @param {() => void} tryAgain @returns {(HTMLElement | null)[]} */
 function nextSteps({ event_id, stage, url, pay_until, total }, tryAgain) {
-  const until = pay_until ? note(t("Your seats are held until {time}.", { time: moment(pay_until, grid.serverNow()) })) : null;
+  const until = pay_until ? note(t("Your seats are reserved until {time}.", { time: moment(pay_until, grid.serverNow()) })) : null;
   if (stage === "opening") {
-    return [note(t("The payment page opens in a moment."))];
+    return [note(t("The payment page will open in a moment."))];
   }
   if (stage === "promised") {
-    return [note(t("You have done all you can. Your bank takes its time.")), until];
+    return [note(t("Your bank is still processing the payment. You do not need to do anything.")), until];
   }
   if (stage === "open") {
     const isOver = Date.parse(pay_until ?? "") <= grid.serverNow();
-    const way = url && !isOver ? make("a", { class: "button", href: payAt(url, "/orders") }, t("To the payment page")) : null;
-    return [note(t("If you have paid, your tickets come by themselves in a moment.")), isOver ? note(t("The time to pay is over.")) : until, way];
+    const way = url && !isOver ? make("a", { class: "button", href: payAt(url, "/orders") }, t("Continue to payment")) : null;
+    return [note(t("If you have already paid, your tickets will appear here in a moment.")), isOver ? note(t("The payment deadline has passed.")) : until, way];
   }
   return [
-    make("span", { class: "note" }, t("Nothing was taken. Your seats are held for another try:"), " ", make("strong", { class: "time", "data-until": pay_until ?? "" }, "…")),
+    make("span", { class: "note" }, t("You have not been charged. Your seats stay reserved so that you can try again:"), " ", make("strong", { class: "time", "data-until": pay_until ?? "" }, "…")),
     make("button", { type: "button", class: "primary", "data-person": "click", click: tryAgain }, t("Try again: order and pay {money}", { money: shown(total) })),
     make("a", { class: "button", href: `/event/${event_id}` }, t("Change seats")),
   ];
 }
 
 /** @param {Order} order */
-const askAbout = ({ event_id, order_id: id }) => make("a", { class: "ask", href: askAddress({ kind: "order", id, event_id }) }, t("Ask about this"));
+const askAbout = ({ event_id, order_id: id }) => make("a", { class: "ask", href: askAddress({ kind: "order", id, event_id }) }, t("Get help"));
 
 /** An order that waits for its payment. @param {Order} order @param {string} name its event's @param {() => void} tryAgain */
 export function waitingRow(order, name, tryAgain) {
   const [kind, text] = STAGES[order.stage];
-  const what = [make("span", { class: `badge ${kind}` }, text), make("strong", {}, `${name} · ${shown(order.total)}`), note(order.seats.map(seatName).join("; "))];
+  const what = [make("span", { class: `badge ${kind}` }, text), make("strong", {}, `${name} · ${shown(order.total)}`), note(order.seats.map((seat) => seatName(seat)).join("; "))];
   return make("li", { class: "card" }, ...what, ...nextSteps(order, tryAgain), askAbout(order));
 }
 
@@ -81,16 +81,16 @@ export function waitingRow(order, name, tryAgain) {
 export function pastRow(order, name) {
   const { total, stage, ordered_at, from_wallet, refunds = [], disputes = [], tickets = [] } = order;
   const isLost = disputes.some((dispute) => dispute.state === "lost") && tickets.length === 0;
-  const ofWallet = from_wallet && t("{money} of it from your wallet", { money: shown(from_wallet) });
+  const ofWallet = from_wallet && t("including {money} from your wallet", { money: shown(from_wallet) });
   const open = disputes.filter((dispute) => dispute.state === "open");
   return make(
     "li",
     {},
     make("span", { class: "who" }, name),
     make("span", { class: "amount" }, shown(total)),
-    note([STAGES[stage][1], moment(ordered_at, grid.serverNow()), ofWallet].filter(Boolean).join(" · ")),
-    ...open.map((dispute) => note(t("Your bank was asked to take {money} back, and has not decided", { money: shown(dispute.money) }))),
-    isLost ? note(t("Your bank took the money back, and the tickets are good no more")) : null,
+    note([t("Order {number}", { number: orderNumber(order) }), STAGES[stage][1], moment(ordered_at, grid.serverNow()), ofWallet].filter(Boolean).join(" · ")),
+    ...open.map((dispute) => note(t("A payment of {money} is disputed at your bank", { money: shown(dispute.money) }))),
+    isLost ? note(t("Your payment was charged back, so the tickets are no longer valid")) : null,
     ...refunds.map((refund) => note(wordsFor(MONEY_BACK, refund)(shown(refund.money)))),
     askAbout(order),
   );
@@ -100,10 +100,9 @@ export function pastRow(order, name) {
 export function stageNews({ stage }) {
   /** @type {Partial<Record<Stage, ["good" | "error", string]>>} */
   const texts = {
-    paid: ["good", t("Paid. Your tickets are below.")],
-    too_late: ["error", t("Your payment came when the seats were gone. All of it goes back to you.")],
-    declined: ["error", t("Declined. Nothing was taken.")],
-    lapsed: ["error", t("Not paid. Nothing was taken.")],
+    too_late: ["error", t("Your payment arrived after the seats had been sold. You will get a full refund.")],
+    declined: ["error", t("Your payment was declined. You have not been charged.")],
+    lapsed: ["error", t("The payment was not completed. You have not been charged.")],
   };
   return texts[stage] ?? ["info", ""];
 }

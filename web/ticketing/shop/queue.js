@@ -28,7 +28,7 @@ const IN_LINE = new Set(["waiting", "paused"]);
 const inUnits = (count, unit) => count.toLocaleString(locale, { style: "unit", unit });
 
 /** @param {Room} room */
-const passText = (room) => t("Whoever is let in has {time} to choose seats.", { time: spokenDuration(room.pass_seconds * 1_000) });
+const passText = (room) => t("When it is your turn, you have {time} to choose seats.", { time: spokenDuration(room.pass_seconds * 1_000) });
 
 /** An estimate, no more exact than it is. @param {number} seconds */
 function about(seconds) {
@@ -47,18 +47,18 @@ function about(seconds) {
 const STATES = {
   gathering: (room) => [
     "info",
-    t("You are early. Everybody who is here at {time} takes part in a fair draw.", { time: moment(room.opens_at, grid.serverNow()) }),
-    `${t("Coming earlier gives no better place. Yours is kept if this page closes, but be back in time.")} ${passText(room)}`,
+    t("You are early. Queue positions are drawn at random among all who are here at {time}.", { time: moment(room.opens_at, grid.serverNow()) }),
+    `${t("Arriving earlier does not improve your position. You keep it if you close this page, but be back in time.")} ${passText(room)}`,
   ],
-  sealed: () => ["info", t("The list is closed. The draw follows as soon as the organiser reveals its secret."), t("Your place is kept.")],
-  waiting: (room) => ["info", t("You are in line."), `${t("Your place is kept if you reload or close this page.")} ${passText(room)}`],
-  paused: () => ["info", t("Paused: nobody is let in just now. You keep your place."), t("It continues by itself; there is no need to reload.")],
-  sold_out: () => ["bad", t("Sold out. There is nothing left to wait for."), ""],
-  admitted: () => ["good", t("✓ It is your turn. Choose your seats now."), t("Hold them before your pass runs out. You can still pay for held seats after that.")],
-  bought: () => ["good", t("✓ You have your tickets. Your pass has served."), t("For more seats, join again at the end of the line.")],
-  expired: () => ["bad", t("✕ Your pass ran out, and somebody else was let in."), t("You can join again, at the end of the line.")],
-  left: () => ["info", t("You left the waiting room."), t("You can join again, at the end of the line.")],
-  given_back: () => ["info", t("You returned your pass."), t("You can join again, at the end of the line.")],
+  sealed: () => ["info", t("The list is closed. The draw starts as soon as the organiser reveals the secret."), t("Your position is saved.")],
+  waiting: (room) => ["info", t("You are in the queue."), `${t("You keep your position if you reload or close this page.")} ${passText(room)}`],
+  paused: () => ["info", t("The queue is paused. You keep your position."), t("It will resume automatically. There is no need to reload.")],
+  sold_out: () => ["bad", t("Sorry, this event is sold out."), ""],
+  admitted: () => ["good", t("✓ It is your turn. Choose your seats now."), t("Reserve your seats before the time runs out. You can still pay for them afterwards.")],
+  bought: () => ["good", t("✓ You have your tickets."), t("To buy more tickets, join the queue again.")],
+  expired: () => ["bad", t("✕ Your time ran out, and your turn went to the next person."), t("You can join again at the back of the queue.")],
+  left: () => ["info", t("You left the waiting room."), t("You can join again at the back of the queue.")],
+  given_back: () => ["info", t("You gave up your turn."), t("You can join again at the back of the queue.")],
 };
 
 /** What the room is to somebody who has not joined. @param {Room} room @returns {Words} */
@@ -69,10 +69,10 @@ function fromOutside(room) {
   if (room.phase === "gathering") {
     const joined = room.entries > 0 ? t("{count} people have joined so far.", { count: room.entries }) : "";
     const time = moment(room.opens_at, grid.serverNow());
-    return ["info", t("Everybody who has joined by {time} takes part in a fair draw.", { time }), `${t("Joining earlier gives no better place.")} ${joined}`];
+    return ["info", t("Queue positions are drawn at random among all who have joined by {time}.", { time }), `${t("Joining earlier does not improve your position.")} ${joined}`];
   }
-  const waiting = room.waiting > 0 ? t("{count} people are in line.", { count: room.waiting }) : t("Nobody is in line.");
-  return ["info", t("Seats are sold in turn. Join to get your place in line."), room.paused ? `${waiting} ${t("Paused just now: nobody is let in.")}` : waiting];
+  const waiting = room.waiting > 0 ? t("{count} people are in the queue.", { count: room.waiting }) : t("The queue is empty.");
+  return ["info", t("Tickets are sold through a queue. Join it to get your position."), room.paused ? `${waiting} ${t("The queue is paused.")}` : waiting];
 }
 
 export class WaitingRoom {
@@ -92,7 +92,7 @@ export class WaitingRoom {
     });
     this.pass = new Countdown({
       tick: (leftMs) => this.showPass(leftMs),
-      speak: (leftMs) => announce(t("{time} left to hold your seats", { time: spokenDuration(leftMs) })),
+      speak: (leftMs) => announce(t("{time} left to reserve your seats", { time: spokenDuration(leftMs) })),
       marksS: [120, 60, 30],
     });
     at("queue-join").addEventListener("click", () => this.join());
@@ -233,7 +233,7 @@ export class WaitingRoom {
     show(at("queue-join"), !this.isAlive && room.unsold > 0);
     at("queue-join").textContent = place ? t("Join again") : t("Join the waiting room");
     show(at("queue-leave"), this.isAlive && place?.state !== "sold_out");
-    at("queue-leave").textContent = place?.state === "admitted" ? t("Return my pass") : t("Leave the line");
+    at("queue-leave").textContent = place?.state === "admitted" ? t("Give up my turn") : t("Leave the queue");
     this.showProof(room);
     this.onChange();
   }
@@ -249,7 +249,7 @@ export class WaitingRoom {
     at("ahead").textContent = ahead.toLocaleString(locale);
     show(at("estimate-part"), estimate !== undefined);
     at("estimate").textContent = estimate === undefined ? "" : about(estimate);
-    const why = state === "paused" ? "" : t("How long it takes cannot be said just now: there may be fewer seats left than people ahead of you.");
+    const why = state === "paused" ? "" : t("We cannot estimate your wait: there may be fewer seats left than people ahead of you.");
     at("estimate-note").textContent = estimate === undefined ? why : "";
     const first = Math.max(this.firstAhead(ahead), 1);
     at("queue-progress").value = 1 - ahead / first;
@@ -309,8 +309,8 @@ export class WaitingRoom {
     at("secret").textContent = room.secret ?? "";
     at("seed").textContent = room.seed ?? "";
     show(at("draw-check"), isDrawn);
-    const afterwards = this.sealBefore ? t("The seal is the one that this browser saw before the draw.") : t("This browser did not see the seal before the draw.");
-    at("proof-note").textContent = isDrawn ? afterwards : t("This browser remembers the seal. After the draw you can check here that it was kept.");
+    const afterwards = this.sealBefore ? t("The fingerprint matches the one that this browser saw before the draw.") : t("This browser did not see the fingerprint before the draw.");
+    at("proof-note").textContent = isDrawn ? afterwards : t("This browser has saved the fingerprint. After the draw, you can check here that it has not changed.");
     const path = `/v1/events/${this.eventId}/waiting-room`;
     at("draw-link").href = path;
     at("order-link").href = `${path}/order?limit=1000`;
@@ -329,10 +329,10 @@ export class WaitingRoom {
         onProgress: (count) => say(result, "info", t("Checking {count} people…", { count })),
       });
       if (wrong.length > 0) {
-        say(result, "error", [t("✕ This draw is not to be trusted."), ...wrong].join(" "));
+        say(result, "error", [t("✕ This draw failed verification."), ...wrong].join(" "));
       } else {
-        const fair = t("✓ The draw was fair: the order of {count} people is the one that the sealed secret gives.", { count });
-        say(result, "good", this.listed ? `${fair} ${t("You are among them.")}` : fair);
+        const fair = t("✓ The draw was fair: the order of {count} people matches the secret.", { count });
+        say(result, "good", this.listed ? `${fair} ${t("You are on the list.")}` : fair);
       }
     } catch (error) {
       say(result, "error", failureText(error));

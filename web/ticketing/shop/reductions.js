@@ -40,7 +40,7 @@ export class Reductions {
   /** What stands under a held seat. @param {Hold} hold @param {SeatPrice} own @param {string} seat as people say it */
   under(hold, own, seat) {
     const proof = this.groups.find(({ name }) => name === own.group)?.proof;
-    const notes = [own.code && t("With the code {code}", { code: own.code }), proof && t("At the door: {proof}", { proof })];
+    const notes = [own.code && t("With promo code {code}", { code: own.code }), proof && t("Show at the door: {proof}", { proof })];
     const lines = notes.flatMap((note) => (note ? [make("small", { dir: "auto" }, note)] : []));
     const options = this.groups.map((group) => make("option", { value: group.name, selected: group.name === own.group }, groupWords(group)));
     if (own.group && !this.groups.some(({ name }) => name === own.group)) {
@@ -49,7 +49,7 @@ export class Reductions {
     const change = () => void this.chooseGroup(hold, own.seat, select.value);
     /** @type {HTMLSelectElement} */
     const select = make("select", { change, "data-key": `group ${own.seat}` }, make("option", { value: "" }, t("Full price")), ...options);
-    const field = make("label", {}, make("span", { class: "unseen" }, t("Price for {seat}", { seat })), select);
+    const field = make("label", {}, make("span", { class: "unseen" }, t("Ticket type for {seat}", { seat })), select);
     return options.length > 0 ? [field, ...lines] : lines;
   }
 
@@ -78,8 +78,8 @@ export class Reductions {
     };
     if (holds.length === 0 || (await basket.reprice(chooseAll, message))) {
       basket.useCode(code);
-      const used = holds.length > 0 ? t("The code is applied.") : t("The code is tried when you hold seats.");
-      say(message, holds.length > 0 && code ? "good" : "info", code ? used : t("No code is used."));
+      const used = holds.length > 0 ? t("Promo code applied.") : t("We will check the code when you reserve seats.");
+      say(message, holds.length > 0 && code ? "good" : "info", code ? used : t("No promo code applied."));
     }
   }
 }

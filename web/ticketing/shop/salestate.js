@@ -24,7 +24,7 @@ export function pricesIn(told, phase) {
 }
 
 /** Only where it differs: it is said four times a second, and somebody may be marking it. @param {HTMLElement} element @param {string} text */
-function write(element, text) {
+export function write(element, text) {
   if (element.textContent !== text) {
     element.textContent = text;
   }
@@ -43,19 +43,19 @@ export function showSale(times, phase, isSoldOut) {
   const leftMs = Date.parse(times.on_sale_at) - grid.serverNow();
   let note;
   if (stage === "closed") {
-    showBadge(t("Sale closed"), "muted");
-    note = t("The sale has ended.");
+    showBadge(t("Sales closed"), "muted");
+    note = t("Ticket sales have ended.");
   } else if (stage === "open") {
     isSoldOut ? showBadge(t("Sold out"), "bad") : showBadge(t("On sale"), "good live");
     const end = times.off_sale_at;
-    note = end && Date.parse(end) < Date.parse(times.starts_at) ? t("The sale ends: {time}", time(end)) : "";
+    note = end && Date.parse(end) < Date.parse(times.starts_at) ? t("Sales end: {time}", time(end)) : "";
   } else {
     // Organisers who have no date for the sale yet put it after the beginning.
     const hasDate = Date.parse(times.on_sale_at) < Date.parse(times.starts_at);
     showBadge(hasDate && leftMs < COUNTED_DOWN_MS ? t("On sale in {time}", { time: duration(leftMs) }) : t("Not on sale yet"), "");
-    note = hasDate ? t("The sale begins: {time}", time(times.on_sale_at)) : "";
+    note = hasDate ? t("Sales start: {time}", time(times.on_sale_at)) : "";
   }
   write(at("on-sale"), note);
-  write(at("phase"), phase ? t("{phase}: these prices hold until {time}", { phase: phase.name, ...time(phase.until) }) : "");
+  write(at("phase"), phase ? t("{phase}: prices valid until {time}", { phase: phase.name, ...time(phase.until) }) : "");
   show(at("phase"), phase !== undefined && stage !== "closed");
 }

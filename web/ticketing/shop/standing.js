@@ -19,7 +19,7 @@ export class StandingAreas {
   /** @param {HallView} view */
   constructor(view) {
     this.view = view;
-    this.element = make("ul", { class: "areas", "aria-label": t("Standing places"), hidden: true });
+    this.element = make("ul", { class: "areas", "aria-label": t("Standing tickets"), hidden: true });
     /** @type {{row: Row, more: HTMLButtonElement, update: () => void}[]} */
     this.lines = [];
   }
@@ -54,15 +54,15 @@ export class StandingAreas {
     const about = make("span", { class: "hint" });
     /** @type {HTMLInputElement} */
     const number = make("input", { type: "number", min: 0, inputmode: "numeric", change: () => want(Math.floor(Number(number.value))) });
-    const fewer = make("button", { type: "button", "aria-label": t("One place fewer: {place}", { place: name }), click: () => want(picked().length - 1) }, "−");
-    const more = make("button", { type: "button", "aria-label": t("One place more: {place}", { place: name }), click: () => want(picked().length + 1) }, "+");
-    const field = make("label", {}, make("span", { class: "unseen" }, t("Standing places: {place}", { place: name })), number);
+    const fewer = make("button", { type: "button", "aria-label": t("Remove one ticket: {place}", { place: name }), click: () => want(picked().length - 1) }, "−");
+    const more = make("button", { type: "button", "aria-label": t("Add one ticket: {place}", { place: name }), click: () => want(picked().length + 1) }, "+");
+    const field = make("label", {}, make("span", { class: "unseen" }, t("Standing tickets: {place}", { place: name })), number);
     const stepper = view.options.onPick ? make("span", { class: "stepper" }, fewer, field, more) : null;
     this.element.append(make("li", {}, make("span", { dir: "auto" }, make("strong", {}, name), about), stepper));
     let shown = -1;
     const update = (isForced = true) => {
       const count = seats.reduce((all, seat) => all + Number(seat.state === "available"), 0);
-      about.textContent = `${money(view.map.priceNow(price))} · ${use === "on_sale" ? t("{count} standing places free", { count }) : t("{count} standing places", { count: seats.length })}`;
+      about.textContent = `${money(view.map.priceNow(price))} · ${use === "on_sale" ? t("{count} standing tickets available", { count }) : t("{count} standing tickets", { count: seats.length })}`;
       const own = picked().length;
       // What others buy meanwhile must not take away a number that is being typed.
       if (isForced || own !== shown) {

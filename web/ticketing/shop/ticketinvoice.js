@@ -1,6 +1,6 @@
 /** The invoice of an order of tickets: asking whom it is for, and showing it with its credit notes, on a screen and on paper. */
-/** @import { Money, Order, Party, Show, TicketCreditNote, TicketInvoice } from "./calls.js" */
-/** @import { EventDescription, Spacegrid } from "./spacegrid.js" */
+/** @import { InvoicedEvent, Money, Order, Party, ReplacedInvoice, Show, TicketCreditNote, TicketInvoice } from "./calls.js" */
+/** @import { Spacegrid } from "./spacegrid.js" */
 import { BillingFields } from "./billing.js";
 import { percentText } from "./costs.js";
 import { pair, partyPart } from "./invoicesheet.js";
@@ -22,22 +22,24 @@ function table(lines) {
 }
 
 /**
- * @param {TicketInvoice} invoice
- * @param {EventDescription} event
- * @param {TicketInvoice | TicketCreditNote} paper the invoice itself, or a note that corrects it
+ * @param {ReplacedInvoice & Pick<TicketInvoice, "tax_rate">} invoice
+ * @param {InvoicedEvent} event
+ * @param {ReplacedInvoice | TicketCreditNote} paper the invoice itself, or a note that corrects it
  */
 function sheet(invoice, event, paper) {
   const { number, issued_at: issued, total, tax } = paper;
   const isNote = "seats" in paper;
+  const isReplaced = invoice.credit_notes.some((note) => note.is_cancellation);
+  const status = isReplaced ? t("This invoice was cancelled and replaced.") : t("This invoice has been paid.");
   /** @type {[string, Money][]} */
   const lines = isNote
-    ? [[paper.seats.map(seatName).join("; ") || t("Money that went back"), total]]
-    : paper.lines.map(({ seat, group, price }) => [seat ? [seatName(seat), group].filter(Boolean).join(" · ") : t("Kept or paid back besides"), price]);
-  const facts = [pair(t("Number"), number), pair(t("Date"), day(issued)), pair(t("Event"), event.name), pair(t("Beginning"), when(event.starts_at, event.time_zone)), pair(t("Where"), event.venue)];
+    ? [[paper.seats.map((seat) => seatName(seat)).join("; ") || (paper.is_cancellation ? t("Cancellation of the invoice") : t("Refund")), total]]
+    : paper.lines.map(({ seat, group, price }) => [seat ? [seatName(seat), group].filter(Boolean).join(" · ") : t("Retained fees and adjustments"), price]);
+  const facts = [pair(t("Number"), number), pair(t("Date"), day(issued)), pair(t("Event"), event.name), pair(t("Starts"), when(event.starts_at, event.time_zone ?? undefined)), pair(t("Venue"), event.venue)];
   const sums = [
-    pair(t("Without tax"), money(less(total, tax))),
+    pair(t("Net amount"), money(less(total, tax))),
     pair(t("Tax, {percent}", { percent: percentText(invoice.tax_rate) }), money(tax)),
-    pair(isNote ? t("Taken back in all") : t("Invoice total"), money(total), "cost-total"),
+    pair(isNote ? t("Total credited") : t("Invoice total"), money(total), "cost-total"),
   ];
   return make(
     "article",
@@ -47,18 +49,24 @@ function sheet(invoice, event, paper) {
     make("dl", { class: "sheet-facts" }, ...facts),
     table(lines),
     make("dl", { class: "cost sheet-sums" }, ...sums),
-    make("p", { class: "sheet-why" }, isNote ? t("This corrects invoice {reference} of {day}.", { reference: invoice.number, day: day(invoice.issued_at) }) : t("This invoice is paid.")),
+    make("p", { class: "sheet-why" }, isNote ? t("This corrects invoice {reference} of {day}.", { reference: invoice.number, day: day(invoice.issued_at) }) : status),
   );
 }
 
-/** @param {TicketInvoice} invoice @param {EventDescription} event */
+/** Returns whether the reader wants to correct the address. @param {TicketInvoice} invoice @param {InvoicedEvent} event */
 async function showSheets(invoice, event) {
   const dialog = make("dialog", { class: "ticket-invoice", "aria-label": t("Invoice") });
-  const deeds = [make("button", { type: "button", class: "primary", click: () => print() }, t("Print or save as PDF")), make("button", { type: "button", click: () => dialog.close() }, t("Close"))];
-  dialog.append(make("div", { class: "row wrap end" }, ...deeds), ...[invoice, ...invoice.credit_notes].map((paper) => sheet(invoice, event, paper)));
+  const deeds = [
+    make("button", { type: "button", class: "primary", click: () => print() }, t("Print or save as PDF")),
+    make("button", { type: "button", class: "correct", "data-person": "click", click: () => dialog.close("correct") }, t("Correct the address")),
+    make("button", { type: "button", click: () => dialog.close() }, t("Close")),
+  ];
+  const all = [invoice, ...[...(invoice.replaced ?? [])].reverse().map((earlier) => ({ ...earlier, tax_rate: invoice.tax_rate }))];
+  dialog.append(make("div", { class: "row wrap end" }, ...deeds), ...all.flatMap((one) => [one, ...one.credit_notes].map((paper) => sheet(one, event, paper))));
   document.body.append(dialog);
-  await answerOf(dialog);
+  const answer = await answerOf(dialog);
   dialog.remove();
+  return answer === "correct";
 }
 
 /**
@@ -67,16 +75,22 @@ async function showSheets(invoice, event) {
  * @param {{client?: Spacegrid, to?: Partial<Party>}} options whose order it is, and what the form begins with
  */
 export async function openInvoice({ event_id, order_id, invoice }, { client = grid, to } = {}) {
-  if (typeof invoice !== "number") {
+  const write = (/** @type {Partial<Party> | undefined} */ party, /** @type {{text?: string, yes: string}} */ words) => {
     const fields = new BillingFields("ticket-invoice");
-    fields.fill(to);
-    const text = t("An invoice is written once: name and address cannot be changed afterwards.");
+    fields.fill(party);
     const deed = async () => client.post("/v1/orders/invoice", { event_id, order_id, to: fields.read() });
-    if (!(await askFirst({ title: t("Invoice"), text, parts: [fields.element], yes: t("Write the invoice"), deed }))) {
-      return false;
+    return askFirst({ title: t("Invoice"), parts: [fields.element], ...words, deed });
+  };
+  if (typeof invoice !== "number" && !(await write(to, { yes: t("Create invoice") }))) {
+    return false;
+  }
+  const correction = { text: t("A credit note cancels the current invoice, and a new invoice is issued."), yes: t("Issue a new invoice") };
+  for (;;) {
+    /** @type {TicketInvoice} */
+    const written = await client.get(`/v1/orders/invoice?${new URLSearchParams({ event_id, order_id })}`);
+    const event = written.event ?? (await grid.get(`/v1/events/${event_id}?read=stale`));
+    if (!(await showSheets(written, event)) || !(await write(written.to, correction))) {
+      return true;
     }
   }
-  const [written, event] = await Promise.all([client.get(`/v1/orders/invoice?${new URLSearchParams({ event_id, order_id })}`), grid.get(`/v1/events/${event_id}?read=stale`)]);
-  await showSheets(written, event);
-  return true;
 }

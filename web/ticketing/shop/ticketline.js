@@ -13,6 +13,6 @@ export function ticketLine(ticket, seat) {
     make("strong", { dir: "auto" }, seat),
     make("span", { class: "hint" }, ` ${money(ticket.price)}`),
     codePicture(ticket.ticket_id, seat, 220),
-    make("details", {}, make("summary", {}, t("Code as text")), make("code", { "aria-label": t("Ticket code") }, ticket.code)),
+    make("details", {}, make("summary", {}, t("Show code as text")), make("code", { "aria-label": t("Ticket code") }, ticket.code)),
   );
 }

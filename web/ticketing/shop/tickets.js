@@ -1,24 +1,25 @@
 /** An event with the visitor's tickets for it: their codes, and saving, transferring and returning them. */
 /** @import { Order, SaleRules } from "./calls.js" */
 /** @import { KeptEvent } from "./pocket.js" */
+/** @import { Terms } from "./returning.js" */
 /** @import { EventDescription, OwnTicket, Spacegrid } from "./spacegrid.js" */
 /**
- * @typedef {OwnTicket & {client: Spacegrid, order?: Order, name?: string, picture?: string, isOffered: boolean}} Ticket with
+ * @typedef {OwnTicket & {client: Spacegrid, order?: Order, name?: string, picture?: string, terms?: Terms, isOffered: boolean}} Ticket with
  *   whose it is, and the name that it was bought for
- * @typedef {{event: EventDescription, rules: SaleRules, tickets: Ticket[], isOfCounter: boolean}} Outing with whether they bought there
+ * @typedef {{event: EventDescription, rules: SaleRules, tickets: Ticket[], isOfCounter: boolean, isOver: boolean}} Outing with whether they bought there
  * @typedef {{forms: string[], onDone: (text: string) => void}} Offered as what tickets can be saved, and who is told of changes
  */
 import { askAddress } from "./about.js";
 import { attempt } from "./forms.js";
-import { locale, t } from "./language.js";
-import { show as money, sum } from "./money.js";
-import { answerOf, at, grid, make, show } from "./page.js";
+import { t } from "./language.js";
+import { at, grid, make } from "./page.js";
 import { seatName, shortOf } from "./paying.js";
+import { openOffers, returnTicket } from "./returning.js";
+import { policyText } from "./returnpolicy.js";
 import { moment, when } from "./times.js";
 import { transfer } from "./transfer.js";
 import { codeParts } from "./unplugged.js";
 
-const HOUR_MS = 3_600_000;
 /** The browser has saved a file by then. */
 const SAVED_AFTER_MS = 60_000;
 
@@ -30,77 +31,32 @@ const FORMS = [
   ["google-wallet", "Google Wallet"],
 ];
 
-/** Until when everything comes back, since the event was moved. @param {SaleRules} rules */
-function movedUntil({ moved }) {
-  return moved && Date.parse(moved.return_until) > grid.serverNow() ? moved.return_until : undefined;
-}
-
-/** How much comes back now, in percent; 0 for nothing. @param {Outing} outing */
-export function shareNow({ rules, event }) {
-  const leftMs = Date.parse(event.starts_at) - grid.serverNow();
-  if (leftMs <= 0) {
-    return 0;
-  }
-  return movedUntil(rules) ? 100 : (rules.returns?.find((step) => step.hours_before * HOUR_MS <= leftMs)?.percent ?? 0);
-}
+/** The refund of each ticket at this moment, in percent. @param {Outing} outing */
+export const sharesNow = (outing) => outing.tickets.map((ticket) => openOffers(ticket, outing).at(0)?.percent);
 
 /** @param {Ticket} ticket @param {Offered} offered */
-function passOn({ client, event_id, ticket_id, seat }, { onDone }) {
+function passOn({ client, event_id, ticket_id, seat, terms }, { onDone }) {
   transfer({
     client,
-    name: seatName(seat),
+    name: seatName(seat, terms?.kind),
     gift: { ticket: { event_id, ticket_id } },
     send: (to, _note, key) => client.call("pass_on", { event_id, ticket_id, seat, to }, { key }),
     onDone,
   });
 }
 
-/** What its order knows of a ticket. @param {Ticket} ticket */
-const inOrder = ({ order, ticket_id }) => order?.tickets?.find((own) => own.ticket_id === ticket_id);
+/** A ticket's group, check-in and former seat. @param {Ticket} ticket */
+const detailsOf = ({ terms, order, ticket_id }) => terms ?? order?.tickets?.find((own) => own.ticket_id === ticket_id);
 
 /** Whether all its money comes back, since the seat that it was bought for was taken out. @param {Ticket} ticket @param {Outing} outing */
-const wasMoved = (ticket, { event }) => Boolean(inOrder(ticket)?.moved_from) && Date.parse(event.starts_at) > grid.serverNow();
+const wasMoved = (ticket, { event }) => Boolean(detailsOf(ticket)?.moved_from) && Date.parse(event.starts_at) > grid.serverNow();
 
-/** @param {Order} order @param {{seat: string, share: string, price: string}} values */
-function wayBack({ counter, total, from_wallet }, values) {
-  if (counter) {
-    return { isFixed: true, text: t("{seat}: you get {share} of {price} back at the counter, where it was paid.", values) };
-  }
-  return from_wallet?.amount === total.amount
-    ? { isFixed: true, text: t("{seat}: {share} of {price} comes back into your wallet, from where it was paid.", values) }
-    : { isFixed: false, text: t("{seat}: {share} of {price} comes back to you, the way it was paid.", values) };
-}
-
-/** @param {Ticket} ticket @param {Order} order @param {Outing} outing @param {Offered} offered */
-async function giveBack(ticket, order, outing, { onDone }) {
-  const { client, event_id, seat, price } = ticket;
-  const isMoved = wasMoved(ticket, outing);
-  const share = new Intl.NumberFormat(locale, { style: "percent" }).format(isMoved ? 1 : shareNow(outing) / 100);
-  const { isFixed, text } = wayBack(order, { seat: seatName(seat), share, price: money(price) });
+/** @param {Ticket} ticket @param {Outing} outing @param {Offered} offered */
+async function giveBack(ticket, outing, { onDone }) {
   // The others get their full price only together with one that was moved.
-  const party = isMoved ? outing.tickets.filter((one) => one.order === order && !warningOf(one) && !one.isOffered) : [ticket];
-  at("back-text").textContent = text;
-  at("back-all-text").textContent = t("Return all {count} tickets of this order, for their full price of {money}", { count: party.length, money: money(sum(party.map((one) => one.price)) ?? price) });
-  show(at("back-all-part"), party.length > 1);
-  show(at("to-wallet-part"), !isFixed);
-  at("back-all").checked = false;
-  at("to-wallet").checked = false;
-  if ((await answerOf(at("back-dialog"))) !== "yes") {
-    return;
-  }
-  const toWallet = at("to-wallet").checked;
-  const tickets = (at("back-all").checked ? party : [ticket]).map((one) => one.ticket_id);
-  const given = await client.call("give_back", { event_id, order_id: order.order_id, tickets, ...(toWallet ? { to_wallet: true } : {}) });
-  if (!given.money) {
-    onDone(t("The ticket is returned."));
-    return;
-  }
-  const back = { money: money(given.money) };
-  if (order.counter) {
-    onDone(t("{money} is yours: you get it back at the counter", back));
-  } else {
-    onDone(toWallet || isFixed ? t("{money} is on its way into your wallet", back) : t("{money} is on its way back", back));
-  }
+  const party = ticket.order && wasMoved(ticket, outing) ? outing.tickets.filter((one) => one.order === ticket.order && !warningOf(one) && !one.isOffered) : [];
+  const outcome = await returnTicket(ticket, outing, party);
+  outcome && onDone(outcome);
 }
 
 /** Saves the ticket as a page to print, or in the phone's wallet. @param {Ticket} ticket @param {string} form */
@@ -118,51 +74,56 @@ async function save({ client, ticket_id, seat }, form) {
 
 /** Why no door takes a ticket, if so. @param {Ticket} ticket */
 function warningOf(ticket) {
-  const [{ order }, letIn] = [ticket, inOrder(ticket)?.let_in];
+  const [{ order }, letIn] = [ticket, detailsOf(ticket)?.let_in];
   if (letIn) {
-    return t("Used, {time}", { time: moment(letIn, grid.serverNow()) });
+    return t("Checked in: {time}", { time: moment(letIn, grid.serverNow()) });
   }
   if (order?.disputes?.some((dispute) => dispute.state === "open")) {
-    return t("Your bank was asked to take the money back. Until it has decided, no door takes this ticket.");
+    return t("Your payment is disputed. This ticket is blocked until your bank has decided.");
   }
-  return order && shortOf(order) === "all" ? t("Your money went back, so no door takes this ticket. Ask whoever runs the event.") : undefined;
+  return order && shortOf(order) === "all" ? t("Your payment was refunded, so this ticket is not valid. Please contact the organiser.") : undefined;
 }
 
 /** @param {Ticket} ticket @param {Outing} outing @param {Offered} offered */
 function ticketItem(ticket, outing, offered) {
-  const { order, event_id, ticket_id, isOffered } = ticket;
+  const { event_id, ticket_id, isOffered, terms } = ticket;
   const warning = warningOf(ticket);
   const isFree = !warning && !isOffered && !outing.rules.cancelled;
   const isMoved = isFree && wasMoved(ticket, outing);
-  const { group, moved_from: before } = inOrder(ticket) ?? {};
-  const right = isMoved ? t("If it does not suit you, return it for its full price before the event begins.") : null;
+  const { group, moved_from: before } = detailsOf(ticket) ?? {};
+  const offers = isFree ? openOffers(ticket, outing) : [];
+  const right = isMoved ? t("If it does not suit you, you can return it for a full refund until the event starts.") : null;
   const keep = (/** @type {string} */ form) => void attempt(at("said"), () => save(ticket, form));
   const deed = (/** @type {string} */ name, /** @type {string} */ text, /** @type {() => void} */ click) =>
     make("button", { type: "button", class: name, "data-person": "click", click }, text);
   const buttons = [
     isFree ? deed("transfer", t("Transfer"), () => passOn(ticket, offered)) : null,
-    order && isFree && (isMoved || shareNow(outing) > 0) ? deed("return", t("Return"), () => void attempt(at("said"), () => giveBack(ticket, order, outing, offered))) : null,
+    offers.length > 0 ? deed("return", t("Return"), () => void attempt(at("said"), () => giveBack(ticket, outing, offered))) : null,
     ...FORMS.filter(([form]) => offered.forms.includes(form)).map(([form, text]) => make("button", { type: "button", click: () => keep(form) }, text)),
-    make("a", { class: "button", href: askAddress({ kind: "ticket", id: ticket_id, event_id }) }, t("Ask about this")),
+    make("a", { class: "button", href: askAddress({ kind: "ticket", id: ticket_id, event_id }) }, t("Get help")),
   ];
   return make(
     "li",
     {},
-    ...codeParts({ ...ticket, warning, group }),
-    before ? make("p", { class: "message info" }, t("This is your new seat: the organiser had to take out {seat}.", { seat: seatName(before) }), " ", right) : null,
-    isOffered ? make("p", { class: "message info" }, t("You have offered this ticket to somebody. It is yours until they accept.")) : null,
+    ...codeParts({ ...ticket, kind: terms?.kind, warning, group }),
+    before ? make("p", { class: "message info" }, t("This is your new seat. The organiser had to remove {seat}.", { seat: seatName(before) }), " ", right) : null,
+    isOffered ? make("p", { class: "message info" }, t("Transfer pending. The ticket stays yours until the recipient accepts it.")) : null,
     make("div", { class: "row wrap" }, ...buttons),
+    offers.length > 0 && !isMoved ? make("p", { class: "hint return-terms" }, policyText(offers, outing.event.time_zone)) : null,
   );
 }
 
-/** What whoever bought for another time should know. @param {Outing} outing */
-function movedNote({ rules, event: { time_zone } }) {
-  if (!rules.moved || rules.cancelled) {
+/** The original date of a rescheduled event, and the holder's right to a full refund. @param {Outing} outing */
+function movedNote(outing) {
+  const { rules: { moved, cancelled }, event: { time_zone, starts_at }, tickets } = outing;
+  if (!moved || cancelled) {
     return null;
   }
-  const until = movedUntil(rules);
-  const right = until ? t("If you cannot come, return your tickets for their full price until {time}.", { time: when(until, time_zone) }) : null;
-  return make("p", { class: "message info" }, t("It was to be {time}.", { time: when(rules.moved.from, time_zone) }), " ", right);
+  const hasRight = (/** @type {Ticket} */ ticket) => openOffers(ticket, outing).some(({ until, percent }) => percent === 100 && Date.parse(until) >= Date.parse(moved.return_until));
+  const isOpen = Date.parse(moved.return_until) > grid.serverNow() && tickets.some(hasRight);
+  const right = isOpen ? t("If you cannot attend, you can return your tickets for a full refund until {time}.", { time: when(moved.return_until, time_zone) }) : null;
+  const change = Date.parse(moved.from) === Date.parse(starts_at) ? t("The venue has changed.") : t("Original date: {time}.", { time: when(moved.from, time_zone) });
+  return make("p", { class: "message info" }, change, " ", right);
 }
 
 /** @param {EventDescription} event */
@@ -171,7 +132,7 @@ const placeOf = ({ artist, venue }) => [artist, venue].filter(Boolean).join(" ·
 /** @param {Outing} outing @param {Offered} offered */
 export function outingCard(outing, offered) {
   const { event, rules, tickets } = outing;
-  const cancelled = [t("This event is cancelled."), rules.cancelled?.reason, t("Whoever has paid gets the money back by itself."), outing.isOfCounter && t("What was paid at the counter is paid back there.")];
+  const cancelled = [t("This event is cancelled."), rules.cancelled?.reason, t("All payments are refunded automatically."), outing.isOfCounter && t("Tickets bought at the box office are refunded there.")];
   return make(
     "section",
     { class: "card" },
@@ -184,9 +145,21 @@ export function outingCard(outing, offered) {
   );
 }
 
+/** A past event. Its tickets have no code and no actions. @param {Outing} outing */
+export function expiredCard({ event, tickets }) {
+  const line = (/** @type {Ticket} */ { seat, terms }) => make("li", {}, make("span", { class: "badge muted" }, t("Expired")), " ", seatName(seat, terms?.kind));
+  return make(
+    "section",
+    { class: "card" },
+    make("h3", {}, make("a", { href: `/event/${event.event_id}` }, event.name)),
+    make("p", { class: "hint" }, when(event.starts_at, event.time_zone)),
+    make("ul", { class: "tickets" }, ...tickets.map(line)),
+  );
+}
+
 /** What is needed of it at the door. @param {Outing} outing @returns {KeptEvent} */
 export function forPocket({ event, rules, tickets }) {
   const { event_id, name, starts_at, time_zone } = event;
-  const kept = tickets.map((one) => ({ ticket_id: one.ticket_id, seat: one.seat, code: one.code, name: one.name, picture: one.picture, group: inOrder(one)?.group, warning: warningOf(one) }));
+  const kept = tickets.map((one) => ({ ticket_id: one.ticket_id, seat: one.seat, code: one.code, name: one.name, picture: one.picture, kind: one.terms?.kind, group: detailsOf(one)?.group, warning: warningOf(one) }));
   return { event_id, name, starts_at, time_zone, place: placeOf(event), is_cancelled: Boolean(rules.cancelled), tickets: kept };
 }

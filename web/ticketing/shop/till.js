@@ -119,7 +119,7 @@ export class Till {
     const promised = holds.filter((hold) => this.isPromised(hold));
     const seats = this.seatsText(promised.flatMap((hold) => hold.seats));
     const until = promised.map((hold) => this.endOf(hold)).sort()[0];
-    const text = until ? t("{seats}: your bank takes its time. The seats wait for you until {time}.", { seats, time: moment(until, grid.serverNow()) }) : "";
+    const text = until ? t("{seats}: your bank is processing the payment. The seats are reserved until {time}.", { seats, time: moment(until, grid.serverNow()) }) : "";
     say(at("promised"), "info", text);
     this.draw();
   }
@@ -147,20 +147,20 @@ export class Till {
   hint() {
     const orders = this.holds.map((hold) => this.orderOf(hold)).filter((order) => order !== undefined);
     if (orders.some((order) => order.stage === "declined")) {
-      return ["error", t("Your payment was declined, and nothing was taken. The seats are still yours: try again, or pay another way.")];
+      return ["error", t("Your payment was declined and you have not been charged. Your seats are still reserved: try again, or use another payment method.")];
     }
     const open = orders.find((order) => order.stage === "open");
     if (!open) {
       return ["info", ""];
     }
     if (Date.parse(open.pay_until ?? "") <= grid.serverNow()) {
-      return ["info", t("The time to pay is over. If you have paid, your tickets come by themselves in a moment.")];
+      return ["info", t("The payment deadline has passed. If you have already paid, your tickets will appear in a moment.")];
     }
     if (this.holds.length > 1) {
-      return ["info", t("A payment page is open for some of these seats. The button below closes it and opens one for all of them.")];
+      return ["info", t("You have already started a payment for some of these seats. Continuing replaces it with one payment for all of them.")];
     }
     const time = moment(this.endOf(this.holds[0]), grid.serverNow());
-    return ["info", t("A payment page is open for these seats until {time}. The button below leads there.", { time })];
+    return ["info", t("You have already started a payment for these seats. You can complete it until {time}.", { time })];
   }
 
   /** Goes to the payment page. Returns whether it is for the sum that stands here. */

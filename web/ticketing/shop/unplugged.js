@@ -15,15 +15,15 @@ const PICTURE_PX = 240;
 let latest = null;
 
 /** What is shown of a ticket at the door. @param {KeptTicket} ticket */
-export function codeParts({ seat, name, group, warning, picture, code }) {
-  const alt = t("QR code of your ticket for {seat}", { seat: seatName(seat) });
+export function codeParts({ seat, kind, name, group, warning, picture, code }) {
+  const alt = t("QR code of your ticket for {seat}", { seat: seatName(seat, kind) });
   return [
-    make("strong", {}, seatName(seat)),
+    make("strong", {}, seatName(seat, kind)),
     name ? make("p", { class: "holder" }, make("bdi", {}, name)) : null,
-    group ? make("p", {}, make("span", { class: "badge" }, t("Reduced ticket: {group}", { group }))) : null,
+    group ? make("p", {}, make("span", { class: "badge" }, t("Concession: {group}", { group }))) : null,
     warning ? make("p", { class: "message error" }, warning) : null,
     picture ? make("img", { alt, width: PICTURE_PX, height: PICTURE_PX, src: `data:image/svg+xml,${encodeURIComponent(picture)}` }) : null,
-    make("details", {}, make("summary", {}, t("Code as text")), make("code", { dir: "ltr" }, code)),
+    make("details", {}, make("summary", {}, t("Show code as text")), make("code", { dir: "ltr" }, code)),
   ];
 }
 
@@ -42,7 +42,7 @@ function keptCard({ name, place, starts_at, time_zone, is_cancelled, tickets }) 
 
 /** @param {Pocket} pocket */
 function sayAge(pocket) {
-  say(at("age"), "info", t("These are your tickets as of {time}. Their codes work without a network.", { time: when(pocket.at) }));
+  say(at("age"), "info", t("Your tickets as of {time}. The QR codes work offline.", { time: when(pocket.at) }));
 }
 
 /** Shows what was kept, unless the gateway has told this page since. Returns whether there are tickets to see. */

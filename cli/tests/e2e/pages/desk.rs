@@ -131,7 +131,7 @@ async fn send_again(staff: &mut Page, receiver: &mut Receiver) {
     assert_eq!(refused.1["type"], "request.solved");
     click(staff, "#back").await;
     click(staff, "#views a[href$=settings]").await;
-    staff.until(&says("receivers", "not taken")).await;
+    staff.until(&says("receivers", "failed")).await;
     staff
         .eval("document.getElementById('receivers').scrollIntoView()")
         .await;
@@ -186,7 +186,7 @@ async fn a_question_about_a_ticket_is_answered_and_ends_with_the_money_back() {
         .await;
     staff.picture("desk-4-money-back.png").await;
     click(&mut staff, "#refund-dialog button[value=yes]").await;
-    staff.until(&says("known", "sent back")).await;
+    staff.until(&says("known", "refunded")).await;
     staff.until(&says("head-line", "Solved")).await;
 
     client.until(&says("request-status", "Solved")).await;
@@ -197,6 +197,6 @@ async fn a_question_about_a_ticket_is_answered_and_ends_with_the_money_back() {
     client.assert_clean();
     staff.assert_clean();
     client.eval("location.assign('/orders')").await;
-    client.until(&says("past", "went back")).await;
+    client.until(&says("past", "refunded")).await;
     grid.stop().await;
 }

@@ -233,7 +233,7 @@ async fn buy(grid: &Grid, browser: &Browser, size: (u32, u32), name: &str) {
         .await;
     page.press("Enter").await;
     the_sale_is_shown(&mut page).await;
-    page.until(&says("available", "000 seats free")).await;
+    page.until(&says("available", "000 seats available")).await;
     assert_usable(&mut page).await;
     page.picture(&format!("event-{name}.png")).await;
     page.tab_to("seats").await;

@@ -92,7 +92,7 @@ async fn a_guest_logs_in_at_the_provider_buys_and_logs_out() {
     // Whoever does not log in is told so, and can go on.
     enter_at(&mut page, "quantity").await;
     answer_provider(&mut page, &provider, "nobody").await;
-    page.until(&says("login-message", "You did not log in"))
+    page.until(&says("login-message", "You were not logged in"))
         .await;
     assert_usable(&mut page).await;
     page.picture("login-phone-denied.png").await;
@@ -283,7 +283,7 @@ async fn a_token_of_the_grids_own_key_lets_a_bidder_in() {
     // An operator takes the login back: the page says so and goes on for a guest.
     let user = person(71).to_string();
     grid.run(&["session", "revoke", "--user", &user]).done();
-    page.until(&says("session-text", "not logged in any more"))
+    page.until(&says("session-text", "have been logged out"))
         .await;
     header_says(&mut page, "Log in").await;
     page.picture("login-desktop-revoked.png").await;

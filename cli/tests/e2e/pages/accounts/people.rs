@@ -23,6 +23,7 @@ struct Story {
     friend: (&'static str, &'static str),
     /// Which of the demo's.
     auction: usize,
+    row: &'static str,
     no_account_yet: &'static str,
     accepted: &'static str,
     outbid: &'static str,
@@ -38,6 +39,7 @@ const STORIES: [Story; 2] = [
         mail: "joerdis@example.com",
         friend: ("Bernd Weiß", "bernd@example.com"),
         auction: 1,
+        row: ", Reihe ",
         no_account_yet: "noch kein Konto",
         accepted: "Ihre Übertragung wurde angenommen",
         outbid: "überboten",
@@ -51,11 +53,12 @@ const STORIES: [Story; 2] = [
         mail: "anna@example.com",
         friend: ("Борис Иванов", "boris@example.com"),
         auction: 2,
+        row: ", ряд ",
         no_account_yet: "с таким адресом пока нет",
         accepted: "Получатель принял",
         outbid: "перебили",
         turn_off: "Отключить такие",
-        as_of: "Ваши билеты, последнее обновление:",
+        as_of: "Ваши билеты, обновлено:",
     },
 ];
 
@@ -139,6 +142,7 @@ async fn transfer_to_a_stranger(site: &DemoSite, story: &Story, sender: &mut Pho
 
     let mut friend = site.phone(story.language).await;
     let mail = site.mail(address, 0, "/gift#").await;
+    assert!(mail.text.contains(story.row), "{}", mail.text);
     friend.open(&mail.link).await;
     friend.reads("h1", story.short_name).await;
     friend.step("08-gift").await;

@@ -95,7 +95,6 @@ async fn money_is_paid_in_exchanged_and_sent_to_somebody_who_sees_it_come() {
     go_to_pay(&mut ann, "#confirm").await;
     pay_there(&mut ann).await;
     ann.until(&shows("ul.tickets > li", 1)).await;
-    ann.until(&says("past", "14.30 of it from your wallet"))
-        .await;
+    ann.until(&says("past", "14.30 from your wallet")).await;
     grid.stop().await;
 }

@@ -41,8 +41,7 @@ async fn chosen_seats_outlast_leaving_the_page_and_every_tab_knows_what_is_bough
     // From an address that there is not, people find back.
     let nowhere = format!("{}/nowhere", grid.gateway(0));
     let mut home = browser.tab(&page, &nowhere).await;
-    home.until(&says("missing-title", "nothing at this address"))
-        .await;
+    home.until(&says("missing-title", "Page not found")).await;
     assert_usable(&mut home).await;
     home.forgive("/nowhere");
     home.eval("document.querySelector('main a').click()").await;
@@ -94,7 +93,7 @@ async fn hold_early(page: &mut Page) {
     page.press("PageDown").await;
     page.until(&says(
         "announcer",
-        "Stalls, row A, seat 1 · €40.00 · wheelchair place · free",
+        "Stalls, row A, seat 1 · €40.00 · wheelchair space · available",
     ))
     .await;
     page.press("Enter").await;
@@ -104,7 +103,7 @@ async fn hold_early(page: &mut Page) {
     for _ in 0..2 {
         click(page, ".stepper button:last-child").await;
     }
-    let chosen = "Stalls, row A, seat 1; Gala, table 1, 4 seats; Pit, 2 standing places";
+    let chosen = "Stalls, row A, seat 1; Gala, table 1, 4 seats; Pit, 2 standing tickets";
     page.until(&says("next-seats", chosen)).await;
     page.until(&says("hold", "7 seats for €400.00")).await;
     let is_off = "document.getElementById('hold').disabled";
@@ -115,14 +114,15 @@ async fn hold_early(page: &mut Page) {
     page.until(&format!("!{is_off}")).await;
     assert_usable(page).await;
     click(page, "#hold").await;
-    page.until(&says("offer-yes", "Hold for €360.00")).await;
+    page.until(&says("offer-yes", "Reserve for €360.00")).await;
     click(page, "#offer-yes").await;
     choose(page, "#held select", "Children").await;
     page.until(&says("total", "€342.00")).await;
     page.picture("hall-1-held.png").await;
     fill(page, "price-code", "").await;
     click(page, "#price-code-use").await;
-    page.until(&says("price-code-message", "No code")).await;
+    page.until(&says("price-code-message", "No promo code"))
+        .await;
 }
 
 /// The organiser edits while somebody buys: the basket keeps its prices, and nothing is held at one that was not shown.
@@ -164,19 +164,19 @@ async fn buy_in_a_hall_that_changes(grid: &Grid, browser: &Browser) {
     let added = json!({"name": "Box", "price": "80.00", "rows": [{"name": "A", "seats": 2}]});
     edit("hall", json!({"changes": [dearer], "add": [added]})).await;
     page.until("globalThis.arrive && (arrive(), true)").await;
-    page.until(&says("offer-text", "€60.00 in all, not €50.00"))
+    page.until(&says("offer-text", "€60.00 in total instead of €50.00"))
         .await;
     click(&mut page, "#offer-yes").await;
     page.until(&says("total", "€440.00")).await;
     page.until(&says("available", "505 of 514")).await;
-    page.until(&says("held", "wheelchair place€20.00")).await;
+    page.until(&says("held", "wheelchair space€20.00")).await;
 
     let row =
         json!({"section": "Stalls", "row": "A", "seats": ["1", "2"], "seat_use": "taken_out"});
     edit("hall", json!({"changes": [row]})).await;
     page.until(&says(
         "taken-out",
-        "held for you: Stalls, row A, seats 1, 2",
+        "had reserved: Stalls, row A, seats 1, 2",
     ))
     .await;
     page.until(&shows("#held li", 0)).await;
@@ -184,11 +184,11 @@ async fn buy_in_a_hall_that_changes(grid: &Grid, browser: &Browser) {
     fill(&mut page, "quantity", "3").await;
     choose(&mut page, "#section", "Stalls").await;
     click(&mut page, "#best").await;
-    page.until(&says("offer-title", "Sit apart?")).await;
+    page.until(&says("offer-title", "Sit separately?")).await;
     click(&mut page, "#offer-yes").await;
     page.until(&says("total", "€180.00")).await;
     edit("edit", json!({"sale": "close"})).await;
-    page.until(&says("sale-state", "Sale closed")).await;
+    page.until(&says("sale-state", "Sales closed")).await;
     assert_eq!(page.eval(&shows("#held li", 3)).await, true);
     page.assert_clean();
 }
@@ -245,7 +245,7 @@ async fn be_declined(page: &mut Page) {
     page.until("location.pathname === '/orders'").await;
     click(page, "#waiting a[href^=\"/event/\"]").await;
     page.until(&shows("#held li", 2)).await;
-    page.until(&says("paying", "The seats are still yours"))
+    page.until(&says("paying", "Your seats are still reserved"))
         .await;
 }
 
@@ -257,7 +257,7 @@ async fn look_after_the_sale(host: &mut Page) {
     host.until("document.getElementById('new-start').value")
         .await;
     click(host, "#move button").await;
-    host.until(&says("said", "Nobody was written to")).await;
+    host.until(&says("said", "No emails were sent")).await;
     let is_asked = "document.querySelector('dialog.question') !== null";
     assert_eq!(host.eval(is_asked).await, false);
 }

@@ -226,7 +226,7 @@ async fn a_guest_who_closes_the_tab_at_the_bank_has_tickets_by_mail_and_both_are
     assert_usable(&mut person).await;
     let mut stranger = browser.page(&link[..link.len() - 1], PHONE).await;
     stranger
-        .until(&says("login-message", "This link is not whole"))
+        .until(&says("login-message", "This link is incomplete"))
         .await;
     assert_usable(&mut stranger).await;
     register(&mut phone, &sandbox).await;

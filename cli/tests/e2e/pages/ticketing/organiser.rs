@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::tickets::{click, fill, go_to_pay, pay_there};
 use crate::pages::deployed::{admit, deploy, logged_in};
 use crate::pages::{
-    DESKTOP, Grid, PHONE, Page, assert_usable, in_hours, says, shows, the_sale_is_shown,
+    DESKTOP, Grid, PHONE, Page, assert_usable, go_back, in_hours, says, shows, the_sale_is_shown,
 };
 use crate::support::{person, text, wait_for};
 
@@ -82,7 +82,7 @@ async fn the_event_is_made(host: &mut Page) -> String {
     choose_file(host, "field-plan", &json!(CHART).to_string()).await;
     sees(host, "plan-said", "222 places").await;
     click(host, "#create-event").await;
-    sees(host, "new-said", "Please fill this in").await;
+    sees(host, "new-said", "Please fill in this field").await;
     for (category, price) in PRICES {
         let labels = "[...document.querySelectorAll('#plan-categories label')]";
         let id =
@@ -95,7 +95,7 @@ async fn the_event_is_made(host: &mut Page) -> String {
     host.picture("organiser-1-new.png").await;
     host.eval("[1, 2].forEach(() => document.getElementById('create-event').click())")
         .await;
-    sees(host, "org-stage", "Not on sale yet").await;
+    sees(host, "org-stage", "Draft").await;
     sees(host, "org-about", "08:00 PM GMT+").await;
     text(&host.eval("location.pathname.split('/')[2]").await).to_owned()
 }
@@ -103,7 +103,7 @@ async fn the_event_is_made(host: &mut Page) -> String {
 /// What only the other has changed stays; what both have is shown before it is overwritten.
 async fn two_edit_at_once(grid: &Grid, host: &mut Page, (user, event): (Uuid, &str)) {
     choose_file(host, "field-pictures", "new Uint8Array(50e6)").await;
-    sees(host, "org-parts", "A picture may have 25 MB at most").await;
+    sees(host, "org-parts", "Pictures can be up to 25 MB").await;
     enter(host, "field-description", "Mine").await;
     let theirs = json!({"event_id": event, "about": {"description": "Theirs", "least_age": 18}});
     grid.post("/v1/shows/edit", user, theirs).await;
@@ -116,6 +116,19 @@ async fn two_edit_at_once(grid: &Grid, host: &mut Page, (user, event): (Uuid, &s
     let path = format!("/v1/shows/one?event_id={event}");
     let about = &grid.get(&path, user).await["about"];
     assert_eq!(*about, json!({"description": "Mine", "least_age": 18}));
+}
+
+async fn the_draft_is_previewed_and_published(host: &mut Page) {
+    sees(host, "org-shop", "Preview").await;
+    click(host, "#org-shop").await;
+    the_sale_is_shown(host).await;
+    sees(host, "sale-state", "Draft").await;
+    sees(host, "return-policy", "Tickets cannot be returned").await;
+    go_back(host).await;
+    sees(host, "org-stage", "Draft").await;
+    click(host, "#publish").await;
+    agree(host).await;
+    sees(host, "org-stage", "Not on sale yet").await;
 }
 
 async fn select_in_gallery(host: &mut Page, rows: &str, seats: &str) {
@@ -154,14 +167,14 @@ async fn buy(phone: &mut Page, count: usize, address: &str) -> String {
 async fn the_front_row_is_taken_out(host: &mut Page) {
     select_in_gallery(host, "A", "").await;
     click(host, "#seats-take-out").await;
-    sees(host, "hall-effect", "Seats taken out").await;
+    sees(host, "hall-effect", "Seats removed").await;
     let figures = "[...document.querySelectorAll('#hall-effect dd')].map(one => one.textContent)";
     // Seats, people, tickets, their money, and equal seats that are free.
     let right = json!(["14", "2", "5", "€225.00", "2"]);
     assert_eq!(host.eval(figures).await, right);
     host.picture("organiser-2-asked.png").await;
     agree(host).await;
-    sees(host, "org-clearing", "have been moved or refunded").await;
+    sees(host, "org-clearing", "have been reseated or refunded").await;
     assert_usable(host).await;
 }
 
@@ -188,6 +201,7 @@ async fn an_event_is_made_from_a_chart_sold_cleared_of_a_row_and_closed() {
     let mut host = logged_in(&browser, &token, "/organiser/new", DESKTOP).await;
     let event = the_event_is_made(&mut host).await;
     two_edit_at_once(&grid, &mut host, (person(99), &event)).await;
+    the_draft_is_previewed_and_published(&mut host).await;
     click(&mut host, "#open-sale").await;
     agree(&mut host).await;
     sees(&mut host, "org-stage", "On sale").await;
@@ -197,7 +211,7 @@ async fn an_event_is_made_from_a_chart_sold_cleared_of_a_row_and_closed() {
     sees(&mut host, "standing-areas", "Capacity: 150").await;
     select_in_gallery(&mut host, "B", "7-14").await;
     click(&mut host, "#seats-hold-back").await;
-    sees(&mut host, "office-said", "Places held back: 8").await;
+    sees(&mut host, "office-said", "Blocked places: 8").await;
     let shop = format!("/event/{event}");
     let mut ann = logged_in(&browser, &admit(&mut grid, 1, "bidder"), &shop, PHONE).await;
     let sandbox = buy(&mut ann, 2, "ann@example.com").await;
@@ -207,17 +221,17 @@ async fn an_event_is_made_from_a_chart_sold_cleared_of_a_row_and_closed() {
     the_front_row_is_taken_out(&mut host).await;
     sees(&mut ann, "events", "Gallery, row B, seat 6").await;
     ann.until(&shows("ul.tickets > li", 2)).await;
-    sees(&mut ben, "past", "€135.00 went back").await;
+    sees(&mut ben, "past", "€135.00 refunded").await;
     ben.until(&shows("ul.tickets > li", 0)).await;
-    mail_to(&sandbox, "ann@example.com", "You have other seats").await;
-    mail_to(&sandbox, "ben@example.com", "are no longer there").await;
+    mail_to(&sandbox, "ann@example.com", "have changed").await;
+    mail_to(&sandbox, "ben@example.com", "are no longer available").await;
 
     the_counter_sells(&mut host).await;
     click(&mut host, "#to-edit").await;
     sees(&mut host, "org-stage", "On sale").await;
     click(&mut host, "#close-sale").await;
     agree(&mut host).await;
-    sees(&mut host, "org-stage", "Sale closed").await;
+    sees(&mut host, "org-stage", "Sales closed").await;
     click(&mut host, "#org-back").await;
     // Of 222 places, 4 were held back by the chart and 8 by hand, and 14 are taken out.
     sees(&mut host, "coming-events", "4 of 196 sold€129.00").await;

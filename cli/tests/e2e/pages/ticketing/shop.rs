@@ -94,10 +94,9 @@ async fn who_was_moved_gets_everything_back(grid: &Grid, page: &mut Page, event:
     let edit = json!({"event_id": event, "changes": [row], "buyers": "move"});
     grid.post("/v1/shows/hall", person(99), edit).await;
     open(page, "/orders").await;
-    page.until(&says("events", "had to take out Stalls, row A, seat 1"))
+    page.until(&says("events", "had to remove Stalls, row A, seat 1"))
         .await;
-    page.until(&says("events", "Reduced ticket: Students"))
-        .await;
+    page.until(&says("events", "Concession: Students")).await;
     let sheets = |words| {
         format!("document.querySelector('.ticket-invoice')?.textContent.includes('{words}')")
     };
@@ -116,9 +115,9 @@ async fn who_was_moved_gets_everything_back(grid: &Grid, page: &mut Page, event:
     click(page, "#back-dialog button[value=yes]").await;
     page.until(&says(
         "past",
-        "€42.00 is yours: you get it back at the counter",
+        "Collect your refund of €42.00 at the box office",
     ))
     .await;
     click(page, ".order-invoice").await;
-    page.until(&sheets("Taken back in all€42.00")).await;
+    page.until(&sheets("Total credited€42.00")).await;
 }

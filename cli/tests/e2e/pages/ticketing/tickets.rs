@@ -120,6 +120,7 @@ async fn pay_for_two(page: &mut Page) -> String {
         ))
         .await;
     }
+    page.until(&says("return-policy-due", "refund until")).await;
     page.picture("ticket-2-held.png").await;
     assert_usable(page).await;
     go_to_pay(page, "#confirm").await;
@@ -128,6 +129,8 @@ async fn pay_for_two(page: &mut Page) -> String {
     pay_there(page).await;
     page.until("location.pathname === '/orders'").await;
     page.until(&shows("ul.tickets > li", 2)).await;
+    page.until(&says("confirmation-facts", "2 tickets")).await;
+    page.until(&says("confirmation-delivery", MAIL)).await;
     page.until("[...document.querySelectorAll('ul.tickets img')].every(one => one.complete && !one.hidden)")
         .await;
     provider.as_str().expect("an address").to_owned()
@@ -145,14 +148,16 @@ async fn change_and_be_declined(page: &mut Page) {
     go_to_pay(page, "#confirm").await;
     go_back(page).await;
     page.until(&shows("#held li", 3)).await;
-    page.until(&says("paying", "A payment page is open")).await;
+    page.until(&says("paying", "already started a payment"))
+        .await;
     page.picture("ticket-2-changed.png").await;
     click(page, "#held button").await;
     page.until(&shows("#held li", 2)).await;
     go_to_pay(page, "#confirm").await;
     click(page, "button[value=decline]").await;
     click(page, "a.button").await;
-    page.until(&says("waiting", "Your seats are held")).await;
+    page.until(&says("waiting", "Your seats stay reserved"))
+        .await;
     page.picture("ticket-2-declined.png").await;
     assert_usable(page).await;
     click(page, "#waiting a.button").await;
@@ -201,6 +206,7 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
         "nobody had confirmed the address: {words}"
     );
     assert!(words.contains("/orders"), "{words}");
+    assert!(words.contains("% refund until"), "{words}");
     ann.picture("ticket-4-bought.png").await;
     assert_usable(&mut ann).await;
     let code = "document.querySelector('ul.tickets code').textContent";
@@ -222,24 +228,27 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     let slip = &text(&number)[1..];
     fill(&mut ann, "transfer-to", slip).await;
     click(&mut ann, "#transfer-next").await;
-    ann.until(&says("transfer-message", "Please type")).await;
+    ann.until(&says("transfer-message", "Please enter")).await;
     let typed = "document.querySelector('dialog[open] #transfer-to').value";
     assert_eq!(ann.eval(typed).await, slip);
     // Ben has done nothing here yet.
     let whom = address_transfer(&mut ann, text(&number)).await;
-    assert!(whom.starts_with("Nobody with the number"), "{whom}");
+    assert!(whom.starts_with("We do not know the user ID"), "{whom}");
     ann.picture("ticket-4-unknown-number.png").await;
     click(&mut ann, "#transfer-confirm").await;
     ann.until(&shows("ul.tickets > li", 1)).await;
     ben.until(&shows("ul.tickets > li", 1)).await;
     let good = ben.eval(code).await;
     assert_ne!(good, ended);
+    press(&mut ben, "Return").await;
+    ben.until(&says("back-text", "the person who paid")).await;
+    click(&mut ben, "#back-dialog button[value=no]").await;
 
     let address = format!("{}/door/{event}", grid.last_gateway());
     let mut door = browser.page(&address, PHONE).await;
     door.until("document.getElementById('about').textContent !== ''")
         .await;
-    scan(&mut door, ended.as_str().expect("a code"), "Not good").await;
+    scan(&mut door, ended.as_str().expect("a code"), "Not valid").await;
     scan(&mut door, good.as_str().expect("a code"), "Welcome").await;
     door.picture("ticket-5-welcome.png").await;
     // Held before the camera again a little later, or at another door.
@@ -247,7 +256,12 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     other
         .until("document.getElementById('about').textContent !== ''")
         .await;
-    scan(&mut other, good.as_str().expect("a code"), "Already in").await;
+    scan(
+        &mut other,
+        good.as_str().expect("a code"),
+        "Already checked in",
+    )
+    .await;
     other.picture("ticket-6-already-in.png").await;
     assert_usable(&mut other).await;
 
@@ -262,7 +276,7 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     press(&mut ann, "Return").await;
     ann.picture("ticket-7-give-back.png").await;
     click(&mut ann, "#back-dialog button[value=yes]").await;
-    ann.until(&says("past", "went back")).await;
+    ann.until(&says("past", "refunded")).await;
     ann.until(&shows("ul.tickets > li", 0)).await;
     // This grid has no database to ask: the page says so, and keeps its button.
     click(&mut ann, "#show-earlier").await;
@@ -271,7 +285,7 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     ann.until("!document.getElementById('show-earlier').hidden")
         .await;
     ann.picture("ticket-8-given-back.png").await;
-    mail(&sandbox, "on their way back").await;
+    mail(&sandbox, "is on its way").await;
     assert_eq!(json!(free(&mut ann).await), json!(before + 1));
     for page in [&mut ann, &mut ben, &mut door, &mut other] {
         assert_usable(page).await;
@@ -310,22 +324,22 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
     refuses_refunds(&provider, true).await;
     press(&mut ann, "Return").await;
     click(&mut ann, "#back-dialog button[value=yes]").await;
-    ann.until(&says("past", "could not go back yet")).await;
+    ann.until(&says("past", "failed. The organiser")).await;
 
     let address = format!("{}/sale/{event}#activity", grid.last_gateway());
     let mut host = browser.page(&address, PHONE).await;
     host.until(&shows("#needing > li", 1)).await;
-    host.until(&says("needing", "could not be sent back")).await;
+    host.until(&says("needing", "failed")).await;
     host.picture("sale-1-stuck.png").await;
     assert_usable(&mut host).await;
     click(&mut host, "#needing [data-deed=settle]").await;
     host.picture("sale-1-settle.png").await;
     click(&mut host, "#question-yes").await;
     host.until(&shows("#needing > li", 0)).await;
-    ann.until(&says("past", "was paid back to you by the organiser"))
+    ann.until(&says("past", "refunded directly by the organiser"))
         .await;
 
-    host.until(&says("deeds", "Refund paid by hand")).await;
+    host.until(&says("deeds", "Refunded manually")).await;
 
     // One field alone is a mistake, not a rule.
     click(&mut host, "#tab-rules").await;
@@ -341,7 +355,7 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
 
     // Where nothing is changed, nobody is written to.
     click(&mut host, "#move button").await;
-    host.until(&says("said", "Nobody was written to")).await;
+    host.until(&says("said", "No emails were sent")).await;
     // Moved: whoever cannot come gets everything back, whatever the rules say.
     host.eval("document.getElementById('new-start').value = '2031-05-06T19:30'")
         .await;
@@ -352,10 +366,10 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
     host.until(&says("about", "City Hall")).await;
     host.until(&says("about", "2031")).await;
     ann.eval("location.reload()").await;
-    ann.until(&says("events", "It was to be")).await;
+    ann.until(&says("events", "Original date")).await;
     ann.until(&says("events", "Return")).await;
     ann.picture("ticket-9-moved.png").await;
-    let moved = mail(&provider, "a new date or place").await;
+    let moved = mail(&provider, "new date or venue").await;
     let words = text(&moved["text"]);
     assert!(
         words.contains("City Hall") && words.contains("2031"),
@@ -372,14 +386,14 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
         .await;
     ann.picture("ticket-9-cancelled.png").await;
     click(&mut host, "#tab-activity").await;
-    host.until(&says("needing", "could not be sent back")).await;
+    host.until(&says("needing", "failed")).await;
     refuses_refunds(&provider, false).await;
     click(&mut host, "#needing [data-deed=retry]").await;
     click(&mut host, "#question-yes").await;
     host.until(&shows("#needing > li", 0)).await;
     click(&mut host, "#tab-orders").await;
-    host.until(&says("orders-list", "sent back")).await;
-    ann.until(&says("past", "went back")).await;
+    host.until(&says("orders-list", "refunded")).await;
+    ann.until(&says("past", "refunded")).await;
     host.picture("sale-3-cancelled.png").await;
     let cancelled = mail(&provider, "is cancelled").await;
     let page = text(&cancelled["page"]);

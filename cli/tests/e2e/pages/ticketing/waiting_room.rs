@@ -35,8 +35,7 @@ async fn order(grid: &Grid, event: &str, step: &str, body: Value) {
 /// Opens the page of somebody who is not in the room yet.
 async fn arrive(page: &mut Page) {
     the_sale_is_shown(page).await;
-    page.until(&says("queue-state", "takes part in a fair draw"))
-        .await;
+    page.until(&says("queue-state", "drawn at random")).await;
     assert_eq!(page.eval(&is_hidden("best-part")).await, true);
     assert_usable(page).await;
 }
@@ -57,7 +56,8 @@ async fn check_the_draw(page: &mut Page, event: &str, name: &str) {
     enter_at(page, "draw-check").await;
     let fair = "The draw was fair: the order of 2 people";
     page.until(&says("draw-result", fair)).await;
-    page.until(&says("draw-result", "You are among them")).await;
+    page.until(&says("draw-result", "You are on the list"))
+        .await;
     page.until(&says("proof-note", "saw before the draw")).await;
     assert_usable(page).await;
     page.picture(&format!("queue-{name}-draw.png")).await;
@@ -75,9 +75,9 @@ async fn check_the_draw(page: &mut Page, event: &str, name: &str) {
     .await;
     enter_at(page, "draw-check").await;
     for wrong in [
-        "not to be trusted",
-        "not the one that was sealed",
-        "a place that was not drawn",
+        "failed verification",
+        "does not match the fingerprint",
+        "does not match the draw",
     ] {
         page.until(&says("draw-result", wrong)).await;
     }
@@ -123,7 +123,7 @@ async fn a_visitor_gathers_waits_is_admitted_and_buys() {
     order(&grid, &event, "pause", json!({})).await;
     order(&grid, &event, "open", json!({})).await;
     for (page, name) in [(&mut phone, "phone"), (&mut desktop, "desktop")] {
-        page.until(&says("queue-state", "Paused")).await;
+        page.until(&says("queue-state", "is paused")).await;
         page.until(&is_shown("position-part")).await;
         page.picture(&format!("queue-{name}-paused.png")).await;
     }
@@ -175,7 +175,7 @@ async fn a_reload_and_a_lost_gateway_keep_the_place_in_line() {
 
     order(&grid, &event, "pause", json!({})).await;
     order(&grid, &event, "open", json!({})).await;
-    page.until(&says("queue-state", "Paused")).await;
+    page.until(&says("queue-state", "is paused")).await;
     kill_at_once(grid.node_pid(1));
     page.until(&is_shown("connection")).await;
     page.until(&is_hidden("connection")).await;
@@ -184,12 +184,12 @@ async fn a_reload_and_a_lost_gateway_keep_the_place_in_line() {
     page.until(&says("queue-state", "It is your turn")).await;
     assert_eq!(number(&mut page).await, "30");
 
-    page.until(&says("queue-state", "Your pass ran out")).await;
+    page.until(&says("queue-state", "Your time ran out")).await;
     assert_eq!(page.eval(&is_hidden("best-part")).await, true);
     page.picture("queue-phone-expired.png").await;
     order(&grid, &event, "pause", json!({})).await;
     enter_at(&mut page, "queue-join").await;
-    page.until(&says("queue-state", "Paused")).await;
+    page.until(&says("queue-state", "is paused")).await;
     assert_eq!(number(&mut page).await, "32");
     enter_at(&mut page, "queue-leave").await;
     enter_at(&mut page, "leave-sure").await;

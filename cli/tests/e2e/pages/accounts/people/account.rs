@@ -37,7 +37,7 @@ async fn a_guests_tickets_move_in<'a>(site: &'a DemoSite, ben: &mut Phone<'_>) -
     let code = other.text_of("ul.tickets code").await;
     other.tap("#frame-login").await;
     other.log_in(ANN, "not her password").await;
-    other.reads("#login-message", "password is wrong").await;
+    other.reads("#login-message", "Incorrect email").await;
     other.log_in(ANN, PASSWORD).await;
     other.reads("#visitor", "Ann Lee").await;
     other.reads(TICKETS, "Annie Guest").await;
@@ -256,7 +256,7 @@ async fn a_password_is_changed_and_all_is_erased(ben: &mut Phone<'_>) {
     ben.arrives_at("/").await;
     ben.tap("#visitor").await;
     ben.log_in(BEN, OTHER_PASSWORD).await;
-    ben.reads("#login-message", "password is wrong").await;
+    ben.reads("#login-message", "Incorrect email").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

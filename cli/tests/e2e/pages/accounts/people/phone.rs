@@ -96,6 +96,7 @@ impl DemoSite {
                 let is_it = mail["to"] == to && mail["number"].as_u64() >= Some(from);
                 link.filter(|_| is_it).map(|link| Mail {
                     subject: text(&mail["subject"]).to_owned(),
+                    text: text(&mail["text"]).to_owned(),
                     link: link.to_owned(),
                 })
             })
@@ -135,6 +136,7 @@ impl DemoSite {
 
 pub(crate) struct Mail {
     pub(crate) subject: String,
+    pub(crate) text: String,
     pub(crate) link: String,
 }
 

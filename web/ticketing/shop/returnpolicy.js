@@ -1,0 +1,22 @@
+/** An event's return policy for new purchases, as dates and in words. */
+/** @import { SaleRules } from "./calls.js" */
+/** @typedef {{until: string, percent: number}} Deadline */
+import { locale, t } from "./language.js";
+import { when } from "./times.js";
+
+const HOUR_MS = 3_600_000;
+
+/** @param {number} percent */
+export const shareText = (percent) => new Intl.NumberFormat(locale, { style: "percent" }).format(percent / 100);
+
+/** The deadlines that have not passed, earliest first. @param {SaleRules} rules @param {string} startsAt @param {number} nowMs @returns {Deadline[]} */
+export function openDeadlines({ returns = [] }, startsAt, nowMs) {
+  const steps = returns.map(({ hours_before: hours, percent }) => ({ untilMs: Date.parse(startsAt) - hours * HOUR_MS, percent }));
+  return steps.filter(({ untilMs, percent }) => untilMs > nowMs && percent > 0).map(({ untilMs, percent }) => ({ until: new Date(untilMs).toISOString(), percent }));
+}
+
+/** @param {Deadline[]} deadlines @param {string} [timeZone] the venue's */
+export function policyText(deadlines, timeZone) {
+  const steps = deadlines.map(({ until, percent }) => t("{share} refund until {time}", { share: shareText(percent), time: when(until, timeZone) }));
+  return steps.length > 0 ? t("Returns: {steps}.", { steps: steps.join("; ") }) : t("Tickets cannot be returned, unless the event is cancelled or rescheduled.");
+}
