@@ -19,7 +19,7 @@ pub(crate) fn takes_cash(shared: &Shared) -> bool {
 ///
 /// # Errors
 /// The provider's limit, in words.
-pub(super) fn check_minimum(shared: &Shared, total: Money) -> Result<(), String> {
+pub(crate) fn check_minimum(shared: &Shared, total: Money) -> Result<(), String> {
     let payments = shared.payments.get();
     let providers = payments.and_then(|payments| payments.providers.as_ref());
     // Unlike a list price, a total is rounded up to the hundredth when it is charged.

@@ -201,7 +201,7 @@ pub enum MailKind {
     TicketsAgain,
     /// The recipient returned tickets.
     TicketsReturned,
-    /// The organiser or a chargeback ended the recipient's tickets.
+    /// The recipient's tickets are invalid: the organiser took them back, or their payment was reversed.
     TicketsCancelled,
     /// The recipient's ticket was transferred to another user.
     TicketTransferred,

@@ -87,7 +87,7 @@ pub(super) fn ended(tickets: impl IntoIterator<Item = TicketId>) -> Vec<TicketUp
     tickets.into_iter().map(update).collect()
 }
 
-/// The notification for a holder whose tickets the user `by` ended. `None` stands for a bank.
+/// The notification for a holder whose tickets the user `by` ended. `None` stands for a bank or the payment provider.
 pub(super) fn kind_of_end(by: Option<UserId>, holder: UserId) -> MailKind {
     match by == Some(holder) {
         true => MailKind::TicketsReturned,
@@ -95,13 +95,18 @@ pub(super) fn kind_of_end(by: Option<UserId>, holder: UserId) -> MailKind {
     }
 }
 
-/// Notifies each holder of an order's `tickets` that they have ended.
+/// Notifies each holder of `tickets` that they have ended, or that doors reject them because the payment is gone. `order` is the
+/// state before that change.
 pub(super) fn notify_of_end(
     context: Context,
     (order, tickets): (&Order, &[OrderTicket]),
     by: Option<UserId>,
     refund: Option<Money>,
 ) {
+    // These holders were notified when the payment went.
+    if order.is_unpaid() {
+        return;
+    }
     let mut holders: BTreeMap<UserId, Vec<&OrderTicket>> = BTreeMap::new();
     for ticket in tickets {
         let held = holders.entry(ticket.holder(order.buyer)).or_default();

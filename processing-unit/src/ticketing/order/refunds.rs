@@ -295,7 +295,7 @@ impl OrderSpace {
         // A refund issued at the provider may be a goodwill gesture, so it only blocks check-in, and the host decides.
         if is_lost && after.is_unpaid() && !after.is_disputed() {
             let tickets = after.tickets.clone();
-            notify_of_end(context, (&after, &tickets), None, None);
+            notify_of_end(context, (&order, &tickets), None, None);
             let end = (0, TicketEnd::Returned);
             self.end(context, sales, (after, number), &tickets, (end, false));
             return;

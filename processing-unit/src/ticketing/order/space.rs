@@ -7,6 +7,7 @@ use grid_core::{
 };
 use uuid::Uuid;
 
+use super::holders::notify_of_end;
 use super::mails;
 use super::messages::{
     BANK_DAYS_MAX, Change, Done, EventNotification, Notice, OrderChanged, OrderCommand,
@@ -277,6 +278,9 @@ impl OrderSpace {
         }
         self.emit_order(context, before.as_ref(), order);
         self.notify_desks(context, before.as_ref(), order);
+        if let Some(before) = before.filter(|_| order.is_unpaid()) {
+            notify_of_end(context, (&before, &order.tickets), None, None);
+        }
     }
 
     /// An event's sales policy and status.

@@ -5,11 +5,13 @@ use processing_unit::accounts::gift::{self, GiftState, Given, GivenTicket, Take}
 use processing_unit::accounts::person::MailKind;
 use processing_unit::auctions::auction::Actor;
 use processing_unit::domains::Answer;
-use processing_unit::payments::payment::TaskResult;
+use processing_unit::payments::payment::{
+    DisputeState, Disputed, Gone, SentBack, SentBackState, TaskResult,
+};
 use processing_unit::ticketing::order::{
     self, CancelEvent, CheckIn, MoveEvent, MoveTicket, Order, OrderTicket, PARTIAL_REFUNDS_MAX,
-    PAST_TERMS_MAX, RefundOrder, ReturnTerms, ReturnTermsQuery, ReturnTickets, SetReturns,
-    TransferTicket,
+    PAST_TERMS_MAX, RefreshOrder, RefundOrder, ReturnTerms, ReturnTermsQuery, ReturnTickets,
+    SetReturns, TransferTicket,
 };
 use processing_unit::ticketing::show::{
     EditEvent, EventFiguresQuery, InvoiceOrder, TicketInvoiceQuery,
@@ -234,6 +236,39 @@ fn a_holder_returns_only_their_own_tickets_and_the_payer_gets_the_money() {
     assert_eq!(kinds(&mut hall.0, ben), his);
     let (_, notice) = mails(&mut hall.0, ben).remove(1);
     assert_eq!((notice.order_id, notice.money), (None, None));
+}
+
+#[test]
+fn a_holder_is_notified_once_when_the_payment_is_reversed_outside_the_grid() {
+    for is_chargeback in [false, true] {
+        let (mut hall, ann, ben) = (hall(), user(1), user(2));
+        let order = hall.buy(ann, &["A-1-1"]);
+        hall.transfer(ann, &order.tickets[0], ben);
+        let refund = SentBack {
+            reference: "re_1".to_owned(),
+            refund_id: None,
+            money: order.total,
+            state: SentBackState::Sent,
+        };
+        let dispute = Disputed {
+            reference: "dp_1".to_owned(),
+            money: order.total,
+            state: DisputeState::Lost,
+        };
+        let gone = Gone {
+            refunds: Vec::from_iter((!is_chargeback).then_some(refund)),
+            disputes: Vec::from_iter(is_chargeback.then_some(dispute)),
+        };
+        hall.order::<RefreshOrder>(ann, json!({"order_id": order.order_id}))
+            .expect("queried");
+        hall.provider(order.order_id, &TaskResult::Reviewed(gone));
+        hall.0.settle();
+        let his = [MailKind::TicketCame, MailKind::TicketsCancelled];
+        assert_eq!(kinds(&mut hall.0, ben), his);
+        assert_eq!(hall.return_all(host(), &order).is_err(), is_chargeback);
+        hall.0.settle();
+        assert_eq!(kinds(&mut hall.0, ben), his);
+    }
 }
 
 #[test]
