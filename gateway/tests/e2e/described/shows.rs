@@ -145,6 +145,17 @@ impl Story<'_> {
         let to = json!({"order_id": order_id, "to": {"name": "Ann", "address": "York"}});
         let invoice = self.request(BUYER, "invoice_order", to).await;
         assert_eq!(self.request(BUYER, "ticket_invoice", order).await, invoice);
+        let part = json!({"order_id": order_id, "money": euros("5.00")});
+        let refunded = self.request(HOST, "refund_order", part).await;
+        assert_eq!(refunded["refunds"][0]["is_partial"], true);
+        let to = json!({"order_id": order_id, "to": {"name": "Ann Lee", "address": "York"}});
+        let corrected = self.request(BUYER, "invoice_order", to).await;
+        assert_eq!(corrected["replaced"][0]["number"], invoice["number"]);
+        let policy = json!({"steps": [{"hours_before": 1, "percent": 100}]});
+        self.request(HOST, "set_returns", policy).await;
+        let held = json!({"ticket_id": refunded["tickets"][0]["ticket_id"]});
+        let terms = self.request(BUYER, "return_terms", held).await;
+        assert_eq!(terms["tickets"][0]["refunds"][0]["money"], euros("42.50"));
         let figures = self.request(HOST, "event_figures", json!({})).await;
         assert_eq!(figures["settlement"]["paid"], euros("90.00"));
         let order_id = text(order_id);

@@ -9,8 +9,9 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use crate::harness::{Grid, event_body, person};
+use crate::ticketing::orders::hold;
 
-/// One that is away, and takes whole euros only.
+/// A provider that is unreachable, and charges whole euros only.
 #[derive(Debug)]
 struct Strict;
 
@@ -58,6 +59,19 @@ async fn news_that_cannot_be_looked_into_are_to_come_again() {
     let (status, refused) = grid.post("/v1/events", person(99), event).await;
     assert_eq!(status, StatusCode::BAD_REQUEST);
     assert_eq!(refused["detail"], "price: choose whole euros");
-    grid.event(60).await;
+
+    // The wallet's part leaves 69.50 of two holds for the provider.
+    let event = grid.event(60).await;
+    let first = hold(&grid, &event, person(1), &["A-1-1"]).await;
+    let second = hold(&grid, &event, person(1), &["B-1-a"]).await;
+    let mut checkout = json!({"event_id": event, "hold_id": first["hold_id"], "with": [second["hold_id"]],
+        "from_wallet": {"amount": "0.50", "currency": "EUR"}});
+    let check_out = |body: &Value| grid.post("/v1/orders/check-out", person(1), body.clone());
+    let (_, refused) = check_out(&checkout).await;
+    assert_eq!(refused["code"], "amount_too_small", "{refused}");
+    assert!(refused.to_string().contains("69.50"), "{refused}");
+    checkout["from_wallet"] = Value::Null;
+    let (status, order) = check_out(&checkout).await;
+    assert_eq!(status, StatusCode::OK, "the seats stayed on hold: {order}");
     grid.stop().await;
 }
