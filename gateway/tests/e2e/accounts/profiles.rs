@@ -50,7 +50,7 @@ pub(crate) async fn link_to_stop(grid: &Grid, user: Uuid) -> String {
 pub(crate) async fn link_in_mail(grid: &Grid, user: Uuid, page: &str) -> String {
     let gateway = grid.gateway.as_ref().expect("it runs");
     let mail = Mail::of(MailKind::TicketsReady);
-    let response = gateway.mail_content_source()(UserId(user), mail).await;
+    let response = gateway.mail_content_source()(UserId(user), mail, None).await;
     text(&response.expect("known").0["pages"][page])
 }
 
