@@ -6,7 +6,7 @@ import { goToLogin, goToRegister, hasLogin, isKnown, isPassing, offersAccounts }
 import { t } from "./language.js";
 import { show as money } from "./money.js";
 import { at, codeOf, failureText, grid, say, show, startPage } from "./page.js";
-import { seatName } from "./paying.js";
+import { eventSeatName, learnRows } from "./paying.js";
 import { when } from "./times.js";
 
 /** How often it is looked whether a ticket has arrived, and how many times. */
@@ -52,7 +52,8 @@ async function showGift(gift) {
   const { ticket, from_name: name } = gift;
   if (ticket) {
     at("gift-title").textContent = name ? t("{name} has sent you a ticket", { name }) : t("A ticket for you");
-    at("gift-detail").textContent = seatName(ticket.seat);
+    await learnRows(ticket.event_id);
+    at("gift-detail").textContent = eventSeatName(ticket.event_id, ticket.seat);
     /** The seat is shown without it. @type {EventDescription | null} */
     const event = await grid.get(`/v1/events/${ticket.event_id}?read=stale`).catch(() => null);
     at("gift-name").textContent = event?.name ?? t("Ticket");

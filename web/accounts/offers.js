@@ -6,7 +6,7 @@ import { attempt } from "./forms.js";
 import { t } from "./language.js";
 import { show as money } from "./money.js";
 import { at, make, sayForNow, show } from "./page.js";
-import { seatName } from "./paying.js";
+import { eventSeatName, learnRows } from "./paying.js";
 import { when } from "./times.js";
 import { showLink } from "./transfer.js";
 
@@ -28,12 +28,14 @@ const STATES = {
 export const isOpen = ({ state }) => state === "offered" || state === "taking";
 
 /** @param {Pick<OwnGift, "ticket" | "money">} gift */
-export const giftName = (gift) => (gift.ticket ? seatName(gift.ticket.seat) : gift.money ? money(gift.money) : "");
+export const giftName = (gift) => (gift.ticket ? eventSeatName(gift.ticket.event_id, gift.ticket.seat) : gift.money ? money(gift.money) : "");
 
 /** @param {Spacegrid} client @returns {Promise<Offer[]>} */
 export async function offersOf(client) {
   /** @type {{gifts: OwnGift[]}} */
   const { gifts } = await client.get("/v1/gifts");
+  const shown = [...gifts.filter(isOpen), ...gifts.filter((gift) => !isOpen(gift)).slice(0, ENDED_SHOWN_MAX)];
+  await Promise.all([...new Set(shown.flatMap((gift) => gift.ticket?.event_id ?? []))].map(learnRows));
   return gifts.map((gift) => ({ client, gift }));
 }
 

@@ -5,7 +5,7 @@ import { t } from "./language.js";
 import { answerOf, at, failureText, grid, make, say, sayForNow, show } from "./page.js";
 import { aboutText, isOver } from "./about.js";
 import { show as money, sum } from "./money.js";
-import { refundText, seatName } from "./paying.js";
+import { eventSeatName, learnRows, refundText } from "./paying.js";
 import { momentHere } from "./times.js";
 
 /** @type {Record<RequestStatus, [kind: string, text: string]>} */
@@ -163,6 +163,7 @@ async function costOf(eventId, kind, id) {
   /** @type {number | null | undefined} */
   let before;
   try {
+    await learnRows(eventId);
     do {
       /** @type {{orders: Order[], next?: number | null}} */
       const page = await grid.get(`/v1/sales/orders?event_id=${eventId}${before ? `&before=${before}` : ""}`);
@@ -170,7 +171,7 @@ async function costOf(eventId, kind, id) {
         const wanted = tickets.filter((ticket) => (kind === "ticket" ? ticket.ticket_id === id : order_id === id));
         const total = sum(wanted.map((ticket) => ticket.price));
         if (total) {
-          return t("{money} for {seats}.", { money: money(total), seats: wanted.map((ticket) => seatName(ticket.seat)).join("; ") });
+          return t("{money} for {seats}.", { money: money(total), seats: wanted.map((ticket) => eventSeatName(eventId, ticket.seat)).join("; ") });
         }
       }
       before = page.next;

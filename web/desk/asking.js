@@ -7,7 +7,7 @@ import { at, failureText, grid, make, say } from "./page.js";
 import { aboutText, KINDS, nameOf } from "./about.js";
 import { bytesOf, lengthText } from "./chat.js";
 import { show as money } from "./money.js";
-import { seatName } from "./paying.js";
+import { eventSeatName, learnRows } from "./paying.js";
 import { newKey } from "./spacegrid.js";
 import { dayHere } from "./times.js";
 
@@ -70,7 +70,7 @@ export class Asking {
     const day = (/** @type {string} */ time) => dayHere(time, grid.serverNow());
     /** @type {[string, Choice[]][]} */
     const groups = [
-      [t("Tickets"), tickets.items.map(({ ticket_id: id, event_id, seat }) => ({ about: { kind: "ticket", id, event_id }, text: nameOf("events", event_id).then((name) => `${name}: ${seatName(seat)}`) }))],
+      [t("Tickets"), tickets.items.map(({ ticket_id: id, event_id, seat }) => ({ about: { kind: "ticket", id, event_id }, text: Promise.all([nameOf("events", event_id), learnRows(event_id)]).then(([name]) => `${name}: ${eventSeatName(event_id, seat)}`) }))],
       [t("Orders"), own.orders.map(({ order_id: id, event_id, total, ordered_at }) => ({ about: { kind: "order", id, event_id }, text: nameOf("events", event_id).then((name) => `${name}: ${money(total)}, ${day(ordered_at)}`) }))],
       [t("Auctions"), auctions.map((id) => ({ about: { kind: "auction", id }, text: nameOf("auctions", id) }))],
       [t("Payments"), [

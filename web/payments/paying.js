@@ -4,8 +4,38 @@ import { t } from "./language.js";
 import { digitsOf, minorOf, show as moneyText, sum } from "./money.js";
 import { announce, at, grid, make } from "./page.js";
 
+const LAYOUT_DEADLINE_MS = 3_000;
+
 /** Codes by ticket, each asked for once: they never change. @type {Map<string, HTMLImageElement>} */
 const pictures = new Map();
+
+/** The standing areas and tables of events, by event and then by `section-row`. @type {Map<string, Map<string, RowKind>>} */
+const rowKinds = new Map();
+/** @type {Map<string, Promise<void>>} */
+const readings = new Map();
+
+/** Reads an event's seating plan once, for `eventSeatName`. If that fails, all places are named as seats in rows. @param {string} eventId */
+export function learnRows(eventId) {
+  const reading = readings.get(eventId) ?? readRows(eventId);
+  readings.set(eventId, reading);
+  return reading;
+}
+
+/** @param {string} eventId */
+async function readRows(eventId) {
+  /** @type {{sections: {name: string, standing?: boolean, rows?: {name: string, standing?: boolean, table?: boolean}[]}[]} | null} */
+  const layout = await grid.get(`/v1/events/${eventId}/layout`, { deadlineMs: LAYOUT_DEADLINE_MS }).catch(() => null);
+  /** @type {Map<string, RowKind>} */
+  const kinds = new Map();
+  for (const { name, standing, rows = [] } of layout?.sections ?? []) {
+    // Labels store a row's own hyphens as U+2010.
+    rows.forEach((row) => (standing || row.standing || row.table) && kinds.set(`${name}-${row.name.replaceAll("-", "\u2010")}`, standing || row.standing ? "standing" : "table"));
+  }
+  layout ? rowKinds.set(eventId, kinds) : readings.delete(eventId);
+}
+
+/** A seat's name, as far as `learnRows` has found its kind. @param {string} eventId @param {string} label */
+export const eventSeatName = (eventId, label) => seatName(label, rowKinds.get(eventId)?.get(label.slice(0, label.lastIndexOf("-"))));
 
 /** "Block 1, row 2, seat 3" of "Block 1-2-3": only the section's name may have a dash. @param {string} label @param {RowKind} [kind] */
 export function seatName(label, kind = "seats") {

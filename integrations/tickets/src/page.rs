@@ -157,7 +157,9 @@ fn add_page(
         typesetter: &mut typesetter,
         y: top + CODE_SIZE + 4.0,
     };
-    column.write(ticket.language.admission, 9.0);
+    for sentence in ticket.language.admission.split_inclusive(". ") {
+        column.write(sentence.trim_end(), 9.0);
+    }
     surface.finish();
     page.finish();
     Ok(())

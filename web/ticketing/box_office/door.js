@@ -12,7 +12,7 @@
 import { locale, t } from "./language.js";
 import { answerOf, at, codeOf, failureText, grid, idInAddress, make, setTitle, show, startPage } from "./page.js";
 import { actAs } from "./identity.js";
-import { seatName } from "./paying.js";
+import { eventSeatName, learnRows } from "./paying.js";
 import { clockTime, when } from "./times.js";
 import { device, store, stored } from "./storage.js";
 import { SpacegridError } from "./spacegrid.js";
@@ -30,6 +30,7 @@ const OFFLINE = ["unavailable", "deadline_exceeded", "overloaded", "rate_limited
 /** @typedef {{code: string, seat: string, at: string, door: string}} Scan */
 
 const eventId = idInAddress();
+const seatName = (/** @type {string} */ label) => eventSeatName(eventId, label);
 const SCANS_AS = `spacegrid.door.${eventId}`;
 /** What was scanned without a network: to be told, and told. @type {{untold: Scan[], seen: Record<string, string>}} */
 const kept = stored(device, SCANS_AS) ?? { untold: [], seen: {} };
@@ -314,6 +315,7 @@ async function start() {
   at("code").focus();
   showCounts();
   setInterval(() => void tellLater(), TELL_PAUSE_MS);
+  void learnRows(eventId);
   const { public_key: publicKey } = await grid.get("/v1/ticket-key");
   // A browser that cannot check signatures lets nobody in without a network.
   key = await crypto.subtle.importKey("raw", bytesOf(publicKey), "Ed25519", false, ["verify"]).catch(() => null);

@@ -227,6 +227,7 @@ async function readEvent() {
   } catch (error) {
     say(at("missing"), "error", codeOf(error) === "bad_request" ? t("This event was not found.") : failureText(error));
     event || showBadge(t("Not found"), "");
+    at("main").classList.toggle("unlisted", !event && codeOf(error) === "not_found");
     return false;
   }
   showEvent();

@@ -15,7 +15,7 @@ import { t } from "./language.js";
 import { earlierNumbers } from "./numbers.js";
 import { isOpen, offersOf, showOffers } from "./offers.js";
 import { at, announce, Countdown, duration, failureText, grid, make, onOld, say, sayForNow, show, spokenDuration, startPage, watchOwn } from "./page.js";
-import { offerNumber, seatName } from "./paying.js";
+import { eventSeatName, learnRows, offerNumber } from "./paying.js";
 import { pocketOf } from "./pocket.js";
 import { isGone, isWaiting, pastRow, stageNews, waitingRow } from "./purchases.js";
 import { withTerms } from "./returning.js";
@@ -229,7 +229,7 @@ async function look() {
   const unreachable = await unreachableEvents(holdings, owner);
   unreachable.forEach((id) => seen.delete(id));
   holdings.orders = holdings.orders.filter((order) => !unreachable.has(order.event_id));
-  const [ever, all] = await Promise.all([outingsOf(holdings), named(holdings.orders)]);
+  const [ever, all] = await Promise.all([outingsOf(holdings), named(holdings.orders), ...holdings.orders.filter(isWaiting).map((order) => learnRows(order.event_id))]);
   if (number !== looks) {
     return;
   }
@@ -318,7 +318,9 @@ function watch() {
       if (type === "own_order_changed") {
         take(/** @type {OrderChanged} */ (data).order);
       } else if (type === "ticket_came") {
-        onDone(t("You received a ticket: {seat}.", { seat: seatName(/** @type {TicketCame} */ (data).seat) }));
+        const { event_id: id, seat } = /** @type {TicketCame} */ (data);
+        lookSoon();
+        void learnRows(id).then(() => onDone(t("You received a ticket: {seat}.", { seat: eventSeatName(id, seat) })));
       }
     },
     onError: (error) => say(at("problem"), "error", failureText(error)),

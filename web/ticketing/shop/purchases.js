@@ -5,7 +5,7 @@ import { askAddress } from "./about.js";
 import { t } from "./language.js";
 import { show as shown } from "./money.js";
 import { grid, make } from "./page.js";
-import { orderNumber, payAt, seatName, wordsFor } from "./paying.js";
+import { eventSeatName, orderNumber, payAt, wordsFor } from "./paying.js";
 import { moment } from "./times.js";
 
 /** @type {Record<Stage, [kind: string, text: string]>} */
@@ -73,7 +73,7 @@ const askAbout = ({ event_id, order_id: id }) => make("a", { class: "ask", href:
 /** An order that waits for its payment. @param {Order} order @param {string} name its event's @param {() => void} tryAgain */
 export function waitingRow(order, name, tryAgain) {
   const [kind, text] = STAGES[order.stage];
-  const what = [make("span", { class: `badge ${kind}` }, text), make("strong", {}, `${name} · ${shown(order.total)}`), note(order.seats.map((seat) => seatName(seat)).join("; "))];
+  const what = [make("span", { class: `badge ${kind}` }, text), make("strong", {}, `${name} · ${shown(order.total)}`), note(order.seats.map((seat) => eventSeatName(order.event_id, seat)).join("; "))];
   return make("li", { class: "card" }, ...what, ...nextSteps(order, tryAgain), askAbout(order));
 }
 

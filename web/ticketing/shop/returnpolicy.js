@@ -15,8 +15,8 @@ export function openDeadlines({ returns = [] }, startsAt, nowMs) {
   return steps.filter(({ untilMs, percent }) => untilMs > nowMs && percent > 0).map(({ untilMs, percent }) => ({ until: new Date(untilMs).toISOString(), percent }));
 }
 
-/** @param {Deadline[]} deadlines @param {string} [timeZone] the venue's */
+/** One line for each deadline. @param {Deadline[]} deadlines @param {string} [timeZone] the venue's */
 export function policyText(deadlines, timeZone) {
   const steps = deadlines.map(({ until, percent }) => t("{share} refund until {time}", { share: shareText(percent), time: when(until, timeZone) }));
-  return steps.length > 0 ? t("Returns: {steps}.", { steps: steps.join("; ") }) : t("Tickets cannot be returned, unless the event is cancelled or rescheduled.");
+  return steps.length > 0 ? [t("Return policy"), ...steps].join("\n• ") : t("Tickets cannot be returned, unless the event is cancelled or rescheduled.");
 }

@@ -7,7 +7,7 @@ import { pair, partyPart } from "./invoicesheet.js";
 import { t } from "./language.js";
 import { less, show as money } from "./money.js";
 import { answerOf, grid, make } from "./page.js";
-import { seatName } from "./paying.js";
+import { eventSeatName, learnRows } from "./paying.js";
 import { askFirst } from "./question.js";
 import { day, when } from "./times.js";
 
@@ -22,18 +22,19 @@ function table(lines) {
 }
 
 /**
- * @param {ReplacedInvoice & Pick<TicketInvoice, "tax_rate">} invoice
+ * @param {ReplacedInvoice & Pick<TicketInvoice, "tax_rate" | "event_id">} invoice
  * @param {InvoicedEvent} event
  * @param {ReplacedInvoice | TicketCreditNote} paper the invoice itself, or a note that corrects it
  */
 function sheet(invoice, event, paper) {
   const { number, issued_at: issued, total, tax } = paper;
   const isNote = "seats" in paper;
+  const seatName = (/** @type {string} */ label) => eventSeatName(invoice.event_id, label);
   const isReplaced = invoice.credit_notes.some((note) => note.is_cancellation);
   const status = isReplaced ? t("This invoice was cancelled and replaced.") : t("This invoice has been paid.");
   /** @type {[string, Money][]} */
   const lines = isNote
-    ? [[paper.seats.map((seat) => seatName(seat)).join("; ") || (paper.is_cancellation ? t("Cancellation of the invoice") : t("Refund")), total]]
+    ? [[paper.seats.map(seatName).join("; ") || (paper.is_cancellation ? t("Cancellation of the invoice") : t("Refund")), total]]
     : paper.lines.map(({ seat, group, price }) => [seat ? [seatName(seat), group].filter(Boolean).join(" · ") : t("Retained fees and adjustments"), price]);
   const facts = [pair(t("Number"), number), pair(t("Date"), day(issued)), pair(t("Event"), event.name), pair(t("Starts"), when(event.starts_at, event.time_zone ?? undefined)), pair(t("Venue"), event.venue)];
   const sums = [
@@ -61,7 +62,7 @@ async function showSheets(invoice, event) {
     make("button", { type: "button", class: "correct", "data-person": "click", click: () => dialog.close("correct") }, t("Correct the address")),
     make("button", { type: "button", click: () => dialog.close() }, t("Close")),
   ];
-  const all = [invoice, ...[...(invoice.replaced ?? [])].reverse().map((earlier) => ({ ...earlier, tax_rate: invoice.tax_rate }))];
+  const all = [invoice, ...[...(invoice.replaced ?? [])].reverse().map((earlier) => ({ ...earlier, tax_rate: invoice.tax_rate, event_id: invoice.event_id }))];
   dialog.append(make("div", { class: "row wrap end" }, ...deeds), ...all.flatMap((one) => [one, ...one.credit_notes].map((paper) => sheet(one, event, paper))));
   document.body.append(dialog);
   const answer = await answerOf(dialog);
@@ -85,6 +86,7 @@ export async function openInvoice({ event_id, order_id, invoice }, { client = gr
     return false;
   }
   const correction = { text: t("A credit note cancels the current invoice, and a new invoice is issued."), yes: t("Issue a new invoice") };
+  await learnRows(event_id);
   for (;;) {
     /** @type {TicketInvoice} */
     const written = await client.get(`/v1/orders/invoice?${new URLSearchParams({ event_id, order_id })}`);

@@ -109,7 +109,7 @@ function ticketItem(ticket, outing, offered) {
     before ? make("p", { class: "message info" }, t("This is your new seat. The organiser had to remove {seat}.", { seat: seatName(before) }), " ", right) : null,
     isOffered ? make("p", { class: "message info" }, t("Transfer pending. The ticket stays yours until the recipient accepts it.")) : null,
     make("div", { class: "row wrap" }, ...buttons),
-    offers.length > 0 && !isMoved ? make("p", { class: "hint return-terms" }, policyText(offers, outing.event.time_zone)) : null,
+    offers.length > 0 && !isMoved ? make("p", { class: "hint written return-terms" }, policyText(offers, outing.event.time_zone)) : null,
   );
 }
 

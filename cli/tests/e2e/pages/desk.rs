@@ -176,7 +176,7 @@ async fn a_question_about_a_ticket_is_answered_and_ends_with_the_money_back() {
     staff.picture("desk-3-talking.png").await;
 
     click(&mut staff, "#facts summary").await;
-    staff.until(&says("known", "least")).await;
+    staff.until(&says("known", "lowest workload")).await;
     click(&mut staff, "#refund").await;
     staff
         .until("document.getElementById('refund-dialog').open")

@@ -269,7 +269,7 @@ async fn a_token_of_the_grids_own_key_lets_a_bidder_in() {
     page.tab_to("token").await;
     page.write("nonsense").await;
     enter_at(&mut page, "use-token").await;
-    page.until(&says("login-message", "does not count")).await;
+    page.until(&says("login-message", "is not valid")).await;
     page.eval("document.getElementById('token').value = ''")
         .await;
     page.tab_to("token").await;

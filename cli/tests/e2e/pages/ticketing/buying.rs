@@ -121,7 +121,7 @@ async fn hold_early(page: &mut Page) {
     page.picture("hall-1-held.png").await;
     fill(page, "price-code", "").await;
     click(page, "#price-code-use").await;
-    page.until(&says("price-code-message", "No promo code"))
+    page.until(&says("price-code-message", "from a presale"))
         .await;
 }
 
@@ -143,6 +143,9 @@ async fn buy_in_a_hall_that_changes(grid: &Grid, browser: &Browser) {
     )
     .await;
     page.until(&says("name", "Late")).await;
+    click(&mut page, "#price-code-use").await;
+    page.until(&says("price-code-message", "No promo code"))
+        .await;
     choose(&mut page, ".hall-list select", "Stalls").await;
     click(&mut page, ".hall-seats li:nth-child(2) button").await;
     page.until(&says("hold", "€50.00")).await;

@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::tickets::{click, fill, go_to_pay, pay_there};
 use crate::pages::deployed::{admit, deploy, logged_in};
 use crate::pages::{
-    DESKTOP, Grid, PHONE, Page, assert_usable, go_back, in_hours, says, shows, the_sale_is_shown,
+    DESKTOP, Grid, PHONE, Page, assert_usable, in_hours, says, shows, the_sale_is_shown,
 };
 use crate::support::{person, text, wait_for};
 
@@ -124,7 +124,10 @@ async fn the_draft_is_previewed_and_published(host: &mut Page) {
     the_sale_is_shown(host).await;
     sees(host, "sale-state", "Draft").await;
     sees(host, "return-policy", "Tickets cannot be returned").await;
-    go_back(host).await;
+    host.eval(
+        "void setTimeout(() => location.assign(location.href.replace('/event/', '/organiser/')))",
+    )
+    .await;
     sees(host, "org-stage", "Draft").await;
     click(host, "#publish").await;
     agree(host).await;

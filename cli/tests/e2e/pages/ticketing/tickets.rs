@@ -183,6 +183,20 @@ async fn scan(door: &mut Page, code: &str, expected: &str) {
     door.until(&said).await;
 }
 
+/// The API refuses dates in the past, so the event's year is replaced in the responses that the page reads.
+async fn the_ticket_expires(page: &mut Page) {
+    let into_the_past = r#"(() => {
+        const parse = JSON.parse;
+        JSON.parse = (text) => parse(text?.replace(/"starts_at":"\d{4}/g, '"starts_at":"2020') ?? null);
+        Response.prototype.json = async function () { return JSON.parse(await this.text()); };
+        document.dispatchEvent(new Event('visibilitychange'));
+    })()"#;
+    page.eval(into_the_past).await;
+    page.until(&says("expired", "Expired")).await;
+    page.until(&shows("ul.tickets :is(img, code, button)", 0))
+        .await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     let Some(program) = chromium() else {
@@ -287,6 +301,7 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     ann.picture("ticket-8-given-back.png").await;
     mail(&sandbox, "is on its way").await;
     assert_eq!(json!(free(&mut ann).await), json!(before + 1));
+    the_ticket_expires(&mut ben).await;
     for page in [&mut ann, &mut ben, &mut door, &mut other] {
         assert_usable(page).await;
     }

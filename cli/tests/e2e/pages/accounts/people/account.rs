@@ -90,7 +90,7 @@ async fn money_is_offered(site: &DemoSite, ann: &mut Phone<'_>, ben: &mut Phone<
         ben.close_tab().await;
         ben.open(&mail.link).await;
         match deed {
-            "withdraw" => ben.reads("#gift-state", "withdrawn").await,
+            "withdraw" => ben.reads("#gift-state", "cancelled").await,
             _ => ben.tap(&format!("#gift-{deed}")).await,
         }
         if deed != "accept" {
@@ -142,7 +142,7 @@ async fn a_lost_phone_is_logged_out(ann: &mut Phone<'_>, lost: &mut Phone<'_>) {
     ann.step("24-sessions").await;
     ann.tap("#sessions button").await;
     ann.page.until(&shows("#sessions li", 1)).await;
-    lost.reads("#session-text", "not logged in").await;
+    lost.reads("#session-text", "been logged out").await;
     lost.page.until(&shows("ul.tickets > li", 0)).await;
     let kept = "['account', 'pocket'].map(name => localStorage.getItem(`spacegrid.${name}`))";
     assert_eq!(lost.page.eval(kept).await, json!([null, null]));
@@ -226,7 +226,7 @@ async fn an_authenticator_app_is_set_up_used_and_reset(
     ben.sees("#step-code").await;
     ben.fill("step-code", "12345").await;
     ben.tap("#step-continue").await;
-    ben.reads("#step-message", "wrong").await;
+    ben.reads("#step-message", "incorrect").await;
     ben.step("26c-second-factor").await;
     ben.fill("step-code", &recovery_code).await;
     ben.tap("#step-continue").await;
@@ -237,7 +237,7 @@ async fn an_authenticator_app_is_set_up_used_and_reset(
     manager.fill("reset-who", BEN).await;
     manager.tap("#reset-form button").await;
     manager.reads("#reset-said", "Saved").await;
-    ben.reads("#session-text", "not logged in").await;
+    ben.reads("#session-text", "been logged out").await;
     ben.open("/login").await;
     ben.log_in(BEN, PASSWORD).await;
     ben.arrives_at("/").await;
@@ -274,7 +274,7 @@ async fn an_account_is_kept_changed_and_erased_on_its_pages() {
     details_are_changed(&site, &mut ann).await;
     a_lost_phone_is_logged_out(&mut ann, &mut other).await;
     a_forgotten_password_is_replaced(&site, &mut other).await;
-    ann.reads("#session-text", "not logged in").await;
+    ann.reads("#session-text", "been logged out").await;
     a_passkey_logs_in(&site).await;
     roles_are_given_and_taken(&grid, &mut other, &mut ben).await;
     an_authenticator_app_is_set_up_used_and_reset(&mut other, &mut ben).await;
