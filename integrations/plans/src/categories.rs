@@ -1,69 +1,24 @@
-//! What seats are sold as: categories with their prices, and what their names say of them.
+//! Seat categories: their prices, and the marks that their names imply.
 
 use std::collections::BTreeMap;
 
-use processing_unit::Currency;
 use processing_unit::ticketing::box_office::SECTIONS_MAX;
+use processing_unit::{Currency, fold};
 use sheets::{Mistake, amount, unless};
-use unicode_normalization::UnicodeNormalization;
 
 use crate::options::ImportOptions;
+use crate::words::{ACCESSIBLE, COMPANION, HELD_BACK, POOR_VIEW, words};
 
-/// What stands between a category and a price in the name of its part.
+/// Joins a category and a price in the name of a subcategory.
 pub(crate) const AT: &str = " at ";
-/// As many as a hall may have prices.
+/// Equal to the limit of a hall's prices.
 const CATEGORIES_MAX: usize = SECTIONS_MAX;
-/// The longest name of one, in bytes.
+/// The longest name of a category, in bytes.
 const NAME_BYTES_MAX: usize = 200;
-/// Categories that a refusal lists.
+/// The most categories that an error lists.
 const LISTED_MAX: usize = 20;
 
-// Whole words; or how words begin, where a `*` follows.
-const HELD_BACK: &[&str] = &[
-    "hold",
-    "holds",
-    "held",
-    "kill",
-    "kills",
-    "killed",
-    "blocked",
-    "comp",
-    "comps",
-    "staff",
-    "crew",
-    "unavailable",
-    "gesperrt*",
-    "sperr*",
-    "dienstpl*",
-    "bloqué*",
-    "bloquead*",
-];
-const ACCESSIBLE: &[&str] = &[
-    "wheelchair*",
-    "accessible",
-    "wc",
-    "ada",
-    "rollstuhl*",
-    "pmr",
-    "ufr",
-];
-const COMPANION: &[&str] = &[
-    "companion*",
-    "carer*",
-    "begleit*",
-    "accompagn*",
-    "acompañante*",
-];
-const POOR_VIEW: &[&str] = &[
-    "restricted",
-    "obstructed",
-    "sightline*",
-    "sichtbehindert*",
-    "sichteinschr*",
-    "hörpl*",
-];
-
-/// What is special about a seat.
+/// The special properties of a seat.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Marks {
     pub(crate) held_back: bool,
@@ -74,25 +29,17 @@ pub(crate) struct Marks {
 }
 
 impl Marks {
-    /// What the name of a category or a status says of its seats.
+    /// The marks that the name of a category or a status implies.
     pub(crate) fn said_by(name: &str) -> Self {
-        let name = name.nfkc().collect::<String>().to_lowercase();
-        let has = |known: &[&str]| {
-            name.split(|c: char| !c.is_alphabetic()).any(|word| {
-                known.iter().any(|known| match known.strip_suffix('*') {
-                    Some(beginning) => word.starts_with(beginning),
-                    None => word == *known,
-                })
-            })
-        };
-        let companion = has(COMPANION);
+        let words = words(name);
+        let companion = COMPANION.occur_in(&words);
         Self {
-            held_back: has(HELD_BACK) || name.contains("not for sale"),
+            held_back: HELD_BACK.occur_in(&words),
             taken_out: false,
             // A "wheelchair companion" has a seat.
-            accessible: has(ACCESSIBLE) && !companion,
+            accessible: ACCESSIBLE.occur_in(&words) && !companion,
             companion,
-            poor_view: has(POOR_VIEW),
+            poor_view: POOR_VIEW.occur_in(&words),
         }
     }
 
@@ -113,24 +60,26 @@ pub(crate) struct Category {
     pub(crate) name: String,
     /// In minor units.
     pub(crate) price: Option<i64>,
-    /// Of all its seats.
+    /// Apply to all seats of the category.
     pub(crate) marks: Marks,
 }
 
-/// Those of a plan, in its order. Seats know theirs by its number.
+/// A plan's categories, in its order. Seats refer to them by index.
 #[derive(Debug, Default)]
 pub(crate) struct Categories {
     pub(crate) all: Vec<Category>,
     numbers: BTreeMap<String, usize>,
+    /// The first category of each folded name.
+    folded: BTreeMap<String, usize>,
 }
 
 impl Categories {
-    /// The one of a name, which proposes its marks.
+    /// Finds or adds a category, with the marks that its name implies.
     pub(crate) fn named(&mut self, name: &str) -> Result<usize, String> {
         self.find_or_add(name, || Marks::said_by(name))
     }
 
-    /// The one of a name that says nothing, as that of a section.
+    /// Finds or adds a category whose name implies no marks, such as a section's.
     pub(crate) fn plain(&mut self, name: &str) -> Result<usize, String> {
         self.find_or_add(name, Marks::default)
     }
@@ -151,6 +100,7 @@ impl Categories {
             ));
         }
         self.numbers.insert(name.to_owned(), number);
+        self.folded.entry(fold(name)).or_insert(number);
         self.all.push(Category {
             name: name.to_owned(),
             price: None,
@@ -159,7 +109,7 @@ impl Categories {
         Ok(number)
     }
 
-    /// A category at a price: itself, or a part of it where it has another one already.
+    /// Sets a category's price. If it has a different one already, returns a subcategory with this price.
     pub(crate) fn at_price(
         &mut self,
         whole: usize,
@@ -175,16 +125,14 @@ impl Categories {
         let part = self.find_or_add(&name, || marks)?;
         match *self.all[part].price.get_or_insert(price) == price {
             true => Ok(part),
-            false => Err(format!("{name} has two prices: call it otherwise")),
+            false => Err(format!("{name} has two prices: rename one")),
         }
     }
 
     fn meant_by(&self, name: &str) -> Result<usize, String> {
-        let lower = name.trim().to_lowercase();
-        let is_alike = |known: &Category| known.name.to_lowercase() == lower;
         let found = self.numbers.get(name.trim()).copied();
         found
-            .or_else(|| self.all.iter().position(is_alike))
+            .or_else(|| self.folded.get(&fold(name)).copied())
             .ok_or_else(|| {
                 let names = self.all.iter().take(LISTED_MAX);
                 let names: Vec<&str> = names.map(|known| known.name.as_str()).collect();
@@ -196,7 +144,7 @@ impl Categories {
             })
     }
 
-    /// Gives categories the prices that are wished, and holds them back or not.
+    /// Applies the prices and the held-back categories of the import options.
     pub(crate) fn grant(
         &mut self,
         options: &ImportOptions,
@@ -239,7 +187,7 @@ impl Categories {
             let is_held = held.get(&number).copied();
             let is_held = is_held.or(options.sell_others.then_some(false));
             if is_held.is_none() && category.marks.held_back {
-                notes.push(format!("held back, as its name says: {}", category.name));
+                notes.push(format!("held back because of its name: {}", category.name));
             }
             category.marks.held_back = is_held.unwrap_or(category.marks.held_back);
         }

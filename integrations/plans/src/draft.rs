@@ -1,4 +1,4 @@
-//! A hall while its plan is read: rows come in any order and in pieces, and no seat comes twice.
+//! A hall during its import. Rows may arrive in any order and in pieces; duplicate seats are rejected.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,23 +9,26 @@ use sheets::plain_text::one_line;
 use crate::categories::{Categories, Marks};
 use crate::geometry::Spot;
 
-/// What the one section of a hall is called that has none.
+/// The section of a hall without sections.
 pub(crate) const ONLY_SECTION: &str = "Hall";
-/// What the one row of a standing area is called.
+/// The only row of a standing area.
 pub(crate) const STANDING_ROW: &str = "GA";
-/// After so many mistakes a plan is not read on.
+pub(crate) const EMPTY_ROWS: &str = "left out, rows without seats";
+pub(crate) const EMPTY_SECTIONS: &str = "left out, sections without seats";
+/// Reading stops after this many errors.
 pub(crate) const MISTAKES_MAX: usize = 200;
-/// The most notes of a plan; those that come later are dropped.
-pub(crate) const NOTES_MAX: usize = 50;
+/// The most notes of a plan. If there are more, the last one says so.
+const NOTES_MAX: usize = 50;
+/// The most examples that one note lists.
+const EXAMPLES_MAX: usize = 20;
 
-/// How the places of a row belong together.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Kind {
     #[default]
     Seats,
     Standing,
     WholeTable,
-    /// Sold seat by seat, and all sit together.
+    /// A table that is sold seat by seat. All its seats are adjacent.
     SharedTable,
 }
 
@@ -53,18 +56,20 @@ pub(crate) struct Row {
     pub(crate) name: String,
     pub(crate) kind: Kind,
     pub(crate) seats: Vec<Seat>,
-    /// Whether the plan says how many its seats are, and not their names.
+    /// Whether the plan gives the number of seats instead of their names.
     pub(crate) is_counted: bool,
     pub(crate) rank: Option<u32>,
     pub(crate) floor: Option<String>,
     pub(crate) outline: Vec<Spot>,
+    /// The focal point of the row's zone, which takes precedence over that of its floor.
+    pub(crate) focus: Option<Spot>,
 }
 
 #[derive(Debug)]
 pub(crate) struct Section {
     pub(crate) name: String,
     pub(crate) rank: Option<u32>,
-    /// The category whose price is the section's, where the plan says one.
+    /// The category of the section's own price, if the plan has one.
     pub(crate) category: Option<usize>,
     pub(crate) rows: Vec<Row>,
 }
@@ -74,11 +79,11 @@ pub(crate) struct Landmark {
     pub(crate) label: String,
     pub(crate) outline: Vec<Spot>,
     pub(crate) floor: Option<String>,
-    /// Whether the plan says that it is the stage, whatever is written on it.
+    /// Whether the plan marks it as the stage, regardless of its label.
     pub(crate) is_stage: bool,
 }
 
-/// See the module.
+/// The hall as far as it has been read.
 #[derive(Debug, Default)]
 pub(crate) struct Draft {
     pub(crate) title: Option<String>,
@@ -86,27 +91,29 @@ pub(crate) struct Draft {
     pub(crate) categories: Categories,
     pub(crate) sections: Vec<Section>,
     pub(crate) landmarks: Vec<Landmark>,
-    /// Where people look, by floor.
+    /// The focal points, with their floors.
     pub(crate) focuses: Vec<(Option<String>, Spot)>,
     pub(crate) notes: Vec<String>,
+    /// For each kind of guess or omission: its first examples, and whether there are more.
+    examples: BTreeMap<&'static str, (Vec<String>, bool)>,
     seats: usize,
-    /// By their whole names.
+    /// By the name before it was shortened.
     section_numbers: BTreeMap<String, usize>,
     /// By section and name: a row's number there, and the names of its seats.
     rows: BTreeMap<(usize, String), (usize, BTreeSet<String>)>,
 }
 
-/// A name as the box office keeps it, where a hyphen takes three bytes.
+/// A name as the box office stores it, with three bytes for a hyphen.
 fn kept(name: &str) -> String {
     name.replace('-', HYPHEN)
 }
 
-/// As much of a name as a label may have.
+/// Truncates a name to the length of a label.
 pub(crate) fn shortened(name: &str) -> &str {
     name[..name.floor_char_boundary(LABEL_BYTES_MAX)].trim_end()
 }
 
-/// Whether a row or a seat can be called so.
+/// Validates the name of a row or a seat.
 pub(crate) fn check_name(name: &str) -> Result<(), String> {
     let hyphens = name.bytes().filter(|byte| *byte == b'-').count();
     match name.len() + hyphens * (HYPHEN.len() - 1) {
@@ -119,7 +126,7 @@ pub(crate) fn check_name(name: &str) -> Result<(), String> {
     }
 }
 
-/// A label of another program's file as a name.
+/// Converts a label from a file to one line of plain text.
 pub(crate) fn printed(label: &str) -> String {
     match label.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         true => label.to_owned(),
@@ -128,15 +135,42 @@ pub(crate) fn printed(label: &str) -> String {
 }
 
 impl Draft {
-    /// Says something to the organiser, once.
+    /// Adds a note for the organiser, unless it is a duplicate.
     pub(crate) fn note(&mut self, note: impl Into<String>) {
         let note = note.into();
-        if self.notes.len() < NOTES_MAX && !self.notes.contains(&note) {
+        if self.notes.len() <= NOTES_MAX && !self.notes.contains(&note) {
             self.notes.push(note);
         }
     }
 
-    /// Makes room for so many more seats, before they are made: one number can claim four billion.
+    /// Adds an example to the one note that begins with `kind`.
+    pub(crate) fn note_example(&mut self, kind: &'static str, example: &str) {
+        let example = &example[..example.floor_char_boundary(2 * LABEL_BYTES_MAX)];
+        let (examples, has_more) = self.examples.entry(kind).or_default();
+        if !examples.iter().any(|known| known == example) {
+            match examples.len() < EXAMPLES_MAX {
+                true => examples.push(example.to_owned()),
+                false => *has_more = true,
+            }
+        }
+    }
+
+    /// All notes, for the finished plan.
+    pub(crate) fn take_notes(&mut self) -> Vec<String> {
+        let mut notes = std::mem::take(&mut self.notes);
+        let room = NOTES_MAX - self.examples.len();
+        if notes.len() > room {
+            notes.truncate(room - 1);
+            notes.push("there are more notes than can be listed".to_owned());
+        }
+        notes.extend(self.examples.iter().map(|(kind, (examples, has_more))| {
+            let more = if *has_more { ", and more" } else { "" };
+            format!("{kind}: {}{more}", examples.join(", "))
+        }));
+        notes
+    }
+
+    /// Counts seats before they are allocated, because one number can claim four billion.
     pub(crate) fn count(&mut self, more: u64) -> Result<(), String> {
         let more = usize::try_from(more).unwrap_or(usize::MAX);
         self.seats = self.seats.saturating_add(more);
@@ -148,12 +182,16 @@ impl Draft {
         }
     }
 
-    /// Whether it was refused for its size, after which nothing more is worth reading.
+    pub(crate) const fn seats(&self) -> usize {
+        self.seats
+    }
+
+    /// Whether the limit of seats is exceeded, after which reading stops.
     pub(crate) const fn is_overfull(&self) -> bool {
         self.seats > SEATS_MAX
     }
 
-    /// A row of so many places, numbered from 1.
+    /// A row of `count` places, numbered from 1.
     pub(crate) fn counted(
         &mut self,
         name: &str,
@@ -170,7 +208,7 @@ impl Draft {
         })
     }
 
-    /// The number of the section of a name, which is made where it is new.
+    /// Finds or adds a section, and returns its index.
     pub(crate) fn section(&mut self, name: &str) -> Result<usize, String> {
         if let Some(number) = self.section_numbers.get(name) {
             return Ok(*number);
@@ -200,14 +238,15 @@ impl Draft {
         Ok(number)
     }
 
-    /// Takes in a row whose seats were counted. One whose name is known goes on with that row, behind an aisle.
+    /// Adds a row whose seats were counted. If its name is known, it continues that row after an aisle.
     pub(crate) fn add(&mut self, section: usize, mut row: Row) -> Result<(), String> {
         let Section { name, rows, .. } = &mut self.sections[section];
         check_name(&row.name).map_err(|reason| format!("a row of {name}: {reason}"))?;
+        let label = format!("{name}-{}", row.name);
         if row.seats.is_empty() {
+            self.note_example(EMPTY_ROWS, &label);
             return Ok(());
         }
-        let label = format!("{name}-{}", row.name);
         let (number, names) = self
             .rows
             .entry((section, kept(&row.name)))
@@ -229,7 +268,7 @@ impl Draft {
         checked?;
         if (known.kind, &known.floor) != (row.kind, &row.floor) {
             return Err(format!(
-                "{label} is there twice, as two things or on two floors: call one otherwise"
+                "{label} is there twice, as different kinds of row or on two floors: rename one"
             ));
         }
         if let Some(last) = known.seats.last_mut() {

@@ -1,27 +1,27 @@
-//! What a drawing says of its hall: in which order seats stand, where the aisles are, and how large it is.
+//! Derives the order of seats, the aisles and the scale of a hall from its drawing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use processing_unit::ticketing::box_office::NAME_BYTES_MAX;
 
-use crate::draft::{Draft, Kind, Row};
+use crate::draft::{Draft, Kind, Landmark, Row};
 use crate::geometry::{Spot, bounds, median, middle, ring};
 
-/// How far apart seats side by side are in a hall.
+/// The distance between adjacent seats in a hall's coordinates.
 const PITCH: f64 = 30.;
-/// A gap of more than so many usual ones is an aisle. Places for wheelchairs are up to half as wide again.
+/// A gap wider than this multiple of the usual gap is an aisle. Wheelchair places are up to 1.5 times as wide.
 const AISLE: f64 = 1.6;
-/// A row with fewer gaps does not show what is usual in it.
+/// The fewest gaps from which a row's own spacing is derived.
 const GAPS_LEAST: usize = 3;
 /// The widest drawing: some twenty kilometres.
 const EXTENT_MAX: f64 = 1e6;
 /// The side of a square that no two seats share.
 const CELL: f64 = 20.;
-/// A section lies over others where one of so many of its seats does.
+/// A section overlaps others if more than one in this many of its seats does.
 const COVERED_ONE_IN: usize = 10;
-/// What is left of a drawing when sections get their own.
+/// The floor of the remaining sections when overlapping ones get their own.
 const MAIN_FLOOR: &str = "Main";
-/// As many as an event keeps.
+/// Equal to the limit of an event.
 const LANDMARKS_MAX: usize = 200;
 
 fn spots(row: &Row) -> impl Iterator<Item = Spot> {
@@ -116,14 +116,21 @@ fn keep_landmarks(draft: &mut Draft) {
     landmarks.retain(|it| !it.label.is_empty() && !it.outline.is_empty());
     landmarks.sort_by_key(|landmark| !landmark.is_stage);
     landmarks.truncate(LANDMARKS_MAX);
-    for landmark in landmarks {
-        let label = &mut landmark.label;
+    let mut cut = Vec::new();
+    for Landmark { label, .. } in landmarks
+        .iter_mut()
+        .filter(|it| it.label.len() > NAME_BYTES_MAX)
+    {
         label.truncate(label.floor_char_boundary(NAME_BYTES_MAX));
+        cut.push(label.clone());
+    }
+    for label in cut {
+        draft.note_example("shortened, labels of landmarks", &label);
     }
     let lost = drawn - draft.landmarks.len();
     if lost > 0 {
         draft.note(format!(
-            "left out: {lost} of the drawing's shapes, which have no words or come after {LANDMARKS_MAX} others"
+            "left out: {lost} of the drawing's shapes, which have no label or come after {LANDMARKS_MAX} others"
         ));
     }
 }
@@ -131,24 +138,26 @@ fn keep_landmarks(draft: &mut Draft) {
 /// The drawing begins a seat's room from 0.
 fn scale(draft: &mut Draft, factor: f64) -> Result<(), String> {
     let rows = draft.sections.iter_mut().flat_map(|it| &mut it.rows);
+    let mut focuses: Vec<&mut Spot> = draft.focuses.iter_mut().map(|(_, spot)| spot).collect();
     let of_rows = rows.flat_map(|row| {
+        focuses.extend(&mut row.focus);
         let seats = row.seats.iter_mut().filter_map(|seat| seat.at.as_mut());
         seats.chain(&mut row.outline)
     });
     let of_landmarks = draft.landmarks.iter_mut().flat_map(|it| &mut it.outline);
     let mut spots: Vec<&mut Spot> = of_rows.chain(of_landmarks).collect();
     let (least, _) = bounds(spots.iter().map(|spot| **spot)).unwrap_or_default();
-    spots.extend(draft.focuses.iter_mut().map(|(_, spot)| spot));
+    spots.extend(focuses);
     for spot in spots {
         *spot = (*spot - least) * factor + Spot::new(PITCH, PITCH);
         if !(spot.x.abs() < EXTENT_MAX && spot.y.abs() < EXTENT_MAX) {
-            return Err("something is drawn miles from the seats: move it nearer".to_owned());
+            return Err("an object is drawn miles from the seats: move it nearer".to_owned());
         }
     }
     Ok(())
 }
 
-/// Gives a section that lies over better ones, as a balcony does, a drawing of its own: nobody could pick its seats.
+/// Moves a section that overlaps better ones, such as a balcony, to its own floor, so that buyers can pick its seats.
 pub(crate) fn unstack(draft: &mut Draft) {
     let mut taken: BTreeMap<Option<String>, BTreeSet<[i32; 2]>> = BTreeMap::new();
     let mut lifted = Vec::new();

@@ -1,5 +1,6 @@
-//! What the JSON of other programs has in common: labels that may be numbers, lists that may be null, and mistakes without a line.
+//! Shared code for the JSON formats of other programs: labels that may be numbers, unused fields, and errors without a line.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::de::{self, DeserializeOwned, Visitor};
@@ -56,15 +57,71 @@ impl<'de> Deserialize<'de> for Label {
     }
 }
 
-/// Reads a file's JSON, or says where it is not of the format that it looked like.
-pub(crate) fn parse<T: DeserializeOwned>(json: &str, format: Format) -> Result<T, Vec<Mistake>> {
-    serde_json::from_str(json).map_err(|error| {
-        let what = format!("not as {} has it, so export it again", format.name());
-        vec![unreadable(&what, &error)]
-    })
+/// Parts of the names of fields that hold only styling, IDs or the state of an editor, in lower case. They are not reported.
+const COSMETIC: [&str; 22] = [
+    "uuid",
+    "guid",
+    "counter",
+    "color",
+    "fill",
+    "stroke",
+    "size",
+    "width",
+    "height",
+    "radius",
+    "spacing",
+    "position",
+    "labeling",
+    "labelshown",
+    "direction",
+    "smoothness",
+    "snap",
+    "cutoff",
+    "type",
+    "version",
+    "maxcategorykey",
+    "published",
+];
+/// The most names of unused fields that are collected.
+const UNUSED_FIELDS_MAX: usize = 200;
+
+/// The names of a file's fields that the reader does not know.
+#[derive(Debug, Default)]
+pub(crate) struct UnusedFields(BTreeSet<String>);
+
+impl UnusedFields {
+    pub(crate) fn report(&self, draft: &mut Draft) {
+        for name in &self.0 {
+            let lower = name.to_lowercase();
+            if !COSMETIC.iter().any(|part| lower.contains(part)) {
+                draft.note_example("not used, fields of the file", &printed(name));
+            }
+        }
+    }
 }
 
-/// A draft, and what is wrong with it so far.
+/// Parses a file's JSON, or reports where it departs from its format.
+pub(crate) fn parse<T: DeserializeOwned>(
+    json: &str,
+    format: Format,
+) -> Result<(T, UnusedFields), Vec<Mistake>> {
+    let mut unused = BTreeSet::new();
+    let mut deserializer = serde_json::Deserializer::from_str(json);
+    let parsed = serde_ignored::deserialize(&mut deserializer, |path| {
+        if let serde_ignored::Path::Map { key, .. } = path
+            && unused.len() < UNUSED_FIELDS_MAX
+        {
+            unused.insert(key);
+        }
+    });
+    let parsed = parsed.map_err(|error| {
+        let reason = format!("not as {} has it, so export it again", format.name());
+        vec![unreadable(&reason, &error)]
+    })?;
+    Ok((parsed, UnusedFields(unused)))
+}
+
+/// A draft, and its errors so far.
 #[derive(Debug, Default)]
 pub(crate) struct Reading {
     pub(crate) draft: Draft,
@@ -72,7 +129,7 @@ pub(crate) struct Reading {
 }
 
 impl Reading {
-    /// Reads one thing of the plan, unless it is past saving.
+    /// Reads one object of the plan, unless the limit of seats or errors is reached.
     pub(crate) fn take(&mut self, read: impl FnOnce(&mut Draft) -> Result<(), String>) {
         if self.draft.is_overfull() || self.mistakes.len() == MISTAKES_MAX {
             return;

@@ -6,7 +6,7 @@ use std::ops::{Add, Mul, Sub};
 use processing_unit::ticketing::box_office::{CORNERS_MAX, Point};
 use serde::Deserialize;
 
-/// Of the outline that stands for an ellipse.
+/// The corners of the polygon that approximates an ellipse.
 const ROUND_CORNERS: usize = 24;
 
 /// A place.
@@ -78,7 +78,7 @@ pub(crate) fn rectangle(size: Spot) -> Vec<Spot> {
         .into()
 }
 
-/// So many places around 0, at equal angles.
+/// `count` points around the origin, at equal angles.
 pub(crate) fn ring(radii: Spot, count: usize) -> Vec<Spot> {
     let at = |place: usize| {
         let (sin, cos) = (TAU * place as f64 / count as f64).sin_cos();
@@ -115,7 +115,7 @@ pub(crate) fn middle(outline: &[Spot]) -> Option<Spot> {
     bounds(outline.iter().copied()).map(|(least, most)| (least + most) * 0.5)
 }
 
-/// How far the nearest edge of an outline is.
+/// The distance to the nearest edge of an outline.
 pub(crate) fn distance_to(outline: &[Spot], spot: Spot) -> Option<f64> {
     let edges = outline.iter().zip(outline.iter().cycle().skip(1));
     let distances = edges.map(|(from, to)| {
@@ -126,7 +126,7 @@ pub(crate) fn distance_to(outline: &[Spot], spot: Spot) -> Option<f64> {
     distances.min_by(f64::total_cmp)
 }
 
-/// Of two in the middle the lower.
+/// The lower median.
 pub(crate) fn median(mut numbers: Vec<f64>) -> Option<f64> {
     let middle = numbers.len().checked_sub(1)? / 2;
     Some(*numbers.select_nth_unstable_by(middle, f64::total_cmp).1)

@@ -20,10 +20,12 @@ mod options;
 mod output;
 mod plan;
 mod pretix;
+mod ranges;
 mod ranking;
 mod seatmap_pro;
 mod seatsio;
 mod source;
+mod words;
 
 pub use manifest::FIELDS;
 pub use options::ImportOptions;

@@ -1,12 +1,12 @@
-//! A hall in a table, as box offices keep it: a stretch of seats on each line, or a single seat.
+//! Reads a hall from a table, with a seat, a range or a list of seats on each line.
 //!
 //! ```text
 //!   Section,Row,Seat From,Seat To,By,Price Code,Status
 //!   Stalls,A,1,15,2,P1,OPEN
 //! ```
 //!
-//! Seats stand in a row in the order of the file, sections from the best to the worst. A status that is not known refuses
-//! the file, unless its seats are to be left out: nobody gets one by mistake.
+//! Seats keep the order of the file, and sections rank by it. An unknown status rejects the file unless its seats are to be left out, so
+//! that they are never sold by mistake.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,25 +16,19 @@ use sheets::columns::{Columns, Field};
 use sheets::plain_text::whole;
 use sheets::table::{self, Table};
 use sheets::{Mistake, unless};
-use unicode_normalization::UnicodeNormalization;
 
 use crate::categories::{AT, Marks};
 use crate::draft::{
     Draft, Kind, MISTAKES_MAX, ONLY_SECTION, Row, Seat, check_name, printed, shortened,
 };
 use crate::options::ImportOptions;
+use crate::ranges::{self, Range, STEP_MAX, numbered};
 use crate::ranking;
+use crate::words::{ON_SALE, RESERVED, STANDING, STANDING_CODES, words};
 
-/// What a status says of seats that anybody may buy.
-const ON_SALE: [&str; 6] = ["open", "available", "free", "on sale", "unsold", "sellable"];
-/// What it says of seats that are held back, and the name of a category does not.
-const HELD_BACK: [&str; 4] = ["block", "house", "reserved", "closed"];
-/// What a row is called that is a standing area.
-const STANDING: [&str; 5] = ["ga", "general admission", "standing", "stehplatz", "sro"];
-/// Numbers of seats side by side differ by so much at most: by two where odd and even have a side each.
-const STEP_MAX: u64 = 2;
+const NO_SEATS: &str = "says no seats: give seat, or seat_from and seat_to, or seats";
 
-/// What a table of a hall may have.
+/// The columns of a hall's table.
 pub const FIELDS: &[Field] = &[
     field("section", &["sectionname", "block", "area"]),
     field("row", &["rowname"]),
@@ -59,10 +53,10 @@ const fn field(name: &'static str, also: &'static [&'static str]) -> Field {
     Field { name, also }
 }
 
-/// Which cell of a line is wrong, and why.
+/// The column of an invalid cell, and the reason.
 type CellError = (&'static str, String);
 
-/// What a line says, by the names of [`FIELDS`].
+/// A line of the table, whose cells are found by the names of [`FIELDS`].
 struct Line<'a> {
     row: &'a table::Row,
     table: &'a Table,
@@ -80,66 +74,80 @@ impl<'a> Line<'a> {
         number.map_err(|_| format!("{name} must be a whole number"))
     }
 
-    /// The names of its seats, which are counted first.
-    fn seats(&self, draft: &mut Draft) -> Result<Vec<String>, String> {
-        let by = self.number("by")?;
-        let (from, to) = (self.get("seat_from"), self.get("seat_to"));
-        let one = self.get("seat").or(from.filter(|_| from == to));
-        if let Some(seat) = one {
-            return draft.count(1).map(|()| vec![printed(seat)]);
-        }
-        let ((letters, first), by, count) = match (from, to, self.number("seats")?) {
-            (Some(from), Some(to), _) => {
-                let ((letters, first), (same, last)) = (numbered(from)?, numbered(to)?);
-                let by = by.unwrap_or(if last < first { -1 } else { 1 });
-                let steps = (last - first).checked_div(by).unwrap_or(-1);
-                if letters != same || steps < 0 || first + steps * by != last {
-                    return Err(format!("{to} is not reached from {from} in steps of {by}"));
+    /// The seats of one row. All cells that describe them must agree.
+    fn seats(&self) -> Result<Vec<Range>, String> {
+        let cell = |name| self.get(name).map(printed);
+        let (step, mut seat, from, to) = (
+            self.number("by")?,
+            cell("seat"),
+            cell("seat_from"),
+            cell("seat_to"),
+        );
+        let count = match self.number("seats") {
+            Ok(Some(..=0)) => return Err(NO_SEATS.to_owned()),
+            Ok(count) => count.map(i64::unsigned_abs),
+            // A column "Seats" often holds the seats themselves.
+            Err(reason) if seat.is_none() && from.is_none() => {
+                seat = cell("seats");
+                match ranges::parse(seat.as_deref().unwrap_or_default(), step, None)?[..] {
+                    [ref only] if only.is_literal() => return Err(reason),
+                    _ => None,
                 }
-                ((letters, first), by, steps.saturating_add(1))
             }
-            (from, None, Some(count @ 1..)) => {
-                (numbered(from.unwrap_or("1"))?, by.unwrap_or(1), count)
-            }
-            _ => return Err("says no seats: give seat, or seat_from and seat_to, or seats".into()),
+            Err(reason) => return Err(reason),
         };
-        draft.count(count.unsigned_abs())?;
-        if first.saturating_add((count - 1).saturating_mul(by)) < 0 {
-            return Err(format!("{count} seats in steps of {by} go below 0"));
+        if let Some((seat, from)) = seat
+            .as_ref()
+            .zip(from.as_ref())
+            .filter(|(seat, from)| seat != from)
+        {
+            let (seat, from) = (shortened(seat), shortened(from));
+            return Err(format!(
+                "seat is {seat}, but seat_from is {from}: give only one of them"
+            ));
         }
-        let numbers = (0..count).map(|step| first.saturating_add(step.saturating_mul(by)));
-        Ok(numbers.map(|number| format!("{letters}{number}")).collect())
+        let has_seat = seat.is_some();
+        let seats = match (seat.or(from), to, count) {
+            (Some(first), Some(last), _) if first == last => vec![Range::one(&first)],
+            (Some(first), Some(last), _) => {
+                check_name(&first).and(check_name(&last))?;
+                vec![Range::between((&first, &last), step, count)?]
+            }
+            (Some(first), None, _) => match (ranges::parse(&first, step, count)?, count) {
+                (listed, _) if !matches!(&listed[..], [only] if only.is_literal()) => listed,
+                (_, Some(count @ 2..)) => {
+                    check_name(&first)?;
+                    vec![Range::counted(&first, step.unwrap_or(1), count)?]
+                }
+                (_, None) if !has_seat => return Err(NO_SEATS.to_owned()),
+                (one, _) => one,
+            },
+            (None, None, Some(count)) => vec![Range::counted("1", step.unwrap_or(1), count)?],
+            (None, _, _) => return Err(NO_SEATS.to_owned()),
+        };
+        match (count, ranges::total(&seats)) {
+            (Some(count), named) if count != named => Err(format!(
+                "the line names {named} seats, but their number is given as {count}: correct one of them"
+            )),
+            _ => Ok(seats),
+        }
     }
 
-    /// What its status says of its seats; none where that is not known.
+    /// The marks that the line's status gives its seats; `None` for an unknown status.
     fn marks(&self) -> Option<Marks> {
         let status = self.get("status").unwrap_or("open");
         if status.eq_ignore_ascii_case("open") {
             return Some(Marks::default());
         }
-        let plain = status.nfkc().collect::<String>().to_lowercase();
-        let plain = plain.trim_end_matches('.');
-        let mut marks = Marks::said_by(plain);
-        let is_open = ON_SALE.iter().any(|word| {
-            let rest = plain.strip_prefix(word);
-            rest.is_some_and(|rest| rest.is_empty() || marks != Marks::default())
-        });
-        let is_held = marks != Marks::default() || HELD_BACK.contains(&plain);
+        let (words, mut marks) = (words(status), Marks::said_by(status));
+        let is_marked = marks != Marks::default();
+        let is_open = ON_SALE.is(&words) || (is_marked && ON_SALE.begin(&words));
         marks.held_back |= !is_open;
-        (is_open || is_held).then_some(marks)
+        (is_open || is_marked || RESERVED.is(&words)).then_some(marks)
     }
 }
 
-/// Letters and the number behind them, as in `W12`.
-fn numbered(label: &str) -> Result<(&str, i64), String> {
-    check_name(label)?;
-    let digits = label.trim_start_matches(|c: char| !c.is_ascii_digit());
-    let letters = &label[..label.len() - digits.len()];
-    let number = digits.parse().map(|number| (letters, number));
-    number.map_err(|_| format!("{label} is no seat that others can be counted from"))
-}
-
-/// Reads a table, or names every mistake in it.
+/// Reads a table, or returns all its errors.
 pub(crate) fn read(
     bytes: &[u8],
     saved: table::Format<'_>,
@@ -154,7 +162,7 @@ pub(crate) fn read(
         |line: &&Line<'_>| !options.only_open || line.marks().is_some_and(|marks| !marks.held_back);
     let wanted: Vec<&Line<'_>> = lines.iter().filter(is_wanted).collect();
     let mut mistakes = Vec::new();
-    // First the prices, since a line may leave its own to a later one.
+    // Prices come first, because a line may take its price from a later one.
     let priced: Vec<_> = wanted.iter().map(|line| hall.priced(line)).collect();
     for (line, priced) in wanted.iter().zip(priced) {
         let added = priced.and_then(|(section, category)| hall.add(line, section, category));
@@ -177,18 +185,19 @@ pub(crate) fn read(
     }
     let rows = draft.sections.iter_mut().flat_map(|it| &mut it.rows);
     if rows.map(join).fold(false, |any, has| any | has) {
-        draft.note("where the numbers of a row skip between two lines, an aisle is taken to be");
+        draft.note(
+            "an aisle is assumed where the numbers of a row skip between two lines or list items",
+        );
     }
     ranking::by_sides(&mut draft);
     Ok(draft)
 }
 
-/// Takes the aisles between the lines of a row away where its numbers go on. Says whether any is left.
+/// Removes the aisles between a row's stretches where its numbers continue. Returns whether any aisle is left.
 fn join(row: &mut Row) -> bool {
     let step = |pair: &[Seat]| {
-        let ((letters, one), (same, other)) = numbered(&pair[0].name)
-            .ok()
-            .zip(numbered(&pair[1].name).ok())?;
+        let ((letters, one), (same, other)) =
+            numbered(&pair[0].name).zip(numbered(&pair[1].name))?;
         (letters == same).then(|| one.abs_diff(other))
     };
     let Some(first) = row.seats.iter().position(|seat| seat.aisle_after) else {
@@ -208,18 +217,20 @@ fn join(row: &mut Row) -> bool {
 /// A hall as far as it is read.
 struct Hall<'a> {
     draft: Draft,
-    /// The codes whose price is wished for all their lines, whatever those say.
+    /// The price codes whose price in the options overrides the prices in their lines.
     given: BTreeSet<&'a str>,
-    /// Whether the table names any.
+    /// Whether the table names any sections.
     has_sections: bool,
-    /// What currencies the heading of prices names.
+    /// The currency signs in the heading of the price column.
     signs: Vec<&'a str>,
-    /// What the prices show together.
+    /// The decimal sign that the prices imply.
     habit: Habit,
     /// The categories that the lines of a section name.
     categories: BTreeMap<usize, BTreeSet<usize>>,
-    /// The rows that there are so far, where there are no sections.
-    rows: BTreeSet<String>,
+    /// The first spelling of each section, by its name in lower case without spaces.
+    sections: BTreeMap<String, String>,
+    /// The first spelling of each row, by its section and its name in lower case.
+    rows: BTreeMap<(usize, String), String>,
     last_row: String,
 }
 
@@ -257,13 +268,13 @@ impl<'a> Hall<'a> {
         let prices = prices.into_iter();
         let prices = prices.filter_map(|price| amount::read(price, draft.currency?).ok());
         let prices: Vec<Reading> = prices.collect();
-        let wished: BTreeSet<&str> = options.prices.iter().map(|(name, _)| &**name).collect();
-        let split = wished
+        let overridden: BTreeSet<&str> = options.prices.iter().map(|(name, _)| &**name).collect();
+        let split = overridden
             .iter()
             .filter_map(|name| Some(name.rsplit_once(AT)?.0));
         let hall = Self {
             draft,
-            given: &wished - &split.collect::<BTreeSet<_>>(),
+            given: &overridden - &split.collect::<BTreeSet<_>>(),
             has_sections,
             signs,
             habit: match options.decimal {
@@ -271,18 +282,20 @@ impl<'a> Hall<'a> {
                 None => amount::habit(&prices, table.usual_decimal),
             },
             categories: BTreeMap::new(),
-            rows: BTreeSet::new(),
+            sections: BTreeMap::new(),
+            rows: BTreeMap::new(),
             last_row: String::new(),
         };
         unless(hall, missing)
     }
 
-    /// The section of a line, and its category unless it leaves that to the others of its section.
+    /// A line's section, and its category if it names one.
     fn priced(&mut self, line: &Line<'_>) -> Result<(usize, Option<usize>), CellError> {
         let name = line.get("section").map(printed);
         let name = name.or_else(|| (!self.has_sections).then(|| ONLY_SECTION.to_owned()));
         let name = name.filter(|name| !name.is_empty());
         let name = name.ok_or_else(|| ("section", "must not be empty".to_owned()))?;
+        let name = self.spelling(name);
         let section = self.draft.section(&name).map_err(|why| ("section", why))?;
         let category = self.category(line, section).map_err(|why| ("price", why))?;
         self.categories.entry(section).or_default().extend(category);
@@ -303,7 +316,7 @@ impl<'a> Hall<'a> {
         };
         let Some(currency) = self.draft.currency else {
             return match price {
-                Some(_) => Err("nothing says the currency: give it with --currency".to_owned()),
+                Some(_) => Err("the currency is unknown: give it with --currency".to_owned()),
                 None => Ok(Some(whole)),
             };
         };
@@ -329,7 +342,7 @@ impl<'a> Hall<'a> {
         categories.at_price(whole, minor, currency).map(Some)
     }
 
-    /// The category of a line that names none: the one of its section.
+    /// The category of a line without one: the only category of its section.
     fn usual(&mut self, section: usize) -> Result<usize, String> {
         let name = &self.draft.sections[section].name;
         let mut named = self.categories.get(&section).into_iter().flatten();
@@ -356,37 +369,100 @@ impl<'a> Hall<'a> {
         })?;
         let category = category.map_or_else(|| self.usual(section), Ok);
         let category = category.map_err(|why| ("price", why))?;
-        let name = printed(line.get("row").unwrap_or_default());
-        check_name(&name).map_err(|why| ("row", why))?;
-        if !self.has_sections && line.get("seat").is_none() {
-            if !self.rows.insert(name.clone()) && name != self.last_row {
-                let reason =
-                    format!("row {name} comes again below others: say which section each is in");
-                return Err(("section", reason));
-            }
-            self.last_row.clone_from(&name);
+        let cell = printed(line.get("row").unwrap_or_default());
+        let rows = ranges::parse(&cell, None, None).map_err(|why| ("row", why))?;
+        let seats = line.seats().map_err(|why| ("seat", why))?;
+        let count = ranges::total(&rows).saturating_mul(ranges::total(&seats));
+        self.draft.count(count).map_err(|why| ("seat", why))?;
+        if ranges::total(&rows) > 1 {
+            let kind = "read as several rows, without skipping a letter or number";
+            self.draft.note_example(kind, &cell);
         }
-        let names = line.seats(&mut self.draft).map_err(|why| ("seat", why))?;
-        let is_standing = STANDING.iter().any(|word| name.eq_ignore_ascii_case(word));
-        let is_counted = is_standing
-            && (1..)
-                .zip(&names)
-                .all(|(n, name): (u32, _)| n.to_string() == *name);
-        let seats = names.into_iter().map(|name| Seat {
+        let literals = rows.iter().chain(&seats).filter(|range| range.is_literal());
+        for name in literals
+            .flat_map(Range::names)
+            .filter(|name| ranges::looks_like_several(name))
+        {
+            self.draft
+                .note_example("read as one name, not as a range or list", &name);
+        }
+        let seat = Seat {
             marks,
-            ..Seat::new(name, category)
-        });
-        let row = Row {
-            name,
-            kind: if is_standing {
-                Kind::Standing
-            } else {
-                Kind::Seats
-            },
-            seats: seats.collect(),
-            is_counted,
-            ..Row::default()
+            ..Seat::new(String::new(), category)
         };
-        self.draft.add(section, row).map_err(|why| ("seat", why))
+        for name in rows.iter().flat_map(Range::names) {
+            self.check_row(line, section, &name)?;
+            for range in &seats {
+                let row = row_of(&name, range, &seat);
+                self.draft.add(section, row).map_err(|why| ("seat", why))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn check_row(&mut self, line: &Line<'_>, section: usize, name: &str) -> Result<(), CellError> {
+        check_name(name).map_err(|why| ("row", why))?;
+        let key = (section, name.to_lowercase());
+        let is_known = self.rows.contains_key(&key);
+        let first = self.rows.entry(key).or_insert_with(|| name.to_owned());
+        if first != name {
+            let kind = "read as different rows, although only their case differs";
+            self.draft
+                .note_example(kind, &format!("{first} and {name}"));
+        } else if !self.has_sections
+            && line.get("seat").is_none()
+            && is_known
+            && name != self.last_row
+        {
+            let reason =
+                format!("row {name} comes again below others: say which section each is in");
+            return Err(("section", reason));
+        }
+        name.clone_into(&mut self.last_row);
+        Ok(())
+    }
+
+    /// The first spelling of a section's name. Spellings that differ only in case and spaces are one section.
+    fn spelling(&mut self, name: String) -> String {
+        let key = name.to_lowercase().split_whitespace().collect();
+        let first = self
+            .sections
+            .entry(key)
+            .or_insert_with(|| name.clone())
+            .clone();
+        if first != name {
+            self.draft
+                .note_example("read as one section", &format!("{first} and {name}"));
+        }
+        first
+    }
+}
+
+/// A stretch of a row, whose seats are copies of `seat` with the names of a range.
+fn row_of(name: &str, range: &Range, seat: &Seat) -> Row {
+    let words = words(name);
+    let is_code = STANDING_CODES.is(&words) && !name.contains(char::is_numeric);
+    let is_standing = is_code || STANDING.occur_in(&words);
+    let is_from_one = || {
+        (1_u32..)
+            .zip(range.names())
+            .all(|(number, name)| number.to_string() == name)
+    };
+    Row {
+        name: name.to_owned(),
+        kind: if is_standing {
+            Kind::Standing
+        } else {
+            Kind::Seats
+        },
+        seats: range
+            .names()
+            .map(|name| Seat {
+                name,
+                ..seat.clone()
+            })
+            .collect(),
+        is_counted: is_standing && is_from_one(),
+        ..Row::default()
     }
 }

@@ -62,7 +62,7 @@ pub(crate) fn read(json: &str, currency: Option<Currency>) -> Result<Draft, Vec<
 }
 
 impl<'a> Reader<'a> {
-    /// What is right, or none with its mistake noted.
+    /// Returns the value, or records its error.
     fn at<T>(&mut self, value: &Located<'a>, result: Result<T, String>) -> Option<T> {
         result.map_err(|why| self.document.wrong(value, why)).ok()
     }
@@ -183,7 +183,7 @@ impl<'a> Reader<'a> {
         Some(())
     }
 
-    /// Makes room for seats; that there is none is said once.
+    /// Counts and builds a row. Exceeding the limit of seats is reported once.
     fn count(
         &mut self,
         value: &Located<'a>,

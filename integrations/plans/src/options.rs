@@ -1,22 +1,22 @@
-//! What whoever imports a plan says of it.
+//! The options of an import.
 
 use processing_unit::Currency;
 use sheets::amount::DecimalSign;
 
-/// What a plan does not say itself, or is to be otherwise. Categories go by their names; case counts only where it has to.
+/// Supplements or overrides a plan. Categories match by name: exactly if possible, otherwise regardless of case and accents.
 #[derive(Clone, Debug, Default)]
 pub struct ImportOptions {
-    /// Of a plan that names none.
+    /// Used if the plan names no currency.
     pub currency: Option<Currency>,
     /// Categories with their prices, as people type them.
     pub prices: Vec<(String, String)>,
     /// Categories that are held back.
     pub hold_back: Vec<String>,
-    /// Categories that are on sale, whatever their names say.
+    /// Categories that are on sale regardless of their names.
     pub sell: Vec<String>,
     /// Whether that is so of all that are not in `hold_back`.
     pub sell_others: bool,
-    /// What separates the decimals of a table's prices.
+    /// The decimal sign of a table's prices.
     pub decimal: Option<DecimalSign>,
     /// Whether the seats of a table that are not on sale are left out.
     pub only_open: bool,

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use sheets::Mistake;
 
 use crate::categories::{self, Marks};
-use crate::draft::{self, Draft, Kind, NOTES_MAX, Seat};
+use crate::draft::{self, Draft, Kind, Seat};
 use crate::geometry::Spot;
 use crate::plan::{Category, Format, Landmark, Plan, Row, RowPrice, Seats, Section};
 
-/// What seats cost in a hall as long as their category has no price.
+/// The price of seats whose category has none yet.
 const NO_PRICE: &str = "0";
 
-/// The categories of a draft, each with its price as it is written.
+/// The categories of a draft, with their formatted prices.
 struct List<'a> {
     categories: &'a [categories::Category],
     prices: Vec<Option<String>>,
@@ -22,7 +22,7 @@ fn points(spots: &[Spot]) -> Vec<[i32; 2]> {
     spots.iter().map(|spot| spot.point()).collect()
 }
 
-/// The plan, unless it has no seats or its standing places differ.
+/// Fails if a standing area has several prices.
 pub(crate) fn plan(mut draft: Draft, format: Format) -> Result<Plan, Vec<Mistake>> {
     let categories = &draft.categories.all;
     let written = |category: &categories::Category| {
@@ -49,22 +49,44 @@ pub(crate) fn plan(mut draft: Draft, format: Format) -> Result<Plan, Vec<Mistake
         price: price.clone(),
         held_back: category.marks.held_back,
     });
+    let categories = listed.collect();
+    let sections = draft.sections.iter().map(|it| list.section(it)).collect();
+    note_categories(&mut draft, &counts, format);
+    let notes = draft.take_notes();
     let landmarks = draft.landmarks.into_iter().map(|landmark| Landmark {
         label: landmark.label,
         outline: points(&landmark.outline),
         floor: landmark.floor,
     });
-    draft.notes.truncate(NOTES_MAX);
     Ok(Plan {
         format,
         title: draft.title,
         currency: draft.currency,
         seats: counts.iter().sum(),
-        categories: listed.collect(),
-        sections: draft.sections.iter().map(|it| list.section(it)).collect(),
+        categories,
+        sections,
         landmarks: landmarks.collect(),
-        notes: draft.notes,
+        notes,
     })
+}
+
+/// Reports the categories that mark their seats, and those that are left out. `counts` has the seats of each.
+fn note_categories(draft: &mut Draft, counts: &[u32], format: Format) {
+    // The other formats have no list of categories.
+    let is_listed = matches!(format, Format::Pretix | Format::Seatsio);
+    for (category, seats) in std::mem::take(&mut draft.categories.all).iter().zip(counts) {
+        let (marks, is_used) = (category.marks, *seats > 0);
+        for (applies, kind) in [
+            (!is_used && is_listed, "left out, categories without seats"),
+            (is_used && marks.accessible, "marked as wheelchair places"),
+            (is_used && marks.companion, "marked as companion seats"),
+            (is_used && marks.poor_view, "marked as restricted view"),
+        ] {
+            if applies {
+                draft.note_example(kind, &category.name);
+            }
+        }
+    }
 }
 
 impl List<'_> {
@@ -90,7 +112,7 @@ impl List<'_> {
         let marks = marks.fold(Marks::default(), Marks::and);
         if marks.accessible || marks.companion || marks.poor_view {
             notes.push(format!(
-                "standing places are all alike: what is said of wheelchairs or the view in {label} is lost"
+                "left out: the wheelchair and view marks of {label}, because standing places are all alike"
             ));
         }
         let prices = row.seats.iter();

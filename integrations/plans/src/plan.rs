@@ -1,11 +1,11 @@
-//! What comes of a plan: a hall as events are created with it, and what its organiser should look at first.
+//! The result of an import: a hall in the API's format, and notes for the organiser.
 
 use processing_unit::Currency;
 use processing_unit::ticketing::box_office::Point;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// Whose way of writing a plan.
+/// The format of a seating plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "PlanFormat")]
@@ -18,12 +18,12 @@ pub enum Format {
     SeatmapPro,
     /// A table of ranges or seats.
     Table,
-    /// A hall as events are created with it.
+    /// A hall in the API's own format.
     Spacegrid,
 }
 
 impl Format {
-    /// As people call it.
+    /// The format's name in messages.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -36,27 +36,27 @@ impl Format {
     }
 }
 
-/// A plan that was read.
+/// An imported seating plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[schemars(rename = "HallPlan")]
 pub struct Plan {
-    /// What it was.
+    /// The format of the file.
     pub format: Format,
-    /// What it calls itself.
+    /// The plan's own title.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
-    /// Of its prices.
+    /// The currency of the prices.
     #[serde(skip)]
     pub currency: Option<Currency>,
-    /// With standing places, and those that are not on sale.
+    /// The number of seats, including standing places and seats that are not on sale.
     pub seats: u32,
-    /// Those that have seats.
+    /// The categories that have seats.
     pub categories: Vec<Category>,
-    /// The hall, the best first. Seats without a price cost `0` here.
+    /// The hall's sections, best first. Seats without a price cost `0` here.
     pub sections: Vec<Section>,
-    /// For the event's `about`.
+    /// The value for the event's `about.landmarks`.
     pub landmarks: Vec<Landmark>,
-    /// What was guessed or lost, in English.
+    /// Guesses and omissions, in English.
     pub notes: Vec<String>,
 }
 
@@ -64,77 +64,77 @@ pub struct Plan {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[schemars(rename = "PlanCategory")]
 pub struct Category {
-    /// As the plan calls it.
+    /// The name in the plan.
     pub name: String,
-    /// How many.
+    /// The number of seats.
     pub seats: u32,
-    /// None as long as nobody says it.
+    /// Absent if neither the plan nor the request gives a price.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub price: Option<String>,
-    /// Whether it is held back as a whole.
+    /// Whether all its seats are held back.
     pub held_back: bool,
 }
 
-/// A section.
+/// A section of an imported hall.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[schemars(rename = "PlanSection")]
 pub struct Section {
     /// Unique in the hall.
     pub name: String,
-    /// Of the seats that have none of their own.
+    /// The price of seats without their own.
     pub price: String,
-    /// Where it is not its place, from 1.
+    /// The rank, from 1. Absent if it equals the section's position.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rank: Option<u32>,
-    /// The best first.
+    /// The rows, best first.
     pub rows: Vec<Row>,
 }
 
-/// A row, a table or a standing area. Its seats go by their names.
+/// A row, a table or a standing area. Its lists refer to seats by name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[schemars(rename = "PlanRow")]
 pub struct Row {
     /// Unique in its section.
     pub name: String,
-    /// In their order along the row.
+    /// The seats, in their order along the row.
     pub seats: Seats,
-    /// Whether none has neighbours.
+    /// Whether it is a standing area.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub standing: bool,
-    /// Whether it is sold whole.
+    /// Whether it is a table that is sold whole.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub table: bool,
-    /// Those that are not beside the next one.
+    /// The seats that are followed by an aisle.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub aisles_after: Vec<String>,
-    /// Those that only the house gives away.
+    /// The seats that are sold only at the counter.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub held_back: Vec<String>,
-    /// Those that are not there.
+    /// The seats that are removed from the hall.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub taken_out: Vec<String>,
     /// Places for wheelchairs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accessible: Vec<String>,
-    /// Seats for who comes with somebody in a wheelchair.
+    /// The companion seats of wheelchair places.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub companion: Vec<String>,
-    /// Those from which not all is seen.
+    /// The seats with a restricted view.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub poor_view: Vec<String>,
-    /// Where not the section's.
+    /// The prices that differ from the section's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prices: Vec<RowPrice>,
-    /// Where it is not its place, from 1.
+    /// The rank, from 1. Absent if it equals the row's position.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rank: Option<u32>,
-    /// The drawing that it is on, where there are several.
+    /// The row's floor, if the hall has several.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub floor: Option<String>,
-    /// Where each seat is drawn.
+    /// The coordinates of each seat.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub points: Vec<Point>,
-    /// Around a standing area or a table.
+    /// The outline of a standing area or a table.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outline: Vec<Point>,
 }
@@ -146,12 +146,12 @@ pub struct Row {
 pub enum Seats {
     /// Numbered from 1.
     Count(u32),
-    /// As they are printed.
+    /// The names as they are printed.
     Names(Vec<String>),
 }
 
 impl Seats {
-    /// How many they are.
+    /// The number of seats.
     #[must_use]
     pub const fn count(&self) -> u32 {
         match self {
@@ -161,25 +161,25 @@ impl Seats {
     }
 }
 
-/// What some seats of a row cost.
+/// The price of some seats in a row.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[schemars(rename = "PlanPrice")]
 pub struct RowPrice {
-    /// Each.
+    /// The price of each seat.
     pub price: String,
-    /// Which.
+    /// The names of the seats.
     pub seats: Vec<String>,
 }
 
-/// A stage, a bar, a word.
+/// A labelled shape, such as a stage or a bar.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[schemars(rename = "PlanLandmark")]
 pub struct Landmark {
-    /// What is written on it.
+    /// The text on the landmark.
     pub label: String,
-    /// Its corners; one, where it is only a word.
+    /// The corners of its outline; a single point for a text.
     pub outline: Vec<Point>,
-    /// The drawing that it is on, where there are several.
+    /// The landmark's floor, if the hall has several.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub floor: Option<String>,
 }

@@ -1,14 +1,14 @@
-//! Seating plans of pretix: zones of rows, and drawn areas. Every position is relative to what it is in.
+//! Seating plans of pretix: zones of rows, and drawn areas. Every position is relative to its parent.
 
 use serde::Deserialize;
 use sheets::Mistake;
 
-use crate::draft::{self, Draft, Landmark, ONLY_SECTION};
+use crate::draft::{self, Draft, EMPTY_SECTIONS, Landmark, ONLY_SECTION};
 use crate::fields::{Label, Reading, parse};
 use crate::geometry::{Spot, ellipse, placed, rectangle};
 use crate::plan::Format;
 
-/// What a row is called that has no number, as where seats are numbered through.
+/// The name of a row without a number, as in halls whose seats are numbered consecutively.
 const UNNUMBERED_ROW: &str = "0";
 const NO_CATEGORY: &str = "No category";
 
@@ -109,14 +109,18 @@ impl Area {
 }
 
 pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
-    let plan: Plan = parse(json, Format::Pretix)?;
+    let (plan, unused): (Plan, _) = parse(json, Format::Pretix)?;
     let mut reading = Reading::default();
+    unused.report(&mut reading.draft);
     reading.draft.title = plan.name.said().map(str::to_owned);
     for name in plan.categories.iter().filter_map(|it| it.name.said()) {
         reading.take(|draft| draft.categories.named(name).map(drop));
     }
     for zone in &plan.zones {
-        for row in zone.rows.iter().filter(|row| !row.seats.is_empty()) {
+        if let Some(name) = zone.name.said().filter(|_| zone.rows.is_empty()) {
+            reading.draft.note_example(EMPTY_SECTIONS, name);
+        }
+        for row in &zone.rows {
             reading.take(|draft| add_row(draft, zone, row));
         }
         let landmarks = zone.areas.iter().map(|area| Landmark {
@@ -141,7 +145,7 @@ pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
 fn add_row(draft: &mut Draft, zone: &Zone, row: &Row) -> Result<(), String> {
     draft.count(row.seats.len() as u64)?;
     let section = draft.section(zone.name.said().unwrap_or(ONLY_SECTION))?;
-    if row.row_number.said().is_none() {
+    if row.row_number.said().is_none() && !row.seats.is_empty() {
         draft.note(format!("rows without a number are called {UNNUMBERED_ROW}"));
     }
     let seats = row.seats.iter().map(|seat| {

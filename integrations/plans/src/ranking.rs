@@ -1,42 +1,42 @@
-//! Which sections and rows are the better ones: those nearer to where people look, or else those that come first.
+//! Ranks sections and rows by their distance to the focal point, or else by their order in the plan.
 
 use std::collections::BTreeMap;
 
+use processing_unit::fold;
+
 use crate::draft::{Draft, Landmark, Row, Section};
 use crate::geometry::{Spot, distance_to, middle};
+use crate::words::{ROW, STAGE, words};
 
-/// Sections whose distances differ by less are of equal worth: half a seat, for mirror images are drawn by hand.
+/// Sections rank alike if their distances differ by less than this: half a seat, because mirror images are drawn by hand.
 const SECTION_SLACK: f64 = 15.;
-/// The same of rows. At the side, one is hardly farther away than the one before.
+/// The same tolerance for rows. It is small, because rows at the side are at nearly equal distances.
 const ROW_SLACK: f64 = 2.;
-/// What is written on what people look at.
-const STAGES: [&str; 12] = [
-    "stage",
-    "main stage",
-    "screen",
-    "pitch",
-    "field",
-    "court",
-    "bühne",
-    "leinwand",
-    "scène",
-    "escenario",
-    "palco",
-    "сцена",
-];
-/// What tells a block from its mirror image.
-const SIDES: [(&str, &str); 7] = [
+/// The folded words that distinguish a block from its mirror image.
+const SIDES: [(&str, &str); 17] = [
     ("right", "left"),
-    ("rechts", "links"),
-    ("droite", "gauche"),
-    ("derecha", "izquierda"),
     ("even", "odd"),
     ("east", "west"),
+    ("rechts", "links"),
+    ("gerade", "ungerade"),
+    ("droite", "gauche"),
+    ("droit", "gauche"),
+    ("cour", "jardin"),
+    ("pair", "impair"),
+    ("derecha", "izquierda"),
+    ("derecho", "izquierdo"),
+    ("pares", "impares"),
+    ("правая", "левая"),
+    ("правыи", "левыи"),
+    ("справа", "слева"),
+    ("четная", "нечетная"),
     ("r", "l"),
 ];
 
+/// Also recognises spaced letters, as in `S T A G E`, and two languages, as in `Bühne / Stage`.
 fn is_stage(landmark: &Landmark) -> bool {
-    landmark.is_stage || STAGES.contains(&landmark.label.to_lowercase().as_str())
+    let mut names = landmark.label.split(['/', '|']);
+    landmark.is_stage || names.any(|name| STAGE.is(&[words(name).concat()]))
 }
 
 /// Orders and ranks a hall that is drawn.
@@ -44,7 +44,10 @@ pub(crate) fn by_drawing(draft: &mut Draft) {
     let stages = draft.landmarks.iter().filter(|it| is_stage(it));
     let stages = stages.filter_map(|it| Some((it.floor.clone(), middle(&it.outline)?)));
     let focuses: Vec<_> = draft.focuses.iter().cloned().chain(stages).collect();
-    let Some((_, first)) = focuses.first().cloned() else {
+    let rows = draft.sections.iter().flat_map(|section| &section.rows);
+    let of_zones = rows.filter_map(|row| row.focus);
+    let first = focuses.iter().map(|(_, spot)| *spot).chain(of_zones).next();
+    let Some(first) = first else {
         draft.note(
             "no stage or focal point is drawn: sections rank in the plan's order, rows by their names",
         );
@@ -52,7 +55,10 @@ pub(crate) fn by_drawing(draft: &mut Draft) {
         return by_sides(draft);
     };
     let focuses: BTreeMap<_, _> = focuses.into_iter().rev().collect();
-    let far = |row: &Row| distance(row, focuses.get(&row.floor).copied().unwrap_or(first));
+    let far = |row: &Row| {
+        let own = row.focus.or(focuses.get(&row.floor).copied());
+        distance(row, own.unwrap_or(first))
+    };
     let mut floors = BTreeMap::new();
     let mut sections = Vec::new();
     for mut section in draft.sections.drain(..) {
@@ -77,7 +83,7 @@ fn distance(row: &Row, focus: Spot) -> f64 {
         .unwrap_or(f64::MAX)
 }
 
-/// Things by their floors and distances, the nearest first. A rank is said only where it is not the place.
+/// Sorts by floor and distance, nearest first. Sets a rank only where it differs from the position.
 fn ranked<T>(
     mut things: Vec<((usize, f64), T)>,
     slack: f64,
@@ -95,19 +101,33 @@ fn ranked<T>(
     ranked.collect()
 }
 
-/// Row 1 and row A are in front. Where AA is, only the house knows.
-fn order_by_names(section: &mut Section) {
-    let all = |is_so: fn(&str) -> bool| section.rows.iter().all(|row| is_so(&row.name));
-    if all(|name| name.parse::<u32>().is_ok()) {
-        section.rows.sort_by_key(|row| row.name.parse::<u32>().ok());
-    } else if all(|name| matches!(name.as_bytes(), [b'A'..=b'Z'])) {
-        section.rows.sort_by(|a, b| a.name.cmp(&b.name));
+/// A row's name without a leading word such as "Row".
+fn bare_name(row: &Row) -> &str {
+    match row.name.split_once(' ') {
+        Some((word, name)) if ROW.is(&words(word)) => name,
+        _ => &row.name,
     }
 }
 
-/// What the mirror image of a block would be called, in lower case: `Stalls left` of `Stalls right`, `ORCHLC` of `ORCHRC`.
+/// Row 1 and row A are in front. Rows such as AA can be at either end, so their section keeps the order of the plan.
+fn order_by_names(section: &mut Section) {
+    let number = |row: &Row| bare_name(row).parse::<u32>().ok();
+    let letter = |row: &Row| {
+        bare_name(row)
+            .parse::<char>()
+            .ok()
+            .filter(|it| it.is_uppercase())
+    };
+    if section.rows.iter().all(|row| number(row).is_some()) {
+        section.rows.sort_by_key(number);
+    } else if section.rows.iter().all(|row| letter(row).is_some()) {
+        section.rows.sort_by_key(letter);
+    }
+}
+
+/// The possible folded names of a block's mirror image: `Stalls left` for `Stalls right`, `ORCHLC` for `ORCHRC`.
 fn mirrored(name: &str) -> Vec<String> {
-    let lower = name.to_lowercase();
+    let lower = fold(name);
     let is_code = !name.contains(char::is_lowercase);
     let mut names = Vec::new();
     for (one, other) in SIDES.into_iter().flat_map(|(a, b)| [(a, b), (b, a)]) {
@@ -129,12 +149,12 @@ fn mirrored(name: &str) -> Vec<String> {
     names
 }
 
-/// Gives sections that are called as each other's mirror images the rank of the first.
+/// Gives a section the rank of its mirror image, found by name, if that comes earlier.
 pub(crate) fn by_sides(draft: &mut Draft) {
     let mut ranks: BTreeMap<String, u32> = BTreeMap::new();
     for (place, section) in (1..).zip(&mut draft.sections) {
         let twins = mirrored(&section.name);
         section.rank = twins.iter().find_map(|twin| ranks.get(twin)).copied();
-        ranks.insert(section.name.to_lowercase(), section.rank.unwrap_or(place));
+        ranks.insert(fold(&section.name), section.rank.unwrap_or(place));
     }
 }

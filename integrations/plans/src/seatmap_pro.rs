@@ -12,7 +12,7 @@ use crate::fields::{Label, Reading, parse};
 use crate::geometry::{Spot, ellipse, placed, rectangle};
 use crate::plan::Format;
 
-// What the editor takes where a draft says nothing, in its pixels.
+// The editor's defaults, in its pixels.
 const PITCH: f64 = 28.;
 const BLOCK_MARGIN: f64 = 19.;
 const ARC_DEGREES: f64 = 90.;
@@ -37,7 +37,7 @@ struct Spec {
 #[serde(default, rename_all = "camelCase")]
 struct NamedArea {
     name: Label,
-    /// Of all standing areas together.
+    /// The capacity of all standing areas together.
     ga_capacity: Option<u64>,
 }
 
@@ -64,7 +64,7 @@ struct Section {
     height: Option<f64>,
     angle: Option<f64>,
     points: Vec<Spot>,
-    /// Not the editor's: whoever imports may write it in.
+    /// Not a field of the editor: the organiser may add it.
     capacity: Option<u64>,
 }
 
@@ -99,7 +99,7 @@ struct SeatSelection {
     hidden: Option<bool>,
 }
 
-/// What is said of seats, by row and seat; of whole rows without a seat.
+/// Flags by row and seat. A key without a seat applies to the whole row.
 type SeatFlags<'a> = BTreeMap<(&'a str, Option<&'a str>), bool>;
 
 fn said<'a>(
@@ -254,6 +254,9 @@ impl Section {
                 seat
             });
             let seats = seats.collect();
+            for seat in names.iter().filter(|seat| holds(&hidden, &row, seat)) {
+                draft.note_example("left out, hidden seats", &format!("{name}-{row}-{seat}"));
+            }
             let row = draft::Row {
                 name: row,
                 seats,
@@ -287,8 +290,9 @@ impl Section {
 }
 
 pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
-    let spec: Spec = parse(json, Format::SeatmapPro)?;
+    let (spec, unused): (Spec, _) = parse(json, Format::SeatmapPro)?;
     let mut reading = Reading::default();
+    unused.report(&mut reading.draft);
     let names = spec.venue.iter().chain([&spec.schema]);
     let names: Vec<&str> = names.filter_map(|named| named.name.said()).collect();
     reading.draft.title = (!names.is_empty()).then(|| names.join(", "));

@@ -6,16 +6,18 @@ use serde::Deserialize;
 use sheets::Mistake;
 
 use crate::categories::Marks;
-use crate::draft::{self, Draft, Kind, Landmark, ONLY_SECTION, STANDING_ROW, shortened};
+use crate::draft::{
+    self, Draft, EMPTY_SECTIONS, Kind, Landmark, ONLY_SECTION, STANDING_ROW, shortened,
+};
 use crate::fields::{Label, Reading, parse};
 use crate::geometry::{Spot, bounds, ellipse, middle, placed, rectangle};
 use crate::plan::Format;
 
-/// The sections of what is in none.
+/// The sections for objects outside any section.
 const TABLES: &str = "Tables";
 const BOOTHS: &str = "Booths";
 const NO_CATEGORY: &str = "No category";
-/// The label of what was given none.
+/// The editor's placeholder for a missing label.
 const UNLABELLED: &str = "?";
 
 #[derive(Default, Deserialize)]
@@ -23,6 +25,7 @@ const UNLABELLED: &str = "?";
 struct Chart {
     name: Label,
     categories: Categories,
+    zones: Option<Zones>,
     /// How much larger the drawings of sections are, in percent.
     section_scale_factor: Option<f64>,
     sub_chart: Option<Drawing>,
@@ -33,6 +36,20 @@ struct Chart {
 #[serde(default)]
 struct Categories {
     list: Vec<Category>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Zones {
+    list: Vec<Zone>,
+}
+
+/// A part of a venue with its own focal point, such as the finish line of a race track.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Zone {
+    key: Label,
+    focal_point: Option<Spot>,
 }
 
 #[derive(Default, Deserialize)]
@@ -58,7 +75,7 @@ struct Drawing {
     texts: Option<Vec<Object>>,
 }
 
-/// Anything on a drawing: all have the same names for what they share.
+/// Any object of a drawing. All kinds use the same names for their common fields.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct Object {
@@ -69,6 +86,7 @@ struct Object {
     category_key: Label,
     category_label: Label,
     smart_type: Label,
+    zone: Label,
     seats: Option<Vec<Seat>>,
     capacity: Option<u64>,
     #[serde(rename = "bookAsAWhole")]
@@ -106,13 +124,16 @@ struct Seat {
     restricted_view: Option<bool>,
 }
 
-/// Where a drawing lies, and what its objects have that say nothing else.
+/// The position of a drawing, and the defaults that its objects inherit.
 #[derive(Clone, Copy)]
 struct DrawingContext<'a> {
-    /// The names of categories by their keys; what objects have beside a key is not kept up to date.
+    /// The names of categories by key. The label that an object stores beside its key may be outdated.
     categories: &'a BTreeMap<&'a str, &'a str>,
     /// Whether the labels that buyers are shown count, where they differ.
     as_displayed: bool,
+    /// The focal points of zones, by their keys.
+    zones: &'a BTreeMap<&'a str, Spot>,
+    focus: Option<Spot>,
     section_scale: f64,
     floor: Option<&'a str>,
     section: Option<&'a str>,
@@ -122,13 +143,15 @@ struct DrawingContext<'a> {
 }
 
 pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
-    let chart: Chart = parse(json, Format::Seatsio)?;
+    let (chart, unused): (Chart, _) = parse(json, Format::Seatsio)?;
     // Only the labels of the chart's own have to be unique.
-    chart.draft(true).or_else(|_| {
+    let mut draft = chart.draft(true).or_else(|_| {
         let mut draft = chart.draft(false)?;
-        draft.note("the displayed labels do not tell all seats apart: the chart's own are used");
-        Ok(draft)
-    })
+        draft.note("the displayed labels are not unique, so the chart's own labels are used");
+        Ok::<_, Vec<Mistake>>(draft)
+    })?;
+    unused.report(&mut draft);
+    Ok(draft)
 }
 
 impl Chart {
@@ -145,6 +168,10 @@ impl Chart {
                 Ok(())
             });
         }
+        let zones = self.zones.iter().flat_map(|zones| &zones.list);
+        let zones = zones
+            .filter_map(|zone| zone.key.said().zip(zone.focal_point))
+            .collect();
         let percent = self.section_scale_factor.filter(|percent| *percent > 0.);
         let floors = self.sub_chart_floors.as_deref().unwrap_or_default();
         let floors = match floors.is_empty() {
@@ -157,6 +184,8 @@ impl Chart {
             let within = DrawingContext {
                 categories: &categories,
                 as_displayed,
+                zones: &zones,
+                focus: None,
                 section_scale: percent.map_or(1., |percent| 100. / percent),
                 floor: (floors.len() > 1).then(|| shortened(&name)),
                 section: None,
@@ -200,12 +229,19 @@ impl<'a> DrawingContext<'a> {
         listed.or(label.said())
     }
 
+    fn focus_of(&self, object: &Object) -> Option<Spot> {
+        self.zones
+            .get(object.zone.0.as_str())
+            .copied()
+            .or(self.focus)
+    }
+
     fn category_of(&self, object: &'a Object) -> &'a str {
         let own = self.category(&object.category_key, &object.category_label);
         own.unwrap_or(self.category)
     }
 
-    /// The section of an object, or what stands for one.
+    /// The section of an object, or the default `or`.
     fn section(&self, draft: &mut Draft, object: &Object, or: &str) -> Result<usize, String> {
         match (self.section.or(object.section_label.said()), self.floor) {
             (Some(name), _) => draft.section(name),
@@ -263,12 +299,17 @@ impl<'a> DrawingContext<'a> {
             let within = Self {
                 section: Some(if name.is_empty() { ONLY_SECTION } else { name }),
                 category: self.category_of(section),
+                focus: self.focus_of(section),
                 origin: self.spot(corner.unwrap_or_default()),
                 scale: self.scale * self.section_scale,
                 ..self
             };
+            let seats_before = reading.draft.seats();
             if let Some(drawing) = &section.sub_chart {
                 within.drawing(reading, drawing);
+            }
+            if reading.draft.seats() == seats_before && !name.is_empty() {
+                reading.draft.note_example(EMPTY_SECTIONS, name);
             }
         }
     }
@@ -297,6 +338,7 @@ impl<'a> DrawingContext<'a> {
             name: self.name(object).to_owned(),
             seats: seats.collect::<Result<_, String>>()?,
             floor: self.floor(),
+            focus: self.focus_of(object),
             ..draft::Row::default()
         })
     }
@@ -325,7 +367,7 @@ impl<'a> DrawingContext<'a> {
         let category = draft.categories.named(self.category_of(object))?;
         let mut row = draft.counted(self.name(object), 1, category)?;
         (row.kind, row.floor, row.outline) = (Kind::WholeTable, self.floor(), self.outline(object));
-        row.seats[0].at = middle(&row.outline);
+        (row.seats[0].at, row.focus) = (middle(&row.outline), self.focus_of(object));
         draft.note("a booth, or a table without seats, is one ticket");
         let section = self.section(draft, object, or)?;
         draft.add(section, row)
@@ -350,6 +392,7 @@ impl<'a> DrawingContext<'a> {
         let category = draft.categories.named(self.category_of(area))?;
         let mut row = draft.counted(row, capacity, category)?;
         (row.kind, row.floor, row.outline) = (Kind::Standing, self.floor(), self.outline(area));
+        row.focus = self.focus_of(area);
         let section = draft.section(section)?;
         draft.add(section, row)
     }

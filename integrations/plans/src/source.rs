@@ -1,17 +1,17 @@
-//! What kind of plan a file is, and the steps from there to its hall.
+//! Detects the format of a plan, and converts it to a hall.
 
 use sheets::columns::Columns;
 use sheets::located::{Document, json_in};
 use sheets::{Mistake, table, text};
 
-use crate::draft::Draft;
+use crate::draft::{Draft, EMPTY_SECTIONS};
 use crate::options::ImportOptions;
 use crate::plan::{Format, Plan};
 use crate::{drawing, manifest, native, output, pretix, ranking, seatmap_pro, seatsio};
 
-/// The most objects and lists of a plan in JSON: four for each seat that a hall may have. Each takes memory, however empty.
+/// The most objects and lists in a JSON plan: four for each seat of the largest hall. Even empty ones take memory.
 const BRACKETS_MAX: usize = 800_000;
-/// Fields that only the plans of other programs have, and whose they are.
+/// The top-level fields that identify each foreign format.
 const SIGNS: [(&str, Format); 4] = [
     ("subChart", Format::Seatsio),
     ("subChartFloors", Format::Seatsio),
@@ -54,10 +54,10 @@ fn format_of(json: &str) -> Result<Format, Vec<Mistake>> {
 }
 
 impl<'a> Source<'a> {
-    /// Finds out what a file is.
+    /// Detects a file's format.
     ///
     /// # Errors
-    /// It is no text that can be read, or JSON that is no plan.
+    /// The file is not readable text, or is JSON of an unknown format.
     pub fn of(bytes: &'a [u8], saved: table::Format<'a>) -> Result<Self, Vec<Mistake>> {
         let mut source = Self {
             bytes,
@@ -81,16 +81,16 @@ impl<'a> Source<'a> {
         Ok(source)
     }
 
-    /// The JSON of a venue as the API spells it, which may say more than its hall.
+    /// The JSON of a venue in the API's format, which may have more fields than its hall.
     #[must_use]
     pub fn venue(&self) -> Option<&str> {
         (self.format == Format::Spacegrid).then_some(&self.json)
     }
 
-    /// Reads the hall. `columns` are of [`crate::FIELDS`], and count for a table.
+    /// Reads the hall. `columns` must be made from [`crate::FIELDS`], and apply only to tables.
     ///
     /// # Errors
-    /// What is wrong with the plan, or with the wishes.
+    /// The errors in the plan or in the options.
     pub fn read(&self, columns: Columns, options: &ImportOptions) -> Result<Plan, Vec<Mistake>> {
         let mut draft = match self.format {
             Format::Pretix => drawn(pretix::read(&self.json)?)?,
@@ -108,9 +108,14 @@ impl<'a> Source<'a> {
     }
 }
 
-/// Completes a draft by what its drawing shows.
+/// Derives aisles, ranks and floors from a draft's drawing.
 fn drawn(mut draft: Draft) -> Result<Draft, Vec<Mistake>> {
-    draft.sections.retain(|section| !section.rows.is_empty());
+    let empty = draft
+        .sections
+        .extract_if(.., |section| section.rows.is_empty());
+    for section in empty.collect::<Vec<_>>() {
+        draft.note_example(EMPTY_SECTIONS, &section.name);
+    }
     if draft.sections.is_empty() {
         return Err(rejection(
             "the plan has no rows, tables or standing areas: draw some, and export it again",

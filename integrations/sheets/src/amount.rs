@@ -1,7 +1,7 @@
 //! Amounts as people and their programs write them: `1,250.50`, `1.250,50 €`, `1 250`, `١٬٢٥٠٫٥٠`.
 //!
-//! Some texts are two amounts: `35,200` is thirty-five dinars to one reader and thousands to another. What the rest
-//! of a file says decides; where nothing does, the text is refused. No amount becomes another one.
+//! Some texts are ambiguous: `35,200` can be thirty-five dinars or thirty-five thousand. The file's other amounts decide; if they do
+//! not, the text is rejected. An amount is never misread as another.
 
 use processing_unit::Currency;
 use processing_unit::money::AmountError;
@@ -10,7 +10,7 @@ use unicode_normalization::UnicodeNormalization;
 /// The first of ten digits, in each script that pages show amounts in, and in full width.
 const ZEROS: [char; 7] = ['0', '٠', '۰', '०', '০', '၀', '０'];
 const DASHES: [char; 4] = ['-', '–', '—', '−'];
-/// What separates decimals in Arabic, and nothing else.
+/// The Arabic decimal separator, which has no other use.
 const ARABIC_DECIMAL: char = '٫';
 
 /// How currencies are written beside their codes, without points and spaces and in lower case.
@@ -67,7 +67,7 @@ const SIGNS: &[(&str, &[&str])] = &[
     ("ZAR", &["r"]),
 ];
 
-/// What people write before an estimate.
+/// Words that precede an estimate.
 const ABOUT: [&str; 10] = [
     "about",
     "around",
@@ -81,7 +81,7 @@ const ABOUT: [&str; 10] = [
     "etwa",
 ];
 
-/// What separates the decimals.
+/// The decimal separator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DecimalSign {
     /// 1,250.50
@@ -90,10 +90,10 @@ pub enum DecimalSign {
     Comma,
 }
 
-/// What is known of the decimal sign where an amount was written.
+/// The known or likely decimal sign of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Habit {
-    /// Other amounts show it, or somebody said it.
+    /// Implied by other amounts, or given as an option.
     Known(DecimalSign),
     /// Nothing shows it, and this one is usual there.
     Usual(DecimalSign),
@@ -101,7 +101,7 @@ pub enum Habit {
     Mixed,
 }
 
-/// An amount as far as its text alone tells.
+/// An amount parsed without the context of its file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reading {
     /// One amount, in minor units, and the decimal sign that it shows.
@@ -117,18 +117,18 @@ pub enum Reading {
     },
 }
 
-/// Why a text is no amount. Whoever wrote it must write it another way.
+/// Why a text is not an amount.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotAnAmount {
     /// No number, negative, or not in the currency's units.
     #[error(transparent)]
     Amount(#[from] AmountError),
-    /// Something stands beside the number that is not the currency.
+    /// The text beside the number is not the currency.
     #[error("“{sign}” does not stand for {currency}")]
     Sign {
-        /// What stands there.
+        /// The text beside the number.
         sign: String,
-        /// What was expected.
+        /// The expected currency.
         currency: Currency,
     },
     /// A spreadsheet could not work it out, as in `#DIV/0!`.
@@ -142,7 +142,7 @@ pub enum NotAnAmount {
     TwoWays(String, String),
 }
 
-/// An estimate without the word that says that it is one.
+/// Removes a leading word such as "about" from an estimate.
 pub fn estimated(text: &str) -> &str {
     let text = text.trim_start_matches(['~', '≈']).trim_start();
     match text.split_once(char::is_whitespace) {
@@ -157,12 +157,12 @@ pub fn estimated(text: &str) -> &str {
     }
 }
 
-/// An amount that stands alone, as on a command line.
+/// Parses a single amount, as on a command line.
 pub fn typed(text: &str, currency: Currency) -> Result<i64, NotAnAmount> {
     read(text, currency)?.minor(Habit::Usual(DecimalSign::Point), currency)
 }
 
-/// What a text says by itself.
+/// Parses an amount without the context of its file.
 pub fn read(text: &str, currency: Currency) -> Result<Reading, NotAnAmount> {
     if text.starts_with('#') {
         return Err(NotAnAmount::OfSpreadsheet);
@@ -212,7 +212,7 @@ fn scientific(mantissa: &str, exponent: &str, currency: Currency) -> Result<Read
     Ok(Reading::One(minor?, None))
 }
 
-/// A character as a plain number would have it; none for what only says in which direction to read.
+/// Normalises a character of a number. Returns `None` for direction marks.
 fn plain(c: char) -> Option<char> {
     let digit = ZEROS.iter().find_map(|zero| {
         let value = u32::from(c).checked_sub(u32::from(*zero))?;
@@ -324,7 +324,7 @@ fn digits(number: &str, currency: Currency) -> Result<Reading, AmountError> {
     Ok(Reading::One(decimal(at, sign, separator)?, Some(shown)))
 }
 
-/// Digits without what separates their thousands: three each, or pairs before the last three, as in India.
+/// Removes the separators between groups of three digits, or between pairs before the last three, as in India.
 fn ungrouped(text: &str, separator: char) -> Option<String> {
     let groups: Vec<&str> = text.split(separator).collect();
     let is_number =
@@ -344,7 +344,7 @@ fn ungrouped(text: &str, separator: char) -> Option<String> {
 }
 
 impl Reading {
-    /// The amount in minor units, given what is known besides.
+    /// The amount in minor units, given the file's decimal sign.
     pub fn minor(&self, habit: Habit, currency: Currency) -> Result<i64, NotAnAmount> {
         let (sign, decimal, thousands) = match *self {
             Self::One(minor, _) => return Ok(minor),
@@ -372,7 +372,7 @@ impl Reading {
     }
 }
 
-/// What the amounts of a file show together.
+/// The decimal sign that a file's amounts imply.
 pub fn habit<'a>(readings: impl IntoIterator<Item = &'a Reading>, usual: DecimalSign) -> Habit {
     let mut habit = Habit::Usual(usual);
     for reading in readings {

@@ -1,8 +1,8 @@
-//! What the columns of a table are for, told by their headings.
+//! Maps the columns of a table to fields, by their headings.
 //!
-//! Headings are compared without case, spaces, signs and what stands in brackets: `Start Price (EUR)` is `startprice`.
-//! A column that nobody knows is left out and reported. One whose heading is nearly a known one is refused: a reserve
-//! that is dropped in silence sells a painting without one.
+//! Headings are compared without case, spaces, punctuation and text in brackets: `Start Price (EUR)` is `startprice`. An unknown column
+//! is left out and reported. A heading that nearly matches a known one is rejected, because silently dropping a reserve would sell a
+//! painting without one.
 
 use std::collections::BTreeMap;
 
@@ -11,19 +11,19 @@ use crate::row::Row;
 
 /// The most rows of a table, unless its kind says otherwise.
 const ROWS_MAX: usize = 100_000;
-/// The longest heading that can be a slip for a known one, in bytes.
+/// The longest heading that is checked for typos, in bytes.
 const HEADING_BYTES_MAX: usize = 64;
 
-/// What a column can hold.
+/// A field that a column can hold.
 #[derive(Clone, Copy, Debug)]
 pub struct Field {
-    /// As options and mistakes call it.
+    /// The name in options and errors.
     pub name: &'static str,
-    /// How others head it, in lower case and without signs.
+    /// Other headings of the field, in lower case and without punctuation.
     pub also: &'static [&'static str],
 }
 
-/// The fields of a kind of table, and what the command line says of this one.
+/// The fields of a kind of table, and the column options for one file.
 #[derive(Debug)]
 pub struct Columns {
     fields: &'static [Field],
@@ -33,7 +33,7 @@ pub struct Columns {
     mapped: Vec<(&'static str, String)>,
     /// Headings of columns that are left out.
     left_out: Vec<String>,
-    /// The most rows, and what to do about more.
+    /// The most rows, and the advice for a longer table.
     pub(crate) rows_max: (usize, &'static str),
 }
 
@@ -41,11 +41,11 @@ pub struct Columns {
 #[derive(Debug)]
 pub struct Layout {
     places: BTreeMap<&'static str, Vec<usize>>,
-    /// Of all columns.
+    /// The headings of all columns.
     pub headings: Vec<String>,
     /// The first column behind all fields that come once.
     pub(crate) end: usize,
-    /// Headings of columns with values that no field takes, and that nobody has left out.
+    /// The headings of non-empty columns that match no field and were not explicitly left out.
     pub unused: Vec<String>,
 }
 
@@ -77,7 +77,7 @@ impl Columns {
         })
     }
 
-    /// Of a kind of table that may have so many rows, with what to do about more.
+    /// Sets the most rows, and the advice for a longer table.
     #[must_use]
     pub const fn at_most(mut self, rows: usize, advice: &'static str) -> Self {
         self.rows_max = (rows, advice);
@@ -96,7 +96,7 @@ impl Columns {
         known.len()
     }
 
-    /// What a heading stands for.
+    /// The field that a heading names.
     fn field(&self, heading: &str) -> Option<&'static str> {
         let bare_heading = bare(heading);
         let is_it = |other: &str| means(other, heading);
@@ -117,7 +117,7 @@ impl Columns {
         (!is_elsewhere).then_some(field.name)
     }
 
-    /// Finds a place for every column, or says which cannot have one.
+    /// Maps every column to a field, or reports the columns that are ambiguous.
     pub(crate) fn layout(&self, heading: &Row, rows: &[Row]) -> Result<Layout, Vec<Mistake>> {
         let mut layout = Layout {
             places: BTreeMap::new(),
@@ -177,7 +177,7 @@ impl Columns {
         unless(layout, mistakes)
     }
 
-    /// The field that a heading is likely to be a slip for.
+    /// The field whose name a heading probably misspells.
     fn nearly(&self, heading: &str) -> Option<&'static str> {
         let is_near = |name: &str| is_near(heading, name);
         let is_one =
@@ -215,7 +215,7 @@ impl Layout {
     }
 }
 
-/// Whether a heading is a name with a letter or two changed. A reserve is one whatever stands beside it.
+/// Whether a heading is a name with one or two typos. Any heading that contains "reserve" is near that name.
 pub fn is_near(heading: &str, name: &str) -> bool {
     let (heading, name) = (bare(heading), bare(name));
     if heading.len() > HEADING_BYTES_MAX {
@@ -235,8 +235,8 @@ fn names(fields: &[Field]) -> String {
     names.join(", ")
 }
 
-/// Whether an option names this heading. What stands in brackets counts where the option has it: a file may have a
-/// column for each currency.
+/// Whether an option names this heading. Text in brackets counts if the option has it, because a file may have a column for each
+/// currency.
 fn means(option: &str, heading: &str) -> bool {
     let whole = |text: &str| text.split_whitespace().collect::<String>().to_lowercase();
     match option.contains(['(', '[']) {

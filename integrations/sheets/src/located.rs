@@ -1,5 +1,4 @@
-//! JSON values that know where they stand in their file, so that every mistake can be named with line,
-//! column and path.
+//! JSON values that know their position in the file, so that every error has a line, a column and a path.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -17,7 +16,7 @@ use crate::table::FENCE;
 const MISTAKES_MAX: usize = 200;
 /// The longest array.
 const ELEMENTS_MAX: usize = 200_000;
-/// The longest explanation of the parser, in bytes: it quotes what it did not expect.
+/// The longest message of the parser, in bytes. It quotes the unexpected input.
 const REASON_BYTES_MAX: usize = 300;
 
 /// A value of a JSON text.
@@ -46,8 +45,7 @@ pub struct Document<'a> {
 #[derive(Deserialize)]
 struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
 
-/// The JSON in a text, or none where it is a table. What people and chats write around JSON, and a comma behind the last
-/// of several, are blanked out: every place stays where it is.
+/// The JSON in a text, or `None` for a table. Surrounding prose and trailing commas are replaced by spaces, so positions stay the same.
 pub fn json_in(text: &str) -> Option<String> {
     let is_fence = |line: &str| line.trim_start().starts_with(FENCE);
     let lines = text.split('\n');
@@ -55,7 +53,7 @@ pub fn json_in(text: &str) -> Option<String> {
     let written = lines.collect::<Vec<_>>().join("\n");
     let mut json = written.clone();
     if strip_comments_in_place(&mut json).is_err() {
-        // The reader says what is wrong.
+        // The parser reports the error.
         json = written;
     }
     json.trim_start().starts_with(['{', '[']).then_some(json)
@@ -170,7 +168,7 @@ impl<'a> Document<'a> {
         }
     }
 
-    /// A value of a type that says itself what is wrong with it.
+    /// Deserialises a value, and records the type's own error message.
     pub fn typed<T: DeserializeOwned>(&mut self, value: &Located<'a>) -> Option<T> {
         let read = serde_json::from_str(value.raw.get());
         read.map_err(|error| self.wrong(value, without_place(&error.to_string())))
@@ -239,7 +237,7 @@ impl Located<'_> {
     }
 }
 
-/// What the parser says of a whole text, after what the text therefore is.
+/// Converts a parser's error for a whole text, and prefixes it with `what`.
 pub fn unreadable(what: &str, error: &serde_json::Error) -> Mistake {
     Mistake {
         line: error.line() as u64,

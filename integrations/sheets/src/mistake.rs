@@ -1,4 +1,4 @@
-//! What is wrong in a file, and where.
+//! Errors in a file, with their positions.
 
 use std::fmt;
 
@@ -9,14 +9,14 @@ pub struct Mistake {
     pub line: u64,
     /// From 1, where it is known.
     pub column: Option<u64>,
-    /// What it is about, such as `sections[2].price` or a column's name.
+    /// The path or column, such as `sections[2].price`.
     pub place: String,
-    /// What is wrong and what would be right.
+    /// The error, and how to correct it.
     pub reason: String,
 }
 
 impl Mistake {
-    /// About what has no line, as a seat of a drawing.
+    /// An error without a line, such as one about a seat in a drawing.
     pub fn of_file(reason: impl Into<String>) -> Self {
         Self::of_line(0, reason)
     }
@@ -53,7 +53,7 @@ impl fmt::Display for Mistake {
     }
 }
 
-/// What was read, unless there are mistakes.
+/// Returns the value if there are no errors.
 pub fn unless<T>(value: T, mistakes: Vec<Mistake>) -> Result<T, Vec<Mistake>> {
     match mistakes.is_empty() {
         true => Ok(value),

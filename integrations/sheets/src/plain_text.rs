@@ -11,11 +11,11 @@ const STYLES: [&str; 15] = [
     "td",
 ];
 
-/// What a terminal takes for a colour begins so, as in `ESC [ 32 m`, and ends with a letter.
+/// The start of a terminal's colour code, such as `ESC [ 32 m`. The code ends with a letter.
 const COLOUR: &str = "\u{1b}[";
-/// What chats and wikis put around words that are to stand out.
+/// The emphasis marks of chats and wikis.
 const EMPHASIS: [&str; 2] = ["**", "__"];
-/// How much of a description can stand for a title, in characters.
+/// The longest title that is derived from a description, in characters.
 const OPENING_CHARS_MAX: usize = 80;
 
 /// A text in one line, as a name has to be.
@@ -42,7 +42,7 @@ pub fn whole(text: &str) -> &str {
     }
 }
 
-/// The words of a text, without tags, entities, colours and control characters. What only looks like a tag stays.
+/// Removes tags, entities, colour codes and control characters. Unknown tags stay.
 pub fn plain_text(text: &str) -> String {
     let untagged = without_tags(&without_colours(text));
     let decoded = match untagged.contains('&') {

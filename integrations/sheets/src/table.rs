@@ -1,7 +1,6 @@
 //! Tables as people save them: text with commas, semicolons, tabs or bars between its cells, or a workbook.
 //!
-//! The line with the headings is looked for: titles and remarks may stand above it. Whatever makes the most headings
-//! known is how the file is meant.
+//! Titles and remarks may precede the headings. The reader picks the line and the separator that give the most known headings.
 
 use std::io::Cursor;
 
@@ -22,11 +21,11 @@ const UNPACKED_BYTES_MAX: u64 = 256 << 20;
 /// Rows that are searched for the headings.
 const HEADING_ROWS_MAX: usize = 30;
 const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
-/// What a chat puts around a table.
+/// The code fence that chats put around a table.
 pub(crate) const FENCE: &str = "```";
-/// What programs write for an empty cell.
+/// Some programs write this for an empty cell.
 const NO_NUMBER: &str = "NaN";
-/// What the line with the sums below a table begins with.
+/// The first words of a line of totals.
 const TOTALS: [&str; 8] = [
     "total",
     "totals",
@@ -37,15 +36,15 @@ const TOTALS: [&str; 8] = [
     "totale",
     "somme",
 ];
-/// How files begin that are workbooks: of today, and of before 2007.
+/// The magic numbers of current workbooks, and of those before 2007.
 const WORKBOOKS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
 
-/// What the command line says of a file.
+/// The options for reading a file.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Format<'a> {
-    /// Of a text without a mark.
+    /// The encoding of a text without a byte order mark.
     pub encoding: Option<&'static Encoding>,
-    /// Of a workbook.
+    /// The sheet of a workbook.
     pub sheet: Option<&'a str>,
 }
 
@@ -58,16 +57,16 @@ pub struct Table {
     pub rows: Vec<Row>,
     /// The line of the headings.
     pub line: u64,
-    /// What stands above them.
+    /// The rows above the headings.
     pub above: Vec<Row>,
-    /// What separates decimals where such files come from.
+    /// The usual decimal sign for files with this separator.
     pub usual_decimal: DecimalSign,
-    /// What was guessed or left out, for people.
+    /// Guesses and omissions, for the user.
     pub notes: Vec<String>,
 }
 
 impl Table {
-    /// Whether any row says something of a field.
+    /// Whether any row has a value for a field.
     pub fn has(&self, field: &str) -> bool {
         let places = self.layout.places(field);
         let says = |row: &Row| places.iter().any(|place| !row.cell(*place).is_empty());
@@ -100,7 +99,7 @@ pub fn is_workbook(bytes: &[u8]) -> bool {
     WORKBOOKS.iter().any(|start| bytes.starts_with(start))
 }
 
-/// Finds the table in a file, or names what is wrong.
+/// Finds the table in a file, or returns its errors.
 pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table, Vec<Mistake>> {
     let mut notes = Vec::new();
     let (rows, usual_decimal) = if is_workbook(bytes) {
@@ -116,12 +115,12 @@ pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table
             b';' => DecimalSign::Comma,
             _ => DecimalSign::Point,
         };
-        // An entity such as &quot; ends with what separates the cells here.
+        // An entity such as &quot; ends with the cell separator.
         let text = match separator {
             b';' => decode_html_entities(&text),
             _ => text.as_str().into(),
         };
-        // Enough to see that there are too many, with all that may stand around them.
+        // Enough to detect too many rows, allowing for titles and totals.
         let enough = columns.rows_max.0 + 2 * HEADING_ROWS_MAX;
         let (rows, mistake) = separated(&text, separator, enough);
         match mistake {
@@ -194,7 +193,7 @@ fn heading(rows: &[Row], columns: &Columns) -> (usize, Option<usize>) {
     best
 }
 
-/// What separates the cells of a text.
+/// Detects the cell separator.
 fn separator(text: &str, columns: &Columns) -> u8 {
     let known = |separator: u8| {
         let (rows, _) = separated(text, separator, HEADING_ROWS_MAX);
@@ -210,7 +209,7 @@ fn separator(text: &str, columns: &Columns) -> u8 {
     best.0
 }
 
-/// At most so many rows of a text, empty ones left out; with the mistake that ends it early, if there is one.
+/// Parses up to `rows_max` non-empty rows. Also returns the error that ended the parsing, if any.
 fn separated(text: &str, separator: u8, rows_max: usize) -> (Vec<Row>, Option<Mistake>) {
     let mut reader = csv::ReaderBuilder::new()
         .has_headers(false)
@@ -230,7 +229,7 @@ fn separated(text: &str, separator: u8, rows_max: usize) -> (Vec<Row>, Option<Mi
             }
         }
         let raw = &text[before.byte() as usize..reader.position().byte() as usize];
-        // The reader stands before the empty lines that it skips.
+        // The reader's position is before the empty lines that it skips.
         let skipped = raw.len() - raw.trim_start_matches('\n').len();
         let line = before.line() + skipped as u64;
         if !closes_its_quotes(&raw[skipped..], char::from(separator)) {
@@ -283,7 +282,7 @@ fn closes_its_quotes(record: &str, separator: char) -> bool {
     }
 }
 
-/// What follows the quotation mark that closes; doubled ones do not.
+/// The text after the closing quotation mark. Doubled marks do not close.
 fn behind_quotes(quoted: &str) -> Option<&str> {
     let mut rest = quoted;
     loop {
@@ -349,7 +348,7 @@ fn sheet(bytes: &[u8], named: Option<&str>, columns: &Columns) -> Result<Vec<Row
     }
 }
 
-/// What a workbook of today takes in memory, by its own account.
+/// The unpacked size that a zipped workbook declares.
 fn unpacked_bytes(bytes: &[u8]) -> u64 {
     let Ok(mut archive) = zip::ZipArchive::new(Cursor::new(bytes)) else {
         return 0;
@@ -434,7 +433,7 @@ mod tests {
         },
     ];
 
-    /// A workbook with a sheet for each name, of rows as they stand in its XML.
+    /// Builds a workbook from the names of its sheets and their rows in XML.
     fn workbook(sheets: &[(&str, &str)]) -> Vec<u8> {
         let office = "http://schemas.openxmlformats.org";
         let main = format!("{office}/spreadsheetml/2006/main");

@@ -7,9 +7,9 @@ use crate::mistake::Mistake;
 
 /// Pairs of bytes that are looked at to recognise UTF-16 without its mark.
 const PAIRS_LOOKED_AT: usize = 100;
-/// How the letters of western languages begin in UTF-8. What is left of one that was cut off looks so, too.
+/// The lead bytes of western letters in UTF-8. A truncated letter also looks like this.
 const BEGINNINGS: [u8; 6] = [0xc2, 0xc3, 0xc5, 0xc6, 0xcb, 0xe2];
-/// How files begin that people take for a plan or a list: PDF, PNG, JPEG, GIF, WebP, and what is packed by gzip.
+/// The magic numbers of files that users mistake for a plan or list: PDF, PNG, JPEG, GIF, WebP and gzip.
 const NO_TEXTS: [&[u8]; 6] = [
     b"%PDF-",
     b"\x89PNG",
@@ -19,7 +19,7 @@ const NO_TEXTS: [&[u8]; 6] = [
     b"\x1f\x8b",
 ];
 
-/// A text, and what whoever asked for it should know.
+/// A decoded text, with a note for the user.
 #[derive(Debug)]
 pub struct Decoded {
     /// Without its mark.
@@ -34,7 +34,7 @@ pub fn encoding(name: &str) -> Result<&'static Encoding, String> {
         .ok_or_else(|| "no encoding is called so; one is windows-1252".to_owned())
 }
 
-/// The text of a file. A mark at its beginning counts most, then `named`, then what the bytes look like.
+/// Decodes a file: by its byte order mark, else as `named`, else by detection.
 pub fn decode(bytes: &[u8], named: Option<&'static Encoding>) -> Result<Decoded, Mistake> {
     let (known, start) = match Encoding::for_bom(bytes) {
         Some((encoding, length)) => (Some(encoding), length),
@@ -83,8 +83,8 @@ fn utf16_without_mark(bytes: &[u8]) -> Option<&'static Encoding> {
     }
 }
 
-/// Text that is no UTF-8. Windows-1252 is told from others by what letters stand side by side, and is read; any other
-/// code page has to be named, for a wrong one turns names into other names.
+/// Decodes text that is not UTF-8. Only Windows-1252 is detected. Any other code page must be named, because a wrong guess would corrupt
+/// names.
 fn code_page(bytes: &[u8], line: u64) -> Result<Decoded, Mistake> {
     let as_utf8 = String::from_utf8_lossy(bytes);
     let letters = || as_utf8.chars().filter(|c| !c.is_ascii());
@@ -124,8 +124,8 @@ fn code_page(bytes: &[u8], line: u64) -> Result<Decoded, Mistake> {
     })
 }
 
-/// UTF-8 in which single letters are of Windows-1252, as where a text was put together from two; none where they may be
-/// anything else.
+/// Decodes UTF-8 with single Windows-1252 letters, as in a text joined from two files. Returns `None` if those bytes could be anything
+/// else.
 fn with_strays(bytes: &[u8]) -> Option<String> {
     let mut text = String::with_capacity(bytes.len());
     for chunk in bytes.utf8_chunks() {

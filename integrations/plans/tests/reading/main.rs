@@ -1,8 +1,10 @@
 //! Plans are read as callers read them: from the bytes of a file to the hall as JSON.
 
 mod drawings;
+mod ranges;
 mod rejections;
 mod tables;
+mod words;
 
 use plans::{ImportOptions, Source};
 use processing_unit::Currency;
