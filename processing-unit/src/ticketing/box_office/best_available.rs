@@ -3,8 +3,8 @@
 //! A *placement* is as many free seats as the party has, side by side between two aisles; or as many places of one standing
 //! area; or all free seats of a table. Rows are of *equal worth* if their sections have the same rank and so do they.
 //!
-//! 1. Of the best rows that have a placement at all: the one that leaves the fewest lone seats, then the one nearest to
-//!    its row's middle, then the first. A *lone* seat has no suitable free seat on either side.
+//! 1. Among the placements in the best rows that have any: the one that leaves the gaps that are easiest to fill (see [`Gaps`]),
+//!    then the one nearest to its row's middle, then the first.
 //! 2. Seats with a poor view count only if there is no placement without them. Wheelchair places go to parties that ask
 //!    for exactly as many, and companion seats only to those parties.
 //! 3. A party that agrees to sit apart, and has no placement, is split: the largest piece that has a placement first.
@@ -22,7 +22,7 @@ use super::index::EventIndex;
 use super::layout::{ACCESSIBLE, Block, COMPANION, POOR_VIEW, RowPlace, SeatSummary};
 use super::messages::{RowKind, SeatIndex};
 use super::seat::Seat;
-use crate::feature_level::LEVEL_BUDGETS;
+use crate::feature_level::{LEVEL_BUDGETS, LEVEL_TERMS};
 
 /// After so many steps the search takes the first row that has a placement, and splits a party into pieces of at most
 /// [`LENGTHS`], for which the counters are exact.
@@ -33,6 +33,8 @@ const STEPS_MAX: u64 = 300_000;
 const ROW_STEPS: u64 = 8;
 /// A search that is beyond [`THOROUGH_STEPS_MAX`] still looks at so many seats of a row before it takes the best so far.
 const HURRIED_SEATS_MIN: u32 = 200;
+/// The best position in a run is at most this many candidates from the most central one. A test compares with all positions.
+const CANDIDATES_EACH_SIDE: u32 = 3;
 
 /// Some seats, ascending.
 pub(super) type Seats = SmallVec<[SeatIndex; 4]>;
@@ -52,7 +54,7 @@ pub(super) struct Party {
 #[derive(Debug)]
 pub(crate) struct Effort {
     pub(crate) steps: u64,
-    /// The feature level, which decides whether the budget applies.
+    /// The feature level, which decides whether the budget applies and whether rows are packed.
     pub(super) rules: u16,
 }
 
@@ -173,10 +175,60 @@ struct Search<'a> {
 /// The least placement is the best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Placement {
-    lone: u8,
+    gaps: Gaps,
     /// Twice the distance from the row's middle, to stay with whole numbers.
     off_centre: u32,
     first: SeatIndex,
+}
+
+/// How hard it is to fill the gaps that a placement leaves in its run of free seats. Fields are compared in order, and less is
+/// better. A table or a standing area has the default, which is the best value.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Gaps {
+    /// Gaps of one seat. Below [`LEVEL_TERMS`], only this field counts.
+    lone: u8,
+    /// Whether parties of this size could have filled the run exactly, and now cannot.
+    breaks_multiple: bool,
+    /// One plus the change in the number of gaps of odd length, which couples cannot fill.
+    odd: u8,
+    /// One plus the change in the number of gaps of four or five, where a party of three or four would leave a lone seat.
+    tight: u8,
+}
+
+impl Gaps {
+    /// For a party of `size` with `before` and `after` free seats beside it.
+    fn left_by(size: u32, (before, after): (u32, u32), is_packed: bool) -> Self {
+        let lone = u8::from(before == 1) + u8::from(after == 1);
+        if !is_packed {
+            return Self {
+                lone,
+                ..Self::default()
+            };
+        }
+        let run = before + size + after;
+        let change = |counts: fn(u32) -> bool| {
+            1 + u8::from(counts(before)) + u8::from(counts(after)) - u8::from(counts(run))
+        };
+        Self {
+            lone,
+            breaks_multiple: run.is_multiple_of(size) && !before.is_multiple_of(size),
+            odd: change(|gap| gap % 2 == 1),
+            tight: change(|gap| matches!(gap, 4 | 5)),
+        }
+    }
+}
+
+/// The positions in a run, as seats left free before the party, that include the best one. `central` is the position nearest to the
+/// row's middle.
+fn candidates(size: u32, length: u32, central: u32, is_packed: bool) -> impl Iterator<Item = u32> {
+    let step = match is_packed && length.is_multiple_of(size) {
+        true => size,
+        false => 1,
+    };
+    let (central, last) = (central / step, (length - size) / step);
+    let near = central.saturating_sub(CANDIDATES_EACH_SIDE)
+        ..last.min(central + CANDIDATES_EACH_SIDE + 1) + 1;
+    near.map(move |position| position * step)
 }
 
 impl<'a> Search<'a> {
@@ -308,7 +360,7 @@ impl<'a> Search<'a> {
             && (self.wheelchairs == 0
                 || self.wheelchair_places(free.iter().copied()) == self.wheelchairs);
         is_theirs.then(|| Placement {
-            lone: 0,
+            gaps: Gaps::default(),
             off_centre: 0,
             first: free[0],
         })
@@ -359,9 +411,10 @@ impl<'a> Search<'a> {
         }
         let (size, last) = (self.size, run.end - self.size);
         let middle = row.seats.start + row.seats.end;
+        let is_packed = self.effort.rules >= LEVEL_TERMS;
         let mut consider = |first: SeatIndex| {
             let placement = Placement {
-                lone: u8::from(first - run.start == 1) + u8::from(last - first == 1),
+                gaps: Gaps::left_by(size, (first - run.start, last - first), is_packed),
                 off_centre: (2 * first + size).abs_diff(middle),
                 first,
             };
@@ -370,10 +423,9 @@ impl<'a> Search<'a> {
             }
         };
         if self.wheelchairs == 0 {
-            // At most two positions of a run leave a lone seat, so the best one is close to the most central one.
             let central = (middle.saturating_sub(size) / 2).clamp(run.start, last);
-            return (central.saturating_sub(2).max(run.start)..=last.min(central + 3))
-                .for_each(consider);
+            return candidates(size, length, central - run.start, is_packed)
+                .for_each(|before| consider(run.start + before));
         }
         self.effort.steps += u64::from(length);
         let mut places = self.wheelchair_places(run.start..run.start + size - 1);
@@ -427,5 +479,32 @@ impl<'a> Search<'a> {
         seats
             .filter(|(_, state)| state.is_free())
             .map(|(seat, _)| seat)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_candidates_include_the_best_position_of_every_run() {
+        for is_packed in [false, true] {
+            for (size, length) in (1..=9).flat_map(|size| (size..=40).map(move |it| (size, it))) {
+                let last = length - size;
+                // Twice the position that would centre the party in its row, which may lie outside the run.
+                for ideal in -2..=2 * last as i32 + 2 {
+                    let key = |before: &u32| {
+                        let gaps = Gaps::left_by(size, (*before, last - before), is_packed);
+                        (gaps, (2 * *before as i32).abs_diff(ideal), *before)
+                    };
+                    let central = (ideal.max(0) as u32 / 2).min(last);
+                    assert_eq!(
+                        candidates(size, length, central, is_packed).min_by_key(key),
+                        (0..=last).min_by_key(key),
+                        "{size} in {length} near {central}"
+                    );
+                }
+            }
+        }
     }
 }

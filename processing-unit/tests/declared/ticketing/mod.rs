@@ -1,10 +1,15 @@
 //! Tests of events, halls, orders, tickets and refunds.
 
+mod dates;
+mod edits_property;
 mod halls;
 mod interleavings;
+mod limits;
 pub(crate) mod orders;
+mod packing;
 mod preparation;
 mod refunds;
 mod shows;
+mod terms;
 pub(crate) mod theatre;
 pub(crate) mod tickets;

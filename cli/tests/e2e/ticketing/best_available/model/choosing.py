@@ -14,7 +14,8 @@ from hall import Party, Row, Seat
 @dataclass
 class Placement:
     seats: list[Seat]
-    lone_seats: int = 0
+    # Less is better. A table or a standing area has the best value that seats can have.
+    gaps: tuple[int, bool, int, int] = (0, False, -1, -1)
     # In half seats.
     from_middle: int = 0
 
@@ -43,6 +44,17 @@ def left_beside(row: Row, suiting: list[bool], edge: int, step: int) -> int:
     return count
 
 
+def gaps_left(quantity: int, sides: list[int]) -> tuple[int, bool, int, int]:
+    """Lone seats, whether an exact fill is spoilt, and the added gaps of odd length and of four or five seats."""
+    run = quantity + sum(sides)
+    return (
+        sides.count(1),
+        run % quantity == 0 and any(side % quantity for side in sides),
+        sum(side % 2 for side in sides) - run % 2,
+        sum(side in (4, 5) for side in sides) - (run in (4, 5)),
+    )
+
+
 def placements(row: Row, party: Party, allows_poor_view: bool) -> Iterator[Placement]:
     suiting = [suits(row, seat, party, allows_poor_view) for seat in row.seats]
     usable = [seat for seat, does in zip(row.seats, suiting) if does]
@@ -62,7 +74,7 @@ def placements(row: Row, party: Party, allows_poor_view: bool) -> Iterator[Place
             is_split = any(seat.has_aisle_after for seat in seats[:-1])
             if all(suiting[first : last + 1]) and not is_split and has_its_wheelchairs(seats, party):
                 sides = [left_beside(row, suiting, first, -1), left_beside(row, suiting, last, 1)]
-                yield Placement(seats, sides.count(1), abs(first + last - (len(row.seats) - 1)))
+                yield Placement(seats, gaps_left(party.quantity, sides), abs(first + last - (len(row.seats) - 1)))
 
 
 def together(rows: list[Row], party: Party) -> list[Seat] | None:
@@ -71,7 +83,7 @@ def together(rows: list[Row], party: Party) -> list[Seat] | None:
             found = [it for row in rows if row.worth == worth for it in placements(row, party, allows_poor_view)]
             if found:
                 # Of equals `min` takes the first, which is the earliest in the hall.
-                return min(found, key=lambda it: (it.lone_seats, it.from_middle)).seats
+                return min(found, key=lambda it: (it.gaps, it.from_middle)).seats
     return None
 
 
