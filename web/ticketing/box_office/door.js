@@ -7,7 +7,7 @@
  * Without a network it goes by the signature in the code and by what was scanned here, and tells the grid later. Then the grid's
  * word counts: who had come in elsewhere is shown here afterwards.
  */
-/** @import { Admission, PriceGroup } from "./calls.js" */
+/** @import { Admission, PriceGroup, SaleRules } from "./calls.js" */
 /** @import { EventDescription } from "./spacegrid.js" */
 import { locale, t } from "./language.js";
 import { answerOf, at, codeOf, failureText, grid, idInAddress, make, setTitle, show, startPage } from "./page.js";
@@ -320,7 +320,7 @@ async function start() {
   // A browser that cannot check signatures lets nobody in without a network.
   key = await crypto.subtle.importKey("raw", bytesOf(publicKey), "Ed25519", false, ["verify"]).catch(() => null);
   // Without a network the door still works, and nothing is said of this.
-  const takeRules = (/** @type {import("./calls.js").SaleRules | null} */ rules) => {
+  const takeRules = (/** @type {SaleRules | null} */ rules) => {
     forgetLapsed(rules?.check_ins_lapsed_at);
     readEvent().catch(() => {});
   };

@@ -2,8 +2,9 @@
  * The visitor's tickets as they were seen last, for where there is no network. A code lets whoever has it in, so they lie only
  * as long as the login does, unless the visitor wants them kept.
  */
+/** @import { RowKind } from "./calls.js" */
 /**
- * @typedef {{ticket_id: string, seat: string, kind?: import("./calls.js").RowKind, code: string, name?: string, picture?: string, group?: string | null, warning?: string}} KeptTicket
+ * @typedef {{ticket_id: string, seat: string, kind?: RowKind, code: string, name?: string, picture?: string, group?: string | null, warning?: string}} KeptTicket
  * @typedef {{event_id: string, name: string, place: string, starts_at: string, time_zone?: string, is_cancelled: boolean,
  *   tickets: KeptTicket[]}} KeptEvent
  * @typedef {{owner: string, at: string, events: KeptEvent[]}} Pocket
