@@ -1,5 +1,7 @@
 //! Calls for support desks: requests, chats, staff and outgoing webhooks.
 
+use std::collections::BTreeMap;
+
 use processing_unit::desk::{
     self, Assign, BePresent, CancelRequest, ChatPosition, DeskFigures, DeskNow, DeskQuery,
     DeskReceivers, DeskRequest, DeskSettings, DeskWebhooks, FiguresQuery, FileRequest, MarkRead,
@@ -11,19 +13,24 @@ use processing_unit::domains::{Answer, DomainQuery};
 use processing_unit::{LEVEL_ACCESS, UserId};
 
 use crate::api::accounts::store;
+use crate::api::ticketing::order_search::names;
 use crate::calls::builders::{
     DomainResult, OwnQuery, as_caller, command, command_with, fingerprint_of, own_query, query,
+    query_with,
 };
 use crate::calls::call::Call;
 use crate::calls::context::CallContext;
+use crate::calls::domains::plain;
 use crate::calls::queries::query_entity;
+use crate::failure::Failure;
+use crate::grid::scatter::Coverage;
 use crate::people::authorisation::Who;
 
 /// A desk names its own staff, so most of these calls need no role in the token.
 pub(crate) fn calls() -> Vec<Call> {
     vec![
         own_query::<OwnRequestList>("requests", "/v1/requests", Who::Owner),
-        query::<RequestQuery, RequestNow>("request", "/v1/request", Who::Known),
+        query_with("request", "/v1/request", Who::Known, request),
         command::<FileRequest, OwnRequest>("file_request", "/v1/requests/file", Who::Known),
         command::<CancelRequest, OwnRequest>("cancel_request", "/v1/requests/cancel", Who::Known),
         command::<WriteMessage, ChatPosition>("write_message", "/v1/requests/write", Who::Known),
@@ -37,7 +44,7 @@ pub(crate) fn calls() -> Vec<Call> {
             Who::Known,
             refund_request,
         ),
-        query::<DeskQuery, DeskNow>("desk", "/v1/desk", Who::Known),
+        query_with("desk", "/v1/desk", Who::Known, desk),
         query::<RequestsQuery, RequestLines>("desk_requests", "/v1/desk/requests", Who::Known),
         query::<FiguresQuery, DeskFigures>("desk_figures", "/v1/desk/figures", Who::Known),
         command::<BePresent, Presence>("be_present", "/v1/desk/present", Who::Known),
@@ -56,6 +63,59 @@ impl OwnQuery for OwnRequestList {
     }
 }
 
+async fn query_desk(
+    context: CallContext<'_>,
+    query: impl Into<DomainQuery>,
+) -> Result<desk::Answer, Failure> {
+    let query = query.into();
+    match query_entity(context, query.entity(context.by.user()), query).await? {
+        Answer::Desk(answer) => Ok(answer),
+        _ => Err(Failure::unexpected("a desk was queried")),
+    }
+}
+
+/// The names in users' profiles. The desk keeps working while their partitions are unavailable, without those names.
+async fn profile_names(context: CallContext<'_>, users: Vec<UserId>) -> BTreeMap<UserId, String> {
+    let coverage = Coverage::partial();
+    let found = names(
+        CallContext {
+            coverage,
+            ..context
+        },
+        users,
+        "",
+    )
+    .await;
+    let people = found.into_iter().flat_map(|found| found.list);
+    people
+        .filter_map(|person| Some((person.user, person.name?)))
+        .collect()
+}
+
+/// Adds the client's name for staff.
+async fn request(context: CallContext<'_>, (): (), sent: RequestQuery) -> DomainResult<RequestNow> {
+    let desk::Answer::Request(Some(mut found)) = query_desk(context, sent).await? else {
+        return Err(Failure::not_found("there is nothing yet"));
+    };
+    if let Some(client) = found.desk.as_ref().map(|request| request.client) {
+        found.client_name = profile_names(context, vec![client]).await.remove(&client);
+    }
+    Ok(plain(&found).into())
+}
+
+/// Adds the names of the staff.
+async fn desk(context: CallContext<'_>, (): (), sent: DeskQuery) -> DomainResult<DeskNow> {
+    let desk::Answer::Desk(mut found) = query_desk(context, sent).await? else {
+        return Err(Failure::unexpected("a desk was queried"));
+    };
+    let staff = found.staff.iter().map(|member| member.user).collect();
+    let mut names = profile_names(context, staff).await;
+    for member in &mut found.staff {
+        member.profile_name = names.remove(&member.user);
+    }
+    Ok(plain(&found).into())
+}
+
 /// Adds the user IDs under which the request's client bought as a guest, so that those orders count as theirs.
 async fn refund_request(
     context: CallContext<'_>,
@@ -65,14 +125,14 @@ async fn refund_request(
     refund.client_moved_in.clear();
     let fingerprint = fingerprint_of(&refund.clone().into());
     if context.grid().client.feature_level() >= LEVEL_ACCESS {
-        let query = DomainQuery::from(RequestQuery {
+        let query = RequestQuery {
             desk_id: refund.desk_id,
             request_id: refund.request_id,
             after: None,
-        });
-        let found = query_entity(context, query.entity(context.by.user()), query).await?;
+        };
+        let found = query_desk(context, query).await?;
         // The desk rejects the command of a caller who gets no such answer.
-        if let Answer::Desk(desk::Answer::Request(Some(found))) = found
+        if let desk::Answer::Request(Some(found)) = found
             && let Some(request) = found.desk
             && let Some(account) = store::account(context.grid(), request.client).await?
         {

@@ -11,6 +11,7 @@ use processing_unit::{LEVEL_TICKETS, UserId};
 use serde::Deserialize;
 
 use super::profile::{count_code, refused};
+use crate::api::accounts::{codes, guests};
 use crate::calls;
 use crate::connection::http::{AuthenticatedCaller, Body, Problem, created, ok};
 use crate::failure::Failure;
@@ -99,11 +100,13 @@ pub(super) async fn log_in(
     body: Body,
 ) -> Result<Response, Problem> {
     let shown: ShowAccessCode = body.json().await?;
-    let caller = known.caller;
+    let (caller, code) = (known.caller, codes::digits(&shown.code));
     // Issue the login first, so that a failure does not consume the code.
     let login = shared.identity.welcome(Some(caller.user))?;
     let key = (known.requester().key(&shared.grid)?, "show_access_code");
-    let order = Command::Person(person::Command::ShowAccessCode(shown));
+    let order = Command::Person(person::Command::ShowAccessCode(ShowAccessCode { code }));
     calls::execute(&shared.grid, key, caller.actor(), order).await?;
+    // The code also confirms the guest's address.
+    Box::pin(guests::follow_address(&shared, caller.user, None)).await?;
     created(&login)
 }

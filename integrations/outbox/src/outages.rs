@@ -1,8 +1,8 @@
-//! What goes wrong with a provider, the mail server or a receiver of signals: since when, and why. The log has it once a
-//! minute, for as long as it lasts, and the node's status has it at once.
+//! Outages of a payment provider, the mail server or a webhook receiver, with their start and cause. The node's status shows an outage
+//! at once, and the log repeats it once a minute.
 //!
-//! Each kind of request is judged by itself, for a provider may show payments and open none. Where nobody asks any more,
-//! the service is tried now and then, so that a trouble ends with its cause.
+//! Each kind of request is tracked separately, because a provider may list payments but fail to open them. A service without traffic is
+//! probed periodically, so that its outage ends with its cause.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,39 +17,39 @@ use crate::webhooks::FailingReceivers;
 
 /// So long nothing more is said in the log.
 const QUIET: Duration = Duration::from_secs(60);
-/// Errands are tried again sooner than this: whatever failed so long ago, nobody waits for any more.
+/// Outbox jobs are retried sooner than this, so an older failure has no job waiting for it.
 const LEFT_AFTER: Duration = Duration::from_secs(150);
 /// The kind of the requests that only try whether a service is back.
 const TRIAL: &str = "trial";
 
-/// A service outside of the grid, and what is wrong with it.
+/// An external service and its status.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutsideService {
     /// One of [`OutsideService::NAMES`].
     pub name: String,
     /// Its host and port, as configured.
     pub host: String,
-    /// What is wrong, if it is.
+    /// The current outage, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trouble: Option<Outage>,
 }
 
-/// What is wrong with a service.
+/// An outage of a service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outage {
     /// For how long requests have failed, in seconds, from the first to the last.
     pub lasts_s: u64,
     /// How many requests have failed since.
     pub tries: u32,
-    /// What the last of them met.
+    /// The error of the last failed request.
     pub error: String,
 }
 
-/// The services outside that are configured, for whoever asks how they are.
+/// The configured external services, for status queries.
 #[derive(Clone, Debug)]
 pub struct OutsideServices {
     pub(crate) watched: Vec<MonitoredService>,
-    /// Receivers are told of only while they are in trouble.
+    /// Webhook receivers are listed only while they fail.
     pub(crate) away: FailingReceivers,
 }
 
@@ -62,7 +62,7 @@ pub(crate) struct MonitoredService {
 }
 
 impl OutsideServices {
-    /// Each of them, and what is wrong with it now.
+    /// The current status of each service.
     #[must_use]
     pub fn read(&self) -> Vec<OutsideService> {
         let watched = self.watched.iter().map(MonitoredService::read);
@@ -81,8 +81,8 @@ impl MonitoredService {
 }
 
 impl OutsideService {
-    /// What stands in [`OutsideService::name`]: `provider` is one of the house's own (`payments.provider_url`), `signal`
-    /// each receiver of signals.
+    /// The values of [`OutsideService::name`]: `provider` is the operator's own (`payments.provider_url`), and `signal` is any webhook
+    /// receiver.
     pub const NAMES: [&str; 5] = ["stripe", "yookassa", "provider", MAIL, WEBHOOK_RECEIVER];
 }
 
@@ -109,14 +109,14 @@ pub(crate) fn host(url: &str) -> String {
 pub(crate) enum RequestOutcome<'a> {
     /// It did its part, be it to say no.
     Well,
-    /// It is away, or says what makes no sense.
+    /// The service is unreachable, or its response is invalid.
     Wrong(&'a str),
     /// It was asked too much, or not asked.
     Nowhere,
 }
 
 impl<'a> RequestOutcome<'a> {
-    /// What a provider's answer says of the provider.
+    /// Classifies a provider's response.
     pub(crate) fn of<T>(done: &'a Result<T, RequestError>) -> Self {
         match done {
             Ok(_) => Self::Well,
@@ -197,7 +197,7 @@ impl OutageState {
         self.kinds.values().filter_map(|kind| kind.failing.as_ref())
     }
 
-    /// A single failure is no trouble that lasts, however long ago it was.
+    /// A single failure is not an outage, however long ago it was.
     fn lasting(&self) -> Option<Outage> {
         let since = self.failing().map(|failing| failing.since).min()?;
         let last = self.failing().max_by_key(|failing| failing.last_at)?;
@@ -208,7 +208,7 @@ impl OutageState {
         })
     }
 
-    /// Whether something failed that nobody tries any more.
+    /// Whether a failed kind of request is no longer being retried.
     fn is_left(&self, now: Instant) -> bool {
         self.failing().any(|failing| is_old(failing, now))
     }
@@ -229,7 +229,7 @@ fn is_old(failing: &FailureStreak, now: Instant) -> bool {
 pub(crate) struct Outages(Mutex<OutageState>);
 
 impl Outages {
-    /// Notes how a request went that has just ended. It `took` so long, without what it waited for its turn.
+    /// Records the result of a request. `took` excludes its wait in the queue.
     pub(crate) fn note(
         &self,
         service: &str,
@@ -249,7 +249,7 @@ impl Outages {
         }
     }
 
-    /// Notes how a trial went: if well, what nobody tries any more counts no longer.
+    /// Records the result of a probe. A success clears the failures that are no longer being retried.
     pub(crate) fn note_trial(&self, service: &str, took: Duration, went: RequestOutcome<'_>) {
         self.note(service, TRIAL, took, went);
         if went == RequestOutcome::Well {
@@ -269,7 +269,7 @@ impl Outages {
         }
     }
 
-    /// Whether it is to be tried, since nobody else does and it was in trouble.
+    /// Whether the service needs a probe, because it was failing and has no other traffic.
     pub(crate) fn wants_trial(&self) -> bool {
         self.0.lock().is_left(Instant::now())
     }
@@ -282,7 +282,7 @@ impl Outages {
             .all(|failing| failing.last_at.elapsed() >= pause)
     }
 
-    /// What is wrong now.
+    /// The current outage, if any.
     pub(crate) fn lasting(&self) -> Option<Outage> {
         self.0.lock().lasting()
     }

@@ -1,7 +1,7 @@
-//! Mail addresses that the grid writes to, without the addresses: each is an entity named by a keyed hash that gateways
-//! make. So one slot decides how much is written to it, whoever asks for it, and no log has the address.
+//! Rate limits for the codes sent to an email address. Each address is an entity whose ID is a keyed hash computed by gateways, so one
+//! slot counts for all senders, and the log never contains the address.
 //!
-//! Invariant: what is over is forgotten with the next one of the slot, so that nothing grows with the years.
+//! Invariant: each command removes its slot's expired counts, so the state does not grow over time.
 
 pub(crate) mod messages;
 
@@ -22,9 +22,9 @@ use crate::messages::Context;
 pub use messages::*;
 
 const HOUR_MS: u64 = 3_600_000;
-/// What [`CODES_A_DAY_MAX`] is counted by, in ms.
+/// The window of [`CODES_A_DAY_MAX`], in ms.
 const DAY_MS: u64 = 24 * HOUR_MS;
-/// Codes that one address is sent in an hour, whoever asks for them.
+/// The most codes that one address gets in an hour, from all senders together.
 pub const CODES_AN_HOUR_MAX: usize = 8;
 /// And in a day.
 pub const CODES_A_DAY_MAX: usize = 24;

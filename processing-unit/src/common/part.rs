@@ -1,13 +1,12 @@
-//! How much of a list one look at the state brings. Whoever changes the state waits for a look to end, so a long
-//! list, or a search that finds little, takes several.
+//! Splits a list query into parts. Writers wait while a query reads the state, so a long list or a sparse search takes several reads.
 
 /// Entities that one look reads, at about a microsecond each ...
 const READS_MAX: usize = 256;
 /// ... and keys that it passes by, at some ten nanoseconds each.
 const KEYS_MAX: usize = 16_384;
 
-/// Reads entities into `rows` until there are `limit` rows or it is time for others. `keys` says of each whether it
-/// is worth reading. Returns the last key that was looked at, if the list is to go on after it.
+/// Reads entities into `rows` until there are `limit` rows or this part's work is used up. `keys` marks the entities that are worth
+/// reading. Returns the last visited key if the list continues after it.
 pub(crate) fn read_part<K: Copy, T>(
     keys: impl Iterator<Item = (K, bool)>,
     limit: usize,

@@ -1,8 +1,8 @@
-//! Finds entities by what is said of them without looking at them: a signature file.
+//! A signature file: an index that finds entities by their state and texts without reading them.
 //!
-//! An entity's *marks* are what lists choose by: its state, whole words, and every run of up to three characters
-//! of its texts. Each mark stands for a few of the bits of the entity's signature, chosen by hash. Signatures are
-//! kept in slices, one a bit, so that a search reads the slices of its own marks only, 64 entities at a time.
+//! An entity's *marks* are the terms that lists filter by: its state, whole words, and every run of up to three characters of its folded
+//! texts. Each mark sets a few bits of the entity's signature, chosen by hash. Signatures are stored in slices, one per bit, so that a
+//! search reads only the slices of its own marks, 64 entities at a time.
 //!
 //! ```text
 //!   entity             0 1 2 3 …
@@ -10,11 +10,11 @@
 //!   a slice of "ase"   1 1 0 0      ──► 1
 //! ```
 //!
-//! Invariant: no entity is missed that has all marks. Marks share bits, and runs need not stand side by side, so
-//! some are found that do not fit: whoever searches looks at what is found.
+//! Invariant: every entity with all the marks is found. Marks share bits, and runs need not be adjacent, so there are false positives,
+//! and the caller must check each result.
 //!
-//! Derived state: never in a snapshot. Numbers follow the order in which entities were added, which a restore
-//! changes; what is found comes in the order of keys.
+//! This is derived state, and never in a snapshot. Numbers follow the order in which entities were added, which a restore changes;
+//! results come in the order of keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
@@ -27,14 +27,13 @@ use super::folding::fold;
 
 /// Bits of a signature that marks share: 128 bytes an entity. A title of 40 characters sets a third of them.
 const SHARED_BITS: usize = 1_024;
-/// Bits that each shared mark stands for.
+/// The bits that each shared mark sets.
 const BITS_OF_MARK: usize = 4;
 /// States have bits of their own, since they change.
 const STATES_MAX: usize = 4;
 /// The longest runs of characters that are marks.
 const RUN_CHARS_MAX: usize = 3;
-/// Up to so many that are found are put in the order of their keys; where there are more, a page of them is found
-/// sooner by going through all keys in order.
+/// Up to this many results are sorted by key. With more, scanning all keys in order fills a page sooner.
 const SORTED_MAX: usize = 2_048;
 
 /// Something that an entity is found by.
@@ -47,19 +46,19 @@ pub(crate) enum Mark {
 }
 
 impl Mark {
-    /// Of a text that is asked for as a whole.
+    /// The mark of a text that is matched as a whole.
     pub(crate) fn word(text: &str) -> Self {
         Self::Shared(xxh3_64(text.as_bytes()))
     }
 
-    /// Of a text parts of which are asked for, whatever their case.
+    /// The marks of a text that is searched by substring, regardless of case and accents.
     pub(crate) fn of_text(text: &str) -> Vec<Self> {
         let text: Vec<char> = fold(text).chars().collect();
         let runs = (1..=RUN_CHARS_MAX).flat_map(|length| text.windows(length));
         runs.map(Self::run).collect()
     }
 
-    /// What every text has that contains this one.
+    /// The marks of every text that contains this one.
     pub(crate) fn of_part(text: &str) -> Vec<Self> {
         let text: Vec<char> = fold(text).chars().collect();
         let length = text.len().clamp(1, RUN_CHARS_MAX);
@@ -230,7 +229,7 @@ impl<K: Copy + Ord> SignatureFile<K> {
         found
     }
 
-    /// Whether both say the same of every entity; their numbers do not matter.
+    /// Whether both have the same signature for every entity, regardless of its number.
     pub(crate) fn agrees_with(&self, other: &Self) -> bool {
         self.numbers.len() == other.numbers.len()
             && self.numbers.iter().all(|(key, number)| {

@@ -1,4 +1,4 @@
-//! What every domain keeps by slot, and how a slot's part of it is encoded.
+//! The state that a domain keeps per slot, and its encoding.
 //!
 //! Entities are encoded one by one, after their count, so that no single decoded value grows with their
 //! number.
@@ -15,7 +15,7 @@ use uuid::Uuid;
 use crate::common::named::Named;
 use crate::common::weight::weigh;
 
-/// What a domain keeps in one slot. Its entities are shared with views until they are written.
+/// A domain's state in one slot. Its entities are shared with views until they are written.
 pub(crate) trait SlotState: Clone + Default + Debug + Send + Sync + 'static {
     /// Appends the encoding.
     ///
@@ -23,7 +23,7 @@ pub(crate) trait SlotState: Clone + Default + Debug + Send + Sync + 'static {
     /// When a value cannot be encoded, a bug of the types.
     fn encode(&self, out: &mut Vec<u8>) -> Result<(), CodecError>;
 
-    /// Reads what [`Self::encode`] wrote and returns what follows it.
+    /// Decodes the output of [`Self::encode`], and returns the remaining bytes.
     ///
     /// # Errors
     /// When the bytes are not such a state.
@@ -67,9 +67,9 @@ where
     }
 }
 
-/// A view of a domain's slots, whatever it keeps there.
+/// A type-erased view of a domain's slots.
 pub(crate) trait SlotsView: Debug + Send + Sync {
-    /// Those in which the domain has anything, ascending.
+    /// The slots in which the domain has state, ascending.
     fn slots(&self) -> Vec<Slot>;
 
     /// Whether a slot is one of them.
@@ -100,7 +100,7 @@ impl<T: SlotState> SlotsView for SlotMap<T> {
     }
 }
 
-/// Reads one slot's state at the start of `bytes`, and returns what follows.
+/// Decodes one slot's state at the start of `bytes`, and returns the remaining bytes.
 ///
 /// # Errors
 /// When the bytes are not such a state.
@@ -158,10 +158,10 @@ pub(crate) fn encode_entities<K: Serialize, V: Serialize>(
     Ok(())
 }
 
-/// Reads `count` entities at the start of `bytes` and returns them with what follows.
+/// Decodes `count` entities at the start of `bytes`, and returns them with the remaining bytes.
 ///
 /// # Errors
-/// When the bytes are not so many entities.
+/// The bytes do not hold `count` entities.
 pub(crate) fn decode_entities<K, V>(
     count: u64,
     bytes: &[u8],

@@ -18,7 +18,7 @@ use crate::domain::Domain;
 /// The entity in whose slot something lies, and which one of its own it is.
 pub(crate) type Key = (Uuid, Uuid);
 
-/// What [`Timed`] keeps.
+/// A value of [`Timed`], which may have a deadline.
 pub(crate) trait Due:
     Clone + Debug + Serialize + DeserializeOwned + Send + Sync + 'static
 {
@@ -82,7 +82,7 @@ impl<T: Due> Timed<T> {
             .map(|kept| &kept.0)
     }
 
-    /// Keeps one in the place of what was there.
+    /// Inserts or replaces a value.
     pub(crate) fn put(&mut self, key: Key, value: T) {
         self.remove(key);
         self.due.extend(value.due().map(|at| (at, key)));
@@ -112,7 +112,7 @@ impl<T: Due> Timed<T> {
         self.due.first().map(|(at, _)| *at)
     }
 
-    /// The one whose deadline is the first. Whoever takes it must put it back with a later one, or remove it.
+    /// The value with the earliest deadline. The caller must put it back with a later deadline, or remove it.
     pub(crate) fn first_due(&self) -> Option<(Key, T)> {
         let (_, key) = self.due.first()?;
         Some((*key, self.get(*key)?.clone()))

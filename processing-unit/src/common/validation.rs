@@ -1,18 +1,18 @@
-//! What texts, addresses and pictures may be, whoever sends them.
+//! Validation of the texts, addresses and pictures in commands.
 
 use crate::payments::billing::Party;
 
-/// Of a title, a name, a section, in bytes.
+/// The longest title, name or section, in bytes.
 pub(crate) const LINE_BYTES_MAX: usize = 300;
-/// Of an address, a condition, in bytes.
+/// The longest address or condition, in bytes.
 pub(crate) const NOTE_BYTES_MAX: usize = 2_000;
-/// Of a description, in bytes.
+/// The longest description, in bytes.
 pub(crate) const TEXT_BYTES_MAX: usize = 10_000;
 /// The most pictures of a lot or an event.
 pub const PICTURES_MAX: usize = 24;
-/// Of a picture's id, in hex digits.
+/// The length of a picture's ID, in hex digits.
 const PICTURE_DIGITS: usize = 32;
-/// Of a VAT number, in bytes.
+/// The longest VAT number, in bytes.
 const TAX_ID_BYTES_MAX: usize = 40;
 
 /// A field, and the rule that it breaks.

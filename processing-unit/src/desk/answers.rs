@@ -103,6 +103,7 @@ fn desk_now((desk, index): (&Desk, Option<&DeskIndex>), user: UserId, asked: Des
     let staff = desk.rules.staff.iter().map(|(user, member)| StaffNow {
         user: *user,
         name: member.name.clone(),
+        profile_name: None,
         role: member.role,
         is_present: member.until.is_some(),
         load: held(*user).map_or(0, |held| held.load),
@@ -180,6 +181,7 @@ fn request_now(desk: &Desk, by: Actor, asked: RequestQuery) -> Option<RequestNow
         next: last.filter(|last| *last < kept.chat.position(reader).last),
         messages,
         desk: answers.then_some(kept.request),
+        client_name: None,
     })
 }
 

@@ -11,8 +11,7 @@ use super::request::ChatSide;
 use crate::ids::UserId;
 use crate::moment::Moment;
 
-/// The same text from the same user within this time is dropped as a duplicate (a double click, or a retry after a lost
-/// response), in ms.
+/// The same text from the same user within this time can be a duplicate (a double click, or a retry after a lost response), in ms.
 const REPEATED_MS: u64 = 10_000;
 
 /// A stored message or note.
@@ -78,7 +77,13 @@ impl Chat {
         *read = upto.max(*read);
     }
 
-    /// Whether the same author has just sent the same text.
+    /// Whether a message duplicates the last one that its author can see. After a reply, the same text is a new answer.
+    pub(super) fn repeats_last(&self, new: &StoredChatMessage) -> bool {
+        let last = self.seen_by(new.side).last();
+        last.is_some_and(|(_, last)| last.side == new.side) && self.is_repeated(new)
+    }
+
+    /// Whether the same author has just sent the same text, regardless of the other side's messages.
     pub(super) fn is_repeated(&self, new: &StoredChatMessage) -> bool {
         let last = self.said.iter().rfind(|said| said.side == new.side);
         last.is_some_and(|last| {

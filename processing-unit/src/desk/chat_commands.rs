@@ -8,6 +8,7 @@ use super::chat::{StoredChatMessage, message};
 use super::messages::{Done, MESSAGES_MAX, MarkRead, Rejection};
 use super::request::{ChatSide, RequestStatus};
 use super::work::Work;
+use crate::feature_level::LEVEL_TERMS;
 use crate::ids::Actor;
 
 impl Work<'_, '_> {
@@ -30,7 +31,18 @@ impl Work<'_, '_> {
             by: Some(by.user),
             text: message(text)?,
         };
-        if kept.chat.is_repeated(&new) {
+        let is_duplicate = match self.context.feature_level() >= LEVEL_TERMS {
+            true => {
+                // A client also answers a change of status that came without a message.
+                let is_with_desk = matches!(
+                    kept.request.status,
+                    RequestStatus::New | RequestStatus::Open
+                );
+                kept.chat.repeats_last(&new) && (side != ChatSide::Client || is_with_desk)
+            }
+            false => kept.chat.is_repeated(&new),
+        };
+        if is_duplicate {
             return Ok(Done::Chat(kept.chat.position(reader)));
         }
         if kept.request.status.is_over() {
@@ -53,20 +65,20 @@ impl Work<'_, '_> {
             ChatSide::Desk => self.answer(&mut kept, by.user),
             ChatSide::Client | ChatSide::Note => {}
         }
-        let stands = kept.chat.position(reader);
+        let position = kept.chat.position(reader);
         self.keep(kept);
-        Ok(Done::Chat(stands))
+        Ok(Done::Chat(position))
     }
 
     /// Advances the read marker of the caller's side.
     pub(super) fn mark_read(&mut self, by: Actor, order: MarkRead) -> Result<Done, Rejection> {
         let (mut kept, reader) = self.desk.seen_by(by, order.request_id)?;
         Arc::make_mut(&mut kept.chat).read(reader, order.upto);
-        let stands = kept.chat.position(reader);
+        let position = kept.chat.position(reader);
         if reader == ChatSide::Desk {
-            kept.request.unread = stands.unread;
+            kept.request.unread = position.unread;
         }
         self.keep(kept);
-        Ok(Done::Chat(stands))
+        Ok(Done::Chat(position))
     }
 }

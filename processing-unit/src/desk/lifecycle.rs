@@ -19,6 +19,7 @@ use super::request::{AboutKind, ChatSide, DeskRequest, RequestStatus};
 use super::retention::TEXTS_KEPT_MS;
 use super::state::StoredRequest;
 use super::work::{PAUSE_MS, Work};
+use crate::feature_level::LEVEL_TERMS;
 use crate::ids::{Actor, UserId};
 
 const HOUR_MS: u64 = 3_600_000;
@@ -42,7 +43,12 @@ impl Work<'_, '_> {
         let own: Vec<&StoredRequest> = own.collect();
         let is_same = |kept: &&&StoredRequest| {
             let is_open = kept.request.status.is_open();
-            is_open && kept.chat.subject == subject && kept.chat.is_repeated(&said)
+            let is_same_matter = self.context.feature_level() < LEVEL_TERMS
+                || (kept.request.about == order.about && kept.request.messages == 1);
+            is_open
+                && is_same_matter
+                && kept.chat.subject == subject
+                && kept.chat.is_repeated(&said)
         };
         if let Some(same) = own.last().filter(is_same) {
             return Ok(Done::Own(same.own()));

@@ -216,6 +216,9 @@ pub struct RequestNow {
     /// The request as the staff see it. Only for staff.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub desk: Option<DeskRequest>,
+    /// The name in the client's profile. Only for staff.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_name: Option<String>,
 }
 
 /// A message or note in a request.
@@ -266,6 +269,9 @@ pub struct StaffNow {
     /// The display name that clients see.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
+    /// The name in the member's profile, which clients do not see. Absent in the topic's snapshot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub profile_name: Option<String>,
     /// The member's role at the desk.
     pub role: DeskRole,
     /// Whether the member is present.

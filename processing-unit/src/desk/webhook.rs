@@ -1,4 +1,4 @@
-//! What other systems are told: the type that whoever decides and whoever sends agree on.
+//! The outbox job of an outgoing webhook, shared by the desk and the job runner.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -6,16 +6,16 @@ use uuid::Uuid;
 use crate::domain::message::{self, JobKind};
 use crate::moment::Moment;
 
-/// Something that another system is told.
+/// An outgoing webhook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Webhook {
-    /// Who is told: known to whoever decides, and the same when its address changes.
+    /// The receiver's ID, which stays the same when its URL changes.
     pub receiver: Uuid,
-    /// Where it goes, as somebody typed it.
+    /// The receiver's URL, as it was entered.
     pub url: String,
     /// Counted for each receiver, from 1. The next one is sent when this one is done.
     pub number: u64,
-    /// What happened, such as `request.solved`.
+    /// The type of the change, such as `request.solved`.
     pub kind: String,
     /// When.
     pub at: Moment,
@@ -29,19 +29,19 @@ impl message::Task for Webhook {
     }
 }
 
-/// What came of it.
+/// The result of a webhook's delivery.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WebhookOutcome {
     /// The other side has it.
     Taken {
-        /// What it answered.
+        /// The HTTP status of the response.
         status: u16,
     },
     /// The other side does not take it, and is not tried any more.
     Refused {
-        /// What it answered, if it did.
+        /// The HTTP status, if there was a response.
         status: Option<u16>,
-        /// What was wrong.
+        /// A description of the error.
         reason: String,
     },
 }

@@ -1,10 +1,10 @@
-//! What payment providers are asked, by errands, and what they say.
+//! Outbox jobs for payment providers, and their results.
 //!
-//! The provider is somebody outside: it may be slow, answer twice, or forget. An errand's key is what it knows a
-//! repetition by; what it calls the payment is in its answer.
+//! A provider may be slow, respond twice, or lose a request. It recognises a retry by the job's idempotency key, and returns its own ID
+//! of the payment.
 //!
-//! Money goes on moving after a payment is made: a refund is with the bank for days and may come back, somebody sends
-//! money back at the provider's own page, a bank takes it back for its customer. [`Task::Review`] asks for all of that.
+//! Money can move after a payment: a refund stays with the bank for days and may fail, staff can refund in the provider's dashboard, and
+//! a bank can charge a payment back. [`Task::Review`] fetches all of these.
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -15,146 +15,146 @@ use crate::domain::message::{self, JobKind};
 use crate::ids::UserId;
 use crate::money::Money;
 
-/// What a payment provider is to do.
+/// An outbox job for a payment provider.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Task {
-    /// To open a page where somebody pays.
+    /// Opens a payment page.
     Open {
-        /// Which payment.
+        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// How much.
+        /// The amount to charge.
         money: Money,
-        /// For what, in words that the person who pays reads.
+        /// The description that the payer sees.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         what: Option<String>,
-        /// Until when it can be paid.
+        /// The deadline for paying.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         until: Option<Timestamp>,
-        /// Who pays, where a receipt goes to their address.
+        /// The payer, whose email address gets the receipt.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         buyer: Option<UserId>,
-        /// What it is for, piece by piece; together `money`, less what a wallet pays.
+        /// The line items. Their sum is `money` plus the part paid from a wallet.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         items: Vec<Item>,
-        /// Whether ways of paying are offered that a bank confirms days later.
+        /// Whether to offer payment methods that a bank confirms days later.
         #[serde(default, skip_serializing_if = "is_default")]
         may_take_days: bool,
-        /// Whether the card is only to hold the money ([`TaskResult::Held`]). A provider that cannot do that charges it.
+        /// Whether to only authorise the amount on the card ([`TaskResult::Held`]). A provider without card holds charges it.
         #[serde(default, skip_serializing_if = "is_default")]
         is_hold: bool,
     },
-    /// To say what became of a payment, once that is certain.
+    /// Polls a payment until its result is final.
     Watch {
-        /// Which payment.
+        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// What the provider calls it.
+        /// The provider's ID of the payment.
         reference: String,
-        /// When it is to be closed, unless it is paid by then.
+        /// When to close the payment if it is unpaid.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         until: Option<Timestamp>,
-        /// Whether it is known already that the bank takes its time, so that [`TaskResult::Promised`] is no news.
+        /// Whether the payment is already known to be pending at the bank, so that [`TaskResult::Promised`] is not reported again.
         #[serde(default, skip_serializing_if = "is_default")]
         is_promised: bool,
     },
-    /// To end a page at once, where nobody is to pay any more, and to say how the payment stands then.
+    /// Closes a payment page at once, and reports the payment's status.
     Close {
-        /// Which payment.
+        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// What the provider calls it.
+        /// The provider's ID of the payment.
         reference: String,
     },
-    /// To say how a payment stands now, whether that is certain or not.
+    /// Reports a payment's current status, final or not.
     Look {
-        /// Which payment.
+        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// What the provider calls it.
+        /// The provider's ID of the payment.
         reference: String,
     },
-    /// To send money of a payment back.
+    /// Refunds all or part of a payment.
     Refund {
-        /// Which payment.
+        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// What the provider calls it.
+        /// The provider's ID of the payment.
         reference: String,
-        /// By which a repetition is known, for as long as the provider knows the payment.
+        /// The idempotency key, valid as long as the provider keeps the payment.
         refund_id: Uuid,
-        /// How much.
+        /// The amount to refund.
         money: Money,
-        /// Not before: the provider had not enough money of the house's.
+        /// The earliest time to retry, after the operator's balance at the provider was too low.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         not_before: Option<Timestamp>,
-        /// Who paid, where a receipt goes to their address.
+        /// The payer, whose email address gets the receipt.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         buyer: Option<UserId>,
-        /// What it was paid for, piece by piece.
+        /// The refunded line items.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         items: Vec<Item>,
     },
-    /// To say what became of a refund that a bank has, which may take days.
+    /// Polls a refund that is pending at a bank, which may take days.
     Follow {
-        /// Which payment.
+        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// What the provider calls it.
+        /// The provider's ID of the payment.
         reference: String,
-        /// Which refund.
+        /// The grid's ID of the refund.
         refund_id: Uuid,
     },
-    /// To say what has gone back of a payment, by whomever it was sent.
+    /// Reports all refunds and disputes of a payment, including those made outside the grid.
     Review {
-        /// Which payment.
+        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// What the provider calls it.
+        /// The provider's ID of the payment.
         reference: String,
     },
-    /// To give the receipt that is due when what was paid for beforehand takes place.
+    /// Issues the final receipt for a prepaid service, once it is delivered.
     Receipt {
-        /// Which payment.
+        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// What the provider calls it.
+        /// The provider's ID of the payment.
         reference: String,
-        /// Who paid.
+        /// The payer.
         buyer: UserId,
-        /// So much of it was paid there and is there still.
+        /// The amount paid at this provider, less refunds.
         money: Money,
-        /// What took place, piece by piece.
+        /// The delivered line items.
         items: Vec<Item>,
     },
-    /// To take all that a card holds: [`TaskResult::Paid`], or else it holds it no more.
+    /// Captures a card hold in full. Any result but [`TaskResult::Paid`] means that the hold has ended.
     Capture {
-        /// Which payment.
+        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// What the provider calls it.
+        /// The provider's ID of the payment.
         reference: String,
     },
-    /// To have a card hold it no more: [`TaskResult::Lapsed`], or [`TaskResult::Paid`] where it was taken meanwhile.
+    /// Releases a card hold: [`TaskResult::Lapsed`], or [`TaskResult::Paid`] if it was captured meanwhile.
     Release {
-        /// Which payment.
+        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// What the provider calls it.
+        /// The provider's ID of the payment.
         reference: String,
     },
-    /// To pay somebody.
+    /// Pays money out to a user.
     PayOut {
-        /// Which payment.
+        /// The grid's ID of the payment.
         payment_id: Uuid,
-        /// Whom.
+        /// The recipient.
         user: UserId,
-        /// How much.
+        /// The amount to pay out.
         money: Money,
     },
 }
 
-/// A part of what somebody pays for.
+/// A line item of a payment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Item {
-    /// In words, such as a seat.
+    /// The description, such as a seat's label.
     pub what: String,
-    /// What it costs.
+    /// The item's price.
     pub money: Money,
 }
 
 impl Task {
-    /// The payment that it is about.
+    /// The payment that the task concerns.
     #[must_use]
     pub const fn payment_id(&self) -> Uuid {
         match self {
@@ -189,84 +189,84 @@ impl message::Task for Task {
     }
 }
 
-/// What a payment provider says.
+/// A payment provider's response to a [`Task`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TaskResult {
-    /// The person can pay.
+    /// The payment page is open.
     Opened {
-        /// What the provider calls the payment.
+        /// The provider's ID of the payment.
         reference: String,
-        /// Where.
+        /// The URL of the payment page.
         url: String,
-        /// Whether the law wants a second receipt when what is paid for takes place.
+        /// Whether the law requires a second receipt when the service is delivered.
         #[serde(default, skip_serializing_if = "is_default")]
         receipt_due: bool,
     },
-    /// The money is there, or was paid out or sent back.
+    /// The payment, payout or refund has succeeded.
     Paid,
-    /// It was refused.
+    /// The provider declined it.
     Declined,
-    /// Nobody paid.
+    /// The payment expired unpaid.
     Lapsed,
-    /// Nobody has paid so far.
+    /// The payment is still unpaid.
     NotYet,
-    /// Nobody paid in time, and the page cannot be closed: whoever pays there now has paid late.
+    /// The payment is overdue and its page cannot be closed, so a late payment is possible.
     Left,
-    /// The person has done all they can, and their bank takes its time.
+    /// The user has paid, and the payment is pending at their bank.
     Promised,
-    /// The provider has taken a refund, and the bank has it.
+    /// The provider has accepted a refund, which is pending at the bank.
     WithBank,
-    /// There is not enough of the house's money at the provider: the refund is to be sent another time.
+    /// The operator's balance at the provider is too low, so the refund must be retried later.
     NoFunds,
-    /// What has gone back.
+    /// The payment's refunds and disputes.
     Reviewed(Gone),
-    /// A card holds the money, for about seven days.
+    /// The amount is authorised on a card, for about seven days.
     Held,
 }
 
-/// What the provider says of money that went back, or is about to.
+/// The refunds and disputes that a provider reports for a payment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Gone {
-    /// Refunds, whoever ordered them. Of one that was tried again, the last try.
+    /// All refunds, including those made outside the grid. A retried refund has only its last attempt.
     pub refunds: Vec<SentBack>,
-    /// What banks took back for their customers, or want to.
+    /// Chargebacks, decided or pending.
     pub disputes: Vec<Disputed>,
 }
 
-/// A refund as the provider has it.
+/// A refund as the provider reports it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SentBack {
-    /// What the provider calls it.
+    /// The provider's ID of the refund.
     pub reference: String,
-    /// The grid's own number, where it ordered it.
+    /// The grid's ID of the refund, if the grid ordered it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refund_id: Option<Uuid>,
-    /// How much.
+    /// The refunded amount.
     pub money: Money,
-    /// How far it is.
+    /// The refund's status.
     pub state: SentBackState,
 }
 
-/// How far a refund is at the provider.
+/// The status of a refund at the provider.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SentBackState {
-    /// The bank has it.
+    /// It is pending at the bank.
     WithBank,
-    /// It is made.
+    /// It has succeeded.
     Sent,
-    /// It came back, or was never made.
+    /// It has failed, or the bank returned it.
     Failed,
 }
 
-/// A payment that a person's bank wants back, or has taken back.
+/// A chargeback, pending or decided.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Disputed {
-    /// What the provider calls the matter.
+    /// The provider's ID of the dispute.
     pub reference: String,
-    /// How much it is about.
+    /// The disputed amount.
     pub money: Money,
-    /// How far it is.
+    /// The dispute's status.
     pub state: DisputeState,
 }
 

@@ -1,6 +1,7 @@
-//! What the grid is told when something has happened to a payment at its provider.
+//! Commands that report a change of a payment at its provider.
 //!
-//! A provider knows only the id of what a payment is for. So the orders of an event are asked first, and then a sale with lots.
+//! A provider knows only the ID of the entity that was paid. The unit therefore tries an event's orders first, and then a sale with
+//! lots.
 
 use uuid::Uuid;
 
@@ -36,10 +37,10 @@ pub fn commands((entity, payment_id): (Uuid, Uuid), rules: u16) -> Vec<Command> 
         .collect()
 }
 
-/// What came of one of them.
+/// The result of a provider event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EventOutcome {
-    /// Whom it concerns is told, if anybody.
+    /// The event was passed to its entity, if there is one.
     Taken,
     /// It is to be given again later.
     Busy,

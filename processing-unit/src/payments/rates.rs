@@ -1,6 +1,6 @@
-//! What currencies are worth: one table for the whole house, set by an operator.
+//! Exchange rates: one table for the whole grid, set by the operator.
 //!
-//! It lies in one slot, under an id of its own. Gateways read it there, and say by it what an exchange gives.
+//! The table is one entity with a fixed ID. Gateways read it to make quotes.
 
 pub(crate) mod messages;
 
@@ -20,9 +20,9 @@ use crate::money::Currency;
 
 pub use messages::*;
 
-/// The most that the house keeps, in hundredths of a percent.
+/// The operator's largest margin, in hundredths of a percent.
 const MARGIN_MAX: u32 = 5_000;
-/// How far ahead the day of a list may be, in ms: it is tomorrow in the east, and some banks set tomorrow's rates.
+/// How far in the future the date of rates may be, in ms. Eastern time zones are a day ahead, and some banks publish tomorrow's rates.
 pub const AHEAD_MS_MAX: u64 = 2 * 86_400_000;
 
 /// The table, in the partition that has it.
@@ -55,10 +55,10 @@ impl RatesSpace {
         self.slots.get(Slot::of(RATES_ID))?.0.as_ref()
     }
 
-    /// Sets them.
+    /// Replaces the rates.
     ///
     /// # Errors
-    /// A refusal: they stay as they are.
+    /// A rejection, which changes nothing.
     pub fn set(
         &mut self,
         context: Context,
@@ -99,7 +99,7 @@ impl RatesSpace {
                 "rates: {unknown} is no known currency"
             )));
         }
-        // One of a day to come, or of none at all, was a mistake: what is right must get past it.
+        // Rates with a future or invalid date were a mistake, and must not block their correction.
         let counts =
             |present: &&Rates| !is_by_calendar || has_come(&present.date, now) == Some(true);
         let present = self.rates().filter(counts);

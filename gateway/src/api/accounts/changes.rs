@@ -10,6 +10,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::codes::typed;
+use super::guests;
 use super::passkeys::NewPasskey;
 use super::passwords;
 use super::second_factor;
@@ -54,12 +55,18 @@ pub(super) async fn change(
     let before = store::known(context.grid(), caller.user).await?;
     let session_id = fresh_session(&caller, &before)?;
     let change = Box::pin(checked(shared, (caller.user, session_id), &before, sent)).await?;
-    changed(
-        context,
-        &before,
-        AccountCommand::Change { session_id, change },
-    )
-    .await
+    let new_address = match &change {
+        AccountChange::Mail(address) => Some(address.handle),
+        _ => None,
+    };
+    let command = AccountCommand::Change { session_id, change };
+    let account = changed(context, &before, command).await?;
+    let Some(address) = new_address else {
+        return Ok(account);
+    };
+    guests::join_at_login(shared, address).await;
+    let account = store::known(context.grid(), caller.user).await?;
+    Ok(OwnAccount::of(caller.user, *account, &caller))
 }
 
 async fn checked(

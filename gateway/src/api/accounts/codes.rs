@@ -1,8 +1,8 @@
 //! One-time codes and links that prove control of an email address or a phone number.
 
-use processing_unit::UserId;
 use processing_unit::accounts::handle::{Act, Code, LOGIN_CODE_MS, Shown};
 use processing_unit::accounts::person::{self, SetPerson};
+use processing_unit::{UserId, fold_code};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -46,9 +46,18 @@ pub(super) fn known_device(
 }
 
 /// Extracts the digits of a typed or pasted code.
+pub(crate) fn digits(code: &str) -> String {
+    let folded = fold_code(code);
+    // One more than a code has, so that a longer number is wrong.
+    folded
+        .chars()
+        .filter(char::is_ascii_digit)
+        .take(7)
+        .collect()
+}
+
 pub(super) fn typed(code: &str) -> Shown {
-    let digits = code.chars().filter(char::is_ascii_digit);
-    Shown::Digits(digits.take(7).collect())
+    Shown::Digits(digits(code))
 }
 
 /// Rejects an invalid name or language.

@@ -1,4 +1,4 @@
-//! Gifts: tickets and money for a mail address, a link or a code to scan. Whoever shows a gift's link may take it.
+//! Gifts of tickets and money, offered by email, link or QR code. Any user with a gift's link may accept it.
 
 use grid::Read;
 use processing_unit::accounts::gift::{
@@ -235,7 +235,7 @@ async fn offer(context: CallContext<'_>, (): (), sent: OfferGift) -> Result<OwnG
             }
             None => shared.edge.code(&context.by.caller)?,
         }
-        // Counted apart from codes: nobody keeps an owner from logging in by sending them gifts.
+        // Counted separately from codes, so that gifts cannot use up the recipient's login codes.
         let counted = (&context.by.caller, context.by.key(grid)?);
         profile::count_code(shared, counted, &format!("gift.{}", mail.text)).await?;
         offer.mail = Some(mail.text);
@@ -254,7 +254,6 @@ async fn of(grid: &Grid, from: UserId) -> Result<gift::Answer, Failure> {
     }
 }
 
-/// One of somebody's gifts.
 pub(crate) async fn one(grid: &Grid, from: UserId, gift_id: Uuid) -> Result<Option<Gift>, Failure> {
     let mut gifts = of(grid, from).await?.into_iter().map(|(gift, _)| gift);
     Ok(gifts.find(|gift| gift.gift_id == gift_id))

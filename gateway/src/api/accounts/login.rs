@@ -15,7 +15,7 @@ use super::merge::{self, Former};
 use super::passkeys::ShownPasskey;
 use super::passwords;
 use super::sessions::{self, Key, SessionTokens, label};
-use super::{consent, second_factor, store};
+use super::{consent, guests, second_factor, store};
 use crate::api::ticketing::queries::find_ticket;
 use crate::calls::{self, CallContext};
 use crate::convert::now;
@@ -333,6 +333,7 @@ async fn enter(
     if let Some(own) = had.filter(|_| links.is_none()) {
         merge::bring_money(grid, &own, user).await;
     }
+    guests::join_at_login(shared, mail).await;
     // Revoke the guest's token, so that it gives no access to the new account. This counts as a logout, and logouts are
     // limited per IP address: beyond the limit, the token stays valid for the rest of its day.
     let was_guest = before.is_none() && shared.identity.is_guest(user);

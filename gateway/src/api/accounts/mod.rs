@@ -16,6 +16,7 @@ mod changes;
 pub(crate) mod codes;
 mod consent;
 pub(crate) mod gifts;
+pub(crate) mod guests;
 mod login;
 pub(crate) mod managers;
 pub(crate) mod merge;

@@ -8,7 +8,7 @@ use processing_unit::accounts::person::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::api::accounts::{managers, sessions, store};
+use crate::api::accounts::{codes, guests, managers, sessions, store};
 use crate::calls::builders::{
     DomainResult, as_caller, command, command_with, fingerprint_of, query,
 };
@@ -21,7 +21,12 @@ pub(crate) fn calls() -> Vec<Call> {
     vec![
         query::<PersonQuery, Person>("person", "/v1/person", Who::Owner),
         command_with("set_person", "/v1/person/set", Who::Known, set_person),
-        command::<ConfirmMail, PersonSaved>("confirm_mail", "/v1/person/confirm-mail", Who::Known),
+        command_with(
+            "confirm_mail",
+            "/v1/person/confirm-mail",
+            Who::Known,
+            confirm_mail,
+        ),
         command::<GiveConsent, PersonSaved>("give_consent", "/v1/person/consent", Who::Known),
         command_with(
             "forget_person",
@@ -64,7 +69,29 @@ async fn set_person(
     };
     let fingerprint = fingerprint_of(&set.clone().into());
     let set = profile::complete(context.shared, context.by, set).await?;
-    as_caller(context, &fingerprint, set.into()).await
+    let (shared, user) = (context.shared, context.by.user());
+    if set.mail.as_ref().is_none_or(|mail| !mail.trim().is_empty()) {
+        return as_caller(context, &fingerprint, set.into()).await;
+    }
+    let before = guests::confirmed_address(shared, user).await?;
+    let done = as_caller(context, &fingerprint, set.into()).await?;
+    Box::pin(guests::follow_address(shared, user, before)).await?;
+    Ok(done)
+}
+
+/// Also joins a guest to the account of the confirmed address.
+async fn confirm_mail(
+    context: CallContext<'_>,
+    (): (),
+    sent: ConfirmMail,
+) -> DomainResult<PersonSaved> {
+    let (shared, user) = (context.shared, context.by.user());
+    let code = codes::digits(&sent.code);
+    let fingerprint = fingerprint_of(&sent.into());
+    let before = guests::confirmed_address(shared, user).await?;
+    let done = as_caller(context, &fingerprint, ConfirmMail { code }.into()).await?;
+    Box::pin(guests::follow_address(shared, user, before)).await?;
+    Ok(done)
 }
 
 /// Erasing an account needs a recent login or a manager, and revokes the account's tokens.
@@ -85,8 +112,10 @@ async fn forget_person(
     {
         managers::check_not_last(context, user, account).await?;
     }
+    let address = guests::confirmed_address(context.shared, user).await?;
     let command = sent.into();
     let done = as_caller(context, &fingerprint_of(&command), command).await?;
     sessions::end_tokens(context.shared, account.as_deref(), None).await?;
+    Box::pin(guests::follow_address(context.shared, user, address)).await?;
     Ok(done)
 }

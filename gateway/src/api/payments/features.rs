@@ -8,7 +8,7 @@ use processing_unit::payments::wallet;
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
-/// Refuses what the house does not offer.
+/// Rejects a command whose feature is turned off.
 pub(crate) fn check(offered: WalletSettings, command: &Command) -> Result<(), Failure> {
     let transfers = (offered.transfers, "sending money to others");
     let command = match command {
@@ -42,7 +42,7 @@ fn allow((is_offered, what): (bool, &str)) -> Result<(), Failure> {
     }
 }
 
-/// What pages are to hide, by the names of the settings.
+/// The names of the settings that are turned off, so that pages can hide their features.
 pub(crate) fn not_offered(offered: WalletSettings) -> Vec<&'static str> {
     let parts = [
         ("transfers", offered.transfers),

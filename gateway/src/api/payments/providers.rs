@@ -11,7 +11,7 @@ use uuid::Uuid;
 /// How a grid takes payments.
 #[derive(Debug, Default)]
 pub struct TakesPayments {
-    /// What Stripe signs its news with; without it they are not taken.
+    /// The signing secret of Stripe's webhooks. Without it they are rejected.
     pub stripe_secret: Option<String>,
     /// Whether buyers must have given a mail address, since a receipt goes there.
     pub needs_mail: bool,
@@ -19,12 +19,12 @@ pub struct TakesPayments {
     pub providers: Option<Arc<dyn ProviderQueries>>,
 }
 
-/// Payments by what they are for (an event, or a person's wallet), and by their number there.
+/// Payments, each as the ID of its entity (an event or a user's wallet) and its payment ID.
 pub type Concerned = Vec<(Uuid, Uuid)>;
 
-/// What gateways have payment providers asked.
+/// The gateway's requests to payment providers.
 pub trait ProviderQueries: fmt::Debug + Send + Sync {
-    /// Which payments a provider's news are about; `None` where that cannot be found out now.
+    /// The payments that a provider's webhook concerns. Returns `None` if the provider is unavailable.
     fn concerned<'a>(
         &'a self,
         provider: &'a str,
@@ -34,6 +34,6 @@ pub trait ProviderQueries: fmt::Debug + Send + Sync {
     /// Whether a price can be charged.
     ///
     /// # Errors
-    /// What to choose instead.
+    /// A message that suggests a valid price.
     fn can_charge(&self, money: Money) -> Result<(), String>;
 }

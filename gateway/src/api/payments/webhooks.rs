@@ -28,11 +28,11 @@ use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
-/// News that were signed longer ago are old ones that somebody repeats, in seconds.
+/// The maximum age of a webhook's signature, in seconds. Older ones are replays.
 const SIGNED_S_MAX: i64 = 300;
-/// Payments that are looked at side by side for one piece of news.
+/// The number of payments that one webhook refreshes concurrently.
 const LOOKS_AT_A_TIME: usize = 16;
-/// How long the grid is given each time that it does not take one, in ms: an event has too much under way, or its leader changes.
+/// The pauses between retries, in ms, while an event is overloaded or its leader changes.
 const LOOK_PAUSES_MS: [u64; 5] = [100, 300, 1_000, 2_000, 3_000];
 
 pub(crate) fn routes() -> Router<Arc<Shared>> {
@@ -69,7 +69,7 @@ async fn receive(
         None => Some(subject(&news).into_iter().collect()),
     };
     let is_told = match concerned {
-        // To its end, also when whoever brought the news goes: nobody else may tell of a refund.
+        // Runs to its end even if the provider disconnects, because this may be the only report of a refund.
         Some(concerned) => tokio::spawn(look_at_all(Arc::clone(&shared.grid), concerned)).await,
         None => Ok(false),
     };
@@ -101,7 +101,7 @@ async fn look_patiently(grid: &Grid, entity: Uuid, payment_id: Uuid) -> bool {
     false
 }
 
-/// Has the provider asked. What comes of it is told to whom it concerns. Returns whether the grid has taken that.
+/// Has the grid refresh a payment from its provider. Returns whether the grid accepted the command.
 async fn look(grid: &Grid, entity: Uuid, payment_id: Uuid) -> bool {
     for command in provider_events::commands((entity, payment_id), grid.client.feature_level()) {
         let Ok(key) = grid.command_key(UserId(Uuid::nil()), None) else {
@@ -120,7 +120,7 @@ async fn look(grid: &Grid, entity: Uuid, payment_id: Uuid) -> bool {
     true
 }
 
-/// Which payment news are about: where Stripe and YooKassa put what the grid gave them.
+/// The payment that a webhook names in the metadata, where Stripe and YooKassa return the grid's IDs.
 fn subject(news: &Value) -> Option<(Uuid, Uuid)> {
     let places = ["/data/object/metadata", "/object/metadata"];
     let metadata = places.iter().find_map(|place| news.pointer(place))?;

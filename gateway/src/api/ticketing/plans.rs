@@ -23,11 +23,11 @@ use crate::protocol::code::ErrorCode;
 const FILE_BYTES_MAX: usize = 12_000_000;
 /// With room for the prices of all categories.
 const BODY_BYTES_MAX: usize = FILE_BYTES_MAX / 3 * 4 + (512 << 10);
-/// Mistakes that are told; the rest is counted.
+/// The most errors that a response lists. It counts the rest.
 const MISTAKES_LISTED_MAX: usize = 20;
-/// The longest that is told whole, in bytes: they quote the file.
+/// Errors quote the file, so they are truncated to this length.
 const MISTAKE_BYTES_MAX: usize = 400;
-/// When whoever was refused tries again, in ms.
+/// The retry delay for a rejected caller, in ms.
 const RETRY_AFTER_MS: u64 = 1_000;
 
 /// For plans that are read or wait for it; one more is refused. Of the process, whose memory they take.

@@ -281,6 +281,46 @@ async fn what_a_guest_bought_moves_in_with_its_codes() {
         has["wallets"][0]["balance"]["available"] == euros("20.00")
     })
     .await;
+    guests_join_the_account_of_their_confirmed_address(&post).await;
+}
+
+async fn guests_join_the_account_of_their_confirmed_address(post: &Post<'_>) {
+    let mail = "bea@example.com";
+    let [early, unconfirmed, moved_away, erased, late] = [11, 12, 13, 14, 15].map(person);
+    let enter_address = async |guest, address: &str| {
+        post.done(By::Number(guest), "set_person", json!({"mail": address}))
+            .await;
+        code_in(&post.mail(address, "").await)
+    };
+    let confirm = async |guest, address: &str| {
+        // As a Japanese keyboard types it.
+        let wide = |digit| char::from_u32(u32::from(digit) + 0xfee0);
+        let code: String = enter_address(guest, address)
+            .await
+            .chars()
+            .filter_map(wide)
+            .collect();
+        post.done(By::Number(guest), "confirm_mail", json!({"code": code}))
+            .await;
+    };
+    confirm(early, "Bea@example.com").await;
+    enter_address(unconfirmed, mail).await;
+    confirm(moved_away, mail).await;
+    confirm(moved_away, "cat@example.com").await;
+    confirm(erased, mail).await;
+    post.done(By::Number(erased), "forget_person", json!({}))
+        .await;
+
+    let bea = post.enter(mail).await;
+    let moved_in =
+        async || post.done(By::Login(&bea), "account", json!({})).await["moved_in"].clone();
+    assert_eq!(moved_in().await, json!([early]));
+    confirm(late, mail).await;
+    assert_eq!(
+        moved_in().await,
+        json!([early, late]),
+        "without a new login"
+    );
 }
 
 #[tokio::test]

@@ -8,17 +8,17 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-/// A budget allows at once what it allows in so many seconds.
+/// The burst of a budget, in seconds of its rate.
 const BURST_S: f64 = 0.5;
-/// Whoever waits for room has all that the provider allows after so many seconds, unless it is too much.
+/// Under demand and without rate-limit errors, a budget grows to the provider's maximum in this many seconds.
 const GROWTH_S: f64 = 20.0;
 /// The least that a node asks, in requests a second.
 const RATE_MIN: f64 = 1.0;
 /// Requests that are under way at a time: providers limit that too.
 const UNDER_WAY_MAX: usize = 64;
-/// How soon somebody looks again who found too many under way.
+/// The retry delay when too many requests are in flight.
 const CROWDED: Duration = Duration::from_millis(5);
-/// The longest that somebody sleeps who waits for their turn: by then there may be more room.
+/// The longest sleep of a queued request, after which the budget may have grown.
 const SLEEP_MAX: Duration = Duration::from_millis(250);
 
 /// Who comes first, the most urgent above.
@@ -36,11 +36,11 @@ pub(crate) enum Urgency {
     Watch,
     /// Money that goes back.
     Back,
-    /// What happened without the grid.
+    /// Fetches changes that were made outside the grid.
     Review,
 }
 
-/// What a provider allows, in requests a second.
+/// A provider's rate limits, in requests per second.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Limits {
     /// In all.
@@ -52,12 +52,12 @@ pub(crate) struct Limits {
 /// Room for requests of one kind, as it comes with time.
 #[derive(Debug)]
 struct Pace {
-    /// What the provider allows all nodes.
+    /// The provider's limit for all nodes together.
     most: f64,
     rate: f64,
     room: f64,
     at: Instant,
-    /// Whether somebody has waited since.
+    /// Whether a request has had to wait since then.
     is_wanted: bool,
     closed_until: Option<Instant>,
 }
@@ -112,7 +112,7 @@ impl Pace {
     }
 }
 
-/// Somebody who waits: for which kind, how urgent it is, and in which order they came.
+/// A queued request: its endpoint, its urgency and its order of arrival.
 type Rank = (&'static str, Urgency, u64);
 
 #[derive(Debug)]
@@ -152,7 +152,7 @@ impl Line {
         known.or_insert_with(|| Pace::new(most, nodes, now))
     }
 
-    /// Lets somebody go whose turn it is, or says how long they wait at least.
+    /// Admits a request if it is its turn, or returns its minimum wait.
     fn step(&mut self, place: Rank, now: Instant) -> Option<Duration> {
         let (endpoint, urgency, _) = place;
         if self.under_way >= UNDER_WAY_MAX {
@@ -161,7 +161,7 @@ impl Line {
         let first = (endpoint, Urgency::Look, 0);
         let before = self.waiting.range(first..place).count();
         let wait = self.endpoint(endpoint, now).wait(before, now);
-        // Whoever is in no hurry leaves some room to those who are.
+        // Background requests leave room for urgent ones.
         let is_patient = urgency >= Urgency::Roll;
         let left = usize::from(is_patient && self.account.rate > 2.0 / BURST_S);
         let wait = wait.max(self.account.wait(left, now));
@@ -176,11 +176,11 @@ impl Line {
     }
 }
 
-/// What a provider may be asked by this node.
+/// This node's share of a provider's rate limits.
 #[derive(Debug)]
 pub(crate) struct Budget(Mutex<Line>);
 
-/// Somebody who waits for their turn.
+/// A request's place in the queue.
 struct QueuedRequest<'a>(&'a Budget, Rank);
 
 impl Drop for QueuedRequest<'_> {
@@ -234,7 +234,7 @@ impl Budget {
         }
     }
 
-    /// Whether somebody who asks now has to wait.
+    /// Whether a new request would have to wait.
     pub(crate) fn is_busy(&self, endpoint: &'static str) -> bool {
         let now = Instant::now();
         let mut line = self.0.lock();
@@ -300,7 +300,7 @@ mod tests {
         let now = start + Duration::from_secs(30);
         let pause = Duration::from_secs(2);
         for _ in 0..3 {
-            // Three that were under way hear it: it counts once.
+            // Three requests in flight get the error, and it counts once.
             line.endpoint("session", now).fall_back(pause, now);
         }
         assert_eq!(let_go(&mut line, &mut places, now, 1_999), 0);

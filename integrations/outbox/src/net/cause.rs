@@ -5,7 +5,7 @@ use std::io;
 
 const CUTS: &str = "it cuts the connection";
 
-/// What the innermost error says, which is what happened; those around it say where in a program.
+/// The message of the innermost error, which names the cause. The outer errors only name the code that failed.
 pub(crate) fn cause(error: &(dyn Error + 'static)) -> String {
     if let Some(error) = error.downcast_ref::<io::Error>() {
         if let Some(words) = words(error.kind()) {
@@ -15,7 +15,7 @@ pub(crate) fn cause(error: &(dyn Error + 'static)) -> String {
             return cause(inner);
         }
     }
-    // Whether a side that hangs up resets the connection or closes it depends on what it had read by then.
+    // A peer that hangs up either resets or closes the connection, depending on how much it had read.
     if let Some(error) = error.downcast_ref::<hyper::Error>()
         && (error.is_incomplete_message() || error.is_canceled() || error.is_closed())
     {

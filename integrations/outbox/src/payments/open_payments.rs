@@ -12,31 +12,31 @@ use tokio::sync::{Notify, watch};
 use crate::net::service::RequestError;
 use crate::payments::providers::PaymentStatus;
 
-/// A page may have been opened so long before somebody began to watch it.
+/// A page may have been opened this long before its polling began.
 const OPENED_BEFORE_S: i64 = 120;
 /// The list is read again after a thirtieth of the time that the newest payment has been open, but not before this, ...
 const PAUSE_MS: u64 = 1_000;
 /// ... and for a single payment at the latest after this.
 const PAUSE_MS_MAX: u64 = 15_000;
-/// The same where the provider tells by itself when somebody has paid: this is for news that are lost.
+/// The pause if the provider sends webhooks. Polling then only covers lost ones.
 const PAUSE_MS_WITH_WEBHOOKS: u64 = 5_000;
 const PAUSE_MS_MAX_WITH_WEBHOOKS: u64 = 60_000;
-/// How long a buyer who is back waits for the list.
+/// How long a returning buyer waits for the list.
 const SOON: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy, Debug)]
 struct OpenPayment {
     since: Timestamp,
-    /// How many wait.
+    /// The number of waiters.
     waiting: usize,
-    /// How far it is, once it is not open any more.
+    /// The status, once the payment is no longer open.
     status: Option<PaymentStatus>,
 }
 
 #[derive(Debug, Default)]
 struct State {
     open: BTreeMap<String, OpenPayment>,
-    /// How often reading the list has begun.
+    /// The number of readings of the list that have begun.
     begun: u64,
 }
 
@@ -44,16 +44,16 @@ struct State {
 #[derive(Debug)]
 pub(crate) struct OpenPayments {
     state: Mutex<State>,
-    /// Which reading has ended last.
+    /// The number of the last finished reading.
     read: watch::Sender<u64>,
-    /// Somebody waits, where nobody did.
+    /// Signals the first waiter.
     came: Notify,
-    /// Somebody cannot wait for the next time.
+    /// Requests a reading before the next scheduled one.
     hurry: Notify,
     has_webhooks: bool,
 }
 
-/// Somebody who waits.
+/// Registers a waiter until it is dropped.
 struct WaiterGuard<'a>(&'a OpenPayments, &'a str);
 
 impl Drop for WaiterGuard<'_> {
@@ -98,7 +98,7 @@ impl OpenPayments {
         self.state.lock().open.get(reference)?.status
     }
 
-    /// Waits until a payment is not open any more; `None` after so long.
+    /// Waits until a payment is no longer open. Returns `None` on timeout.
     pub(crate) async fn wait(
         &self,
         reference: &str,
@@ -118,8 +118,7 @@ impl OpenPayments {
         tokio::time::timeout(at_most, looking).await.ok()?
     }
 
-    /// What the list says when it is read next, of a payment that somebody watches; `None` where it is still open, or that
-    /// is not known.
+    /// The status of a watched payment in the next reading of the list. Returns `None` if it is still open or unknown.
     pub(crate) async fn soon(&self, reference: &str) -> Option<PaymentStatus> {
         let (open, begun) = {
             let state = self.state.lock();
@@ -136,7 +135,7 @@ impl OpenPayments {
         self.status(reference)
     }
 
-    /// Since when the oldest payment has been open that somebody waits for, the newest, and how many there are.
+    /// The opening times of the oldest and the newest watched payment, and the number of watched payments.
     fn span(&self) -> Option<(Timestamp, Timestamp, usize)> {
         let state = self.state.lock();
         let open = state.open.values().filter(|open| open.status.is_none());
@@ -159,7 +158,7 @@ impl OpenPayments {
         Duration::from_millis((open_ms / 30).clamp(least, most))
     }
 
-    /// Reads the list once, from a time in seconds on, and tells those who wait.
+    /// Reads the list once from `oldest` on, and notifies the waiters.
     async fn go_through<F>(&self, oldest: Timestamp, list: &impl Fn(i64) -> F)
     where
         F: Future<Output = Result<Vec<(String, PaymentStatus)>, RequestError>>,
@@ -185,7 +184,7 @@ impl OpenPayments {
         self.read.send_replace(begun);
     }
 
-    /// Reads the list for as long as somebody waits, without end.
+    /// Polls the list whenever there are waiters. Never returns.
     pub(crate) async fn keep<F>(&self, list: impl Fn(i64) -> F)
     where
         F: Future<Output = Result<Vec<(String, PaymentStatus)>, RequestError>>,
@@ -193,7 +192,7 @@ impl OpenPayments {
         loop {
             let came = self.came.notified();
             let Some((oldest, newest, count)) = self.span() else {
-                // Those who wait may all have their answer, and be about to go.
+                // The remaining waiters may already have their result.
                 let _ = tokio::time::timeout(Duration::from_millis(PAUSE_MS), came).await;
                 continue;
             };

@@ -12,10 +12,10 @@ use crate::payments::providers::{
     HoldEnd, NewPayment, NewRefund, Page, PaymentIds, PaymentOwner, PaymentStatus, RefundStatus,
 };
 
-/// What the provider is sent.
+/// The request that opens a payment.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct PaymentRequest {
-    /// By which it knows a repetition.
+    /// The idempotency key.
     pub(crate) key: String,
     pub(crate) payment_id: Uuid,
     /// Whose payment it is, in the grid's words.
@@ -33,7 +33,7 @@ pub(crate) struct PaymentRequest {
     pub(crate) hold: bool,
 }
 
-/// What it is sent to give money back.
+/// The request for a refund.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct RefundRequest {
     pub(crate) key: String,
@@ -46,16 +46,15 @@ pub(crate) struct RefundRequest {
 pub(crate) struct PaymentResponse {
     pub(crate) reference: String,
     pub(crate) state: State,
-    /// Where the person pays.
+    /// The payment page.
     #[serde(default)]
     pub(crate) url: String,
-    /// Of the amounts that went back.
+    /// The currency of the refunds and disputes.
     #[serde(default)]
     pub(crate) currency: String,
     /// Money that went back, by whomever it was sent.
     #[serde(default)]
     pub(crate) refunds: Vec<RefundResponse>,
-    /// What the person's bank wants back.
     #[serde(default)]
     pub(crate) disputes: Vec<DisputeResponse>,
 }
@@ -63,19 +62,19 @@ pub(crate) struct PaymentResponse {
 /// A refund as the provider has it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct RefundResponse {
-    /// What the provider calls it.
+    /// The provider's ID of the refund.
     pub(crate) reference: String,
-    /// As the grid said, if it ordered it.
+    /// The grid's ID of the refund, if the grid ordered it.
     #[serde(default)]
     pub(crate) refund_id: Option<Uuid>,
     pub(crate) amount: String,
     pub(crate) state: SentBackState,
 }
 
-/// What a person's bank wants back, or has taken back.
+/// A chargeback, pending or decided.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct DisputeResponse {
-    /// What the provider calls it.
+    /// The provider's ID of the dispute.
     pub(crate) reference: String,
     pub(crate) amount: String,
     pub(crate) state: DisputeState,
@@ -88,14 +87,14 @@ pub(crate) struct Changes {
     pub(crate) payments: Vec<ChangedPayment>,
 }
 
-/// Whose payment it is, as the grid said when it was opened.
+/// A payment's owner, as the grid sent it when it opened the payment.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct ChangedPayment {
     pub(crate) entity: Uuid,
     pub(crate) payment_id: Uuid,
 }
 
-/// How far it is.
+/// The status of a payment or refund.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum State {
@@ -107,9 +106,9 @@ pub(crate) enum State {
     Paid,
     Declined,
     Lapsed,
-    /// Of a refund: the bank has it.
+    /// A refund that is pending at the bank.
     WithBank,
-    /// Of a refund: there is too little of the house's money, and the same request is to come another time.
+    /// A refund for which the operator's balance is too low. The same request is retried later.
     NoFunds,
 }
 
@@ -138,7 +137,7 @@ impl From<State> for RefundStatus {
     }
 }
 
-/// How much it is asked, in requests a second. It says when that is too much.
+/// The request rates, per second. The provider responds with an error if they are too high.
 const LIMITS: Limits = Limits {
     account: 4_000.0,
     endpoint: 2_000.0,
@@ -199,7 +198,7 @@ impl Plain {
         };
         let request = self.0.post("/payments");
         let told: PaymentResponse = self.0.call_json("open", request, &asked).await?;
-        // Somebody may have paid since an earlier try: how it stands is asked next.
+        // The user may have paid since an earlier attempt, so the status is fetched next.
         Ok(Page {
             reference: told.reference,
             url: told.url,
@@ -287,7 +286,7 @@ impl Plain {
         let changes: Changes = match status {
             StatusCode::OK => serde_json::from_slice(&body)
                 .map_err(|error| RequestError::Later(format!("an unexpected answer: {error}")))?,
-            // In whatever words: often it is the page that its web server has for such addresses.
+            // The body is ignored: it is often the web server's default page.
             StatusCode::NOT_FOUND
             | StatusCode::BAD_REQUEST
             | StatusCode::METHOD_NOT_ALLOWED

@@ -17,18 +17,18 @@ use crate::net::service::RequestError;
 use crate::payments::plain::Plain;
 use crate::payments::providers::{ConfiguredProvider, PaymentOwner, Provider, Providers};
 
-/// So many payments are remembered; then it begins anew.
+/// The cache is cleared when it has this many payments.
 const KNOWN_MAX: usize = 10_000;
 /// The longest name that a provider has for a payment, in bytes.
 const REFERENCE_BYTES_MAX: usize = 255;
-/// News that are looked into at a time. Providers bring the others again.
+/// The webhooks that are handled concurrently. Providers retry the others.
 const AT_A_TIME: usize = 64;
-/// How long whoever brings news waits for an answer.
+/// How long a provider's webhook waits for a response.
 const FIND_TIMEOUT: Duration = Duration::from_secs(8);
-/// What a provider without names in its news is asked about the first time, in seconds back.
+/// How far back the first request for changes goes, in seconds, if a provider's webhooks name no payment.
 const CHANGES_S: i64 = 3_600;
 
-/// What was found out before.
+/// The results of earlier lookups.
 #[derive(Debug)]
 pub(crate) struct LookupCache {
     room: Semaphore,
@@ -47,7 +47,7 @@ impl Default for LookupCache {
     }
 }
 
-/// What news are about.
+/// The subject of a webhook.
 #[derive(Debug, PartialEq, Eq)]
 enum Subject<'a> {
     /// Nothing that the grid does not know.
@@ -56,7 +56,7 @@ enum Subject<'a> {
     Ours(PaymentOwner),
     /// A payment that the provider has.
     Payment(&'a str),
-    /// The same, though what has happened may be our own doing.
+    /// Also a payment, but the grid may have caused the change itself.
     Perhaps(&'a str),
 }
 
@@ -65,7 +65,7 @@ impl<'a> Subject<'a> {
         PaymentOwner::named_by(&object["metadata"]).map_or(Self::Nothing, Self::Ours)
     }
 
-    /// News as Stripe, YooKassa, and others like them put them.
+    /// Parses the webhooks of Stripe, YooKassa and compatible providers.
     fn of(webhook: &'a Value) -> Self {
         let (kind, object) = match &webhook["data"]["object"] {
             Value::Null => (webhook["event"].as_str(), &webhook["object"]),
@@ -78,7 +78,7 @@ impl<'a> Subject<'a> {
         if is_refund {
             let (ours, ordered) = (Self::named(object), is_ordered_here(object));
             return match (ours, payment) {
-                // Whoever ordered it has the answer.
+                // The job that ordered the refund gets its result.
                 _ if ordered && matches!(kind, "refund.created" | "refund.succeeded") => {
                     Self::Nothing
                 }
@@ -89,7 +89,7 @@ impl<'a> Subject<'a> {
         match (kind, payment) {
             ("charge.refunded", Some(payment)) => Self::Perhaps(payment),
             (kind, Some(payment)) if kind.starts_with("charge.dispute.") => Self::Payment(payment),
-            // The page tells the same.
+            // The checkout session's webhook reports the same.
             (kind, _) if kind.starts_with("charge.") || kind.starts_with("payment_intent.") => {
                 Self::Nothing
             }
@@ -184,12 +184,11 @@ impl ConfiguredProvider {
 }
 
 impl Providers {
-    /// Whose payments a provider's news are about; `None` where that cannot be found out now, and the provider is to bring
-    /// them again.
+    /// The payments that a provider's webhook concerns. Returns `None` if the lookup failed and the provider should retry.
     pub async fn concerned(&self, provider: &str, webhook: &Value) -> Option<Vec<PaymentOwner>> {
         let subject = Subject::of(webhook);
         let known = self.all.iter().find(|known| known.name == provider);
-        // One of the house's own may speak as Stripe does.
+        // The operator's own provider may use Stripe's format.
         let known = known.or_else(|| self.all.iter().find(|known| known.name.is_empty()));
         let Some(known) = known else {
             return Some(match subject {

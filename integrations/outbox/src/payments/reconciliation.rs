@@ -17,20 +17,20 @@ use crate::net::budget::Urgency;
 use crate::net::service::RequestError;
 use crate::payments::providers::{Change, ConfiguredProvider, PaymentOwner, Provider, Providers};
 
-/// How often it is looked whether it is time, and so the longest after a start.
+/// The interval between checks whether a reconciliation is due, and so its longest delay after a start.
 const LOOK_PERIOD: Duration = Duration::from_secs(300);
-/// How often the providers are asked.
+/// The interval between reconciliations.
 const DAY: Duration = Duration::from_secs(86_400);
-/// How far back, in seconds: banks send money back for weeks.
+/// The period that is reconciled, in seconds. Banks can return money weeks later.
 const BACK_S: i64 = 40 * 86_400;
-/// Changes that are remembered as told, so that no order is looked at each day for the same.
+/// The most changes that are remembered as reported, so that an order is not refreshed daily for the same change.
 const REPORTED_MAX: usize = 100_000;
 /// Orders that are looked at do not come all at once.
 const PAUSE: Duration = Duration::from_millis(50);
-/// How long the grid may take to look at one.
+/// The timeout for refreshing one payment.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What this node has told the grid of a provider.
+/// The changes at a provider that this node has reported to the grid.
 #[derive(Debug, Default)]
 struct ReportedChanges {
     changes: BTreeSet<String>,
@@ -38,7 +38,7 @@ struct ReportedChanges {
     until_s: Option<i64>,
 }
 
-/// Looks at what providers have done once a day, without end.
+/// Reconciles with the providers once a day. Never returns.
 pub(crate) async fn run(client: &GridClient<Unit>, providers: &Providers) {
     let mut all: Vec<_> = providers
         .all
@@ -99,7 +99,7 @@ async fn go_through(
     Ok(())
 }
 
-/// Has the provider asked about a payment. What comes of it is told to whom it concerns.
+/// Has the grid refresh a payment from its provider.
 async fn refresh_payment(
     client: &GridClient<Unit>,
     whose: PaymentOwner,

@@ -14,15 +14,15 @@ use crate::payments::providers::{
     PaymentIds, PaymentStatus, Provider, Providers, RefundStatus, each,
 };
 
-/// So many tries go by one key. Some providers repeat an error for as long as they know the key; by then whatever an
-/// earlier try did can be found there.
+/// The attempts that share one idempotency key. Some providers repeat an error for as long as they know the key; by then the effect of
+/// an earlier attempt can be looked up.
 const TRIES_BY_KEY: u32 = 3;
-/// Payments are asked about together for so long after they were opened, in ms; then one by one, less and less.
+/// For this long after opening, in ms, payments are polled together; then one by one, with backoff.
 const ROLL_MS: u64 = 30 * 60_000;
-/// How long a watch waits for the list before it looks whether it is still wanted.
+/// How long a watch waits for the list before it checks whether its job is still needed.
 const WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// What waiting for a payment came to.
+/// The result of waiting for a payment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum WaitOutcome {
     /// It is over.
@@ -34,7 +34,7 @@ pub(crate) enum WaitOutcome {
 }
 
 impl PaymentStatus {
-    /// What is certain about a payment.
+    /// The payment's final result, if it has one.
     fn result(self) -> Option<TaskResult> {
         match self {
             Self::Open | Self::Promised => None,
@@ -58,7 +58,7 @@ impl RefundStatus {
     }
 }
 
-/// Of a refund that was tried again, the try that counts: one that was made, or else the last. The newest come first.
+/// Keeps one attempt of each retried refund: a successful one, or else the last. The input is newest first.
 fn last_tries(tries: Vec<SentBack>) -> Vec<SentBack> {
     let mut refunds: Vec<SentBack> = Vec::new();
     for one in tries {
@@ -77,7 +77,7 @@ fn last_tries(tries: Vec<SentBack>) -> Vec<SentBack> {
 }
 
 impl ConfiguredProvider {
-    /// Ends a page, where that can be done, and says how the payment stands then.
+    /// Closes a payment page if possible, and returns the payment's status.
     async fn end(&self, reference: &str) -> Result<TaskResult, RequestError> {
         let provider = &self.provider.at(Urgency::End);
         match provider {
@@ -86,13 +86,13 @@ impl ConfiguredProvider {
             // It has no way to: the payment runs out by itself.
             Provider::YooKassa(_) => {}
         }
-        // Somebody may have paid just then.
+        // The user may have paid at that moment.
         let status = each!(provider, one => one.status(reference).await)?;
         Ok(status.result().unwrap_or(TaskResult::Left))
     }
 
-    /// Takes what a card holds, or lets it go. A provider says no where that was done before, or the hold has lapsed: so
-    /// what counts is how the payment stands afterwards.
+    /// Captures or releases a card hold. A provider rejects the request if that was done before or the hold has lapsed, so the payment's
+    /// status afterwards decides.
     async fn end_hold(
         &self,
         (mark, reference): (PaymentIds<'_>, &str),
@@ -291,7 +291,7 @@ impl ConfiguredProvider {
     }
 }
 
-/// What the provider calls the payment of a task, where it has one.
+/// The provider's ID of a task's payment, if it has one.
 fn reference(task: &Task) -> Option<&str> {
     match task {
         Task::Open { .. } | Task::PayOut { .. } => None,
@@ -307,7 +307,7 @@ fn reference(task: &Task) -> Option<&str> {
     }
 }
 
-/// What a provider is asked for a task, in a word.
+/// A one-word name of a task's request.
 const fn request(task: &Task) -> &'static str {
     match task {
         Task::Open { .. } => "open",
@@ -325,7 +325,7 @@ const fn request(task: &Task) -> &'static str {
 }
 
 impl Providers {
-    /// Whose task it is, and what that provider calls the payment.
+    /// The provider of a task, and its ID of the payment.
     fn whose_task<'a>(&self, task: &'a Task) -> Result<(&ConfiguredProvider, &'a str), Attempt> {
         if let Some(reference) = reference(task) {
             return self.by_reference(reference).ok_or_else(|| {
@@ -357,7 +357,7 @@ impl Providers {
         buyer.filter(|_| provider.gives_receipts())
     }
 
-    /// Where a person goes after paying: for a sale, to its page at the host of `payments.return_url`.
+    /// The URL to return to after paying. For a sale, it is the sale's page on the host of `payments.return_url`.
     fn way_back(&self, (matter, entity): (PaymentDomain, Uuid), task: &Task) -> String {
         let page = match (matter, task) {
             (
@@ -432,8 +432,7 @@ impl Providers {
         whose.is_ok_and(|(known, _)| known.roll.is_some())
     }
 
-    /// Waits for a payment to end, where all open ones are asked about together. `since` is when somebody began to watch
-    /// it.
+    /// Waits for a payment to end, at a provider whose open payments are polled together. `since` is the start of its polling.
     pub(crate) async fn wait(
         &self,
         task: &Task,

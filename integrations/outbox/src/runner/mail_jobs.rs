@@ -61,7 +61,7 @@ pub(crate) async fn mail(
     }
 }
 
-/// Pushes news to one of their browsers.
+/// Pushes a notification to one of the user's browsers.
 pub(crate) async fn push(
     (client, mailer): (&GridClient<Unit>, Option<&Mailer>),
     (user, key): (UserId, Uuid),

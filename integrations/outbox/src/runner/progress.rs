@@ -36,7 +36,7 @@ impl Progress {
         ]
     }
 
-    /// How an errand goes that this node carries out.
+    /// The attempts of a job that this node runs.
     #[must_use]
     pub fn tried(&self, partition: PartitionId, number: u64) -> Option<JobAttempts> {
         let now = Instant::now();
@@ -50,13 +50,13 @@ impl Progress {
         self.mails.lock().len()
     }
 
-    /// Signals that are not taken yet, of receivers that are told one after the other.
+    /// The number of undelivered webhooks, which each receiver gets in order.
     #[must_use]
     pub fn webhooks_waiting(&self) -> usize {
         self.signals.lock().len()
     }
 
-    /// How many errands of each kind have been tried in vain for over a minute.
+    /// The number of jobs of each kind that have been failing for over a minute.
     #[must_use]
     pub fn stuck(&self) -> BTreeMap<JobKind, u64> {
         let mut stuck: BTreeMap<_, _> = JobKind::ALL.map(|kind| (kind, 0)).into();

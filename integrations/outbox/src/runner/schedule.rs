@@ -12,7 +12,7 @@ const RETRY_MS: u64 = 500;
 /// ... this.
 const RETRY_MS_MAX: u64 = 60_000;
 
-/// How often it is looked how something stands that takes its time: after so much of the time that it has taken.
+/// The polling interval of a slow operation, as a share of the time that it has taken so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PollInterval {
     part: u64,
@@ -41,10 +41,10 @@ impl PollInterval {
     }
 }
 
-/// An errand: its partition and number.
+/// A job's partition and number.
 pub(crate) type JobId = (PartitionId, u64);
 
-/// What is known of an errand that is under way.
+/// The state of an unfinished job.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct JobState {
     /// How many tries have failed since one went well.
@@ -60,18 +60,18 @@ impl JobState {
     }
 }
 
-/// What a try says of an errand.
+/// How an attempt changes a job's last error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorUpdate {
     /// It goes as it should.
     Well,
-    /// Nothing: what was known before still holds.
+    /// The previous error still applies.
     None,
-    /// What keeps it.
+    /// The error that blocks the job.
     Kept(String),
 }
 
-/// How an errand goes on after a try.
+/// The schedule of a job after an attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NextAttempt {
     pub(crate) course: JobState,
@@ -95,12 +95,12 @@ struct Blocker {
     by: Arc<str>,
 }
 
-/// How an errand goes, as far as this node has tried it.
+/// This node's attempts of a job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JobAttempts {
     /// How often, since this node leads its partition.
     pub tries: u32,
-    /// What kept it the last time; `None` where nothing did.
+    /// The error of the last attempt, if it had one.
     pub last_error: Option<Arc<str>>,
     /// How long until it is tried again; `None` while it is being tried.
     pub next_in: Option<Duration>,
@@ -111,12 +111,12 @@ pub struct JobAttempts {
 pub(crate) struct Schedule {
     known: BTreeMap<JobId, ScheduledJob>,
     due: BTreeSet<(Instant, JobId)>,
-    /// What kept the last one that was kept: a service that is away keeps thousands.
+    /// The most recent error text, shared because one outage blocks thousands of jobs.
     last_word: Option<Arc<str>>,
 }
 
 impl Schedule {
-    /// Adds an errand, unless it is known.
+    /// Adds a job, unless it is known.
     pub(crate) fn add(&mut self, place: JobId, kind: JobKind, now: Instant) {
         if let std::collections::btree_map::Entry::Vacant(free) = self.known.entry(place) {
             free.insert(ScheduledJob {
@@ -130,12 +130,11 @@ impl Schedule {
         }
     }
 
-    /// Whether an errand is in it.
     pub(crate) fn knows(&self, place: JobId) -> bool {
         self.known.contains_key(&place)
     }
 
-    /// The next errand whose time has come.
+    /// The next job that is due.
     pub(crate) fn take(&mut self, now: Instant) -> Option<(JobId, JobState)> {
         let (at, place) = *self.due.first().filter(|(at, _)| *at <= now)?;
         self.due.remove(&(at, place));
@@ -150,7 +149,7 @@ impl Schedule {
         self.due.first().map(|(at, _)| *at)
     }
 
-    /// Notes how an errand goes on that was tried.
+    /// Reschedules a job after an attempt.
     pub(crate) fn go_on(&mut self, place: JobId, next: NextAttempt, now: Instant) {
         let Some(known) = self.known.get_mut(&place) else {
             return;
@@ -177,7 +176,6 @@ impl Schedule {
         self.known.len()
     }
 
-    /// How an errand goes.
     pub(crate) fn tried(&self, place: JobId, now: Instant) -> Option<JobAttempts> {
         let known = self.known.get(&place)?;
         Some(JobAttempts {
@@ -196,7 +194,7 @@ impl Schedule {
         kept.map(|known| known.kind)
     }
 
-    /// Forgets an errand that has ended.
+    /// Removes a finished job.
     pub(crate) fn end(&mut self, place: JobId) {
         if let Some(ScheduledJob { at: Some(at), .. }) = self.known.remove(&place) {
             self.due.remove(&(at, place));

@@ -1,6 +1,6 @@
-//! What the sandbox does by itself, and wrong, when it is told to.
+//! The sandbox's configurable behaviour: automatic payments and injected faults.
 //!
-//! What becomes of a payment or a refund follows from what the provider calls it; which request fails, from its number.
+//! The outcome of a payment or refund derives from its reference, and the failure of a request from its number.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,7 +18,7 @@ use crate::payments::plain::State;
 /// How long a bank takes for which nothing else was ordered, in ms: a person at the page sees it happen.
 const SLOW_BANK_MS: u64 = 5_000;
 
-/// What happens to payments, without anybody at the page.
+/// The outcomes of payments that no user completes on the page.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Behaviour {
@@ -36,19 +36,19 @@ pub struct Behaviour {
     pub away_ms: u64,
     /// Money is not sent back.
     pub refuses_refunds: bool,
-    /// Who hears of payments.
+    /// The receiver of webhooks.
     pub news: Option<WebhookEndpoint>,
-    /// So many news of a hundred come twice.
+    /// The percentage of webhooks that are sent twice.
     pub repeats_percent: u8,
-    /// So many news of a hundred come later than those after them.
+    /// The percentage of webhooks that are sent out of order.
     pub news_late_percent: u8,
     /// Banks that take their time.
     pub banks: Banks,
-    /// What becomes of refunds.
+    /// The outcomes of refunds.
     pub refunds: Refunds,
-    /// Money that somebody sends back at the provider's own page.
+    /// Refunds that are made in the provider's dashboard.
     pub elsewhere: Elsewhere,
-    /// What banks want back for their customers.
+    /// Chargebacks by the payers' banks.
     pub disputes: Disputes,
     /// How requests are answered.
     pub answers: Answers,
@@ -62,15 +62,15 @@ pub struct Behaviour {
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Banks {
-    /// So many payments of a hundred are of this kind, where the house takes such, ...
+    /// The percentage of payments of this kind, if the operator accepts them, ...
     pub slow_percent: u8,
     /// ... and take so long.
     pub slow_ms: Option<u64>,
-    /// Also where the house does not take them.
+    /// Also if the operator does not accept them.
     pub unasked: bool,
 }
 
-/// What becomes of refunds that the grid orders.
+/// The outcomes of refunds that the grid orders.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Refunds {
@@ -82,7 +82,7 @@ pub struct Refunds {
     pub come_back_percent: u8,
     /// ... and so much later.
     pub come_back_ms: u64,
-    /// So many cannot be made, for lack of the house's money, ...
+    /// The percentage that fails because the operator's balance is too low, ...
     pub no_funds_percent: u8,
     /// ... until so long after this was ordered.
     pub no_funds_ms: u64,
@@ -106,13 +106,13 @@ pub struct Disputes {
     pub percent: u8,
     /// ... so long after they were made.
     pub after_ms: u64,
-    /// So long later it is decided; without it, whoever asks decides.
+    /// The delay until the decision. Without it, a request decides.
     pub decided_ms: Option<u64>,
-    /// So many of a hundred are decided for the house.
+    /// The percentage that the operator wins.
     pub won_percent: u8,
 }
 
-/// What whoever asks gets instead of an answer.
+/// Faults that replace a response.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Answers {
@@ -142,7 +142,7 @@ impl Requests {
     }
 }
 
-/// What becomes of a payment.
+/// The planned outcome of a payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct PlannedOutcome {
     pub(super) after_ms: u64,
@@ -151,7 +151,7 @@ pub(super) struct PlannedOutcome {
     pub(super) is_late: bool,
 }
 
-/// What a person does at the page.
+/// A user's action on the payment page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Choice {
     /// How it ends.
@@ -207,7 +207,7 @@ impl Behaviour {
         Requests::falls(&self.requests.changes, self.fails_percent)
     }
 
-    /// Whether this answer has a state that nobody knows.
+    /// Whether this response has an unknown status.
     pub(super) fn is_unclear(&self) -> bool {
         Requests::falls(&self.requests.states, self.answers.unknown_percent)
     }
@@ -235,14 +235,14 @@ impl Behaviour {
         self.banks.slow_ms.unwrap_or(SLOW_BANK_MS)
     }
 
-    /// Whether there is too little of the house's money for a refund, by the number that the grid gave it.
+    /// Whether the operator's balance is too low for the refund with this ID from the grid.
     pub(super) fn lacks_funds_for(&self, refund_id: &str) -> bool {
         let refunds = &self.refunds;
         self.is_within(refunds.no_funds_ms)
             && falls(refund_id, "no funds", refunds.no_funds_percent)
     }
 
-    /// How a refund begins, and what becomes of it.
+    /// The initial and the final status of a refund.
     pub(super) fn course_of(
         &self,
         reference: &str,
@@ -261,7 +261,7 @@ impl Behaviour {
         }
     }
 
-    /// How long after it was made a payment is sent back by somebody else, if it is.
+    /// The delay until a payment is refunded outside the grid, if it is.
     pub(super) fn sent_back_after_ms(&self, reference: &str) -> Option<u64> {
         let Elsewhere { percent, after_ms } = self.elsewhere;
         falls(reference, "elsewhere", percent).then_some(after_ms)
@@ -275,12 +275,12 @@ impl Behaviour {
         falls(reference, "disputed", percent).then_some(after_ms)
     }
 
-    /// Whether the house wins a dispute.
+    /// Whether the operator wins a dispute.
     pub(super) fn is_won(&self, reference: &str) -> bool {
         falls(reference, "won", self.disputes.won_percent)
     }
 
-    /// How often something is told, and whether later than what comes after it.
+    /// How often a webhook is sent, and whether it is sent out of order.
     pub(super) fn webhook_faults(&self, event: &str) -> (u8, bool) {
         let times = 1 + u8::from(falls(event, "twice", self.repeats_percent));
         (times, falls(event, "late", self.news_late_percent))

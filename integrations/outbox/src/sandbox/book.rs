@@ -1,7 +1,7 @@
-//! What the sandbox remembers: a file to which each change adds a line.
+//! The sandbox's storage: an append-only file with a line per change.
 //!
-//! What becomes of money by itself, such as a refund that a bank has for a while, stands in the book from the beginning
-//! with its time. So it happens also where nobody looks, and the sandbox is started again meanwhile.
+//! Future changes, such as the completion of a pending refund, are stored from the start with their time. They therefore take effect
+//! without a request, and survive a restart.
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
@@ -17,12 +17,12 @@ use uuid::Uuid;
 
 use crate::payments::plain::{PaymentRequest, State};
 
-/// A payment that nobody has paid ends after this.
+/// The lifetime of an unpaid payment.
 const LAPSE_MS: i64 = 3_600_000;
 /// And a card holds money for so long.
 const HOLD_MS: i64 = 7 * 86_400_000;
 
-/// How something stands from a time on.
+/// A state that begins at a time.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct ScheduledState<T> {
     at_ms: i64,
@@ -41,7 +41,7 @@ impl<T: Copy> ScheduledState<T> {
         Duration::from_millis(u64::try_from(left_ms).unwrap_or(0))
     }
 
-    /// Carries out what is due; returns when the last of it was.
+    /// Applies the states that are due, and returns the time of the last.
     fn carry_out(state: &mut T, next: &mut Vec<Self>, now_ms: i64) -> Option<i64> {
         let due = next.iter().filter(|next| next.at_ms <= now_ms);
         let last = due.max_by_key(|next| next.at_ms).copied()?;
@@ -71,7 +71,7 @@ pub(super) struct StoredPayment {
     /// Whether a bank confirms it later, or has.
     #[serde(default)]
     pub(super) was_slow: bool,
-    /// Whether the house takes payments that a bank confirms later.
+    /// Whether the operator accepts payments that a bank confirms later.
     #[serde(default)]
     pub(super) may_take_days: bool,
     /// Whether a card is only to hold the money.
@@ -89,10 +89,10 @@ pub(super) struct StoredPayment {
 /// Money that went back, or was to.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct StoredRefund {
-    /// What it is called here.
+    /// The sandbox's ID.
     #[serde(default)]
     pub(super) reference: String,
-    /// The grid's number; none where somebody else sent it.
+    /// The grid's ID; absent for a refund made outside the grid.
     pub(super) refund_id: Option<Uuid>,
     pub(super) amount: String,
     #[serde(default = "sent")]
@@ -105,7 +105,7 @@ const fn sent() -> SentBackState {
     SentBackState::Sent
 }
 
-/// What a bank wants back for its customer.
+/// A chargeback.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct StoredDispute {
     pub(super) reference: String,
@@ -153,7 +153,7 @@ impl StoredPayment {
             .ok()
     }
 
-    /// What the house still has of it, in minor units.
+    /// The amount that the operator still has, in minor units.
     pub(super) fn left(&self) -> i64 {
         let minor = |amount: &String| self.minor(amount).unwrap_or(0);
         let refunds = self.refunds.iter();
@@ -211,7 +211,7 @@ impl Book {
                 Err(error) => return Err(error.into()),
             }
         }
-        // What follows must not be read as its end.
+        // Ends a torn line, so that the next one is not appended to it.
         book.file.write_all(b"\n")?;
         Ok(book)
     }
@@ -259,7 +259,7 @@ impl Book {
         Ok((reference, kept, true))
     }
 
-    /// A payment as it stands now.
+    /// The current state of a payment.
     pub(super) fn get(&self, reference: &str) -> Option<StoredPayment> {
         let kept = self.payments.get(reference)?;
         Some(kept.clone().grown(now_ms()))
@@ -272,7 +272,7 @@ impl Book {
         payments.map(move |(reference, kept)| (reference, kept.clone().grown(now_ms)))
     }
 
-    /// Changes a payment, if it is there. Returns how it stands then, with what the change says.
+    /// Changes a payment, if it exists. Returns its new state and the result of the change.
     pub(super) fn change<T>(
         &mut self,
         reference: &str,

@@ -1,4 +1,4 @@
-//! A mail server that keeps what it is sent, and shows it: nobody is written to.
+//! A mail server that stores and displays emails, and delivers none.
 
 mod smtp;
 
@@ -23,7 +23,7 @@ use super::page::{framed, paragraphs};
 const MAILS_MAX: usize = 500;
 const BYTES_MAX: usize = 64 << 20;
 
-/// What was sent, the newest last.
+/// The received emails, oldest first.
 #[derive(Debug, Default)]
 struct Mails {
     first: usize,

@@ -56,7 +56,7 @@ struct Provider {
 pub struct Sandbox {
     /// Where it is, such as `http://127.0.0.1:40123`.
     pub url: String,
-    /// Its mail server, such as `smtp://127.0.0.1:40124`; `/mail` shows what it was sent.
+    /// Its mail server, such as `smtp://127.0.0.1:40124`; `/mail` shows the received emails.
     pub mail_url: String,
 }
 
@@ -116,7 +116,7 @@ pub async fn start(file: &Path) -> io::Result<Sandbox> {
 }
 
 impl Provider {
-    /// The answer to whoever asks for a payment, or has something done with it.
+    /// The response to a request that reads or changes a payment.
     fn payment_response(&self, reference: &str, kept: &StoredPayment, state: State) -> Response {
         let refunds = kept.refunds.iter().map(|sent| RefundResponse {
             reference: sent.reference.clone(),
@@ -164,7 +164,7 @@ impl Provider {
         });
     }
 
-    /// What a person does at the page, or is said to have done.
+    /// Applies a user's real or simulated action on the payment page.
     fn settle(
         self: &Arc<Self>,
         reference: &str,
@@ -191,7 +191,7 @@ impl Provider {
         Ok(kept)
     }
 
-    /// What a card holds is paid, or lapses. Any other payment stays as it is.
+    /// Captures or releases a card hold. Any other payment stays unchanged.
     fn end_hold(
         self: &Arc<Self>,
         reference: &str,
@@ -210,7 +210,7 @@ impl Provider {
         Ok(kept)
     }
 
-    /// Tells how a payment stands, now and when its bank has decided.
+    /// Sends webhooks with a payment's status, now and when its bank has decided.
     fn went_on(self: &Arc<Self>, reference: &str, kept: &StoredPayment) {
         self.send_payment_webhook(reference, kept);
         if let Some(wait) = kept.next.first().map(ScheduledState::wait) {
@@ -333,7 +333,7 @@ async fn release(
     Ok(provider.payment_response(&reference, &kept, kept.state))
 }
 
-/// A payment with what it is called here.
+/// A payment with its reference.
 #[derive(Serialize)]
 struct Entry<'a> {
     reference: &'a str,
@@ -341,7 +341,7 @@ struct Entry<'a> {
     kept: StoredPayment,
 }
 
-/// For whoever checks what became of the money: a page for browsers, and JSON for everybody else.
+/// Lists all payments: as a page for browsers, and as JSON for other clients.
 async fn all(Shared(provider): Shared<Arc<Provider>>, headers: HeaderMap) -> Response {
     let accepted = headers.get(header::ACCEPT);
     let accepted = accepted.and_then(|accepted| accepted.to_str().ok());
@@ -408,7 +408,7 @@ async fn choose(
     Ok(page::written(&kept, &back))
 }
 
-/// What somebody does with a payment on the page of the book.
+/// Applies an action from the page that lists the payments.
 async fn act(
     Shared(provider): Shared<Arc<Provider>>,
     At(reference): At<String>,

@@ -1,4 +1,4 @@
-//! The sandbox's pages: for the person who pays, and of the book; and what all of them have in common.
+//! The sandbox's pages: the payment page, the list of payments, and their common frame.
 
 use axum::http::{HeaderValue, header};
 use axum::response::{Html, IntoResponse, Response};
@@ -59,7 +59,7 @@ const ONLY_HELD: &str =
 const TRANSFERS: &str = "<button class=\"quiet\" name=\"choice\" value=\"transfer\">Pay by bank transfer (takes a moment)</button>\
 <button class=\"quiet\" name=\"choice\" value=\"transfer-refused\">Pay by bank transfer that the bank refuses</button>";
 
-/// The book, the newest payments first, with what the house and banks may do with them.
+/// The list of payments, newest first, with the actions of the operator and the banks.
 pub(super) fn book<'a>(payments: impl Iterator<Item = (&'a String, StoredPayment)>) -> Response {
     let mut payments: Vec<_> = payments.collect();
     payments.sort_by_key(|(_, kept)| std::cmp::Reverse(kept.opened_at_s));
@@ -126,7 +126,7 @@ fn row(reference: &str, kept: &StoredPayment) -> String {
     )
 }
 
-/// A page of the sandbox: a title, what it says of itself, and its content, all as HTML.
+/// A page of the sandbox, from its title, hint and content in HTML.
 pub(super) fn framed(title: &str, hint: &str, main: &str) -> Response {
     let page = format!(
         "<!doctype html><html lang=\"en\"><head><meta charset=\"utf-8\">\

@@ -18,7 +18,7 @@ use super::Provider;
 use super::book::{ScheduledState, StoredDispute, StoredPayment, StoredRefund, now_ms};
 use crate::payments::plain::{ChangedPayment, Changes, RefundRequest, State};
 
-/// What somebody does at the provider's own page.
+/// An action in the provider's dashboard.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct AtTheDesk {
@@ -98,7 +98,7 @@ pub(super) async fn send_back(
     Ok(provider.payment_response(&reference, &kept, state))
 }
 
-/// `POST /payments/{reference}/refunds-elsewhere`: somebody sends money back at the provider's own page.
+/// `POST /payments/{reference}/refunds-elsewhere`: a refund made in the provider's dashboard.
 pub(super) async fn send_elsewhere(
     Shared(provider): Shared<Arc<Provider>>,
     At(reference): At<String>,
@@ -222,7 +222,7 @@ impl Provider {
         Ok(kept)
     }
 
-    /// Has happen to a payment that was made what was ordered for some of them.
+    /// Applies the configured faults to a successful payment.
     pub(super) fn inject_faults(self: &Arc<Self>, reference: &str) {
         let behaviour = self.behaviour.lock().clone();
         // By then there may be nothing left to send, or to want back.

@@ -176,7 +176,7 @@ async fn what_nobody_pays_is_closed_and_faults_come_as_ordered() {
     }
 }
 
-/// Somebody who speaks the plain protocol with the sandbox, and has a payment there.
+/// A client of the sandbox's plain protocol, with one payment.
 struct TestClient {
     http: reqwest::Client,
     origin: String,
@@ -216,13 +216,13 @@ impl TestClient {
         chosen.expect("there").status().as_u16()
     }
 
-    /// Has money sent back; returns what is said to that.
+    /// Requests a refund, and returns the response.
     async fn refund(&self, refund: u128, key: &str, amount: &str) -> Value {
         let asked = json!({"key": key, "refund_id": Uuid::from_u128(refund), "amount": amount});
         self.post("/payments/k/refunds", asked).await["state"].clone()
     }
 
-    /// How refunds and disputes of the payment stand.
+    /// The payment's refunds and disputes.
     async fn gone(&self) -> (Vec<Value>, Vec<Value>) {
         let told = self.get("/payments/k").await;
         let states = |what: &str| {

@@ -10,12 +10,12 @@ use uuid::Uuid;
 use super::PAUSE_MAX;
 use crate::outages::{MonitoredService, OutsideService, RequestOutcome, WEBHOOK_RECEIVER};
 
-/// So many are told of. With more, the first say enough.
+/// The most receivers that are reported.
 const REPORTED_MAX: usize = 100;
-/// What was not tried for so long is tried by another node, or was dropped.
+/// A job without an attempt for this long has moved to another node, or was dropped.
 const FORGOTTEN_AFTER: Duration = PAUSE_MAX.saturating_add(Duration::from_secs(60));
 
-/// Each with the key of the errand that it keeps. Clones are the same.
+/// The failing receivers, each by the key of its blocked job. Clones share their state.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FailingReceivers(Arc<Mutex<BTreeMap<Uuid, MonitoredService>>>);
 
@@ -35,12 +35,12 @@ impl FailingReceivers {
         }
     }
 
-    /// Forgets an errand that has ended.
+    /// Removes a finished job.
     pub(super) fn end(&self, job_key: Uuid) {
         self.0.lock().remove(&job_key);
     }
 
-    /// Each of them, and what is wrong.
+    /// The failing receivers and their errors.
     pub(crate) fn read(&self) -> Vec<OutsideService> {
         let mut known = self.0.lock();
         known.retain(|_, one| !one.troubles.is_over(FORGOTTEN_AFTER));

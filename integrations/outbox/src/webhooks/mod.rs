@@ -59,9 +59,9 @@ const PAUSE_MAX: Duration = Duration::from_secs(3_600);
 const AWAY_MS_MAX: u64 = 3 * 86_400_000;
 /// But so often it is tried: the grid itself may have been away.
 const TRIES_MIN: u32 = 8;
-/// So much is told of where a receiver would have signals sent, in characters.
+/// The length of a redirect's target in error messages, in characters.
 const LOCATION_CHARS_MAX: usize = 200;
-/// What no other try changes: nobody wants signals there any more, or not this one.
+/// Statuses that are not retried: the receiver wants no more webhooks, or not this one.
 const FINAL: [StatusCode; 4] = [
     StatusCode::GONE,
     StatusCode::PAYLOAD_TOO_LARGE,
@@ -69,7 +69,7 @@ const FINAL: [StatusCode; 4] = [
     StatusCode::UNPROCESSABLE_ENTITY,
 ];
 
-/// What became of a try.
+/// The result of a delivery attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DeliveryOutcome {
     /// It was the last one.
@@ -113,7 +113,7 @@ impl DeliveryFailure {
     }
 }
 
-/// Tells other systems what the grid has for them. See the module.
+/// Delivers outgoing webhooks.
 #[derive(Clone)]
 pub struct WebhookSender {
     guard: Guard,
@@ -130,8 +130,8 @@ impl std::fmt::Debug for WebhookSender {
     }
 }
 
-/// By which a receiver knows a signal again, also when a lead has it sent once more: that is another errand. What it says is part of
-/// it, since a grid that was restored to an earlier moment gives numbers twice.
+/// The ID by which a receiver detects duplicates. It stays the same when a lead resends the webhook as a new job. It covers the content,
+/// because a grid that was restored to an earlier time reuses numbers.
 fn id_of(signal: &Webhook) -> uuid::Uuid {
     let said = format!("{} {} {}", signal.receiver, signal.number, signal.body);
     let digest = ring::digest::digest(&ring::digest::SHA256, said.as_bytes());
@@ -160,7 +160,7 @@ impl WebhookSender {
         })
     }
 
-    /// Tries once to tell a receiver what it was to be told `since` then.
+    /// Makes one attempt to deliver a webhook that has been pending from `since` on.
     pub(crate) async fn attempt(
         &self,
         this: JobAttempt,
@@ -244,13 +244,13 @@ async fn exchange(
     let asking = async {
         let answered = requests.send_request(request).await;
         let (head, mut body) = answered.map_err(|error| cause(&error))?.into_parts();
-        // Programs complain whose answer nobody reads; but its beginning has said all.
+        // The status is enough, but some servers log an error if their response is not read.
         let rest = async { while let Some(Ok(_)) = body.frame().await {} };
         let _ = tokio::time::timeout(REST_TIMEOUT, rest).await;
         Ok(head)
     };
     let keeping = async {
-        // Why it ends, whoever asks hears too.
+        // The request reports the same error.
         let _ = connection.await;
         std::future::pending().await
     };
@@ -260,7 +260,7 @@ async fn exchange(
     }
 }
 
-/// What an answer means.
+/// Classifies a response.
 fn judge(answer: &response::Parts) -> Result<StatusCode, DeliveryFailure> {
     let status = answer.status;
     if status.is_success() {
@@ -272,7 +272,7 @@ fn judge(answer: &response::Parts) -> Result<StatusCode, DeliveryFailure> {
     let reason = match location {
         None => format!("it answers {status}"),
         Some(location) => {
-            // What follows may be a secret.
+            // The query may contain a secret.
             let place = location.split(['?', '#']).next().unwrap_or_default();
             let place: String = place.chars().take(LOCATION_CHARS_MAX).collect();
             format!(

@@ -1,7 +1,7 @@
 //! Where a receiver listens, and whether nodes may go there.
 //!
-//! Nodes reach what others do not: databases, consoles, what a cloud tells its own machines. So a receiver is on the
-//! public internet, or the operator allows it. Its name is looked up once: the connection goes to what was looked at.
+//! Nodes can reach internal services, such as databases, consoles and cloud metadata. A receiver must therefore be on the public
+//! internet, unless the operator allows it. Its name is resolved once, and the connection goes to the address that was checked.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -14,15 +14,15 @@ use grid_config::{Network, WebhookSettings};
 
 use crate::net::cause::cause;
 
-/// What is given out to anybody: all of IPv4, and a part of IPv6.
+/// The globally allocated addresses: all of IPv4, and a part of IPv6.
 const GIVEN_OUT: [&str; 2] = ["0.0.0.0/0", "2000::/3"];
-/// Of that, what is no place on the public internet, by IANA's registries of special addresses.
+/// The ranges among them that are not public, by IANA's registries of special addresses.
 const SPECIAL: [&str; 19] = [
     "0.0.0.0/8",
     "10.0.0.0/8",
     "100.64.0.0/10",
     "127.0.0.0/8",
-    // What Azure tells its machines.
+    // Azure's platform address.
     "168.63.129.16",
     "169.254.0.0/16",
     "172.16.0.0/12",
@@ -33,11 +33,11 @@ const SPECIAL: [&str; 19] = [
     "198.18.0.0/15",
     "198.51.100.0/24",
     "203.0.113.0/24",
-    // Multicast, and what is reserved.
+    // Multicast and reserved addresses.
     "224.0.0.0/3",
     "2001::/23",
     "2001:db8::/32",
-    // Stands for addresses of IPv4.
+    // Embeds IPv4 addresses.
     "2002::/16",
     "3fff::/20",
 ];
@@ -59,7 +59,7 @@ pub(super) struct Receiver {
 }
 
 impl Receiver {
-    /// `None` where nobody can ever be told. Who wants a password in it has the signature instead.
+    /// Returns `None` for a URL that can never be used. Passwords in URLs are not supported: the signature authenticates.
     pub(super) fn read(url: &str) -> Option<Self> {
         let parts = url.trim().parse::<Uri>().ok()?.into_parts();
         let is_encrypted = match parts.scheme?.as_str() {
@@ -87,7 +87,7 @@ impl Receiver {
 pub(super) type LookUp =
     dyn Fn(String, u16) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>> + Send + Sync;
 
-/// What the operator allows. See the module.
+/// The receivers that the operator allows.
 #[derive(Clone)]
 pub(super) struct Guard {
     hosts: Vec<String>,
@@ -112,7 +112,7 @@ impl Guard {
         }
     }
 
-    /// Where a receiver may be told. An error may end: names move, and operators allow more.
+    /// The allowed addresses of a receiver. An error may be temporary, because DNS records and settings change.
     pub(super) async fn addresses(&self, receiver: &Receiver) -> Result<Vec<SocketAddr>, String> {
         if !receiver.is_encrypted && !self.allows_http {
             let text = "its address begins with http://, and signals go out encrypted: use https://, or have the operator \
@@ -129,8 +129,8 @@ impl Guard {
                 is_public(address) || networks.any(|network| network.contains(address))
             });
         }
-        // Which address it is stays untold: it says something of a network that not everybody knows.
-        // Where IPv6 leads nowhere, all the time would go by before the next is tried.
+        // Errors omit the address, because it would reveal details of a private network. IPv4 comes first: an unreachable IPv6 address
+        // would use up the timeout.
         found.sort_by_key(SocketAddr::is_ipv6);
         match found.is_empty() {
             true => Err(

@@ -1,4 +1,4 @@
-//! By what a receiver knows that a signal is the house's: a secret that only the two have.
+//! The shared secrets by which receivers authenticate webhooks.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

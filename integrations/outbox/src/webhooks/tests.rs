@@ -1,4 +1,4 @@
-//! Receivers on this machine that are told, or not.
+//! Tests of webhook delivery to local receivers.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -22,7 +22,7 @@ const TAKEN: &str = "HTTP/1.1 204 No Content\r\n\r\n";
 const AWAY: &str = "HTTP/1.1 503 Service Unavailable\r\ncontent-length: 0\r\n\r\n";
 const KEY: Uuid = Uuid::from_u128(5);
 
-/// What a receiver was asked, as it came.
+/// The raw requests that a receiver got.
 type ReceivedRequests = Arc<Mutex<Vec<String>>>;
 
 /// Reads a request and answers it. Returns whether the answer was read to its end.
@@ -115,7 +115,7 @@ fn header<'a>(request: &'a str, name: &str) -> &'a str {
     line.unwrap_or_else(|| panic!("no {name} in {request}"))
 }
 
-/// What the specification has receivers do, under "Verifying signatures". Returns the signal's id and its time.
+/// Verifies a webhook as the specification's "Verifying signatures" describes. Returns its ID and time.
 fn verified<'a>(request: &'a str, secret: &str) -> (&'a str, &'a str) {
     let secret = secret.strip_prefix("whsec_").expect("a symmetric one");
     let key = STANDARD.decode(secret).expect("base64");
@@ -175,7 +175,7 @@ async fn each_try_is_signed_anew_and_has_the_same_id() {
 
 #[tokio::test]
 async fn a_receiver_that_hangs_holds_up_no_other() {
-    // The system takes the connection, and nobody reads it.
+    // The kernel accepts the connection, and no process reads it.
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let hanging = format!("http://{}", listener.local_addr().expect("bound"));
     let (address, _) = receiver(&[TAKEN]).await;
@@ -256,7 +256,7 @@ async fn an_answer_counts_from_its_beginning_on() {
     }
 }
 
-/// Has every name stand for this machine, and counts how often one is looked up.
+/// Resolves every name to this machine, and counts the lookups.
 fn mock(sender: &mut WebhookSender) -> Arc<AtomicUsize> {
     let looks = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&looks);

@@ -1,4 +1,4 @@
-//! What goes into and comes out of following.
+//! The command that follows a lot or a hold, and its results.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -9,11 +9,11 @@ use crate::domain::message::{self, rejections};
 use crate::feature_level::LEVEL_PEOPLE;
 use crate::ids::{AuctionId, EventId, HoldId, UserId};
 
-/// So long before its end a lot's followers are told, in ms.
+/// How long before a lot's end its followers are notified, in ms.
 pub const LOT_SOON_MS: u64 = 900_000;
-/// So long before its end whoever has a hold is told, in ms.
+/// How long before a hold expires its buyer is notified, in ms.
 pub const HOLD_ENDING_MS: u64 = 120_000;
-/// The least time between two times that somebody is told to be outbid on one lot, in ms.
+/// The minimum interval between two outbid notifications to a user about one lot, in ms.
 pub const OUTBID_PAUSE_MS: u64 = 600_000;
 
 /// Subscribe to notifications about an auction, or about one of the caller's holds.
@@ -54,10 +54,10 @@ impl message::Command for Follow {
 pub struct Followed {}
 
 rejections! {
-    /// It is not said what.
+    /// The command names neither exactly one lot nor exactly one hold.
     #[error("auction_id: either this, or event_id and hold_id")]
     Unclear {} => shared "bad_request",
-    /// There is nothing to tell of it.
+    /// The lot or hold does not exist, or has ended.
     #[error("there is no such auction or hold, or it is over")]
     NotFound {} => shared "not_found",
 }

@@ -1,4 +1,4 @@
-//! The space of followers: who is told what, and when.
+//! The space of followers, and the schedule of their notifications.
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -15,28 +15,28 @@ use crate::messages::{Context, write};
 use crate::ticketing::on_sale::Sales;
 use crate::ticketing::order::OrderSpace;
 
-/// Followers of one lot have their turns spread over so long, in ms.
+/// The period over which the notifications of one lot's followers are spread, in ms.
 const SPREAD_MS: u64 = 4_000;
-/// When news is tried again for which there was no room among the letters, in ms.
+/// The retry delay of a notification when the queue of cross-partition messages is full, in ms.
 const AGAIN_MS: u64 = 1_000;
-/// When an auction is ended by hand, so many of its followers are woken in one turn.
+/// The batch size for scheduling followers after an auction is ended by hand.
 const WOKEN_AT_A_TIME: usize = 1_000;
 /// The work of waking one, in steps.
 const WAKING_STEPS: u64 = 200;
 
-/// Of an auction it is known by their number, of an event by the hold's.
+/// Keyed by auction and user ID, or by event and hold ID.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Follower {
     due: Timestamp,
-    /// Of a hold: whose it is.
+    /// The buyer of a followed hold.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     buyer: Option<UserId>,
     #[serde(default, skip_serializing_if = "is_default")]
     knows_end_is_near: bool,
-    /// Whether they were overtaken, and are not told yet.
+    /// Whether an outbid notification is pending.
     #[serde(default, skip_serializing_if = "is_default")]
     is_outbid: bool,
-    /// Before this they are not told so again.
+    /// The earliest time of the next outbid notification.
     #[serde(default, skip_serializing_if = "is_default")]
     quiet_until: Timestamp,
     /// Whether the followers from this one on are still to be woken, after the auction was ended by hand.
@@ -104,10 +104,10 @@ pub struct FollowSpace {
 timed_domain!(FollowSpace.followers);
 
 impl FollowSpace {
-    /// Notes who wants news, or no more.
+    /// Starts or stops following.
     ///
     /// # Errors
-    /// A refusal: nothing was done.
+    /// A rejection, which changes nothing.
     pub(crate) fn apply(
         &mut self,
         context: Context,
@@ -124,7 +124,7 @@ impl FollowSpace {
                 let lot = lot.filter(|lot| !is_over(lot));
                 let lot = lot.ok_or(Rejection::NotFound {})?;
                 let mut follower = Follower::at(now);
-                // Whoever comes so late sees for themselves that it ends soon.
+                // Skips the reminder if the lot is already about to end.
                 follower.next_notification(&lot, user, now);
                 ((auction_id.0, user.0), follower)
             }
@@ -205,7 +205,7 @@ impl FollowSpace {
         }
     }
 
-    /// Tells the first follower whose turn it is.
+    /// Notifies the follower with the earliest deadline.
     pub(crate) fn fire_next(
         &mut self,
         context: Context,

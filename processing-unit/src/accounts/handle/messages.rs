@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::domain::message::{self, rejections};
-use crate::feature_level::{LEVEL_ACCESS, LEVEL_PEOPLE};
+use crate::feature_level::{LEVEL_ACCESS, LEVEL_PEOPLE, LEVEL_TERMS};
 use crate::ids::UserId;
 
 /// Lifetime of a login code and its link, in ms.
@@ -13,6 +13,8 @@ pub const LOGIN_CODE_MS: u64 = 600_000;
 pub const PASSWORD_TRIES_FREE: u32 = 5;
 /// Maximum delay between password attempts, in ms.
 pub const PASSWORD_PAUSE_MS_MAX: u64 = 120_000;
+/// Maximum number of guests that wait to join the account of an email address. A further guest displaces the oldest.
+pub const GUESTS_MAX: usize = 20;
 /// Maximum number of users with roles.
 pub const STAFF_MAX: usize = 500;
 /// The handle that lists the users with roles.
@@ -60,6 +62,10 @@ pub enum Act {
     Seed(Uuid),
     /// Checks the code like `ShowCode`, and leaves a right one valid: the login may still be rejected for its second factor or consent.
     CheckCode(Shown),
+    /// Records a guest who has confirmed this email address, until the guest joins the account of the address.
+    AddGuest(UserId),
+    /// Removes that record.
+    RemoveGuest(UserId),
 }
 
 /// A login code and its destination.
@@ -94,12 +100,13 @@ impl message::Command for Command {
     fn since(&self) -> u16 {
         match self.act {
             Act::CheckCode(_) => LEVEL_ACCESS,
+            Act::AddGuest(_) | Act::RemoveGuest(_) => LEVEL_TERMS,
             _ => LEVEL_PEOPLE,
         }
     }
 
     fn adds(&self) -> bool {
-        matches!(self.act, Act::SendCode(_) | Act::List(_))
+        matches!(self.act, Act::SendCode(_) | Act::List(_) | Act::AddGuest(_))
     }
 }
 
@@ -155,6 +162,9 @@ pub struct Answer {
     pub listed: Vec<UserId>,
     /// For [`NAMING_ID`]: the hash key.
     pub seed: Option<Uuid>,
+    /// The guests who have confirmed this email address and have not joined its account, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub guests: Vec<UserId>,
 }
 
 /// A cross-partition message by which an account releases one of its handles.

@@ -4,6 +4,7 @@
 //! ```text
 //!   SendCode ──► outbox job: an email with a code and a link ──► ShowCode ──► the owner; the newcomer if there was none
 //!   TryPassword ──► counted before the password is hashed; after five, the delay grows ──► PasswordWasRight
+//!   AddGuest ──► a guest has confirmed the email address ──► a gateway merges the guest into its account ──► RemoveGuest
 //! ```
 //!
 //! Invariants: a handle has at most one owner; a code is single-use, and valid for ten minutes and five attempts; an address is

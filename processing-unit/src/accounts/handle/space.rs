@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::messages::{
-    Act, Answer, Code, Command, LOGIN_CODE_MS, Owned, PASSWORD_PAUSE_MS_MAX, PASSWORD_TRIES_FREE,
-    Query, Rejection, Release, STAFF_MAX, Shown,
+    Act, Answer, Code, Command, GUESTS_MAX, LOGIN_CODE_MS, Owned, PASSWORD_PAUSE_MS_MAX,
+    PASSWORD_TRIES_FREE, Query, Rejection, Release, STAFF_MAX, Shown,
 };
 use crate::accounts::person::messages::{Addressee, CODE_TRIES, Mail, MailKind};
 use crate::common::timed::{Due, Key, Timed, timed_domain};
@@ -32,6 +32,9 @@ struct Handle {
     listed: BTreeSet<UserId>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     seed: Option<Uuid>,
+    /// Oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    guests: Vec<UserId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -143,8 +146,18 @@ impl Handle {
             }
             Act::List(user) => _ = self.listed.insert(user),
             Act::Unlist(user) => _ = self.listed.remove(&user),
+            Act::AddGuest(guest) => self.add_guest(guest),
+            Act::RemoveGuest(guest) => self.guests.retain(|known| *known != guest),
         }
         Ok(())
+    }
+
+    fn add_guest(&mut self, guest: UserId) {
+        self.guests.retain(|known| *known != guest);
+        if self.guests.len() == GUESTS_MAX {
+            self.guests.remove(0);
+        }
+        self.guests.push(guest);
     }
 
     fn release(&mut self, user: UserId) {
@@ -212,13 +225,14 @@ impl HandleSpace {
     #[must_use]
     pub(crate) fn query(&self, query: &Query) -> Answer {
         let handle = self.handles.get(key(query.handle));
-        let told = |handle: &Handle| Answer {
+        let answer = |handle: &Handle| Answer {
             owner: handle.owner,
             code: handle.sent.as_ref().map(|sent| sent.code.clone()),
             seed: handle.seed,
+            guests: handle.guests.clone(),
             listed: handle.listed.iter().copied().collect(),
         };
-        handle.map(told).unwrap_or_default()
+        handle.map(answer).unwrap_or_default()
     }
 
     /// The recipient of a handle's code. The address may be a stranger's, so no name is included.

@@ -1,4 +1,4 @@
-//! What goes into and comes out of the addresses.
+//! The command that counts a code for an email address.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -11,7 +11,7 @@ use crate::ids::UserId;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CountCode {
-    /// Which address: its keyed hash.
+    /// The keyed hash of the address.
     pub mailbox: Uuid,
 }
 

@@ -1,4 +1,4 @@
-//! What goes into and comes out of the table of rates.
+//! Commands, queries and change events for exchange rates.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,18 +15,18 @@ use crate::moment::Moment;
 use crate::money::{Currency, code};
 use crate::payments::wallet::exchange::{RATE_MAX, RATE_SCALE, Rate};
 
-/// Where the table lies.
+/// The entity that holds the table.
 pub const RATES_ID: Uuid = Uuid::from_u128(0x7261_7465_7300_8000_8000_0000_0000_0001);
 
 /// The digits of [`RATE_SCALE`].
 const DIGITS: usize = 8;
 
-/// How much of a currency one of the base is worth: a decimal number of at most eight digits behind the point.
+/// The value of one unit of the base currency in another currency, with at most eight decimals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Worth(u64);
 
 impl Worth {
-    /// Reads a decimal number; `None` for what is none, for nothing, and for what is too much or too fine.
+    /// Parses a decimal number. Returns `None` if it is invalid, zero, too large or too precise.
     #[must_use]
     pub fn read(text: &str) -> Option<Self> {
         let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
@@ -40,7 +40,7 @@ impl Worth {
         Self::of_scaled(scaled)
     }
 
-    /// From the number times [`RATE_SCALE`]; `None` for nothing, and for what is too much.
+    /// Converts a value multiplied by [`RATE_SCALE`]. Returns `None` if it is zero or too large.
     #[must_use]
     pub fn of_scaled(scaled: u64) -> Option<Self> {
         (1..=RATE_MAX).contains(&scaled).then_some(Self(scaled))
@@ -122,7 +122,7 @@ pub struct Rates {
 }
 
 impl Rates {
-    /// By what one currency is exchanged for another, if both are known.
+    /// The rate between two currencies, if the table has both.
     #[must_use]
     pub fn between(&self, sell: Currency, buy: Currency) -> Option<Rate> {
         let worth = |currency: Currency| match currency == self.base {
@@ -138,7 +138,7 @@ impl Rates {
 }
 
 rejections! {
-    /// A field is not what it should be.
+    /// A field has an invalid value.
     #[error("{0}")]
     Invalid(String) => shared "bad_request",
     /// There are newer ones.
@@ -149,7 +149,7 @@ rejections! {
     } => "older_rates",
 }
 
-/// By which the rates are watched.
+/// The topic that publishes the rates.
 pub const TOPIC: &str = "rates";
 
 /// The rates have changed.

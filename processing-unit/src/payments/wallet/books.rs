@@ -1,4 +1,4 @@
-//! Double entry: what one account gains others lose, within one slot and currency.
+//! Double-entry bookkeeping: each credit has an equal debit in the same slot and currency.
 
 use std::collections::BTreeMap;
 
@@ -67,7 +67,7 @@ impl Account {
         }
     }
 
-    /// Whether it is a person's, not the house's.
+    /// Whether the account belongs to a user rather than the operator.
     #[must_use]
     pub const fn is_personal(self) -> bool {
         matches!(self, Self::Available | Self::Held)

@@ -1,15 +1,15 @@
-//! What money is worth in another currency.
+//! Converts amounts between currencies.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::money::{AMOUNT_MINOR_MAX, Currency, Money};
 
-/// By how much [`Rate::sell`] and [`Rate::buy`] are multiplied.
+/// The scale factor of [`Rate::sell`] and [`Rate::buy`].
 pub const RATE_SCALE: u64 = 100_000_000;
 /// The highest rate, a hundred million of a currency for one of the base.
 pub const RATE_MAX: u64 = RATE_SCALE * 100_000_000;
-/// What [`Rate::margin`] is counted in: hundredths of a percent.
+/// 100% in the unit of [`Rate::margin`], hundredths of a percent.
 const MARGIN_WHOLE: u32 = 10_000;
 
 /// The rates of two currencies against the base currency, and the operator's margin.
@@ -25,7 +25,7 @@ pub struct Rate {
 }
 
 impl Rate {
-    /// What comes back for money, rounded down; `None` for nothing, for too much, and by a rate that is none.
+    /// The converted amount, rounded down. Returns `None` if it is zero or too large, or if the rate is invalid.
     pub(super) fn exchange(self, sell: Money, buy: Currency) -> Option<Money> {
         let is_rate = |rate| (1..=RATE_MAX).contains(&rate);
         if !is_rate(self.sell) || !is_rate(self.buy) || self.margin >= MARGIN_WHOLE {
@@ -55,7 +55,7 @@ mod tests {
         Money { minor, currency }
     }
 
-    /// Euros into others, by what one euro is worth in them.
+    /// Converts euros at the value of one euro in the other currency.
     fn for_euros(sell: &str, buy: &str, rate: u64, margin: u32) -> Option<String> {
         let rate = Rate {
             sell: RATE_SCALE,

@@ -1,4 +1,4 @@
-//! Money that is offered to somebody: held until they accept it, or until it comes back.
+//! Money gifts, which are held in the sender's wallet until they are accepted or returned.
 
 use uuid::Uuid;
 
@@ -13,7 +13,7 @@ impl WalletSpace {
     /// Sets money aside for a gift.
     ///
     /// # Errors
-    /// A refusal: nothing was done.
+    /// A rejection, which changes nothing.
     pub(crate) fn hold_gift(
         &mut self,
         context: Context,
@@ -30,7 +30,7 @@ impl WalletSpace {
         Ok(())
     }
 
-    /// Makes what is held for a gift available again, if anything is.
+    /// Releases the money held for a gift, if any.
     pub(crate) fn release_gift(&mut self, context: Context, from: UserId, gift_id: Uuid) {
         if let Some(money) = self.take_offered(from, gift_id) {
             let accounts = (Account::Held, Account::Available);
@@ -39,7 +39,7 @@ impl WalletSpace {
         }
     }
 
-    /// Sends what is held for a gift, as a transfer is sent.
+    /// Transfers the money held for a gift.
     pub(crate) fn send_gift(&mut self, context: Context, (from, to): (UserId, UserId), id: Uuid) {
         let Some(money) = self.take_offered(from, id) else {
             return;

@@ -1,4 +1,4 @@
-//! What goes into and comes out of the wallets. What clients send and get is made of these types as they stand.
+//! Commands, queries and change events for wallets. Clients send and receive these types unchanged.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -14,7 +14,7 @@ use crate::money::{Currency, Money, code};
 
 /// The longest note of a transfer, in bytes.
 pub const NOTE_BYTES_MAX: usize = 140;
-/// The newest movements that a wallet tells; all of them are in SQL.
+/// The number of recent movements that a wallet lists. SQL has all of them.
 pub const ENTRIES_LISTED_MAX: usize = 10;
 /// For how long a quote holds, in ms.
 pub const QUOTE_MS: u64 = 300_000;
@@ -22,9 +22,9 @@ pub const QUOTE_MS: u64 = 300_000;
 pub const QUOTES_MAX: usize = 8;
 /// The most payments of a person that are under way.
 pub const PAYMENTS_OPEN_MAX: usize = 8;
-/// The same with those that count no more, but of which the provider has not said that they are over.
+/// The limit including ended payments that the provider has not yet reported as final.
 pub const PAYMENTS_KEPT_MAX: usize = 64;
-/// For how long somebody can pay into a wallet once they have begun, in ms.
+/// The lifetime of a top-up's payment page, in ms.
 pub const PAYING_IN_MS: u64 = 3_600_000;
 /// The most orders for which money of one person is set aside at a time.
 pub const ORDERS_RESERVED_MAX: usize = 256;
@@ -74,11 +74,11 @@ pub struct EndPayment {
     pub payment_id: Uuid,
 }
 
-/// Asks what one gets for money of another currency. No client may say the rate, so this has no schema, and cannot be a call.
+/// Requests a quote for an exchange. Clients must not choose the rate, so this type has no schema and cannot be a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Quote {
-    /// What is given.
+    /// The amount to exchange.
     pub sell: Money,
     /// The code of the currency that is wanted.
     #[serde(with = "code")]
@@ -97,7 +97,7 @@ pub struct Exchange {
 }
 
 commands! {
-    /// What a person orders.
+    /// A user's command on their wallets.
     Command {
         Transfer(Transfer),
         TopUp(TopUp),
@@ -131,7 +131,7 @@ impl message::Command for Command {
     }
 }
 
-/// What was done.
+/// The result of a wallet command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "each is what it holds")]
 pub enum Done {
@@ -219,7 +219,7 @@ pub struct Quoted {
 }
 
 rejections! {
-    /// A field is beyond what is allowed.
+    /// A field has an invalid value.
     #[error("{0}")]
     Invalid(String) => shared "bad_request",
     /// Only managers move other people's money.
@@ -228,7 +228,7 @@ rejections! {
     /// Less is available than was ordered.
     #[error("there is not enough money in the wallet")]
     InsufficientFunds {
-        /// What there is.
+        /// The available balance.
         balance: Money,
     } => "insufficient_funds",
     /// The quote is not known, was used, or is too old.
@@ -237,7 +237,7 @@ rejections! {
     /// Too many payments are under way.
     #[error("end a payment before you begin another")]
     TooManyPayments {} => "too_many_payments",
-    /// It is over, never was, or is somebody else's.
+    /// The payment has ended, does not exist, or belongs to another user.
     #[error("you have no such payment under way")]
     NotFound {} => shared "not_found",
     /// Too much is on its way; nothing was done.
@@ -353,7 +353,7 @@ impl message::ChangeEvent for Change {
     }
 }
 
-/// How somebody's wallet of one currency stands.
+/// The balance of a user's wallet in one currency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Holding(pub UserId, pub Balance);
 
@@ -379,12 +379,12 @@ impl message::Record for Holding {
     }
 }
 
-/// A question about a person's wallets.
+/// A query about a user's wallets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Query {
     /// All of them.
     Wallets {
-        /// Whose.
+        /// The wallets' owner.
         user: UserId,
     },
 }
@@ -444,16 +444,16 @@ pub struct Entry {
     pub note: Option<String>,
 }
 
-/// What wallets write to each other.
+/// A cross-partition message to a wallet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Notice {
     /// Money for the addressee.
     Credit {
         /// See [`Posted`].
         movement_id: Uuid,
-        /// How much.
+        /// The transferred amount.
         money: Money,
-        /// What the sender wrote.
+        /// The sender's note.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         note: Option<String>,
     },
@@ -461,37 +461,37 @@ pub enum Notice {
     Returned {
         /// See [`Posted`].
         movement_id: Uuid,
-        /// How much.
+        /// The returned amount.
         money: Money,
     },
     /// An event wants money set aside for an order.
     Reserve {
-        /// Which order.
+        /// The order that the money is for.
         order_id: HoldId,
-        /// How much.
+        /// The amount to hold.
         money: Money,
     },
-    /// The tickets are sold: the money that was set aside is the house's.
+    /// The tickets are sold, so the held money goes to the operator.
     Take {
         /// For which order.
         order_id: HoldId,
-        /// How much.
+        /// The amount to take.
         money: Money,
     },
     /// The money that was set aside is not needed.
     Release {
         /// For which order.
         order_id: HoldId,
-        /// How much.
+        /// The amount to release.
         money: Money,
     },
     /// Money for tickets goes back.
     PayBack {
         /// For which order.
         order_id: HoldId,
-        /// Which refund.
+        /// The refund's ID.
         refund_id: Uuid,
-        /// How much.
+        /// The refunded amount.
         money: Money,
     },
 }
@@ -508,15 +508,15 @@ impl message::Notice for Notice {
     }
 }
 
-/// What a sale with lots writes to a wallet.
+/// A cross-partition message from a sale with lots to a wallet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "plain names")]
 pub enum SaleMoney {
-    /// To set a deposit aside, and say whether there was enough.
+    /// Holds a deposit, and replies whether the balance was sufficient.
     HoldDeposit { money: Money },
-    /// To give the sale so many minor units of it, and release the rest.
+    /// Pays `take` minor units of the deposit to the sale, and releases the rest.
     EndDeposit { take: i64 },
-    /// To pay an invoice, and say whether there was enough. With `may_use_deposit` that is released for it.
+    /// Pays an invoice, and replies whether the balance was sufficient. With `may_use_deposit`, the deposit is released for it.
     Collect {
         number: u32,
         money: Money,
@@ -529,9 +529,9 @@ pub enum SaleMoney {
         money: Money,
         note: String,
     },
-    /// To give back what lots brought; what is not there is owed.
+    /// Recovers the proceeds of lots. A shortfall is booked as a debt.
     Recover { money: Money, note: String },
-    /// To its own slot: to book between accounts of the house.
+    /// Books between the operator's accounts, in the sale's own slot.
     Book {
         movement: Movement,
         money: Money,

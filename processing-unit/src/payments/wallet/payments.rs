@@ -1,4 +1,4 @@
-//! Payments into and out of wallets: what a payment provider is asked to do, and what it says.
+//! Top-ups and withdrawals: their outbox jobs for the payment provider, and the handling of the results.
 //!
 //! ```text
 //!   TopUp ──► Opening ──url──► Open ──paid──► money in the wallet, exchanged where a quote says so
@@ -6,9 +6,8 @@
 //!   Withdraw ──► PayingOut, the money is held ──► Paid │ Declined, the money is back
 //! ```
 //!
-//! A payment is over when the provider says so, and not before: who has ended one, or left it for an hour, may have paid
-//! in that moment. It then counts no more among those that one may have open ([`PaymentDetail`]), and goes on being
-//! watched.
+//! Only the provider's result ends a payment, because a user may pay just as they cancel it or as it expires. Such a payment gets a
+//! [`PaymentDetail`], no longer counts towards the limit of open payments, and is still polled.
 
 use grid_core::Timestamp;
 use grid_core::relay::outbox::OutboxJob;
@@ -21,7 +20,7 @@ use super::messages::{
 };
 use super::space::{Booking, WalletSpace, check_amount, invalid};
 use super::state::KeptPayment;
-use crate::feature_level::LEVEL_MONEY;
+use crate::feature_level::{LEVEL_MONEY, LEVEL_TERMS};
 use crate::ids::UserId;
 use crate::messages::{self, Context};
 use crate::money::Money;
@@ -36,6 +35,10 @@ impl WalletSpace {
     ) -> Result<Done, Rejection> {
         let TopUp { money, quote_id } = command;
         check_amount("money", money)?;
+        // Otherwise the user would pay, and never get the exchange that they ordered.
+        if let Some(quote_id) = quote_id.filter(|_| context.feature_level() >= LEVEL_TERMS) {
+            self.valid_quote(context, by, quote_id)?;
+        }
         let payment = self.begin(context, by, money, PaymentStage::Opening)?;
         let is_followed = context.feature_level() >= LEVEL_MONEY;
         let task = Task::Open {
@@ -45,7 +48,7 @@ impl WalletSpace {
             until: is_followed.then(|| context.now() + PAYING_IN_MS),
             buyer: None,
             items: Vec::new(),
-            // Nothing waits for the money.
+            // No seats depend on a top-up, so slow payment methods are fine.
             may_take_days: is_followed,
             is_hold: false,
         };
@@ -78,7 +81,7 @@ impl WalletSpace {
         Ok(self.go_on(context, by, (payment, None), task))
     }
 
-    /// A new payment, if there may be another.
+    /// Creates a payment, if the user's limits allow another.
     fn begin(
         &self,
         context: Context,
@@ -103,7 +106,7 @@ impl WalletSpace {
         })
     }
 
-    /// Keeps a payment that has begun, and has the provider do its part.
+    /// Stores a new payment, and enqueues its job for the provider.
     fn go_on(
         &mut self,
         context: Context,
@@ -122,7 +125,7 @@ impl WalletSpace {
         Done::Payment(payment)
     }
 
-    /// Ends a payment that its owner is not going to make. Its page is closed where the provider can do that.
+    /// Cancels a payment for its owner, and closes its page if the provider can.
     pub(super) fn end_payment(
         &mut self,
         context: Context,
@@ -157,7 +160,7 @@ impl WalletSpace {
         self.known(user)?.payments.iter().position(is_it)
     }
 
-    /// Takes what a payment provider says; `None` where an operator gave the matter up.
+    /// Handles a provider's result, which is `None` if an operator dropped the job.
     pub(crate) fn finish_payment(
         &mut self,
         context: Context,
@@ -178,7 +181,7 @@ impl WalletSpace {
         if context.feature_level() >= LEVEL_MONEY {
             match (task, result) {
                 (Task::Close { .. }, Some(TaskResult::Paid | TaskResult::Lapsed)) => {}
-                // Whoever watches the payment says what becomes of it.
+                // The `Watch` job reports the payment's result.
                 (Task::Close { .. }, _) => return,
                 (Task::Watch { reference, .. }, Some(TaskResult::Promised)) => {
                     let detail = PaymentDetail::Promised;
@@ -194,7 +197,7 @@ impl WalletSpace {
         self.end(context, (user, place), task, result);
     }
 
-    /// Leads the person to the page where they pay, and has that watched.
+    /// Publishes the URL of the payment page, and starts polling.
     fn opened(
         &mut self,
         context: Context,
@@ -224,7 +227,7 @@ impl WalletSpace {
         emit_payment(context, user, payment);
     }
 
-    /// Goes on watching a payment that may still be made, or is on its way, for as long as that takes.
+    /// Keeps polling a payment that is overdue or pending, without a deadline.
     fn watch_on(
         &mut self,
         context: Context,
@@ -248,7 +251,7 @@ impl WalletSpace {
         emit_payment(context, user, payment);
     }
 
-    /// Books what came of a payment that is over.
+    /// Books the result of a finished payment.
     fn end(
         &mut self,
         context: Context,
@@ -282,7 +285,7 @@ impl WalletSpace {
         self.book(context, user, booking);
         emit_payment(context, user, payment);
         if let Some(quote_id) = quote_id {
-            // Too late, or spent meanwhile: then the money stays as it was paid.
+            // If the quote has expired or was used meanwhile, the money stays in the currency that was paid.
             let _ = self.exchange(context, user, quote_id);
         }
     }

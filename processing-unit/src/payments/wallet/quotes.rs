@@ -1,4 +1,4 @@
-//! Quotes, and exchanges by them.
+//! Quotes and currency exchanges.
 
 use uuid::Uuid;
 
@@ -46,7 +46,7 @@ impl WalletSpace {
         Ok(Done::Quoted(quoted))
     }
 
-    /// The quote that makes room for one more, if there is none without it.
+    /// The quote to replace if the user has the maximum number.
     fn oldest_unused(&self, context: Context, by: UserId) -> Result<Option<Uuid>, Rejection> {
         let Some(person) = self.known(by) else {
             return Ok(None);
@@ -74,19 +74,29 @@ impl WalletSpace {
         })
     }
 
-    /// Exchanges money as a quote says, which is then used.
+    /// The position of an unexpired quote among the user's quotes.
+    pub(super) fn valid_quote(
+        &self,
+        context: Context,
+        by: UserId,
+        quote_id: Uuid,
+    ) -> Result<usize, Rejection> {
+        let now = context.now().into();
+        let holds =
+            |kept: &KeptQuote| kept.quoted.quote_id == quote_id && kept.quoted.expires_at > now;
+        let quotes = self.known(by).map(|person| person.quotes.as_slice());
+        let place = quotes.and_then(|quotes| quotes.iter().position(holds));
+        place.ok_or(Rejection::QuoteEnded {})
+    }
+
+    /// Exchanges money at a quote, and consumes the quote.
     pub(super) fn exchange(
         &mut self,
         context: Context,
         by: UserId,
         quote_id: Uuid,
     ) -> Result<Done, Rejection> {
-        let now = context.now().into();
-        let holds =
-            |kept: &KeptQuote| kept.quoted.quote_id == quote_id && kept.quoted.expires_at > now;
-        let quotes = self.known(by).map(|person| person.quotes.as_slice());
-        let place = quotes.and_then(|quotes| quotes.iter().position(holds));
-        let place = place.ok_or(Rejection::QuoteEnded {})?;
+        let place = self.valid_quote(context, by, quote_id)?;
         let KeptQuote { quoted, rate } = self.person(by).quotes[place].clone();
         self.check_funds(by, quoted.sell)?;
         if !self.has_room(by, quoted.buy) {

@@ -1,12 +1,12 @@
-//! Deposits, invoices and proceeds: what sales with lots write to a wallet.
+//! Deposits, invoices and proceeds: the messages from sales with lots to a wallet.
 //!
 //! ```text
 //!   HoldDeposit ─► available → held          EndDeposit ─► held → escrow, the rest → available
 //!   Collect     ─► available → escrow        Pay        ─► escrow → available
-//!   Recover     ─► available → escrow, what is missing owed → escrow
+//!   Recover     ─► available → escrow, a shortfall: owed → escrow
 //! ```
 //!
-//! Each posting names the sale: as `with`.
+//! Each posting has the sale's ID in `with`.
 
 use grid_core::PartitionMessage;
 
@@ -19,7 +19,6 @@ use crate::messages::{Context, answer};
 use crate::money::Money;
 
 impl WalletSpace {
-    /// Takes what a sale writes.
     pub(crate) fn on_sale_message(
         &mut self,
         context: Context,
@@ -130,7 +129,7 @@ impl WalletSpace {
         );
     }
 
-    /// Books what a letter of a sale moves, if that is anything.
+    /// Books the amount of a sale's message, unless it is zero.
     fn book_for(
         &mut self,
         context: Context,

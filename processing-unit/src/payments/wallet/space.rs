@@ -1,4 +1,4 @@
-//! The space of wallets: orders, letters between wallets, views and restore.
+//! The space of wallets: commands, messages between wallets, views and restore.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::ids::{Actor, UserId};
 use crate::messages::{Context, Record, answer, write};
 use crate::money::{AMOUNT_MINOR_MAX, Currency, Money};
 
-/// All wallets of a partition; a person's are in that person's slot.
+/// All wallets of a partition, each in its user's slot.
 #[derive(Debug, Default)]
 pub struct WalletSpace {
     pub(super) slots: SlotMap<WalletSlot>,
@@ -31,7 +31,7 @@ pub(super) struct Booking {
     pub(super) movement_id: Uuid,
     pub(super) movement: Movement,
     pub(super) money: Money,
-    /// Which account loses it, and which gains it.
+    /// The debited account, then the credited one.
     pub(super) accounts: (Account, Account),
     pub(super) with: Option<UserId>,
     pub(super) note: Option<String>,
@@ -69,10 +69,10 @@ pub(super) fn check_amount(field: &str, money: Money) -> Result<(), Rejection> {
 }
 
 impl WalletSpace {
-    /// Carries out a person's order.
+    /// Applies a user's command.
     ///
     /// # Errors
-    /// A refusal: nothing was done.
+    /// A rejection, which changes nothing.
     pub(crate) fn apply(
         &mut self,
         context: Context,
@@ -148,7 +148,7 @@ impl WalletSpace {
         }))
     }
 
-    /// Takes what another wallet writes.
+    /// Handles a cross-partition message to a wallet.
     pub(crate) fn deliver(&mut self, context: Context, message: &PartitionMessage, notice: Notice) {
         let (user, from) = (UserId(message.to), UserId(message.from));
         let accounts = (Account::Clearing, Account::Available);
@@ -192,7 +192,7 @@ impl WalletSpace {
         }
     }
 
-    /// Books a movement, and tells of it.
+    /// Books a movement, and emits its change event.
     pub(super) fn book(&mut self, context: Context, user: UserId, booking: Booking) -> Balance {
         let currency = booking.money.currency;
         let (from, to) = booking.accounts;
@@ -244,7 +244,7 @@ impl WalletSpace {
         balance
     }
 
-    /// A person for writing, made if need be.
+    /// Creates the user's state if it is missing.
     pub(super) fn person(&mut self, user: UserId) -> &mut Person {
         let slot = self.slots.get_mut(Slot::of(user.0));
         &mut Arc::make_mut(slot.people.entry(user).or_default()).0
@@ -270,13 +270,13 @@ impl WalletSpace {
         }
     }
 
-    /// Whether a wallet can hold so much more.
+    /// Whether a wallet stays within its maximum after receiving `money`.
     pub(super) fn has_room(&self, user: UserId, money: Money) -> bool {
         let Balance { available, held } = self.balance(user, money.currency);
         available.minor + held.minor + money.minor <= AMOUNT_MINOR_MAX
     }
 
-    /// Answers a question.
+    /// Returns a user's wallets and open payments.
     #[must_use]
     pub fn query(&self, query: &Query) -> Answer {
         let Query::Wallets { user } = query;
@@ -297,7 +297,7 @@ impl WalletSpace {
         })
     }
 
-    /// Everything that is booked in this partition.
+    /// The balances of all accounts in this partition.
     #[must_use]
     pub fn books(&self) -> Books {
         let mut books = Books::default();

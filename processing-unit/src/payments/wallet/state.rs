@@ -1,4 +1,4 @@
-//! One slot's wallets: exactly what a snapshot holds.
+//! The wallets of one slot, exactly as stored in a snapshot.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -16,31 +16,30 @@ use crate::common::slots::{Entities, SlotState};
 use crate::ids::{HoldId, UserId};
 use crate::money::{Currency, Money};
 
-/// What the wallets keep in one slot.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct WalletSlot {
     pub(super) people: Entities<UserId, Named<Person>>,
-    /// The accounts of the house, by what they gained from this slot's people.
+    /// The operator's accounts, with their balances from this slot's users.
     pub(super) house: BTreeMap<(Currency, Account), i128>,
 }
 
-/// What one person has.
+/// One user's wallets, payments and quotes.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Person {
     pub(super) wallets: BTreeMap<Currency, Wallet>,
     /// Oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) quotes: Vec<KeptQuote>,
-    /// Those that are under way.
+    /// Unfinished payments.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) payments: Vec<KeptPayment>,
-    /// What is set aside for tickets.
+    /// Money held for ticket orders.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) reserved: Vec<Reserved>,
-    /// What is set aside for gifts, by their ids.
+    /// Money held for gifts, by gift ID.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) offered: BTreeMap<Uuid, Money>,
-    /// What is set aside as a deposit or a promoter's budget, by the ids of the sales.
+    /// Money held as a deposit or a promoter's budget, by sale ID.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) deposits: BTreeMap<Uuid, Money>,
 }
@@ -87,7 +86,7 @@ pub(super) struct KeptPayment {
     /// For the exchange that follows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) quote_id: Option<Uuid>,
-    /// What the provider calls it, once its page is open.
+    /// The provider's ID of the payment, once its page is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) reference: Option<String>,
 }
@@ -100,7 +99,7 @@ impl KeptPayment {
 }
 
 impl Person {
-    /// What is set aside of a currency, by what it is for.
+    /// The sum of all holds in a currency.
     fn set_aside(&self, currency: Currency) -> i64 {
         let paid_out = self.payments.iter().map(|kept| &kept.payment);
         let paid_out = paid_out.filter(|payment| payment.stage == PaymentStage::PayingOut);

@@ -1,13 +1,13 @@
-//! Seats that are paid for from a wallet: what events write to it.
+//! Ticket payments from a wallet: the messages from events.
 //!
 //! ```text
-//!   Reserve ─► available → held ─► the event hears whether there was enough, and sells the seats
+//!   Reserve ─► available → held ─► the event learns whether the balance was sufficient, and sells the seats
 //!   Take    ─► held → sales           Release ─► held → available
-//!   PayBack ─► sales → available ─► the event hears whether there was room
+//!   PayBack ─► sales → available ─► the event learns whether the wallet had room
 //! ```
 //!
-//! Invariant: what is taken or released for an order was set aside for it. A letter about more than that moves what is
-//! there, and one about an order that the wallet does not know moves nothing.
+//! Invariant: only money that is held for an order is taken or released for it. A message for a larger amount moves the held amount, and
+//! a message about an unknown order moves nothing.
 
 use grid_core::PartitionMessage;
 use uuid::Uuid;
@@ -49,7 +49,7 @@ impl WalletSpace {
         );
     }
 
-    /// Moves what was set aside for an order to where it goes.
+    /// Moves the money held for an order to its destination account.
     pub(super) fn settle(
         &mut self,
         context: Context,
@@ -65,7 +65,7 @@ impl WalletSpace {
         }
     }
 
-    /// How much of some money was set aside for an order; it is so no more.
+    /// Removes up to `money` from an order's hold, and returns the removed amount.
     fn take_reserved(&mut self, user: UserId, order_id: HoldId, money: Money) -> i64 {
         let is_for_it =
             |one: &Reserved| one.order_id == order_id && one.money.currency == money.currency;

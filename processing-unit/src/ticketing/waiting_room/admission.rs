@@ -1,5 +1,4 @@
-//! Opening a room, and what it does by itself: sealing the list, admitting by rate and by seats, ending
-//! passes that were not used.
+//! Opens a room, and runs its timers: sealing the list, admitting by rate and by seats, and expiring unused passes.
 
 use grid_core::{CowVec, Timestamp};
 
@@ -12,7 +11,7 @@ use crate::ids::{EventId, UserId};
 use crate::messages::Context;
 use crate::ticketing::box_office::OnSaleStatus;
 
-/// By how much a batch may exceed the rate while what was saved up is worked off, in percent.
+/// By how much a batch may exceed the rate while the room catches up, in percent.
 const CATCH_UP_PERCENT: u64 = 25;
 
 impl WaitingRoomSpace {
@@ -237,8 +236,8 @@ impl Room {
         Some(batch.expires_at)
     }
 
-    /// How many may be admitted together. What was saved up is worked off over several batches: a second's
-    /// worth of people at once would hold their seats at once, and wait for each other.
+    /// The largest batch. Saved credit is spent over several batches: a second's worth of buyers would all request their seats at once,
+    /// and queue behind each other.
     fn batch_max(&self, rules: u16) -> u32 {
         if rules < LEVEL_PACED_ADMISSION {
             return BATCH_MAX;
@@ -249,7 +248,7 @@ impl Room {
         u32::try_from(batch).map_or(BATCH_MAX, |batch| batch.clamp(1, BATCH_MAX))
     }
 
-    /// How many could get passes if it were only for the seats.
+    /// How many users could get passes if only the unsold seats limited them.
     fn places(&self, waiting: u32, sale: &OnSaleStatus) -> u32 {
         self.passes_open_max(sale.unsold, sale.seats_per_buyer)
             .saturating_sub(self.passes_open)

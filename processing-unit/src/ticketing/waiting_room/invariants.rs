@@ -52,7 +52,7 @@ impl WaitingRoomSpace {
 }
 
 impl Room {
-    /// What can be said of a room by itself; also of one that was read back.
+    /// Checks the invariants that need no other state, also after a restore.
     pub(super) fn check(&self) -> Result<(), String> {
         let mut live = BTreeSet::new();
         let mut counts = Counts::default();
@@ -139,7 +139,7 @@ impl Room {
         Ok(())
     }
 
-    /// The order is the one that follows from what is published.
+    /// Checks that the order follows from the published values.
     fn check_lottery(&self, event_id: EventId) -> Result<(), String> {
         let lottery = &self.lottery;
         let early = match self.phase {

@@ -1,4 +1,4 @@
-//! What goes into and comes out of the waiting rooms.
+//! Commands, queries and change events for waiting rooms.
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::lottery::{Digest, Entropy, Pseudonym, Secret};
 use crate::ids::{Actor, EventId, UserId};
 
-/// The most entries of a room, those that left included, unless it says less: 500,000.
+/// The default limit of a room's entries, including those that left.
 pub const ENTRIES_MAX: u32 = 500_000;
 /// The fastest admission, in people a minute.
 pub const RATE_PER_MINUTE_MAX: u32 = 240_000;
@@ -34,7 +34,7 @@ pub enum SecretChoice {
     Kept(Secret),
     /// The host keeps it, and reveals it once the list is sealed.
     Withheld {
-        /// Of the secret; see [`super::lottery::commitment`].
+        /// The commitment to the secret; see [`super::lottery::commitment`].
         commitment: Digest,
     },
 }
@@ -49,12 +49,12 @@ pub struct NewRoom {
     pub rate_per_minute: u32,
     /// How long a pass lasts.
     pub pass_ms: u64,
-    /// Passes that may be open at a time, in percent of what the unsold seats suffice for.
+    /// The limit of open passes, in percent of the passes that the unsold seats can serve.
     pub oversubscription_percent: u32,
     /// Entries beyond it are refused.
     pub entries_max: u32,
     pub secret: SecretChoice,
-    /// Random, kept for ever: without it nobody tells whose pseudonym is whose.
+    /// Random and never published, so that pseudonyms cannot be linked to users.
     pub salt: Secret,
 }
 
@@ -98,7 +98,7 @@ pub enum Command {
     },
 }
 
-/// What was done.
+/// The result of a waiting room's command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the variants mirror the commands")]
 pub enum Reply {
@@ -134,7 +134,7 @@ pub enum Rejection {
     NotInRoom,
     #[error("the room is open already")]
     AlreadyOpen,
-    /// Whoever leads the partition must not know the secret when the entropy is drawn.
+    /// The partition's leader must not know the secret before the entropy is drawn.
     #[error("the list is not sealed yet: open without the secret first, then reveal it")]
     NotSealed,
     #[error("the secret is not the one that was committed to")]
@@ -142,15 +142,15 @@ pub enum Rejection {
     /// Terms that make no sense; the text names the field.
     #[error("{0}")]
     Invalid(String),
-    /// The event is archived. The unit says so; since [`crate::LEVEL_ENDED`].
+    /// The event is archived. Returned by the unit from [`crate::LEVEL_ENDED`] on.
     #[error("the event is over")]
     EventOver,
 }
 
-/// How far a room is.
+/// The phase of a waiting room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
-    /// Whoever joins is among the early ones.
+    /// Users who join now take part in the lottery.
     Gathering,
     /// The list of the early ones is closed; the host's secret is awaited.
     Sealed,
@@ -158,8 +158,7 @@ pub enum Phase {
     Open,
 }
 
-/// A fact about a waiting room, in the order of the log. The secret is in none until it is revealed, and the
-/// salt never.
+/// A waiting room's change event. None contains the salt, or the secret before it is revealed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the variants are named for what happened")]
 pub enum Change {
@@ -257,18 +256,18 @@ impl Change {
     }
 }
 
-/// A question to a waiting room.
+/// A query to a waiting room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "plain names")]
 pub enum Query {
-    /// How the room stands, with what is needed to work positions out.
+    /// The room's status, with the data for computing positions.
     Marker { event_id: EventId },
     /// The places of these users, at most [`ROWS_MAX`], in this order.
     Places {
         event_id: EventId,
         users: Vec<UserId>,
     },
-    /// The early ones by number, after `after`, at most `limit` and [`ROWS_MAX`]; for whoever checks the order.
+    /// The early entries after the number `after`, at most `limit` and [`ROWS_MAX`], for verifying the order.
     Order {
         event_id: EventId,
         after: Option<u32>,
@@ -286,10 +285,10 @@ pub enum Answer {
     Order(Option<Vec<OrderRow>>),
 }
 
-/// The small thing from which anybody's position follows, given their rank.
+/// A small summary of a room, from which a gateway computes the position of any rank.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Marker {
-    /// How the room stands.
+    /// The room's status.
     pub room: RoomView,
     /// By chunk of [`GONE_CHUNK_RANKS`] ranks, from that of `next_rank` on: how many of the ranks not admitted
     /// yet have left.
@@ -308,7 +307,7 @@ impl Marker {
     }
 }
 
-/// How a room stands.
+/// The status of a waiting room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "as in NewRoom")]
 pub struct RoomView {
@@ -331,14 +330,14 @@ pub struct RoomView {
     /// The first rank that has not been admitted.
     pub next_rank: u32,
     pub passes_open: u32,
-    /// How many may be open just now.
+    /// The current limit of open passes.
     pub passes_open_max: u32,
     pub counts: Counts,
     /// Passes given in the last minute, once the first is a minute old.
     pub admitted_last_minute: Option<u32>,
     /// Published before the first joins.
     pub commitment: Digest,
-    /// Of the early ones, so far or for good.
+    /// The digest of the early entries; final once the list is sealed.
     pub list_digest: Digest,
     /// Once the list is sealed.
     pub entropy: Option<Entropy>,
@@ -347,9 +346,8 @@ pub struct RoomView {
 }
 
 impl RoomView {
-    /// In how many seconds, as far as can be said, somebody is admitted who has so many ahead: by the rate, or
-    /// by how fast it went in the last minute where that was slower. `None` where nothing can be said: not
-    /// open, paused, nobody was admitted lately, or there are not seats enough for all who are ahead.
+    /// The estimated wait in seconds with `ahead` users in front: by the rate, or by the last minute's pace if that was slower. Returns
+    /// `None` if the room is not open, is paused, has admitted no user lately, or has too few seats for the users ahead.
     #[must_use]
     pub fn estimate_s(&self, ahead: u32) -> Option<u64> {
         if self.phase != Phase::Open || self.is_paused || ahead >= self.unsold {
@@ -362,7 +360,7 @@ impl RoomView {
     }
 }
 
-/// What became of a room's entries.
+/// The numbers of a room's entries, by status.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "plain names")]
 pub struct Counts {
@@ -373,7 +371,7 @@ pub struct Counts {
     pub given_back: u32,
 }
 
-/// What the order follows from.
+/// The published inputs of the lottery.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "plain names")]
 pub struct Revealed {
@@ -381,7 +379,7 @@ pub struct Revealed {
     pub seed: Digest,
 }
 
-/// What became of an entry.
+/// The status of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "plain names")]
 pub enum EntryStatus {
@@ -398,13 +396,13 @@ pub enum EntryStatus {
 pub struct PlaceView {
     /// In the order of joining, from 0.
     pub number: u32,
-    /// By which the entry stands in the published list.
+    /// The entry's name in the published list.
     pub pseudonym: Pseudonym,
     /// The order of admission, from 0; of an early entry only once the room is open.
     pub rank: Option<u32>,
-    /// What became of it.
+    /// The entry's status.
     pub standing: EntryStatus,
-    /// How many are to be admitted before; of one that waits and has a rank.
+    /// For a waiting entry with a rank: the number of entries to be admitted before it.
     pub ahead: Option<u32>,
 }
 

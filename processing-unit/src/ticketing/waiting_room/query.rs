@@ -15,7 +15,7 @@ use crate::ticketing::box_office::{BoxOfficeSpace, OnSaleStatus};
 const PACE_MS: u64 = 60_000;
 
 impl WaitingRoomSpace {
-    /// Answers a question, with the sales as they stand.
+    /// Answers a query, using the current state of the on-sale.
     #[must_use]
     pub fn query(&self, sales: &BoxOfficeSpace, query: &Query) -> Answer {
         let found = |event_id: &EventId| {

@@ -1,4 +1,4 @@
-//! One slot's waiting rooms: exactly what a snapshot holds.
+//! The waiting rooms of one slot, exactly as stored in a snapshot.
 
 use std::sync::Arc;
 
@@ -10,12 +10,11 @@ use super::messages::{Counts, Phase};
 use crate::common::slots::Entities;
 use crate::ids::{EventId, UserId};
 
-/// What one admission costs of a room's credit, which grows by the rate a minute in each ms.
+/// The credit that one admission costs. Each ms adds the room's rate per minute to its credit.
 pub(super) const CREDIT_OF_ONE: u64 = 60_000;
-/// For how long credit is saved up, in ms: what a change of leaders may delay is made up for, a pause is not.
+/// The longest period for which credit accumulates, in ms. A room catches up after a leader change, but not after a pause.
 pub(super) const CREDIT_MS_MAX: u64 = 1_000;
 
-/// What the waiting rooms keep in one slot.
 pub(super) type RoomSlot = Entities<EventId, Room>;
 
 /// A waiting room.
@@ -29,29 +28,29 @@ pub(super) struct Room {
     pub(super) phase: Phase,
     pub(super) is_paused: bool,
     pub(super) lottery: Lottery,
-    /// By number.
+    /// Indexed by entry number.
     pub(super) entries: CowVec<Entry>,
     /// All ranks before it have been admitted or have left.
     pub(super) next_rank: u32,
     /// In the order of admission; each has ranks of its own, and none ends before an earlier one.
     pub(super) batches: CowVec<Batch>,
-    /// So many batches have expired.
+    /// The number of batches that have expired.
     pub(super) batches_expired: u32,
     pub(super) passes_open: u32,
     pub(super) counts: Counts,
-    /// How much has been saved up for admissions, as of `credited_at`.
+    /// The credit for admissions, as of `credited_at`.
     pub(super) credit: u64,
     pub(super) credited_at: Timestamp,
 }
 
-/// What the order of the early ones follows from.
+/// The inputs that decide the order of the early entries.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Lottery {
     pub(super) commitment: Digest,
     /// `None` while the host withholds it.
     pub(super) secret: Option<Secret>,
     pub(super) salt: Secret,
-    /// Of the early ones.
+    /// The digest of the early entries.
     pub(super) list_digest: Digest,
     /// How many came before the list was sealed; 0 until then.
     pub(super) early: u32,
@@ -70,7 +69,6 @@ pub(super) struct Entry {
     pub(super) stage: Stage,
 }
 
-/// What became of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Stage {
     Waiting,
@@ -122,7 +120,7 @@ impl Room {
         self.batches.get(low)
     }
 
-    /// How many passes may be open for so many seats.
+    /// The limit of open passes for the unsold seats.
     pub(super) fn passes_open_max(&self, unsold: u32, seats_per_pass: u32) -> u32 {
         let seats = u64::from(unsold) * u64::from(self.oversubscription_percent);
         let passes = seats.div_ceil(100 * u64::from(seats_per_pass.max(1)));

@@ -2,7 +2,7 @@
 
 use grid_core::{Space as _, Timestamp};
 use processing_unit::accounts::handle::{
-    self, Act, Code, LOGIN_CODE_MS, PASSWORD_PAUSE_MS_MAX, Shown,
+    self, Act, Code, GUESTS_MAX, LOGIN_CODE_MS, PASSWORD_PAUSE_MS_MAX, Shown,
 };
 use processing_unit::accounts::person::{
     self, Account, AccountChange, AccountCommand, Enter, FRESH_LOGIN_MS, Identifier, MailKind,
@@ -225,4 +225,20 @@ fn a_grid_in_the_middle_of_its_upgrade_takes_none_of_it() {
     assert!(is_known(muted(person::Subject::Events).into()));
     assert!(!is_known(muted(person::Subject::Outbid).into()));
     assert!(!is_known(AccountCommand::Seen(SESSION).into()));
+}
+
+#[test]
+fn an_address_remembers_its_newest_guests_once_each() {
+    let mut grid = TestGrid::new();
+    let guests: Vec<UserId> = (0..=GUESTS_MAX as u128).map(user).collect();
+    for guest in guests.iter().chain(guests.last()) {
+        act(&mut grid, Act::AddGuest(*guest)).expect("recorded");
+    }
+    let partition = grid.layout.partition_of(HANDLE);
+    *grid.state(partition) = restored(grid.state(partition));
+    assert_eq!(handle(&mut grid).guests, guests[1..]);
+    for guest in guests {
+        act(&mut grid, Act::RemoveGuest(guest)).expect("removed");
+    }
+    assert_eq!(handle(&mut grid), handle::Answer::default());
 }

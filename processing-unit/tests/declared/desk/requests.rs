@@ -11,7 +11,7 @@ use processing_unit::desk::{
     SetStatus, Staff, TEXTS_KEPT_MS, WriteMessage, WriteNote,
 };
 use processing_unit::domains::{self, Command, DomainQuery, Done, Record};
-use processing_unit::{Change, LEVEL_TICKETS, Named, Unit, UserId};
+use processing_unit::{Change, LEVEL_TERMS, LEVEL_TICKETS, Named, Unit, UserId};
 use uuid::Uuid;
 
 use crate::test_grid::{TestGrid, restored, user};
@@ -528,6 +528,47 @@ fn what_is_sent_twice_is_there_once() {
         };
         assert_eq!(own.status, RequestStatus::Cancelled);
     }
+}
+
+#[test]
+fn the_same_text_is_a_new_message_after_a_reply_or_a_change_of_status() {
+    for (level, stored) in [(LEVEL_TERMS - 1, 3), (LEVEL_TERMS, 6)] {
+        let (ann, eve) = (user(1), user(50));
+        let mut grid = TestGrid::new();
+        grid.rules = level;
+        set_staff(&mut grid, &[eve]);
+        let id = file(&mut grid, ann, "I cannot come.");
+        for _ in 0..2 {
+            write(&mut grid, eve, id, "This one too?").expect("staff");
+            write(&mut grid, ann, id, "yes").expect("her own");
+        }
+        set_status(&mut grid, eve, id, RequestStatus::Waiting).expect("staff");
+        write(&mut grid, ann, id, "yes").expect("her own");
+        // She cannot see the note, so her next message is a double click.
+        note(&mut grid, eve, id, "Two tickets").expect("staff");
+        write(&mut grid, ann, id, "yes").expect("her own");
+        let request = current_request(&mut grid, id);
+        assert_eq!(request.messages, stored);
+        assert_eq!(request.status == RequestStatus::Open, level == LEVEL_TERMS);
+    }
+}
+
+#[test]
+fn the_same_text_about_two_orders_is_two_requests() {
+    let mut grid = staffed(&[user(50)]);
+    for order in [1, 2, 2] {
+        let about = Some(About {
+            kind: AboutKind::Order,
+            id: Uuid::from_u128(order),
+            event_id: None,
+        });
+        let request = FileRequest {
+            about,
+            ..new_request("Please refund this.")
+        };
+        at_desk(&mut grid, user(1), request).expect("filed");
+    }
+    assert_eq!(requests(&mut grid).len(), 2);
 }
 
 #[test]

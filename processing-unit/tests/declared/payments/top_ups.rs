@@ -6,7 +6,7 @@ use processing_unit::payments::wallet::{
     self, EndPayment, PAYING_IN_MS, PAYMENTS_KEPT_MAX, PAYMENTS_OPEN_MAX, Payment, PaymentDetail,
     PaymentStage, QUOTES_MAX, Quote, Rate, TopUp,
 };
-use processing_unit::{Currency, LEVEL_ORDERS, UserId};
+use processing_unit::{Currency, LEVEL_ORDERS, LEVEL_TERMS, UserId};
 use uuid::Uuid;
 
 use crate::test_grid::{TestGrid, money, restored, user};
@@ -222,6 +222,18 @@ fn a_quote_that_a_payment_relies_on_stays() {
     assert!(refused.to_string().contains("end one"), "{refused}");
     end(&mut grid, ann, &last.expect("begun")).expect("hers");
     quote(&mut grid).expect("there is room again");
+}
+
+#[test]
+fn a_top_up_with_a_quote_that_has_ended_is_rejected_before_the_user_pays() {
+    let (ann, ended) = (user(1), Some(Uuid::from_u128(7)));
+    let mut grid = TestGrid::new();
+    let rejection = Rejection::Wallet(wallet::Rejection::QuoteEnded {});
+    assert_eq!(top_up(&mut grid, ann, ended), Err(rejection));
+    assert!(tasks(&mut grid, ann).is_empty());
+    let mut older = TestGrid::new();
+    older.rules = LEVEL_TERMS - 1;
+    top_up(&mut older, ann, ended).expect("older logs replay unchanged");
 }
 
 #[test]

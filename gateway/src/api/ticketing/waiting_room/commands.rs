@@ -24,9 +24,9 @@ use crate::protocol::waiting::{
     JOIN_QUEUE, OpenBody, QueueView, RateBody, RoomBody, RoomStateView,
 };
 
-/// Passes for the unsold seats unless the host says otherwise, in percent.
+/// The default limit of open passes, in percent of those that the unsold seats can serve.
 const OVERSUBSCRIPTION_PERCENT_DEFAULT: u32 = 100;
-/// How long a pass lasts unless the host says otherwise, in seconds.
+/// The default lifetime of a pass, in seconds.
 const PASS_SECONDS_DEFAULT: u64 = 600;
 
 pub(crate) fn calls() -> Vec<Call> {
@@ -79,7 +79,7 @@ async fn execute(
     }
 }
 
-/// A refusal with its stable code.
+/// Converts a rejection to the client's error.
 fn refused(rejection: &Rejection) -> Failure {
     let code = match rejection {
         Rejection::EventNotFound | Rejection::RoomNotFound | Rejection::NotInRoom => {
@@ -97,7 +97,7 @@ fn refused(rejection: &Rejection) -> Failure {
     Failure::new(code, rejection.to_string())
 }
 
-/// Makes a room before an event. Returns what the lottery is committed to.
+/// Creates an event's waiting room, and returns the lottery's commitment.
 async fn create(
     context: CallContext<'_>,
     event_id: Uuid,
@@ -233,8 +233,8 @@ async fn leave(context: CallContext<'_>, id: Uuid, (): ()) -> Result<Empty, Fail
     }
 }
 
-/// Refuses whoever would hold seats of an event that is known to have a room, and shows no pass for it. Where
-/// the room is not known yet, and for everything that a signature cannot say, the partition decides.
+/// Rejects a hold without a valid pass, if the event is known to have a room. The partition decides if the room is not known yet, and
+/// checks everything that a signature cannot prove.
 pub(crate) fn check_pass(
     context: CallContext<'_>,
     event_id: Uuid,

@@ -1,4 +1,4 @@
-//! Who waits on this node, with what they were told last.
+//! The users who wait on this node, and the last position sent to each.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,26 +18,26 @@ use crate::protocol::waiting::{Position, PositionData};
 
 /// Events that are remembered to have a waiting room.
 const ROOMS_CACHED_MAX: usize = 4_096;
-/// Whoever is near the front is told no more often than this...
+/// The minimum interval between position updates near the front of the queue.
 const TOLD_NEAR_MS: u64 = 900;
-/// ... whoever is farther away ...
+/// The interval in the middle of the queue.
 const TOLD_MIDDLE_MS: u64 = 5_000;
-/// ... and whoever is far away.
+/// The interval at the back of the queue.
 const TOLD_FAR_MS: u64 = 15_000;
-/// How often it is looked whether the pass of somebody who waits here is over.
+/// The interval between checks whether an admitted user's pass has ended.
 const PASS_LOOK_MS: u64 = 3_000;
-/// People of one room that a round tells; the others are told in the next.
+/// The most users of one room that a round notifies. The next round continues with the others.
 const TELLS_PER_ROUND_MAX: usize = 4_000;
 
-/// Whoever has fewer ahead is told every round.
+/// Users with fewer entries ahead are near the front.
 const NEAR_RANKS: u32 = 200;
-/// Whoever has fewer ahead is told every few rounds; the others less often.
+/// Users with fewer entries ahead are in the middle.
 const MIDDLE_RANKS: u32 = 2_000;
 
 /// A person's connection.
 pub(crate) type WaiterKey = (UserId, u64);
 
-/// The waiting rooms with somebody on this node.
+/// The waiting rooms that have users on this node.
 #[derive(Debug)]
 pub(crate) struct Lobby {
     rooms: Mutex<BTreeMap<EventId, Waiters>>,
@@ -49,7 +49,7 @@ pub(crate) struct Lobby {
 #[derive(Debug, Default)]
 struct Waiters {
     people: BTreeMap<WaiterKey, Waiter>,
-    /// Where the next round begins, so that everybody has their turn.
+    /// The start of the next round, so that every user gets a turn.
     next: Option<WaiterKey>,
 }
 
@@ -58,9 +58,9 @@ struct Waiter {
     mailbox: Arc<Mailbox>,
     /// Once it is known; it never changes while the entry waits.
     rank: Option<u32>,
-    /// The state and position told last, and when.
+    /// The state and position that were sent last, and when.
     notified: Option<(&'static str, Position, Instant)>,
-    /// The partition is to be asked how the entry stands.
+    /// Whether the entry's status must be read from the partition.
     is_unknown: bool,
     /// When it was asked last.
     asked: Option<Instant>,
@@ -86,7 +86,7 @@ impl Lobby {
         self.known.get(event_id).is_some()
     }
 
-    /// From now on the connection is told how the person stands in this room.
+    /// Subscribes a connection to its user's position in a room.
     pub(super) fn enter(&self, event_id: EventId, key: WaiterKey, mailbox: &Arc<Mailbox>) {
         let waiter = Waiter {
             mailbox: Arc::clone(mailbox),
@@ -103,7 +103,7 @@ impl Lobby {
             .insert(key, waiter);
     }
 
-    /// The connection is told nothing more of this room.
+    /// Unsubscribes a connection from a room.
     pub(super) fn exit(&self, event_id: EventId, key: WaiterKey) {
         let mut rooms = self.rooms.lock();
         if let Some(waiters) = rooms.get_mut(&event_id) {
@@ -114,7 +114,7 @@ impl Lobby {
         }
     }
 
-    /// None of the person's connections is told anything more of this room.
+    /// Unsubscribes all connections of a user from a room.
     pub(super) fn dismiss(&self, event_id: EventId, user: UserId) {
         let mut rooms = self.rooms.lock();
         if let Some(waiters) = rooms.get_mut(&event_id) {
@@ -122,7 +122,7 @@ impl Lobby {
         }
     }
 
-    /// The rooms with somebody here. An event that nobody could join is none, whoever claims to wait for it.
+    /// The rooms that have users on this node. An event without a joinable room is left out, even if a client claims to wait for it.
     pub(super) fn events(&self) -> Vec<EventId> {
         let events: Vec<EventId> = self.rooms.lock().keys().copied().collect();
         events
@@ -131,8 +131,8 @@ impl Lobby {
             .collect()
     }
 
-    /// Of whom the partition is to be asked, at most so many: those whose rank is not known though there is
-    /// one, those who have been admitted, and now and then those who have a pass, which may be over.
+    /// The users whose entries must be read from the partition, up to a limit: those whose rank exists but is unknown here, the newly
+    /// admitted, and periodically those whose pass may have ended.
     pub(super) fn due_for_lookup(
         &self,
         event_id: EventId,
@@ -159,8 +159,8 @@ impl Lobby {
         users
     }
 
-    /// Takes in what the partition said of these people, and tells those for whom that is news. Whoever is
-    /// neither waiting nor admitted any more is told so and leaves the lobby.
+    /// Records the partition's answers, and notifies the users whose status changed. A user who is no longer waiting or admitted is
+    /// notified and leaves the lobby.
     pub(super) fn answered(
         &self,
         event_id: EventId,
@@ -203,7 +203,7 @@ impl Lobby {
         }
     }
 
-    /// Tells those who wait where they are now, as far as it is their turn.
+    /// Sends their positions to the waiting users whose update is due.
     pub(super) fn notify(&self, event_id: EventId, marker: &Marker, now: Instant) {
         let mut rooms = self.rooms.lock();
         let Some(waiters) = rooms.get_mut(&event_id) else {
@@ -276,7 +276,7 @@ impl Waiter {
         self.mailbox.put(event_id, message);
     }
 
-    /// Tells where somebody is who waits; says whether there was something to tell.
+    /// Sends a waiting user's position, and returns whether there was an update.
     fn notify(&mut self, event_id: EventId, marker: &Marker, now: Instant) -> bool {
         let ahead = self.rank.map(|rank| marker.ahead(rank));
         let is_over = self.notified.is_some_and(|(state, ..)| state == "admitted");

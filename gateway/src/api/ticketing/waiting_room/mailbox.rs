@@ -1,4 +1,4 @@
-//! What waits to be told to one connection: the latest message of each room, nothing older.
+//! The pending messages of one connection: only the latest of each room.
 
 use std::collections::BTreeMap;
 use std::task::Waker;
@@ -11,7 +11,7 @@ use processing_unit::EventId;
 /// A connection's mailbox; the lobby writes, the connection's task reads.
 #[derive(Debug, Default)]
 pub(super) struct Mailbox {
-    /// Of the few events that the connection waits for.
+    /// By event. A connection waits for only a few.
     latest: Mutex<BTreeMap<EventId, Bytes>>,
     waker: AtomicWaker,
 }

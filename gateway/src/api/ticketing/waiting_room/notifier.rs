@@ -12,18 +12,18 @@ use super::lookup::{marker_of, query_room};
 use crate::failure::Failure;
 use crate::grid::Grid;
 
-/// How far apart the rounds are in which those who wait are told where they are.
+/// The interval between rounds of position updates, in ms.
 const QUEUE_ROUND_MS: u64 = 1_000;
 /// People of one room about whom a round asks the partition.
 const PLACES_PER_ROUND_MAX: usize = 10_000;
 
-/// Tells everybody who waits on this node, once a round, for as long as the gateway runs. A round costs the
-/// grid one question an event, and one for every thousand people whose entry has news.
+/// Notifies the users who wait on this node, once a round, until the gateway stops. A round costs one query per event, and one per
+/// thousand users whose entry has changed.
 pub(crate) async fn send_positions(grid: &Grid, lobby: &Lobby, signer: &TicketSigner) {
     loop {
         tokio::time::sleep(Duration::from_millis(QUEUE_ROUND_MS)).await;
         for event_id in lobby.events() {
-            // What one round misses the next one tells.
+            // The next round makes up for a failed one.
             if let Err(failure) = round(grid, lobby, signer, event_id).await {
                 tracing::debug!(%event_id, ?failure, "a waiting room cannot be looked at");
             }

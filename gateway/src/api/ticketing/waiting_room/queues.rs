@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::lobby::{Lobby, WaiterKey};
 use super::mailbox::Mailbox;
 
-/// Rooms whose news one connection gets at a time.
+/// The most rooms that one connection is subscribed to.
 const QUEUES_PER_CONNECTION_MAX: usize = 8;
 
 #[derive(Debug, Default)]
@@ -22,8 +22,8 @@ pub(crate) struct Queues {
 }
 
 impl Queues {
-    /// From now on the connection is told how its person stands in this room. With too many rooms the first
-    /// one by id gives way; its place in the queue stays.
+    /// Subscribes the connection to its user's position in a room. At the limit, the room with the lowest ID is unsubscribed; the user
+    /// keeps their place in its queue.
     pub(crate) fn enter(&mut self, lobby: &Lobby, event_id: Uuid, key: WaiterKey) {
         if self.events.len() >= QUEUES_PER_CONNECTION_MAX
             && !self.events.contains(&EventId(event_id))
@@ -36,7 +36,7 @@ impl Queues {
         lobby.enter(EventId(event_id), key, mailbox);
     }
 
-    /// Says whom to wake. To be called before [`Self::take`].
+    /// Registers the task to wake. Call it before [`Self::take`].
     pub(crate) fn register(&self, waker: &Waker) {
         if let Some(mailbox) = &self.mailbox {
             mailbox.register(waker);

@@ -16,7 +16,7 @@ pub(super) fn position(ahead: Option<u32>, room: Option<&RoomView>) -> Position 
     }
 }
 
-/// What an entry's state is called, given the room where that is known.
+/// The name of an entry's state, which depends on the room if that is known.
 pub(super) fn state_of(place: &PlaceView, room: Option<&RoomView>) -> &'static str {
     match place.standing {
         EntryStatus::Admitted { .. } => "admitted",
@@ -28,7 +28,7 @@ pub(super) fn state_of(place: &PlaceView, room: Option<&RoomView>) -> &'static s
     }
 }
 
-/// The state of somebody who waits.
+/// The name of a waiting entry's state.
 pub(super) fn waiting_state(room: Option<&RoomView>, rank: Option<u32>) -> &'static str {
     match room {
         Some(room) if room.unsold == 0 => "sold_out",

@@ -29,7 +29,7 @@ const LEAST: [(&str, i64); 23] = [
     ("USD", 50),
 ];
 
-/// How many of our smallest units one step is that Stripe can charge: of dinars it takes hundredths only.
+/// The smallest step that Stripe can charge, in our minor units. It takes dinars only to the hundredth.
 fn step(currency: Currency) -> i64 {
     match currency.minor_digits() {
         3 => 10,
@@ -37,7 +37,7 @@ fn step(currency: Currency) -> i64 {
     }
 }
 
-/// How many of Stripe's units are one of ours. These have no smaller unit any more, and are written as if they had.
+/// Stripe's units per minor unit. These currencies no longer have subunits, but Stripe writes them as if they had.
 fn units(currency: Currency) -> i64 {
     match currency.code() {
         "ISK" | "UGX" => 100,

@@ -36,7 +36,7 @@ fn capture_and_release(reference: &str) -> [Task; 2] {
     ]
 }
 
-/// As the provider tells of a payment that was opened as a hold.
+/// The provider's response for a payment that was opened as a hold.
 fn marked((status, mut answer): (u16, Value)) -> (u16, Value) {
     answer["metadata"] = json!({"hold": "card"});
     (status, answer)

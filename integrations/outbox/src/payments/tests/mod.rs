@@ -64,7 +64,7 @@ async fn serve(
     (status, [("retry-after", "0")], body)
 }
 
-/// An outside service on this machine, and the house's providers, which ask it.
+/// A local mock service, and providers that are configured to use it.
 struct Scene {
     service: Arc<Service>,
     providers: Providers,
@@ -76,7 +76,7 @@ impl Scene {
         Self::with(None, |_| ()).await
     }
 
-    /// One where the shop gives receipts, and whatever else is set.
+    /// A scene whose shop issues receipts, with further settings.
     async fn with(
         receipts: Option<ReceiptSettings>,
         set: impl FnOnce(&mut PaymentSettings),
@@ -121,7 +121,7 @@ impl Scene {
         }
     }
 
-    /// Attempts a task against these answers, and returns what was asked for them.
+    /// Attempts a task against these responses, and returns the requests that were sent.
     async fn attempt(
         &self,
         task: &Task,
@@ -144,7 +144,7 @@ impl Scene {
         self.exchange(answers, asking).await
     }
 
-    /// Does something that is answered so, and returns what was asked for that.
+    /// Runs a call against these responses, and returns the requests that were sent.
     async fn exchange<T: Debug>(
         &self,
         answers: &[(u16, Value)],
@@ -167,7 +167,7 @@ fn a_try(job_key: u128) -> JobAttempt {
     }
 }
 
-/// What comes of a payment of ours, by the numbers of [`a_try`] and [`open`].
+/// The owner of the payment with the IDs of [`a_try`] and [`open`].
 fn ours() -> PaymentOwner {
     PaymentOwner {
         entity: Uuid::from_u128(1),

@@ -74,7 +74,7 @@ async fn of_many_news_at_once_two_have_the_list_read() {
         let others = futures_util::future::join_all(others);
         tokio::join!(first, others)
     };
-    // The second for what has happened while the first was read.
+    // The second request covers changes made while the first was read.
     let answers = [(200, changes), (200, json!({"payments": []}))];
     let (concerned, came) = scene.exchange(&answers, asking).await;
     assert_eq!(concerned.0, Some(vec![ours()]));

@@ -31,7 +31,7 @@ pub(super) fn intent(status: &str) -> (u16, Value) {
     )
 }
 
-/// A refund, of an errand of ours where it has one.
+/// A refund, with the key of the outbox job that ordered it, if any.
 fn sent_back(id: &str, status: &str, job_key: Option<u128>) -> Value {
     let metadata = job_key.map_or(
         json!({}),
@@ -95,7 +95,7 @@ async fn stripe_opens_a_session_for_what_is_bought() {
     assert_eq!(ways, ["card", "ideal"]);
     assert_eq!(field("expires_at"), None, "it may be paid all day");
 
-    // A repetition is the same to the letter, or Stripe refuses it.
+    // A retry must be identical, or Stripe rejects it.
     let now_ms = jiff::Timestamp::now().as_millisecond().unsigned_abs();
     let until = Timestamp::from_millis(now_ms + 600_000);
     let timely = open_until("EUR", Some(until));
@@ -136,7 +136,7 @@ async fn what_stripe_says_of_a_session_is_understood() {
         assert_eq!(attempt, expected, "{status} {payment_status}");
         assert_eq!(lines(&came), ["GET /v1/checkout/sessions/cs_test_a1"]);
     }
-    // Its time is over: we end it ourselves. Somebody may pay just then.
+    // The page is overdue, so the grid closes it. The user may pay at that moment.
     let not_open = (
         400,
         stripe_error("invalid_request_error", "resource_missing"),
@@ -190,7 +190,7 @@ async fn banks_that_take_days_are_told_of_once() {
             done(TaskResult::Declined),
         ),
         (promised(9_000), "succeeded", done(TaskResult::Paid)),
-        // Whoever watches it says so.
+        // The `Watch` job reports that.
         (look(REFERENCE), "processing", done(TaskResult::NotYet)),
     ] {
         let answers = [complete.clone(), intent(status)];
@@ -272,7 +272,7 @@ async fn stripe_sends_money_back_once() {
         came[2].body
     );
     for (status, job_key, expected) in [
-        // An earlier try has done it, and nobody heard the answer.
+        // An earlier attempt succeeded, and its response was lost.
         ("succeeded", 2, TaskResult::Paid),
         ("failed", 2, TaskResult::Declined),
         ("succeeded", 9, TaskResult::Paid),
@@ -282,7 +282,7 @@ async fn stripe_sends_money_back_once() {
         let (attempt, _) = scene.attempt(&task, &[paid.clone(), known]).await;
         assert_eq!(attempt, done(expected), "{status} of {job_key}");
     }
-    // Somebody sends it again after it has failed.
+    // Staff send it again after it has failed.
     let known = list(&json!([sent_back("re_1", "failed", Some(9))]));
     let made = (200, sent_back("re_2", "succeeded", Some(2)));
     let (attempt, came) = scene.attempt(&task, &[paid.clone(), known, made]).await;
@@ -314,7 +314,7 @@ async fn half_of_a_dinar_goes_back_rounded_up() {
     assert!(came[2].body.contains("&amount=2630&"), "{}", came[2].body);
     let too_fine = scene.providers.can_charge(money("KWD", 5_255));
     assert!(too_fine.is_err_and(|why| why.contains("5.250 KWD")));
-    // Not by way of anybody here.
+    // No configured provider takes this currency.
     assert_eq!(scene.providers.can_charge(money("JPY", 1)), Ok(()));
 }
 
@@ -388,7 +388,7 @@ async fn news_without_a_name_are_looked_into_once() {
     assert_eq!(found, (Some(vec![ours()]), 1));
     let created = webhook("charge.dispute.created", "pi_1");
     assert_eq!(concerned(created, &[]).await, (Some(vec![ours()]), 0));
-    // What the grid has ordered itself is no news to it.
+    // A refund that the grid ordered itself is not reported.
     let own = list(&json!([sent_back("re_1", "succeeded", Some(2))]));
     let refunded = webhook("charge.refunded", "pi_1");
     assert_eq!(

@@ -11,7 +11,7 @@ fn list(items: &Value) -> (u16, Value) {
     (200, json!({"type": "list", "items": items}))
 }
 
-/// A refund, of an errand of ours where it has one.
+/// A refund, with the key of the outbox job that ordered it, if any.
 fn sent_back(status: &str, job_key: Option<u128>, reason: Option<&str>) -> Value {
     let mut refund = json!({
         "id": "r1", "status": status, "payment_id": "p1", "amount": {"value": "50.00", "currency": "RUB"},
@@ -137,7 +137,7 @@ async fn yookassa_sends_money_back_once() {
     let (attempt, came) = scene.attempt(&task, &[list(&json!([made.clone()]))]).await;
     assert_eq!((attempt, came.len()), (done(TaskResult::Paid), 1));
 
-    // Beyond what the shop has taken that day: the same errand has its answer, another one is a new try.
+    // The refund exceeds the shop's takings of that day. The same job gets that result, and another job makes a new attempt.
     let none = |job_key| sent_back("canceled", Some(job_key), Some("insufficient_funds"));
     let answers = [list(&json!([])), (200, none(2))];
     let (attempt, _) = scene.attempt(&task, &answers).await;

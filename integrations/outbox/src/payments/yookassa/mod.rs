@@ -31,14 +31,14 @@ use crate::payments::providers::{
 
 /// The longest description, in characters.
 const DESCRIPTION_CHARS_MAX: usize = 128;
-/// How much it is asked, in requests a second: its documents name no number, and it says when it is too much.
+/// The request rates, per second. YooKassa documents no limit, and responds with an error if they are too high.
 const LIMITS: Limits = Limits {
     account: 50.0,
     endpoint: 25.0,
 };
-/// A list comes in pages of a hundred, the newest first. So many are read of one.
+/// The most pages that are read of a list. A page has 100 items, newest first.
 const PAGES_MAX: usize = 100;
-/// And so many of open payments, which are asked for again and again.
+/// The same limit for the list of open payments, which is polled repeatedly.
 const PAGES_OF_ROLL_MAX: usize = 20;
 /// The way of paying that holds money long enough.
 const CARD: &str = "bank_card";
@@ -47,7 +47,7 @@ const CARD: &str = "bank_card";
 #[derive(Clone, Debug)]
 pub(crate) struct YooKassa {
     service: Service,
-    /// What people pay with where seats cannot wait.
+    /// The payment method to use when the seats cannot wait for a slow one.
     way: Option<String>,
     receipts: Option<ReceiptSettings>,
 }
@@ -143,7 +143,7 @@ impl Refund {
         })
     }
 
-    /// The grid's own number, where it ordered it: the first word, before that of the errand.
+    /// The grid's ID of a refund that it ordered: the first word, before the job's key.
     fn refund_id(&self) -> Option<Uuid> {
         Uuid::try_parse(self.description.split_whitespace().next()?).ok()
     }
@@ -209,12 +209,12 @@ impl YooKassa {
         self.service.host()
     }
 
-    /// Whether it is told the buyer's address.
+    /// Whether the shop issues receipts, and so needs the buyer's address.
     pub(crate) fn gives_receipts(&self) -> bool {
         self.receipts.is_some()
     }
 
-    /// Whether a second receipt is due when what was paid for takes place.
+    /// Whether a second receipt is due when a prepaid service is delivered.
     pub(crate) fn owes_receipt(&self) -> bool {
         let mut receipts = self.receipts.iter();
         receipts.any(ReceiptSettings::is_prepaid)
@@ -241,7 +241,7 @@ impl YooKassa {
         self.service.call_json(endpoint, request, body).await
     }
 
-    /// What a list has, the newest first, up to so many pages.
+    /// Reads a list, newest first, up to a number of pages.
     async fn list<T: DeserializeOwned>(
         &self,
         endpoint: &'static str,
@@ -315,7 +315,7 @@ impl YooKassa {
         Ok(())
     }
 
-    /// How far each payment is that was opened since a time in seconds.
+    /// The status of each payment opened since a time in seconds.
     pub(crate) async fn roll(
         &self,
         since_s: i64,
@@ -353,7 +353,7 @@ impl YooKassa {
         let mut own_failed = None;
         for refund in known {
             match refund.back()? {
-                // To another errand it is no answer: that one is a new try.
+                // For a different job this is no result: that job makes a new attempt.
                 back @ (RefundStatus::Refused | RefundStatus::NoFunds)
                     if refund.is_of(mark.job_key) =>
                 {
@@ -394,7 +394,7 @@ impl YooKassa {
         refunds.collect()
     }
 
-    /// Gives the receipt that is due when what was paid for beforehand takes place. Returns whether the till took it.
+    /// Issues the final receipt for a prepaid service. Returns whether the cash register accepted it.
     pub(crate) async fn settle(
         &self,
         (mark, reference): (PaymentIds<'_>, &str),
@@ -415,7 +415,7 @@ impl YooKassa {
         }
     }
 
-    /// What has happened since a time in seconds that the grid may not know of.
+    /// The changes since a time in seconds that the grid may have missed.
     pub(crate) async fn changes(&self, since_s: i64) -> Result<Vec<Change>, RequestError> {
         let filter = format!("created_at.gte={}", moment(since_s));
         let refunds: Vec<Refund> = self.list("refunds", &filter, PAGES_MAX).await?;
@@ -436,7 +436,7 @@ impl YooKassa {
             .any(Refund::is_update))
     }
 
-    /// Whose payment it is; nobody's here where it is of another house or grid that has the same shop.
+    /// The owner of a payment. There is none if another grid that uses the same shop opened it.
     pub(crate) async fn whose(
         &self,
         reference: &str,

@@ -10,7 +10,7 @@ use tokio::net::{TcpListener, TcpStream};
 const LINE_BYTES_MAX: u64 = 8_192;
 /// The largest mail, in bytes.
 const MAIL_BYTES_MAX: usize = 20 << 20;
-/// Whoever says nothing for so long is let go.
+/// The idle timeout of a connection.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// Takes mails until the program ends.
