@@ -6,7 +6,7 @@ import { attempt } from "./forms.js";
 import { t } from "./language.js";
 import { show as money } from "./money.js";
 import { at, make, sayForNow, show } from "./page.js";
-import { seatName } from "./paying.js";
+import { eventSeatName, learnRows } from "./paying.js";
 import { when } from "./times.js";
 import { showLink } from "./transfer.js";
 
@@ -15,25 +15,27 @@ const ENDED_SHOWN_MAX = 5;
 
 /** @type {Record<OwnGift["state"], [kind: string, text: string]>} */
 const STATES = {
-  offered: ["", t("Not accepted yet")],
+  offered: ["", t("Pending")],
   taking: ["", t("Being transferred")],
   accepted: ["good", t("Accepted")],
-  declined: ["muted", t("Not wanted")],
-  withdrawn: ["muted", t("Offer withdrawn")],
-  lapsed: ["muted", t("Not accepted in time")],
-  failed: ["bad", t("Could not be transferred")],
+  declined: ["muted", t("Declined")],
+  withdrawn: ["muted", t("Transfer cancelled")],
+  lapsed: ["muted", t("Expired")],
+  failed: ["bad", t("Transfer failed")],
 };
 
 /** @param {OwnGift} gift */
 export const isOpen = ({ state }) => state === "offered" || state === "taking";
 
 /** @param {Pick<OwnGift, "ticket" | "money">} gift */
-export const giftName = (gift) => (gift.ticket ? seatName(gift.ticket.seat) : gift.money ? money(gift.money) : "");
+export const giftName = (gift) => (gift.ticket ? eventSeatName(gift.ticket.event_id, gift.ticket.seat) : gift.money ? money(gift.money) : "");
 
 /** @param {Spacegrid} client @returns {Promise<Offer[]>} */
 export async function offersOf(client) {
   /** @type {{gifts: OwnGift[]}} */
   const { gifts } = await client.get("/v1/gifts");
+  const shown = [...gifts.filter(isOpen), ...gifts.filter((gift) => !isOpen(gift)).slice(0, ENDED_SHOWN_MAX)];
+  await Promise.all([...new Set(shown.flatMap((gift) => gift.ticket?.event_id ?? []))].map(learnRows));
   return gifts.map((gift) => ({ client, gift }));
 }
 
@@ -43,13 +45,13 @@ function row({ client, gift }, onChange) {
   const withdraw = async () => {
     // Where it is refused, somebody has just accepted: the list is to say so.
     await client.post("/v1/gifts/withdraw", { gift_id: gift.gift_id }).finally(onChange);
-    sayForNow(at("offers-said"), "good", t("Withdrawn. It is yours again."));
+    sayForNow(at("offers-said"), "good", t("The transfer has been cancelled."));
   };
   const buttons = make(
     "div",
     { class: "row wrap note" },
-    gift.link ? make("button", { type: "button", click: () => void showLink(gift, giftName(gift)) }, t("Show the link")) : null,
-    make("button", { type: "button", class: "withdraw", "data-person": "click", click: () => void attempt(at("offers-said"), withdraw) }, t("Withdraw the offer")),
+    gift.link ? make("button", { type: "button", click: () => void showLink(gift, giftName(gift)) }, t("Show link")) : null,
+    make("button", { type: "button", class: "withdraw", "data-person": "click", click: () => void attempt(at("offers-said"), withdraw) }, t("Cancel transfer")),
   );
   const isOffered = gift.state === "offered";
   return make(
@@ -58,7 +60,7 @@ function row({ client, gift }, onChange) {
     make("strong", {}, giftName(gift)),
     make("span", { class: `badge ${kind}` }, text),
     make("span", { class: "hint note" }, gift.to_mail ?? (isOffered ? t("By link") : "")),
-    isOffered ? make("span", { class: "hint note" }, t("Can be accepted until {time}", { time: when(gift.until) })) : null,
+    isOffered ? make("span", { class: "hint note" }, t("Accept by {time}", { time: when(gift.until) })) : null,
     isOffered ? buttons : null,
   );
 }

@@ -7,7 +7,7 @@ import { at, failureText, grid, make, say } from "./page.js";
 import { aboutText, KINDS, nameOf } from "./about.js";
 import { bytesOf, lengthText } from "./chat.js";
 import { show as money } from "./money.js";
-import { seatName } from "./paying.js";
+import { eventSeatName, learnRows } from "./paying.js";
 import { newKey } from "./spacegrid.js";
 import { dayHere } from "./times.js";
 
@@ -70,11 +70,11 @@ export class Asking {
     const day = (/** @type {string} */ time) => dayHere(time, grid.serverNow());
     /** @type {[string, Choice[]][]} */
     const groups = [
-      [t("Tickets"), tickets.items.map(({ ticket_id: id, event_id, seat }) => ({ about: { kind: "ticket", id, event_id }, text: nameOf("events", event_id).then((name) => `${name}: ${seatName(seat)}`) }))],
+      [t("Tickets"), tickets.items.map(({ ticket_id: id, event_id, seat }) => ({ about: { kind: "ticket", id, event_id }, text: Promise.all([nameOf("events", event_id), learnRows(event_id)]).then(([name]) => `${name}: ${eventSeatName(event_id, seat)}`) }))],
       [t("Orders"), own.orders.map(({ order_id: id, event_id, total, ordered_at }) => ({ about: { kind: "order", id, event_id }, text: nameOf("events", event_id).then((name) => `${name}: ${money(total)}, ${day(ordered_at)}`) }))],
       [t("Auctions"), auctions.map((id) => ({ about: { kind: "auction", id }, text: nameOf("auctions", id) }))],
       [t("Payments"), [
-        ...own.payments.map((payment) => ({ about: /** @type {About} */ ({ kind: "payment", id: payment.payment_id }), text: t("{money}, under way", { money: money(payment.money) }) })),
+        ...own.payments.map((payment) => ({ about: /** @type {About} */ ({ kind: "payment", id: payment.payment_id }), text: t("{money}, pending", { money: money(payment.money) }) })),
         ...own.wallets.flatMap(({ newest }) => newest).map((entry) => ({ about: /** @type {About} */ ({ kind: "payment", id: entry.movement_id }), text: `${money(entry.change)}, ${day(entry.at)}` })),
       ]],
     ];
@@ -124,7 +124,7 @@ export class Asking {
   async _file() {
     const text = at("question").value.trim();
     if (text === "") {
-      say(at("asked"), "error", t("Write what you want to know."));
+      say(at("asked"), "error", t("Please enter your question."));
       at("question").focus();
       return;
     }
