@@ -295,7 +295,7 @@ impl<'a> Hall<'a> {
         let name = name.or_else(|| (!self.has_sections).then(|| ONLY_SECTION.to_owned()));
         let name = name.filter(|name| !name.is_empty());
         let name = name.ok_or_else(|| ("section", "must not be empty".to_owned()))?;
-        let name = self.spelling(name);
+        let name = self.spelling(&name);
         let section = self.draft.section(&name).map_err(|why| ("section", why))?;
         let category = self.category(line, section).map_err(|why| ("price", why))?;
         self.categories.entry(section).or_default().extend(category);
@@ -423,12 +423,12 @@ impl<'a> Hall<'a> {
     }
 
     /// The first spelling of a section's name. Spellings that differ only in case and spaces are one section.
-    fn spelling(&mut self, name: String) -> String {
+    fn spelling(&mut self, name: &str) -> String {
         let key = name.to_lowercase().split_whitespace().collect();
         let first = self
             .sections
             .entry(key)
-            .or_insert_with(|| name.clone())
+            .or_insert_with(|| name.to_owned())
             .clone();
         if first != name {
             self.draft

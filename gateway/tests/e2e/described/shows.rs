@@ -30,6 +30,8 @@ pub(super) fn has_address(address: &str) -> bool {
         "/v1/orders/prices",
         "/v1/orders/choose-prices",
         "/v1/orders/invoice",
+        "/v1/orders/refund",
+        "/v1/tickets/return-terms",
         ORDERS_PAGE,
     ];
     ours.iter().any(|start| address.starts_with(start))
