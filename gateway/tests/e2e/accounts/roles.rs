@@ -281,6 +281,9 @@ impl About<'_> {
             "event_office" | "event_figures" | "find_orders" => json!({}),
             "retry_refunds" | "send_tickets" => json!({"order_id": self.order}),
             "settle_refund" => json!({"order_id": self.order, "refund_id": NOTHING}),
+            "refund_order" => {
+                json!({"order_id": self.order, "money": {"amount": "1.00", "currency": "EUR"}})
+            }
             "set_time_zone" | "cancel_event" | "event_orders" => json!({}),
             "create_waiting_room" | "rate_waiting_room" => json!({"rate_per_minute": 60}),
             "open_waiting_room" | "pause_waiting_room" | "resume_waiting_room" => json!({}),
