@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_contains_a_text_is_found_and_little_else() {
+    fn every_title_that_contains_a_text_is_found_and_little_else() {
         let titles: Vec<String> = (0..3_000)
             .map(|number| format!("Lot {number}: Große VASE"))
             .collect();
@@ -290,8 +290,8 @@ mod tests {
             "vases",
             "vase lot",
         ] {
-            let folded = part.to_lowercase();
-            let fits = |title: &String| title.to_lowercase().contains(&folded);
+            let folded = fold(part);
+            let fits = |title: &String| fold(title).contains(&folded);
             let wanted: BTreeSet<usize> = titles
                 .iter()
                 .enumerate()
