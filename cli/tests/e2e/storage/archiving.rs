@@ -15,7 +15,7 @@ const HOST: u128 = 9;
 async fn sold_event(grid: &Grid) -> (String, Value) {
     let now = Timestamp::now();
     let body = json!({
-        "name": "Last night", "currency": "EUR", "max_seats_per_buyer": 4, "time_zone": "Asia/Tokyo",
+        "name": "Last nïght", "currency": "EUR", "max_seats_per_buyer": 4, "time_zone": "Asia/Tokyo",
         "on_sale_at": now - SignedDuration::from_hours(1), "starts_at": now + SignedDuration::from_secs(4),
         "sections": [{"name": "A", "price": "20.00", "rows": [{"name": "1", "seats": 5}]}],
     });

@@ -171,10 +171,14 @@ fn truncate<T>(items: &mut Vec<T>, room: &mut usize) {
     *room -= items.len();
 }
 
-/// The same filter as in [`tables::listed`].
+/// The same filter as for the entities in memory.
 fn matches_filter(listing: &Listing, listed: &Listed) -> bool {
-    let wanted = listing.text.as_deref().unwrap_or_default().to_lowercase();
-    let has_text = |text: &String| text.to_lowercase().contains(&wanted);
+    let normal = match listed {
+        Listed::Event(..) => processing_unit::fold,
+        Listed::Auction(_) => str::to_lowercase,
+    };
+    let wanted = normal(listing.text.as_deref().unwrap_or_default());
+    let has_text = |text: &String| normal(text).contains(&wanted);
     match listed {
         Listed::Event(event, _) => [&event.name, &event.artist, &event.venue]
             .into_iter()

@@ -185,8 +185,8 @@ pub(super) async fn holdings(
 /// A pack that may belong in a list.
 pub(super) struct Candidate {
     pub(super) listed: Sealed,
-    /// False if the entity has no row in `events` or `auctions`, so that SQL could not apply the filter. That is the case in a
-    /// new database into which only the packs were copied.
+    /// False if SQL could not apply the whole filter: for events, and for an auction without a row in `auctions`. Rows are missing
+    /// in a new database into which only the packs were copied.
     pub(super) is_filtered: bool,
 }
 
@@ -197,13 +197,14 @@ pub(super) async fn listed(
     (after, limit): (Option<Uuid>, u32),
 ) -> Result<Vec<Candidate>, WriterFailure> {
     let query = sqlx::query_as(match listing.kind {
+        // SQL cannot fold text as the grid does, so it only drops events whose texts are plain ASCII.
         Kind::Event => {
-            "SELECT entity, digest, listed, event_id IS NOT NULL
+            "SELECT entity, digest, listed, false
              FROM archived JOIN packs USING (entity, digest) LEFT JOIN events ON event_id = entity
              WHERE entity > $1 AND kind = 'event' AND $4::text IS NULL AND $5::text IS NULL
                    AND (event_id IS NULL
-                        OR greatest(strpos(lower(name), lower($3)), strpos(lower(artist), lower($3)),
-                                    strpos(lower(venue), lower($3))) > 0)
+                        OR concat_ws('|', name, artist, venue) ~ '[^ -_a-~]|  '
+                        OR strpos(lower(concat_ws('|', name, artist, venue) COLLATE \"C\"), $3) > 0)
              ORDER BY entity LIMIT $2"
         }
         Kind::Auction => {
@@ -224,10 +225,15 @@ pub(super) async fn listed(
     });
     // PostgreSQL rejects NUL in text, so stored text has U+FFFD in its place.
     let storable = |text: &str| text.replace('\0', "\u{fffd}");
+    let text = listing.text.as_deref().unwrap_or_default();
+    let text = match listing.kind {
+        Kind::Event => processing_unit::fold(text),
+        Kind::Auction => storable(text),
+    };
     let query = query
         .bind(after.unwrap_or_default())
         .bind(i64::from(limit))
-        .bind(storable(listing.text.as_deref().unwrap_or_default()))
+        .bind(text)
         .bind(listing.category.as_deref().map(storable))
         .bind(status);
     let rows = with_connection(shared, async |connection| query.fetch_all(connection).await);
