@@ -474,7 +474,8 @@ impl Domain for OrderSpace {
             for Named(order) in event.orders.iter() {
                 page.add(|| Record::Order(order.clone()));
             }
-            for (version, terms) in (0..).zip(event.rules.0.past_terms.iter()) {
+            let versions = (0..).zip(event.rules.0.past_terms.iter());
+            for (version, terms) in versions.filter(|(_, terms)| !terms.lacks_record) {
                 page.add(|| Record::OrderTerms(terms.record(*event_id, version)));
             }
         }

@@ -44,6 +44,10 @@ pub(crate) struct Terms {
     /// They apply to the orders of this version and of all earlier ones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     deadlines: Vec<Deadline>,
+    /// The upgrade to [`LEVEL_TERMS`] adds no rows to SQL. Its version equals the event's own settings, which reports use instead,
+    /// so it gets its record with the next edit.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) lacks_record: bool,
 }
 
 /// The right to a refund of `percent` of a ticket's price, up to and including `until`.
@@ -94,6 +98,7 @@ impl OrderSpace {
             tax: file.billing.tax,
             share: file.share,
             deadlines: best_deadlines(deadlines.collect()),
+            lacks_record: false,
         })
     }
 
@@ -201,23 +206,28 @@ impl OrderSpace {
         let is_new_version = self.has_order_at_current_terms(event_id);
         let version = self.terms_version(event_id);
         let past = &mut self.event_mut(event_id).rules.0.past_terms;
-        let last = usize::from(version).checked_sub(1);
-        let last = last.filter(|_| !is_new_version);
-        let (removed, added) = match last.and_then(|last| past.get_mut(last)) {
-            Some(last) => {
-                let removed = weigh(last);
+        let (mut removed, mut added) = (0, 0);
+        if let Some(previous) = version.checked_sub(1)
+            && let Some(last) = past.get_mut(previous.into())
+        {
+            removed = weigh(last);
+            if std::mem::take(&mut last.lacks_record) {
+                context.emit(Change::TermsReplaced(last.record(event_id, previous)));
+            }
+            if !is_new_version {
                 last.deadlines.append(&mut terms.deadlines);
                 last.prune(now);
-                (removed, weigh(last))
             }
-            None => {
-                terms.prune(now);
+            added = weigh(last);
+        }
+        if is_new_version || version == 0 {
+            terms.prune(now);
+            if !terms.lacks_record {
                 context.emit(Change::TermsReplaced(terms.record(event_id, version)));
-                let added = weigh(&terms);
-                past.push(terms);
-                (0, added)
             }
-        };
+            added += weigh(&terms);
+            past.push(terms);
+        }
         if let Some(index) = self.indexes.get_mut(&event_id) {
             index.bytes = index.bytes + added - removed;
         }
@@ -233,8 +243,11 @@ impl OrderSpace {
         });
         let open: Vec<_> = moved.filter(|(_, until)| context.now() < until.0).collect();
         for (event_id, until) in open {
-            let before = TermsBefore(event_id, self.current_terms(events, event_id));
-            self.keep_terms_with_full_refund(context, before, until);
+            let terms = self.current_terms(events, event_id).map(|terms| Terms {
+                lacks_record: true,
+                ..terms
+            });
+            self.keep_terms_with_full_refund(context, TermsBefore(event_id, terms), until);
         }
     }
 }

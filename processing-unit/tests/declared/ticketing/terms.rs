@@ -1,10 +1,10 @@
 //! An order keeps its terms through edits and upgrades; holders are notified and can use their rights; invoices are corrected.
 
-use grid_core::Timestamp;
+use grid_core::{Slot, Timestamp};
 use processing_unit::accounts::gift::{self, GiftState, Given, GivenTicket, Take};
 use processing_unit::accounts::person::MailKind;
 use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::Answer;
+use processing_unit::domains::{Answer, Record};
 use processing_unit::payments::payment::{
     DisputeState, Disputed, Gone, SentBack, SentBackState, TaskResult,
 };
@@ -115,6 +115,15 @@ fn assert_rejected(result: Result<Value, String>, reason: &str) {
     assert!(rejection.contains(reason), "{rejection}");
 }
 
+fn terms_records(grid: &mut TestGrid) -> usize {
+    let partition = grid.layout.partition_of(EVENT.0);
+    let domains = grid.state(partition).space().domains();
+    let records = domains.records(Slot::of(EVENT.0)).into_iter();
+    records
+        .filter(|record| matches!(record, Record::OrderTerms(_)))
+        .count()
+}
+
 #[test]
 fn orders_from_before_the_upgrade_keep_the_terms_in_force_at_the_upgrade() {
     let mut hall = hall_at(LEVEL_TERMS - 1);
@@ -129,7 +138,9 @@ fn orders_from_before_the_upgrade_keep_the_terms_in_force_at_the_upgrade() {
     hall.0.rules = LEVEL_TERMS;
     let new = hall.buy(user(3), &["A-1-3"]);
     assert_eq!(hall.return_all(user(3), &new), Ok(euros(25)));
+    assert_eq!(terms_records(&mut hall.0), 0, "the upgrade adds no rows");
     hall.set_policy(&[]);
+    assert_eq!(terms_records(&mut hall.0), 2);
     hall.edit_as_manager(json!({"share": {"fee": euros(3)}}));
     hall.restart();
     assert_eq!(hall.settlement()["fees"], euros(2));
