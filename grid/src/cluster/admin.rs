@@ -235,6 +235,21 @@ async fn prepare_connected(
     }
 }
 
+/// The newest feature level of any member. A node that has just restarted with a newer build may not have announced its level
+/// yet, so this waits up to [`CONNECT_WAIT`] for the members to agree. `None` without a map.
+async fn announced_newest_level(components: &Components, meta: &Member) -> Option<u16> {
+    let until = monotonic_now() + CONNECT_WAIT;
+    loop {
+        let map = present(meta)?;
+        let newest = map.newest_feature_level();
+        let agree = map.members().all(|(_, entry)| entry.rules == newest);
+        if (agree && newest >= components.info.rules) || monotonic_now() >= until {
+            return Some(newest);
+        }
+        tokio::time::sleep(CONNECT_PAUSE).await;
+    }
+}
+
 /// Handles an admin request on the meta leader. Other nodes reply `NotLeader`.
 pub(super) async fn administer(components: &Arc<Components>, request: AdminRequest) -> AdminReply {
     let Some(meta) = components.held.meta() else {
@@ -261,7 +276,9 @@ pub(super) async fn administer(components: &Arc<Components>, request: AdminReque
             }))
         }
         AdminRequest::FollowNewest => {
-            let rules = map.newest_feature_level();
+            let Some(rules) = announced_newest_level(components, &meta).await else {
+                return AdminReply::NotLeader(None);
+            };
             let command = MapCommand::Follow { rules };
             match execute_meta(components, &command, monotonic_now() + ORDER_WAIT).await {
                 Ok(decided) => AdminReply::Followed(decided.map(|_| rules)),
