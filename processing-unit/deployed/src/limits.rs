@@ -67,8 +67,8 @@ pub const OPEN_MESSAGES_MAX: u32 = 512;
 /// A unit's undelivered webhooks in one partition.
 pub const OPEN_WEBHOOKS_MAX: u32 = 512;
 
-/// The fuel per ms that a unit's commands may use in one partition, and likewise its queries on one replica. This is a
-/// third to two thirds of a core.
+/// The fuel per ms that a unit's commands may use in one partition, and likewise its queries on one replica. This is
+/// less than two thirds of a core.
 pub const CALLS_FUEL_PER_MS: u64 = 100_000;
 /// A command's fuel beyond this amount counts [`LONG_COMMAND_WEIGHT`] times towards the share.
 pub const LONG_COMMAND_FUEL: u64 = 500_000;
