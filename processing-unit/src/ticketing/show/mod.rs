@@ -7,7 +7,7 @@
 //!
 //! An event's settings (`ShowFile`) are stored with its seats in the box office, which needs the prices for every hold, and are
 //! archived with them. This space holds only artists, and the progress of clearing seats that were taken out.
-//! `schedule.rs` moves deadlines with an event's date, and `shared_codes.rs` counts a code's seats across the dates of a show.
+//! `rescheduling.rs` moves deadlines with an event's date, and `shared_codes.rs` counts a code's seats across the dates of a show.
 //!
 //! Invariants: an edit of an older version is rejected; an edit that changes nothing keeps the version and emits nothing; a held
 //! or sold seat keeps its price; codes and invoice recipients' addresses are in no change event.
@@ -16,6 +16,7 @@
 
 mod answers;
 mod checks;
+mod code_commands;
 pub(crate) mod commands;
 mod edits;
 pub(crate) mod file;
@@ -25,6 +26,7 @@ mod invoices;
 pub(crate) mod messages;
 pub(crate) mod model;
 mod queries;
+mod rescheduling;
 pub(crate) mod schedule;
 pub(crate) mod shared_codes;
 mod space;

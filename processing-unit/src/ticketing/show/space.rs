@@ -9,7 +9,7 @@ use super::messages::{
     Answer, Artist, ArtistsQuery, Change, Command, Displaced, Done, EditHall, KeepArtist,
     LINES_MAX, Query, QueryKind, Rejection, Right, Schedule,
 };
-use super::{answers, checks, invoices, shared_codes};
+use super::{answers, checks, invoices, code_commands};
 use crate::common::slots::SlotsView;
 use crate::common::timed::{Due, Key, Timed};
 use crate::domain::Domain;
@@ -109,11 +109,11 @@ impl ShowSpace {
                 }
                 Done::Hall(effect)
             }
-            Command::CopyCodes(copy) => Done::Show(Box::new(shared_codes::copy_codes(
+            Command::CopyCodes(copy) => Done::Show(Box::new(code_commands::copy_codes(
                 context, sales, by, copy,
             )?)),
             Command::TransferCodeSeats(transfer) => Done::CodeSeats(
-                shared_codes::transfer_code_seats(context, sales, by, &transfer)?,
+                code_commands::transfer_code_seats(context, sales, by, &transfer)?,
             ),
             Command::KeepArtist(wanted) => Done::Artist(self.keep_artist(context, by, wanted)?),
             Command::Invoice(wanted) => Done::Invoice(Box::new(invoices::issue(
