@@ -1,4 +1,4 @@
-//! Bidding: every auction has its bidders, every bid is the next step of its auction's price.
+//! Bidding load: each auction has its own bidders, and each bid raises the price by one increment.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -21,7 +21,7 @@ use crate::harness::session::{Answer, Session};
 use crate::harness::wire::{BidReply, decimal};
 use crate::output::Output;
 
-/// The rise from bid to bid, in minor units; also where bidding begins.
+/// The bid increment and the starting price, in minor units.
 const INCREMENT: u64 = 100;
 /// How long the auctions stay open after the run, for the check.
 const OPEN_AFTER_HOURS: i64 = 24;
@@ -36,7 +36,7 @@ pub(crate) struct Accepted {
     pub(crate) amount: u64,
 }
 
-/// An auction and what its bidders were told.
+/// An auction and the responses that its bidders received.
 #[derive(Debug)]
 pub(crate) struct Lot {
     /// The auction.
@@ -56,7 +56,7 @@ impl Lot {
             .clone()
     }
 
-    /// Bids whose outcome nobody was told.
+    /// The number of bids whose outcome is unknown.
     pub(crate) fn unknown(&self) -> u64 {
         self.unknown.load(Ordering::Relaxed)
     }
@@ -95,7 +95,7 @@ async fn create(api: &Api, count: usize, plan: &Plan) -> anyhow::Result<Vec<Lot>
         .await
 }
 
-/// Takes auctions that exist, from where they stand.
+/// Uses existing auctions, continuing from their current prices.
 async fn join(api: &Api, auctions: &[Uuid]) -> anyhow::Result<Vec<Lot>> {
     let mut lots = Vec::with_capacity(auctions.len());
     for auction_id in auctions {
@@ -140,7 +140,7 @@ async fn bid(mut session: Session, lot: Arc<Lot>, mut pace: Pace) {
     }
 }
 
-/// Bids and returns what was accepted. Without auctions, `count` new ones are made.
+/// Runs the load and returns the accepted bids. If no auctions are given, creates `count` new ones.
 pub(crate) async fn run(
     output: Output,
     plan: &Plan,

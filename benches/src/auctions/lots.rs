@@ -1,4 +1,4 @@
-//! A sale with lots that a measurement runs: it stays open by a lot that nobody waits for, and gets the others when they are needed.
+//! A sale for benchmarks. One long-running lot keeps the sale open, and other lots are added as needed.
 
 use std::time::Duration;
 
@@ -14,13 +14,13 @@ use crate::harness::wire::decimal;
 
 /// The lot that keeps the sale open.
 pub(crate) const LAST_LOT: u32 = 1;
-/// Every lot's start, and by how much a bid must rise, in cents.
+/// Every lot's starting price and bid increment, in cents.
 pub(crate) const STEP_MINOR: u64 = 1;
 const OPEN_HOURS: i64 = 24;
-/// How long a bidder's request is repeated under its key.
+/// How long a bidder's request is retried with the same idempotency key.
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// Cents as calls take them.
+/// An amount in cents, in the API's money format.
 pub(crate) fn euros(minor: u64) -> Value {
     json!({"amount": decimal(minor), "currency": "EUR"})
 }
@@ -29,7 +29,7 @@ fn party() -> Value {
     json!({"name": "grid load", "address": "Here"})
 }
 
-/// How a lot stands.
+/// A lot's current state.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct LotNow {
     pub(crate) lot: u32,
@@ -61,7 +61,7 @@ pub(crate) struct Sale<'a> {
 }
 
 impl<'a> Sale<'a> {
-    /// Makes and publishes it.
+    /// Creates and publishes the sale.
     pub(crate) async fn open(
         api: &'a Api,
         extension_s: i64,
@@ -93,7 +93,7 @@ impl<'a> Sale<'a> {
         self.api.post::<Value>(&path, &order, None).await.map(drop)
     }
 
-    /// Adds lots that end then. Returns the number of the first.
+    /// Adds one lot for each end time. Returns the number of the first.
     pub(crate) async fn add(&mut self, ends: &[Timestamp]) -> anyhow::Result<u32> {
         let first = self.lots + 1;
         let lot = |(number, end): (u32, &Timestamp)| json!({"label": number.to_string(), "title": format!("Lot {number}"), "start": euros(STEP_MINOR), "ends_at": format!("{end:.3}")});
@@ -103,7 +103,7 @@ impl<'a> Sale<'a> {
         Ok(first)
     }
 
-    /// The number of its latest step, and some of the lots that have not ended, but for [`LAST_LOT`].
+    /// The sale's latest step number, and some of its unfinished lots, excluding [`LAST_LOT`].
     pub(crate) async fn look(&self) -> anyhow::Result<(u64, Vec<u32>)> {
         #[derive(Deserialize)]
         struct Head {
@@ -123,13 +123,13 @@ impl<'a> Sale<'a> {
         Ok((now.sale.step, open.filter(|lot| *lot != LAST_LOT).collect()))
     }
 
-    /// Takes a lot out. With the last one the sale ends.
+    /// Withdraws a lot. The sale ends with its last lot.
     pub(crate) async fn withdraw(&self, lot: u32) -> anyhow::Result<()> {
         self.order("run-lot", json!({"lot": lot, "act": "withdraw"}))
             .await
     }
 
-    /// Gets somebody a paddle. A deposit is asked of their wallet, and may not be there yet.
+    /// Registers a user for a paddle. The deposit is requested from their wallet, and may still be pending.
     pub(crate) async fn register(&self, user: Uuid) -> anyhow::Result<Bidder> {
         #[derive(Deserialize)]
         struct Registered {
@@ -152,7 +152,7 @@ impl<'a> Sale<'a> {
     }
 }
 
-/// Somebody with a paddle.
+/// A user with a paddle.
 pub(crate) struct Bidder {
     pub(crate) client: Client,
     pub(crate) sale_id: Uuid,
@@ -160,7 +160,7 @@ pub(crate) struct Bidder {
 }
 
 impl Bidder {
-    /// Bids so much, or at most so much. How the lot stands after it; `None` when it is refused.
+    /// Places a bid or a maximum bid. Returns the lot's new state, or `None` if the bid is rejected.
     pub(crate) async fn bid(
         &mut self,
         lot: u32,

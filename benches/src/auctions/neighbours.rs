@@ -1,15 +1,15 @@
-//! `grid load neighbours`: bidders by themselves, and beside others who ask for what costs the grid most.
+//! `grid load neighbours`: bid latency alone, and next to other clients that send the most expensive queries.
 //!
 //! ```text
 //!   bidders      ──────────────────────────────────────────────► latency of each phase
-//!   beside them  nobody │ searches that find nothing │ long pages │ subscriptions with old cursors
+//!   neighbours   none │ searches without matches │ long pages │ subscriptions with old cursors
 //! ```
 //!
-//! Both keep to a schedule that is fixed in advance. What is due while too much is under way is not sent, and
-//! counted: a grid that cannot keep up is not asked for less by the bidders.
+//! Both loads follow a fixed schedule. A request that is due while too many are in flight is skipped and counted, so
+//! an overloaded grid does not slow down the bidders' schedule.
 //!
-//! A cursor is old when neither gateway nor partition has in memory what came after it. Each one here is older than
-//! the last, so none finds what was told to another; a grid with a small `feed_bytes_max` forgets soon.
+//! A cursor is old if neither the gateway nor the partition still has the later events in memory. Each cursor here is older than
+//! the previous one, so none benefits from another's replay. A small `feed_bytes_max` makes the grid drop events sooner.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -34,33 +34,33 @@ use crate::harness::recorder::Latency;
 use crate::harness::session::Target;
 use crate::output::{Output, grouped, table};
 
-/// What neighbours have under way at a time; what is due beyond is not sent.
+/// The neighbours' limit of requests in flight. Further requests are skipped.
 const IN_FLIGHT_MAX: usize = 64;
 /// Auctions that are bid on.
 const LOTS: usize = 50;
 const CREATES_IN_FLIGHT_MAX: usize = 16;
-/// Of each item, as sellers write them.
+/// The length of each item's description, typical of real sellers.
 const DESCRIPTION_BYTES: usize = 2_000;
 const OPEN_HOURS: i64 = 24;
-/// Where an answer says which log position it reflects.
+/// The response header with the log position that the response reflects.
 const POSITION_HEADER: &str = "grid-position";
 
-/// What to do.
+/// The benchmark's parameters.
 #[derive(Debug)]
 pub(crate) struct NeighboursPlan {
     /// The bidders, for one phase.
     pub(crate) bidders: Plan,
-    /// Auctions that lists go through.
+    /// The number of auctions that list queries scan.
     pub(crate) auctions: usize,
-    /// Searches a second that find nothing.
+    /// Searches without matches, per second.
     pub(crate) searches_per_s: u32,
-    /// Pages a second of a thousand auctions.
+    /// Pages of a thousand auctions, per second.
     pub(crate) pages_per_s: u32,
-    /// Subscriptions a second with old cursors.
+    /// Subscriptions with old cursors, per second.
     pub(crate) resumes_per_s: u32,
 }
 
-/// What neighbours ask for.
+/// The type of request that neighbours send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 enum NeighbourLoad {
@@ -81,21 +81,21 @@ impl NeighbourLoad {
     }
 }
 
-/// What bidders saw beside somebody.
+/// The bidders' results under one type of neighbour load.
 #[derive(Debug, Serialize)]
 struct Phase {
     beside: NeighbourLoad,
-    /// What the neighbours were to ask for in each second.
+    /// The neighbours' target request rate.
     wanted_per_s: u32,
-    /// What became of it: `answered`, `unsent`, or how a subscription went on.
+    /// Request counts by outcome: `answered`, `unsent`, or how a subscription was resumed.
     asked: BTreeMap<String, u64>,
     bids_per_s: f64,
     latency: Latency,
-    /// The p50 and the p99, as multiples of those beside nobody.
+    /// The p50 and the p99, as multiples of those without neighbours.
     times_alone: [f64; 2],
 }
 
-/// What came of it all.
+/// The benchmark's report.
 #[derive(Debug, Serialize)]
 pub(crate) struct Neighbours {
     machine: Machine,
@@ -103,7 +103,7 @@ pub(crate) struct Neighbours {
     phases: Vec<Phase>,
 }
 
-/// What has become of the neighbours' requests.
+/// Counts the neighbours' requests by outcome.
 #[derive(Debug, Default)]
 struct Tally(Mutex<BTreeMap<String, u64>>);
 
@@ -118,16 +118,16 @@ impl Tally {
     }
 }
 
-/// A place in an auction's past.
+/// A past position in an auction's event stream.
 #[derive(Debug)]
 struct OldCursor {
     auction_id: Uuid,
     partition: String,
-    /// The next cursor's; each is older than the last.
+    /// The log index of the next cursor; each is older than the previous one.
     index: AtomicU64,
 }
 
-/// Whoever asks beside the bidders.
+/// The clients that generate the neighbour load.
 struct Crowd {
     http: reqwest::Client,
     gateways: Vec<String>,
@@ -141,7 +141,7 @@ struct Created {
     auction_id: Uuid,
 }
 
-/// Creates open auctions, with items as sellers describe them.
+/// Creates open auctions, with descriptions of realistic length.
 async fn create(api: &Api, count: usize) -> anyhow::Result<Vec<Uuid>> {
     let start = Timestamp::now();
     let end = start.checked_add(SignedDuration::from_hours(OPEN_HOURS))?;
@@ -182,7 +182,7 @@ impl Crowd {
         &self.gateways[number % self.gateways.len()]
     }
 
-    /// Notes where these auctions are now.
+    /// Records the current positions of these auctions.
     async fn remember(&mut self, auctions: &[Uuid]) -> anyhow::Result<()> {
         for auction_id in auctions {
             let url = format!("{}/v1/auctions/{auction_id}", self.gateway(0));
@@ -214,7 +214,7 @@ impl Crowd {
         }
     }
 
-    /// Subscribes with an old cursor, on a connection of its own, as browsers do that wake up.
+    /// Subscribes with an old cursor on a new connection, like a browser that wakes up.
     async fn resume(&self, number: usize) -> anyhow::Result<()> {
         let old = &self.olds[number % self.olds.len()];
         let index = old.index.fetch_sub(1, Ordering::Relaxed).max(1);
@@ -244,7 +244,7 @@ impl Crowd {
         }
     }
 
-    /// Asks at a rate until it is dropped.
+    /// Sends requests at a fixed rate until the future is dropped.
     async fn press(self: &Arc<Self>, company: NeighbourLoad, rate_per_s: u32) {
         if company == NeighbourLoad::Nobody || rate_per_s == 0 {
             return std::future::pending().await;
@@ -272,13 +272,13 @@ pub(crate) async fn run(
 ) -> anyhow::Result<Neighbours> {
     let auctions = create(api, plan.auctions.max(LOTS)).await?;
     let lots = &auctions[..LOTS];
-    // What happens first is the past of those who come back.
+    // This first run creates the history that old cursors point into.
     bidding::run(output, &plan.bidders, api, lots, LOTS).await?;
     let mut crowd = Crowd::new(api)?;
     crowd.remember(lots).await?;
     let crowd = Arc::new(crowd);
     let mut phases: Vec<Phase> = Vec::new();
-    // A seed stands for people and their keys: each phase has new ones, or all its bids would be repetitions.
+    // The seed determines users and idempotency keys. Each phase needs a new one, or all its bids would be duplicates.
     let mut seeds = plan.bidders.seed + 1..;
     for (beside, wanted_per_s) in [
         (NeighbourLoad::Nobody, 0),
@@ -321,7 +321,7 @@ pub(crate) async fn run(
 }
 
 impl Neighbours {
-    /// Prints everything.
+    /// Prints the report as text or JSON.
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(&json!(self), || self.text())
     }

@@ -1,4 +1,4 @@
-//! The comparison: a loop that writes the same bytes to as many sockets and does nothing else.
+//! The baseline: a loop that only writes the same bytes to the same number of sockets.
 
 use std::io::{ErrorKind, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::frames::bid_frame;
 use crate::output::Output;
 
-/// Where it listens.
+/// The writer's listening address.
 #[derive(Debug, Deserialize, Serialize)]
 pub(crate) struct Listening {
     /// On the loopback address.
@@ -18,17 +18,17 @@ pub(crate) struct Listening {
     pub(crate) pid: i32,
 }
 
-/// An order is carried out.
+/// Acknowledges a completed `write` command.
 #[derive(Debug, Deserialize, Serialize)]
 pub(crate) struct WriteAck {
-    /// The rounds of it.
+    /// The number of rounds written.
     pub(crate) wrote: u64,
 }
 
-/// Takes so many connections, then writes to all of them for every line `write OFFSET_MS ROUNDS` on standard
+/// Accepts `sockets` connections, then writes to all of them for every line `write OFFSET_MS ROUNDS` on standard
 /// input.
 pub(crate) fn run(sockets: usize) -> anyhow::Result<()> {
-    // Whoever started it reads it, whatever that was asked to print.
+    // The parent process parses the output, so it is always JSON.
     let output = Output { json: true };
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let listening = Listening {

@@ -1,4 +1,4 @@
-//! The processes of a measurement: several full of watchers, and one that writes without a gateway.
+//! The benchmark's child processes: several with watchers, and one that writes without a gateway.
 
 use std::time::Duration;
 
@@ -9,17 +9,17 @@ use tokio::process::Command;
 use super::watchers::{Connected, Resumed, WatcherStats};
 use crate::harness::worker::Worker;
 
-/// How long an order may take.
+/// The timeout for a worker's reply.
 const ANSWER_WAIT: Duration = Duration::from_secs(300);
 
-/// Starts this program with other arguments. The process ends with its hand.
+/// Starts this program with other arguments. The process ends when its handle is dropped.
 pub(super) fn start(arguments: &[String]) -> anyhow::Result<Worker> {
     let program = std::env::current_exe().context("cannot find this program's file")?;
     let mut command = Command::new(program);
     Worker::start(command.args(arguments).kill_on_drop(true), ANSWER_WAIT)
 }
 
-/// Starts another program that takes orders alike.
+/// Starts another program that accepts the same commands.
 pub(super) fn start_other(words: &[String]) -> anyhow::Result<Worker> {
     let (program, arguments) = words.split_first().context("no program is named")?;
     let mut command = Command::new(program);
@@ -27,12 +27,12 @@ pub(super) fn start_other(words: &[String]) -> anyhow::Result<Worker> {
         .with_context(|| format!("cannot start `{}`", words.join(" ")))
 }
 
-/// All processes full of watchers.
+/// All watcher processes.
 #[derive(Debug)]
 pub(super) struct Crew(pub(super) Vec<Worker>);
 
 impl Crew {
-    /// Has everybody connect.
+    /// Connects all watchers.
     pub(super) async fn connect(&mut self) -> anyhow::Result<Connected> {
         let mut all = Connected::default();
         for one in self.each::<Connected>("connect").await? {
@@ -44,7 +44,7 @@ impl Crew {
         Ok(all)
     }
 
-    /// What was seen since the last time.
+    /// The watchers' statistics since the last report.
     pub(super) async fn report(&mut self) -> anyhow::Result<WatcherStats> {
         let seen: Vec<WatcherStats> = self.each("report").await?;
         let mut all = WatcherStats::default();
@@ -54,7 +54,7 @@ impl Crew {
         Ok(all)
     }
 
-    /// Cuts everybody off at once; returns who is back and when the last was.
+    /// Disconnects all watchers at once. Returns how many resumed, and when the last one did.
     pub(super) async fn cut(&mut self) -> anyhow::Result<Resumed> {
         let resumed: Vec<Resumed> = self.each("cut").await?;
         Ok(Resumed {

@@ -1,42 +1,42 @@
-//! What a watcher hears, read from a socket's bytes with as little work as can be.
+//! A minimal parser for the messages that a watcher receives.
 
 /// A masked pong without a payload.
 pub(super) const PONG: [u8; 6] = [0x8a, 0x80, 0, 0, 0, 0];
-/// What an amount begins with, in minor units, so that the first is more than nothing.
+/// The base of all bid amounts, in minor units, so that the first bid is above zero.
 pub(super) const FIRST_AMOUNT: u64 = 1_000;
-/// How the answer to an upgrade begins that is let in.
+/// The start of the response to a successful upgrade.
 const SWITCHING: &str = "HTTP/1.1 101 ";
-/// More than this of a message that is not whole yet is not a gateway's.
+/// The buffer limit for an incomplete message. A gateway never sends a larger one.
 const REST_BYTES_MAX: usize = 1 << 20;
 
 /// One message.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum WatcherMessage<'a> {
-    /// A snapshot, or the word that a subscription goes on.
+    /// A snapshot, or the confirmation that a subscription was resumed.
     Opened {
         cursor: Option<&'a str>,
-        /// Whether what was missed follows; `None` where nothing was resumed.
+        /// Whether the missed events follow; `None` for a new subscription.
         replayed: Option<bool>,
     },
     Bid {
-        /// The bids of the auction so far, or the steps of the sale.
+        /// The auction's bid count, or the sale's step number.
         number: u64,
-        /// When it was to be made, as its amount says; of a step, when it was made, since 1970.
+        /// A bid's scheduled time, decoded from its amount. For a sale's step, its actual time since the Unix epoch.
         offset_ms: u64,
         cursor: &'a str,
         bytes: usize,
     },
     Ping,
-    /// The upgrade was answered.
+    /// The upgrade succeeded.
     Switched,
-    /// The upgrade was refused, with this status line.
+    /// The upgrade was rejected, with this status line.
     Refused(&'a str),
-    /// The connection is about to be ended, for this reason.
+    /// The server is about to close the connection, for this reason.
     Goodbye(&'a str),
     Other,
 }
 
-/// A connection's bytes as messages.
+/// Splits a connection's bytes into messages.
 #[derive(Debug, Default)]
 pub(super) struct Frames {
     rest: Vec<u8>,
@@ -44,7 +44,7 @@ pub(super) struct Frames {
 }
 
 impl Frames {
-    /// Of a connection whose upgrade is not answered yet.
+    /// A parser for a connection that still awaits its upgrade response.
     pub(super) fn after_upgrade() -> Self {
         Self {
             rest: Vec::new(),
@@ -52,12 +52,12 @@ impl Frames {
         }
     }
 
-    /// Whether the upgrade is not answered yet.
+    /// Whether the upgrade response is still pending.
     pub(super) fn is_upgrading(&self) -> bool {
         self.is_upgrading
     }
 
-    /// Takes bytes in and shows every whole message.
+    /// Consumes bytes, and calls `on_message` for every complete message.
     pub(super) fn take(&mut self, bytes: &[u8], mut on_message: impl FnMut(WatcherMessage<'_>)) {
         if self.rest.is_empty() {
             let used = self.whole(bytes, &mut on_message);
@@ -107,7 +107,7 @@ impl Frames {
     }
 }
 
-/// The opcode, the length of the frame's head and of its payload.
+/// The frame's opcode, header length and payload length.
 fn head(bytes: &[u8]) -> Option<(u8, usize, usize)> {
     let opcode = bytes.first()? & 0x0f;
     match bytes.get(1)? & 0x7f {
@@ -127,7 +127,7 @@ fn head(bytes: &[u8]) -> Option<(u8, usize, usize)> {
     }
 }
 
-/// What `nats-server` says in one frame: one line of its protocol after the other.
+/// Parses a frame from `nats-server`, one protocol line at a time.
 fn each_of_nats(text: &str, head: usize, on_message: &mut impl FnMut(WatcherMessage<'_>)) {
     for line in text.split("\r\n") {
         match line {
@@ -201,7 +201,7 @@ fn digits(text: &str) -> Option<u64> {
     text[..end].parse().ok()
 }
 
-/// A client's text frame, masked with nothing.
+/// A client's text frame, with an all-zero mask.
 pub(super) fn masked(payload: &[u8]) -> Vec<u8> {
     let mut frame = vec![0x81];
     match u8::try_from(payload.len()) {
@@ -217,7 +217,7 @@ pub(super) fn masked(payload: &[u8]) -> Vec<u8> {
     frame
 }
 
-/// The text of a bid as a gateway sends it, in a frame, for those who measure without a gateway.
+/// A frame with a bid event as a gateway sends it, for baselines without a gateway.
 pub(super) fn bid_frame(number: u64, offset_ms: u64) -> Vec<u8> {
     let minor = FIRST_AMOUNT + offset_ms;
     let money = format!(

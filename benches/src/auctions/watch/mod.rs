@@ -41,38 +41,38 @@ pub(crate) use rivals::Peer;
 use rivals::Rival;
 use watchers::Greeting;
 
-/// Watchers in one process, below the 20,000 files that one may have open.
+/// Watchers per process; stays below the limit of 20,000 open files.
 const WATCHERS_PER_PROCESS_MAX: usize = 18_000;
-/// What gateways may take to come to rest when everybody is connected.
+/// Time for the gateways to become idle after all watchers have connected.
 const SETTLE: Duration = Duration::from_millis(1_500);
-/// How long a burst may take to arrive ...
+/// The timeout for a burst to arrive.
 const BURST_WAIT: Duration = Duration::from_secs(120);
-/// ... and when it is over, should somebody have missed something: nothing has come for so long.
+/// If events were missed, a burst counts as finished after this long without any.
 const QUIET: Duration = Duration::from_secs(5);
-/// A burst and the bare loop take turns so many times; the medians are compared.
+/// The burst and the bare loop alternate this many times; their medians are compared.
 const ROUNDS: usize = 3;
-/// Where the first process connects from.
+/// The first process's source address.
 const FIRST_LOCAL: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 const LOOK_PAUSE: Duration = Duration::from_millis(250);
 
-/// How to measure.
+/// The benchmark's parameters.
 #[derive(Clone, Debug)]
 pub(crate) struct WatchPlan {
-    /// Gateways to watch at, as URLs.
+    /// The URLs of the gateways to connect to.
     pub(crate) gateways: Vec<String>,
-    /// How many watch.
+    /// The total number of watchers.
     pub(crate) watchers: usize,
     /// Updates a second.
     pub(crate) rate: f64,
-    /// For so long.
+    /// The length of the steady phase.
     pub(crate) duration: Duration,
-    /// Then so many updates as fast as the auction takes them, for the most that can be delivered.
+    /// The number of updates then sent as fast as the auction accepts them, to measure peak throughput.
     pub(crate) burst: u64,
-    /// Whether the same is done by a bare loop of writes.
+    /// Whether to run the bare write loop as a baseline.
     pub(crate) bare: bool,
     /// Other servers that the gateways are compared with, one update at a time.
     pub(crate) peers: Vec<Peer>,
-    /// Those who are cut off come back within this time.
+    /// Disconnected watchers spread their reconnects over this time.
     pub(crate) spread: Duration,
 }
 
@@ -89,7 +89,7 @@ impl WatchPlan {
         self.gateways.iter().map(address).collect()
     }
 
-    /// Starts the processes that watch. Each has local addresses of its own, from 127.0.0.2 on.
+    /// Starts the watcher processes. Each has its own source addresses, from 127.0.0.2 on.
     fn crew(
         &self,
         at: &[SocketAddr],
@@ -99,7 +99,7 @@ impl WatchPlan {
         let processes = self.watchers.div_ceil(WATCHERS_PER_PROCESS_MAX).max(1);
         let gateways: Vec<String> = at.iter().map(ToString::to_string).collect();
         let hands = (0..processes).map(|number| {
-            // The first processes take one more each where it does not come out even.
+            // The first processes share the remainder.
             let extra = usize::from(number < self.watchers % processes);
             let watching = self.watchers / processes + extra;
             let first = number * watchers::addresses_of(WATCHERS_PER_PROCESS_MAX);
@@ -121,7 +121,7 @@ impl WatchPlan {
     }
 }
 
-/// The processes of gateways on this machine, by the address they listen at.
+/// Finds the local gateway processes by their listening addresses.
 fn gateway_processes(at: &[SocketAddr]) -> Result<Vec<i32>, Failure> {
     let of = |address: &SocketAddr| {
         let wanted = format!("listen={address}");
@@ -144,7 +144,7 @@ fn gateway_processes(at: &[SocketAddr]) -> Result<Vec<i32>, Failure> {
     processes.collect()
 }
 
-/// What processes have used together by now.
+/// The processes' total CPU time and memory so far.
 fn usage(processes: &[i32]) -> anyhow::Result<(Duration, u64)> {
     let mut sum = (Duration::ZERO, 0);
     for pid in processes {
@@ -155,13 +155,13 @@ fn usage(processes: &[i32]) -> anyhow::Result<(Duration, u64)> {
     Ok(sum)
 }
 
-/// Everybody connected to the gateways, and whoever bids.
+/// The watchers connected to the gateways, and the publisher.
 struct Room {
     crew: Crew,
     publisher: Publisher,
     processes: Vec<i32>,
     connected: usize,
-    /// Why others are not, with how many each.
+    /// Counts of failed connections, by reason.
     failures: BTreeMap<String, u64>,
     connect_s: f64,
     resident_before: u64,
@@ -253,7 +253,7 @@ pub(crate) async fn run(output: Output, plan: &WatchPlan, api: &Api) -> anyhow::
     .with_latencies(&latency_ms(&seen.latencies)))
 }
 
-/// More updates than can be delivered as they come: what the gateways can do.
+/// Sends updates faster than they can be delivered, to measure the gateways' peak throughput.
 async fn burst(room: &mut Room, updates: u64) -> anyhow::Result<(Phase, Cost)> {
     let (cpu_before, _) = usage(&room.processes)?;
     for _ in 0..updates {
@@ -266,7 +266,7 @@ async fn burst(room: &mut Room, updates: u64) -> anyhow::Result<(Phase, Cost)> {
     Ok((Phase::of_span(&all, updates), cost))
 }
 
-/// Waits until so many events have arrived, or no more come.
+/// Waits until the given number of events has arrived, or no more come.
 async fn arrived(
     crew: &mut Crew,
     expected: u64,

@@ -1,4 +1,4 @@
-//! Whoever bids: two people by turns, each bid's amount being the moment at which it was to be made.
+//! The publisher: two users who bid in turn. Each bid's amount encodes its scheduled time.
 
 use std::time::{Duration, Instant, SystemTime};
 
@@ -59,18 +59,18 @@ impl Publisher {
         })
     }
 
-    /// What is watched.
+    /// The ID of the watched auction.
     pub(super) fn auction(&self) -> Uuid {
         self.auction
     }
 
-    /// The moment that amounts count from.
+    /// The run's epoch, from which amounts count, in ms since the Unix epoch.
     pub(super) fn epoch_ms(&self) -> u64 {
         let since = self.epoch.duration_since(SystemTime::UNIX_EPOCH);
         u64::try_from(since.unwrap_or_default().as_millis()).unwrap_or(0)
     }
 
-    /// Since then.
+    /// Milliseconds since the run's epoch.
     pub(super) fn now_ms(&self) -> u64 {
         u64::try_from(self.epoch.elapsed().unwrap_or_default().as_millis()).unwrap_or(0)
     }

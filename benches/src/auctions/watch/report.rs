@@ -1,4 +1,4 @@
-//! What watching has shown.
+//! The report of `grid load watch`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,13 +11,13 @@ use super::{Room, WatchPlan};
 use crate::harness::machine::Machine;
 use crate::output::{Output, grouped, table};
 
-/// What the grid is to serve: so many watchers ...
+/// The target number of watchers.
 const WANTED_WATCHERS: f64 = 100_000.0;
-/// ... of so many updates a second.
+/// The target number of updates per second.
 const WANTED_RATE: f64 = 5.0;
-/// A gateway is to deliver this part of what a bare loop does.
+/// A gateway's target throughput, as a fraction of the bare loop's.
 const BARE_SHARE_GOAL: f64 = 0.8;
-/// And to need at most so many bytes a connection.
+/// A gateway's target for resident bytes per connection.
 const RESIDENT_BYTES_GOAL: f64 = 16_384.0;
 
 /// A part of the run.
@@ -31,7 +31,7 @@ pub(crate) struct Phase {
     missed: u64,
     doubled: u64,
     lost: u64,
-    /// Why connections ended, as far as anybody said so.
+    /// Counts of closed connections, by reason where one was given.
     ends: BTreeMap<String, u64>,
 }
 
@@ -51,7 +51,7 @@ impl Phase {
         }
     }
 
-    /// From the first of the events to the last.
+    /// A phase timed from its first event to its last.
     pub(super) fn of_span(seen: &WatcherStats, updates: u64) -> Self {
         let took_us = seen.last_us.saturating_sub(seen.first_us.unwrap_or(0));
         Self::new(seen, updates, Duration::from_micros(took_us))
@@ -63,7 +63,7 @@ impl Phase {
     }
 }
 
-/// What messages have cost those who wrote them.
+/// The senders' resource usage for the delivered messages.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(crate) struct Cost {
     cpu_us_a_message: f64,
@@ -77,22 +77,22 @@ impl Cost {
     }
 }
 
-/// The same several times.
+/// Repeated runs of one phase.
 #[derive(Debug, Serialize)]
 pub(crate) struct Rounds {
-    /// The one whose rate is the median.
+    /// The round with the median rate.
     #[serde(flatten)]
     phase: Phase,
     #[serde(flatten)]
     cost: Cost,
-    /// Of every round, as they came.
+    /// The rate of every round, in order.
     rates_per_s: Vec<f64>,
     #[serde(skip)]
     all: Vec<Phase>,
 }
 
 impl Rounds {
-    /// `None` of none.
+    /// `None` if there are no rounds.
     pub(super) fn new(rounds: Vec<(Phase, Cost)>) -> Option<Self> {
         let mut by_rate = rounds.clone();
         by_rate.sort_by(|(a, _), (b, _)| a.delivered_per_s.total_cmp(&b.delivered_per_s));
@@ -106,7 +106,7 @@ impl Rounds {
         })
     }
 
-    /// The median.
+    /// The median delivery rate.
     pub(super) fn rate_per_s(&self) -> f64 {
         self.phase.delivered_per_s
     }
@@ -116,7 +116,7 @@ impl Rounds {
     }
 }
 
-/// The median, the 99th percentile and the most, in ms.
+/// The median, the 99th percentile and the maximum, in ms.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(crate) struct Latency {
     p50_ms: f64,
@@ -124,7 +124,7 @@ pub(crate) struct Latency {
     max_ms: f64,
 }
 
-/// From latencies in µs with how often each, in any order.
+/// Computes the percentiles from unsorted pairs of latency in µs and count.
 pub(super) fn latency_ms(latencies: &[(u64, u64)]) -> Latency {
     let mut sorted = latencies.to_vec();
     sorted.sort_unstable();
@@ -145,26 +145,26 @@ pub(super) fn latency_ms(latencies: &[(u64, u64)]) -> Latency {
     }
 }
 
-/// The bare loop beside it.
+/// The results of the bare write loop.
 #[derive(Debug, Serialize)]
 struct Bare {
     #[serde(flatten)]
     rounds: Rounds,
-    /// What the gateways deliver in a burst, of what the loop does.
+    /// The gateways' burst throughput, as a fraction of the loop's.
     share: Option<f64>,
     share_goal: f64,
 }
 
-/// Somebody who was given one update at a time, in turn with others.
+/// One server's results in the comparison that sends one update at a time.
 #[derive(Debug, Serialize)]
 pub(crate) struct Side {
     name: String,
     #[serde(flatten)]
     rounds: Rounds,
     latency: Latency,
-    /// The gateways' rate as a part of this one's.
+    /// The gateways' rate as a fraction of this server's.
     ratio: Option<f64>,
-    /// Everybody got everything once.
+    /// Whether every watcher received every update exactly once.
     ok: bool,
 }
 
@@ -211,13 +211,13 @@ fn sides_text(sides: &[Side]) -> String {
     format!("{rows}\n\n")
 }
 
-/// Everything.
+/// The complete report.
 #[derive(Debug, Serialize)]
 pub(crate) struct Watched {
     machine: Machine,
     watchers: usize,
     connected: usize,
-    /// Why others did not get in, with how many each.
+    /// Counts of failed connections, by reason.
     failures: BTreeMap<String, u64>,
     connect_seconds: f64,
     gateways: usize,
@@ -231,9 +231,9 @@ pub(crate) struct Watched {
     sides: Vec<Side>,
     resident_bytes_a_connection: f64,
     resident_bytes_goal: f64,
-    /// Cores for 100,000 watchers of 5 updates a second, by what a message has cost here.
+    /// The cores needed for 100,000 watchers at 5 updates a second, extrapolated from the measured cost per message.
     cores_for_100000_at_5: f64,
-    /// Everybody got in, and got every event once.
+    /// Whether every watcher connected and received every event exactly once.
     pub(crate) ok: bool,
 }
 
@@ -256,7 +256,7 @@ impl Watched {
             share_goal: BARE_SHARE_GOAL,
             rounds,
         });
-        // A burst shows what a message costs where nobody waits for the next.
+        // A burst gives the cost per message without idle time between updates.
         let cpu_us = burst.as_ref().map_or(cost, |burst| burst.cost);
         let cpu_us = cpu_us.cpu_us_a_message;
         Self {
@@ -291,7 +291,7 @@ impl Watched {
         self
     }
 
-    /// Prints it.
+    /// Prints the report as text or JSON.
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(&json!(self), || self.text())
     }
@@ -356,7 +356,7 @@ impl Watched {
         )
     }
 
-    /// What went wrong.
+    /// Describes why the run failed.
     fn shortfall(&self) -> String {
         let mut lines = vec!["NOT EVERYBODY GOT EVERY UPDATE ONCE".to_owned()];
         let failures = self.failures.iter();

@@ -1,12 +1,12 @@
-//! Whoever else hands out updates, for comparison: a bare loop of writes, and other servers.
+//! Baselines for the gateways' fan-out: a bare write loop, and other servers.
 //!
-//! Each is a process that takes orders like those of this tool: it says where it listens, and hands out so
-//! many updates when it is told to. Its watchers are those of the gateways, with another greeting, and its
+//! Each baseline is a process with the same control protocol as this tool's workers: it reports its listening address, and
+//! broadcasts a number of updates on command. Its watchers are the same as the gateways', with another handshake, and its
 //! updates have the same bytes.
 //!
-//! They are compared one update at a time, the next when everybody has the last: what several updates
-//! have in common can then not be put together, as each server does to a different degree. Everybody stays
-//! connected everywhere meanwhile, and they take turns.
+//! The comparison sends one update at a time, and the next only after all watchers have received it. This rules out
+//! batching, which each server does to a different degree. The servers take turns, and all watchers stay connected
+//! throughout.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::str::FromStr;
@@ -24,9 +24,9 @@ use crate::failure::Failure;
 use crate::harness::worker::Worker;
 use crate::output::Output;
 
-/// Turns that everybody gets, with one update each.
+/// The number of turns per server, with one update each.
 const TURNS: usize = 9;
-/// How often it is looked whether everybody has it.
+/// The interval for polling whether all watchers have received the update.
 const TURN_PAUSE: Duration = Duration::from_millis(50);
 
 /// Another server, as the command line names it: `uws=PROGRAM ARGUMENTS`.
@@ -60,7 +60,7 @@ impl FromStr for Peer {
     }
 }
 
-/// One of them with everybody connected to it.
+/// A baseline server with its connected watchers.
 pub(super) struct Rival {
     name: String,
     writer: Worker,
@@ -70,7 +70,7 @@ pub(super) struct Rival {
 }
 
 impl Rival {
-    /// The loop of writes, to as many sockets as one gateway here has.
+    /// Starts the bare write loop, with as many sockets as one gateway has.
     pub(super) async fn bare(room: &Room, plan: &WatchPlan) -> anyhow::Result<Self> {
         let sockets = sockets(room, plan);
         let mut writer = crew::start(&["bare-writer".to_owned(), format!("--sockets={sockets}")])?;
@@ -82,7 +82,7 @@ impl Rival {
             (room, plan, Greeting::Nothing),
         )
         .await?;
-        // It has taken them all.
+        // The writer has accepted all connections.
         let _: Listening = rival.writer.answer().await?;
         Ok(rival)
     }
@@ -125,7 +125,7 @@ impl Rival {
         })
     }
 
-    /// Has so many updates handed out, and waits until everybody has them.
+    /// Broadcasts updates, and waits until all watchers have received them.
     pub(super) async fn write(
         &mut self,
         offset_ms: u64,
@@ -158,7 +158,7 @@ fn sockets(room: &Room, plan: &WatchPlan) -> usize {
     sockets.clamp(1, WATCHERS_PER_PROCESS_MAX)
 }
 
-/// One update of the gateways.
+/// Sends one update through the gateways.
 async fn turn(room: &mut Room) -> anyhow::Result<(Phase, Cost, WatcherStats)> {
     let (before, _) = usage(&room.processes)?;
     room.publisher.publish_now().await?;
@@ -168,7 +168,7 @@ async fn turn(room: &mut Room) -> anyhow::Result<(Phase, Cost, WatcherStats)> {
     Ok((Phase::of_span(&seen, 1), cost, seen))
 }
 
-/// What one has done in all its turns.
+/// One server's totals over all its turns.
 #[derive(Default)]
 struct RivalTotals {
     rounds: Vec<(Phase, Cost)>,
@@ -186,7 +186,7 @@ impl RivalTotals {
     }
 }
 
-/// Has the gateways and all rivals hand out one update at a time, in turn. Nobody where no peers are named.
+/// Lets the gateways and each baseline broadcast one update at a time, in turn. The result is empty if no peers are given.
 pub(super) async fn one_at_a_time(
     output: Output,
     room: &mut Room,

@@ -1,6 +1,7 @@
-//! `grid load watch-sale`: many who watch a sale whose lots close every two seconds, and as many who watch a single auction.
+//! `grid load watch-sale`: compares watching a sale whose lots close every two seconds with watching a single auction.
 //!
-//! Both stay connected, and get their messages by turns: as many, on the same schedule. Whoever goes first changes each round.
+//! Both groups have the same size and stay connected. They take turns to receive the same number of messages on the same schedule,
+//! and the order alternates each round.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -17,44 +18,44 @@ use crate::output::{Output, grouped, table};
 
 /// From one lot's end to the next one's.
 pub(crate) const PACE: Duration = Duration::from_secs(2);
-/// From adding a round's lots to its beginning: everybody has heard of them by then.
+/// The delay between adding a round's lots and starting the round, so that all watchers receive the new lots first.
 const ADDING: Duration = Duration::from_secs(2);
-/// The sale's processor time a message is at most so many times the auction's.
+/// The target maximum for the sale's CPU time per message, as a multiple of the auction's.
 const RATIO_GOAL: f64 = 1.1;
 
-/// How much is measured.
+/// The size of the benchmark.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Turns {
     pub(crate) rounds: u32,
-    /// That close in a round.
+    /// The number of lots that close in a round.
     pub(crate) lots: u32,
-    /// Between two of them.
+    /// The number of bids between two closings.
     pub(crate) bids: u32,
 }
 
-/// What the watchers of the sale, or of the auction, have had.
+/// The results for the watchers of the sale, or of the auction.
 #[derive(Debug, Default, Serialize)]
 struct Side {
     connected: usize,
-    /// What each was to get.
+    /// The number of messages expected per watcher.
     messages: u64,
     delivered: u64,
     missed: u64,
     doubled: u64,
     lost_connections: u64,
     bytes_a_message: u64,
-    /// Of the gateways' processes, over all rounds.
+    /// The gateways' CPU time per message, over all rounds.
     cpu_us_a_message: f64,
     rounds_cpu_us_a_message: Vec<f64>,
     #[serde(skip)]
     bytes: u64,
-    /// The processor time of the rounds, and what was delivered in them.
+    /// The rounds' total CPU time and number of delivered messages.
     #[serde(skip)]
     measured: (Duration, u64),
 }
 
 impl Side {
-    /// Waits until everybody has so many messages in all, or no more come. Returns how many came.
+    /// Waits until every watcher has `messages` in total, or no more come. Returns how many came.
     async fn catch_up(&mut self, crew: &mut Crew, messages: u64) -> anyhow::Result<u64> {
         self.messages = messages;
         let left = (messages * self.connected as u64).saturating_sub(self.delivered);
@@ -86,20 +87,20 @@ impl Side {
     }
 }
 
-/// What was seen.
+/// The report of `grid load watch-sale`.
 #[derive(Debug, Serialize)]
 pub(crate) struct WatchSaleReport {
-    /// Whether everybody had everything once and in order. The ratio is the machine's too, and not judged.
+    /// Whether every watcher received every message once and in order. The ratio depends on the machine, so it is not checked.
     pub(crate) ok: bool,
     sale: Side,
     auction: Side,
     /// Lots that ended in their turn.
     lots_closed: u32,
-    /// The sale's processor time a message, divided by the auction's.
+    /// The sale's CPU time per message, divided by the auction's.
     ratio: f64,
 }
 
-/// The sale, with those who watch it and those who bid.
+/// The sale, with its watchers and bidders.
 struct Saleroom<'a> {
     sale: Sale<'a>,
     crew: Crew,
@@ -129,7 +130,7 @@ impl Saleroom<'_> {
         let (cpu_before, _) = usage(processes)?;
         let mut messages = self.side.messages + u64::from(turns.lots);
         for nth in 0..turns.lots {
-            // Not for the lot that closes next: a bid that is late would be refused.
+            // Skip the lot that closes next, because a late bid would be rejected.
             let lot = if nth + 1 < turns.lots {
                 first + nth + 1
             } else {
@@ -149,7 +150,7 @@ impl Saleroom<'_> {
         self.side
             .spent(usage(processes)?.0.saturating_sub(cpu_before), delivered);
 
-        // One that was reached too late would end in the auction's turn.
+        // A lot that was reached too late would end during the auction's turn.
         let late = self.catch_up().await?;
         for lot in &late {
             self.sale.withdraw(*lot).await?;
@@ -220,7 +221,7 @@ pub(crate) async fn run(
     bar.finish_and_clear();
     saleroom.sale.withdraw(LAST_LOT).await?;
     saleroom.catch_up().await?;
-    // What comes twice may come last.
+    // A duplicate may arrive last.
     tokio::time::sleep(SETTLE).await;
     let mut sale = saleroom.side;
     sale.note(&saleroom.crew.report().await?);

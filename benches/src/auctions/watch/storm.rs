@@ -1,4 +1,4 @@
-//! Everybody is cut off at once and comes back with a cursor.
+//! A reconnect storm: all watchers are disconnected at once, and resume with their cursors.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,11 +11,11 @@ use crate::api::Api;
 use crate::harness::machine::Machine;
 use crate::output::{Output, grouped};
 
-/// Everybody is back within this time.
+/// The target time for all watchers to resume.
 const RESUME_GOAL_MS: u64 = 10_000;
 const RESUMES: &str = "gateway_resumes_total{from=\"";
 
-/// What a storm has shown.
+/// The report of `grid load storm`.
 #[derive(Debug, Serialize)]
 pub(crate) struct Stormed {
     machine: Machine,
@@ -24,16 +24,16 @@ pub(crate) struct Stormed {
     resumed: usize,
     resumed_in_ms: u64,
     resumed_goal_ms: u64,
-    /// Bids that were made, before, meanwhile and afterwards.
+    /// The number of bids placed before, during and after the storm.
     updates: u64,
     delivered: u64,
     missed: u64,
     doubled: u64,
     snapshots: u64,
-    /// What clients that came back were served from, by the gateways' own account.
+    /// Counts of resumed subscriptions by source, from the gateways' metrics.
     served_from: BTreeMap<String, u64>,
     resident_bytes_a_connection: f64,
-    /// Everybody is back, and got every event once.
+    /// Whether every watcher resumed and received every event exactly once.
     pub(crate) ok: bool,
 }
 
@@ -45,7 +45,7 @@ pub(crate) async fn run(output: Output, plan: &WatchPlan, api: &Api) -> anyhow::
     let Room {
         crew, publisher, ..
     } = &mut room;
-    // Bids go on until everybody is back.
+    // Bidding continues until all watchers have resumed.
     let (resumed, published) = {
         let mut cutting = std::pin::pin!(crew.cut());
         let mut published = 0;
@@ -91,7 +91,7 @@ pub(crate) async fn run(output: Output, plan: &WatchPlan, api: &Api) -> anyhow::
     })
 }
 
-/// What each way of resuming was used for, over all gateways.
+/// Counts resumed subscriptions by source, over all gateways.
 async fn resumes(gateways: &[String]) -> anyhow::Result<BTreeMap<String, u64>> {
     let http = reqwest::Client::builder().no_proxy().build()?;
     let mut all = BTreeMap::new();
@@ -108,7 +108,7 @@ async fn resumes(gateways: &[String]) -> anyhow::Result<BTreeMap<String, u64>> {
 }
 
 impl Stormed {
-    /// Prints it.
+    /// Prints the report as text or JSON.
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(&json!(self), || self.text())
     }

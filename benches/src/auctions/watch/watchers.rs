@@ -1,16 +1,15 @@
-//! A process full of watchers: it connects them from one local address, reads what they are sent, and says
-//! what it has seen whenever it is asked.
+//! A worker process with many watchers. It connects them, reads their messages, and reports statistics on request.
 //!
-//! One process may have some 20,000 files open, so `grid load watch` starts several. Each connects from
-//! several local addresses: an address has some 28,000 ports, those of ended connections rest for a minute,
-//! and looking for a free one takes the system ever longer when half of them are gone. They are told what to do over standard input, a line each, and
-//! answer each line with one line of JSON:
+//! A process may have about 20,000 open files, so `grid load watch` starts several. Each uses several source addresses,
+//! because an address has about 28,000 ports, closed connections block theirs for a minute, and the kernel's search for a
+//! free port slows down once half are taken. A worker reads one command per line from standard input, and answers each
+//! with one line of JSON:
 //!
 //! ```text
-//!   connect ─► {"connected": …}      report ─► what was seen since the last report      cut ─► {"resumed": …}
+//!   connect ─► {"connected":…}      report ─► statistics since the last report      cut ─► {"resumed": …}
 //! ```
 //!
-//! A watcher reads its frames itself: what counts is how little it costs beside the gateway it measures.
+//! A watcher parses its own frames, so that it uses little CPU next to the gateway that it measures.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -38,74 +37,74 @@ const CONNECTING_MAX: usize = 64;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 const CONNECT_ATTEMPTS_MAX: u32 = 8;
 const CONNECT_PAUSE: Duration = Duration::from_millis(250);
-/// How long a process waits for all its watchers to be back.
+/// How long a process waits for all its watchers to resume.
 const RESUME_WAIT: Duration = Duration::from_secs(60);
 const READ_BYTES: usize = 16 << 10;
-/// The longest latency told apart from longer ones, in µs.
+/// Longer latencies are recorded as this value, in µs.
 const LATENCY_US_MAX: u64 = 120_000_000;
 
-/// What a watcher says first, and what tells it that it is in.
+/// The handshake that a watcher performs after connecting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Greeting {
     /// A gateway: upgrade, subscription.
     Gateway,
     /// The same for a sale with lots.
     Saleroom,
-    /// Somebody who just writes: nothing.
+    /// A bare writer: no handshake.
     Nothing,
-    /// A WebSocket server that sends everything to everybody: upgrade.
+    /// A WebSocket server that broadcasts to all clients: upgrade.
     Websocket,
     /// The WebSocket of `nats-server`: upgrade, subscription in its own protocol.
     Nats,
 }
 
-/// What the process is to do.
+/// A worker's parameters.
 #[derive(Clone, Debug)]
 pub(crate) struct Watching {
-    /// Where to connect, by turns.
+    /// The addresses to connect to, round-robin.
     pub(crate) gateways: Vec<SocketAddr>,
-    /// Where from; the next addresses are taken too, one every [`WATCHERS_PER_ADDRESS_MAX`].
+    /// The first source address. The next one is used after every [`WATCHERS_PER_ADDRESS_MAX`] watchers.
     pub(crate) local: Ipv4Addr,
-    /// Whom.
+    /// The handshake that the server expects.
     pub(crate) greeting: Greeting,
-    /// What to watch at a gateway.
+    /// The auction or sale to subscribe to at a gateway.
     pub(crate) auction: Uuid,
-    /// How many watch.
+    /// The number of watchers in this process.
     pub(crate) watchers: usize,
-    /// The moment that amounts count from, in ms since 1970.
+    /// The run's epoch, from which amounts count, in ms since the Unix epoch.
     pub(crate) epoch_ms: u64,
-    /// Those who come back all do so within this time.
+    /// Disconnected watchers spread their reconnects over this time.
     pub(crate) spread_ms: u64,
 }
 
-/// What was seen since the last report.
+/// The watchers' statistics since the last report.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub(crate) struct WatcherStats {
-    /// Events.
+    /// The number of events received.
     pub(crate) delivered: u64,
-    /// Their bytes with their frames.
+    /// The events' size, including frame headers.
     pub(crate) bytes: u64,
-    /// Events that came though an earlier one had not.
+    /// Events that arrived after a gap.
     pub(crate) missed: u64,
     /// Events that came twice.
     pub(crate) doubled: u64,
-    /// Connections that ended by themselves.
+    /// Connections that closed unexpectedly.
     pub(crate) lost: u64,
-    /// Why, as far as anybody said so.
+    /// Counts of closed connections, by reason where one was given.
     pub(crate) ends: BTreeMap<String, u64>,
-    /// Resumed from the recent past.
+    /// Subscriptions resumed by replaying recent events.
     pub(crate) replayed: u64,
-    /// Resumed by a snapshot.
+    /// Subscriptions resumed with a snapshot.
     pub(crate) snapshots: u64,
     /// When the first and the last event came, in µs since the epoch of the run.
     pub(crate) first_us: Option<u64>,
     pub(crate) last_us: u64,
-    /// Latencies in µs, with how often each.
+    /// Pairs of latency in µs and count.
     pub(crate) latencies: Vec<(u64, u64)>,
 }
 
 impl WatcherStats {
-    /// Adds what others have seen, or the same ones later.
+    /// Merges the statistics of another process, or of a later report.
     pub(super) fn add(&mut self, other: Self) {
         self.delivered += other.delivered;
         self.bytes += other.bytes;
@@ -135,7 +134,7 @@ struct Counts {
 struct Shared {
     watching: Watching,
     counts: Mutex<Counts>,
-    /// Grows with every cut.
+    /// Incremented to disconnect all watchers.
     cut: watch::Sender<u64>,
 }
 
@@ -151,38 +150,38 @@ impl Shared {
     }
 }
 
-/// Who got in.
+/// The result of connecting the watchers.
 #[derive(Debug, Default, Deserialize, Serialize)]
 pub(crate) struct Connected {
     /// How many are open and subscribed.
     pub(crate) connected: usize,
-    /// Why the others are not.
+    /// Counts of failed connections, by reason.
     pub(crate) failures: BTreeMap<String, u64>,
 }
 
-/// The local address of the process's watcher of that number.
+/// The source address for the watcher with this number.
 fn local_of(first: Ipv4Addr, number: usize) -> Ipv4Addr {
     let further = u32::try_from(number / WATCHERS_PER_ADDRESS_MAX).unwrap_or(0);
     Ipv4Addr::from_bits(first.to_bits().wrapping_add(further))
 }
 
-/// How many local addresses so many watchers take.
+/// The number of source addresses that these watchers need.
 pub(crate) fn addresses_of(watchers: usize) -> usize {
     watchers.div_ceil(WATCHERS_PER_ADDRESS_MAX)
 }
 
-/// Back after a cut.
+/// The result of reconnecting after a forced disconnect.
 #[derive(Debug, Deserialize, Serialize)]
 pub(crate) struct Resumed {
-    /// How many.
+    /// The number of watchers that resumed.
     pub(crate) resumed: usize,
-    /// From the cut until the last of them was.
+    /// The time from the disconnect until the last watcher resumed.
     pub(crate) took_ms: u64,
 }
 
-/// Does as it is told until standard input ends.
+/// Runs commands from standard input until it ends.
 pub(crate) async fn run(watching: Watching) -> anyhow::Result<()> {
-    // Whoever started it reads it, whatever that was asked to print.
+    // The parent process parses the output, so it is always JSON.
     let output = Output { json: true };
     let shared = Arc::new(Shared {
         counts: Mutex::new(Counts {
@@ -251,7 +250,7 @@ async fn connect_all(shared: &Arc<Shared>) -> Connected {
     opened.fold(Connected::default(), count).await
 }
 
-/// Cuts every connection at once and waits until all are back.
+/// Closes every connection at once, and waits until all have resumed.
 async fn cut(shared: &Arc<Shared>) -> Resumed {
     shared.counts().back = 0;
     let began = Instant::now();
@@ -315,7 +314,7 @@ impl Watcher {
         stream.write_all(request.as_bytes()).await?;
         self.frames = Frames::after_upgrade();
         let mut first = (!first.is_empty()).then_some(first);
-        // Until the snapshot, or the word that the past follows, nothing is open.
+        // The subscription is open only after a snapshot, or the confirmation that a replay follows.
         loop {
             stream.readable().await?;
             match self.read(shared, &stream) {
@@ -324,7 +323,7 @@ impl Watcher {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
                 Err(error) => return Err(error),
             }
-            // Nothing may be said before the upgrade is answered.
+            // The client must not send before the upgrade response.
             if !self.frames.is_upgrading()
                 && let Some(first) = first.take()
             {
@@ -334,7 +333,7 @@ impl Watcher {
         }
     }
 
-    /// Where a gateway's WebSocket is, and the subscription.
+    /// The path of a gateway's WebSocket, and the subscription request.
     fn gateway_greeting(&self, watching: &Watching) -> (String, String) {
         let user = Uuid::from_u128(
             (0xf4_u128 << 96) | u128::from(watching.local.to_bits()) << 64 | self.number as u128,
@@ -392,7 +391,7 @@ impl Watcher {
         }
     }
 
-    /// Reads what is there. Returns whether a subscription was opened by it.
+    /// Reads the available bytes. Returns whether they opened a subscription.
     fn read(&mut self, shared: &Shared, stream: &TcpStream) -> io::Result<bool> {
         let mut buffer = [0; READ_BYTES];
         let bytes = stream.try_read(&mut buffer)?;
@@ -408,7 +407,7 @@ impl Watcher {
             let seen = &mut counts.seen;
             match message {
                 WatcherMessage::Ping => {
-                    // A socket that takes no six bytes has other troubles.
+                    // If the socket cannot take six bytes, the connection is failing anyway.
                     let _ = stream.try_write(&super::frames::PONG);
                 }
                 WatcherMessage::Opened {

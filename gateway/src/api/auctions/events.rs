@@ -1,4 +1,4 @@
-//! What subscribers of an auction are told of its changes.
+//! Converts an auction's change events to the events that subscribers receive.
 
 use processing_unit::auctions::auction::{Change, Outcome};
 use processing_unit::{Currency, UserId};
@@ -7,7 +7,7 @@ use super::views::outcome;
 use crate::convert::{alias, money, time};
 use crate::protocol::view::AuctionEventData as Data;
 
-/// Whom a change concerns in person: their event is marked as their own.
+/// The bidder or winner whom a change concerns. That user's event is marked as their own.
 pub(crate) fn owner(change: &Change) -> Option<UserId> {
     match change {
         Change::BidPlaced { bidder, .. } | Change::BidWithdrawn { bidder, .. } => Some(*bidder),
@@ -19,8 +19,8 @@ pub(crate) fn owner(change: &Change) -> Option<UserId> {
     }
 }
 
-/// A change as an event: its type and data, as its owner gets it or as everybody else does. `None` for
-/// changes that no subscriber is told.
+/// The type and data of the event for a change. `own` selects the version for the user that [`owner`] returns. `None`
+/// for changes that are not sent to subscribers.
 pub(crate) fn auction_event(
     change: &Change,
     currency: Currency,

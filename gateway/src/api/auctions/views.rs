@@ -1,5 +1,5 @@
-//! Outwards: what the grid answers, as resources and replies. A reserve price is for its host only, and a
-//! bidder's id becomes their alias.
+//! Converts the grid's responses to API resources and replies. Only the host sees the reserve price, and a
+//! bidder's user ID is replaced by their alias.
 
 use processing_unit::auctions::auction::{self, NotSoldReason, Outcome};
 use processing_unit::{Currency, UserId};
@@ -7,7 +7,7 @@ use processing_unit::{Currency, UserId};
 use crate::convert::{alias, money, status, time};
 use crate::protocol::view;
 
-/// `own` marks it for its winner.
+/// `own` marks the outcome for the winner.
 pub(crate) fn outcome(outcome: &Outcome, currency: Currency, own: bool) -> view::OutcomeView {
     match *outcome {
         Outcome::Sold {

@@ -15,19 +15,19 @@ pub(crate) struct BidderStatus {
     pub(crate) status: Status,
     pub(crate) end_time: Timestamp,
     pub(crate) has_bid: bool,
-    /// Whether somebody else's bid is the highest.
+    /// Whether another user has the highest bid.
     pub(crate) is_behind: bool,
     pub(crate) has_won: bool,
 }
 
 impl AuctionSpace {
-    /// Whose bid is the highest.
+    /// The highest bidder, if any.
     pub(crate) fn leader(&self, auction_id: AuctionId) -> Option<UserId> {
         let auction = self.auction(auction_id)?;
         auction.bidder(auction.leading_bid()?.alias)
     }
 
-    /// `None` where there is no such auction.
+    /// `None` if the auction does not exist.
     pub(crate) fn bidder_status(
         &self,
         auction_id: AuctionId,

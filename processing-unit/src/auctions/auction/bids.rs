@@ -10,8 +10,8 @@ use crate::messages::Context;
 use crate::money::AMOUNT_MINOR_MAX;
 
 impl Auction {
-    /// The rule for a bid, in the order in which a bidder is told: open, not the host, not the
-    /// leader, an amount from the minimum on, room for one more.
+    /// Validates a bid. The checks run in this order: the auction is open, the bidder is neither the host nor the
+    /// leader, the amount reaches the minimum, and the bid limit is not reached.
     fn check_bid(&self, bidder: UserId, amount: i64) -> Result<(), Rejection> {
         if self.status != Status::Open {
             return Err(Rejection::NotOpen {
@@ -38,7 +38,7 @@ impl Auction {
         Ok(())
     }
 
-    /// The later end that a bid accepted at `now` brings, if it brings one.
+    /// The new end, if a bid accepted at `now` extends the auction.
     fn extended_end(&self, now: Timestamp) -> Option<Timestamp> {
         let soft_close = self.terms.soft_close?;
         let is_late = self.end_time.millis_since(now) < soft_close.window_ms;
@@ -113,8 +113,7 @@ impl AuctionSpace {
         })
     }
 
-    /// Takes back a standing bid of one's own. A withdrawn bid does not revive, and the extensions it
-    /// brought stay.
+    /// Withdraws the bidder's own bid. A withdrawn bid is never revived, and the extensions that it caused remain.
     pub(super) fn withdraw_bid(
         &mut self,
         context: Context,

@@ -1,15 +1,15 @@
-//! What else bidders are told of a lot.
+//! Additional information about a lot, shown to bidders.
 
-// A new one is a field here. Everything between a client and SQL has them as they stand: requests, answers, documents, the
-// log, snapshots, the column `auctions.details`. Fields are stored by name and never renamed; one that older builds do not
-// know says in `since` by which rules it came.
+// To add a detail, add a field here. Requests, responses, documents, the log, snapshots and the column `auctions.details` all
+// carry the struct unchanged. Fields are stored by name and never renamed. For a field that older builds do not know, `since`
+// must return the feature level that introduced it.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::feature_level::LEVEL_DETAILS;
 
-/// The longest of these texts, in bytes.
+/// The maximum length of each text, in bytes.
 pub(super) const TEXT_BYTES_MAX: usize = 1_000;
 
 /// Additional information about a lot for bidders. It does not affect the auction's rules.
@@ -22,13 +22,13 @@ pub struct Details {
 }
 
 impl Details {
-    /// The rules since which there are those that it has.
+    /// The lowest feature level that supports the fields that are set.
     #[must_use]
     pub const fn since(&self) -> u16 {
         LEVEL_DETAILS
     }
 
-    /// Each that is there, with its name.
+    /// The name and text of each field that is set.
     pub fn texts(&self) -> impl Iterator<Item = (&'static str, &str)> {
         let all = [("delivery", &self.delivery)];
         all.into_iter()

@@ -1,4 +1,4 @@
-//! From creation to the end: items, auctions, opening, closing, cancelling, and what time does.
+//! The lifecycle of items and auctions: creation, opening, closing, cancellation and deadlines.
 
 use std::sync::Arc;
 
@@ -59,7 +59,7 @@ impl AuctionSpace {
             _ => {}
         }
         if let Some(&auction_id) = self.index.unfinished.get(&item_id) {
-            // Its end may be due, with a tick that has not come to it yet.
+            // The end may be due although no tick has processed it yet.
             self.settle(context, auction_id);
             if self.index.unfinished.contains_key(&item_id) {
                 return Err(Rejection::ItemAlreadyOnAuction { auction_id });
@@ -93,7 +93,7 @@ impl AuctionSpace {
         let slot = self.slots.get_mut(Slot::of(auction_id.0));
         slot.auctions.insert(auction_id, Arc::new(state));
         if starts_now {
-            // It cannot have been open before it was there.
+            // An auction cannot open before its creation.
             self.open(context, auction_id, now);
         }
         Ok(Reply::AuctionCreated {
@@ -151,7 +151,7 @@ impl AuctionSpace {
         Ok(Reply::Cancelled)
     }
 
-    /// Carries out everything that is due for one auction.
+    /// Processes all of an auction's deadlines that are due.
     pub(super) fn settle(&mut self, context: Context, auction_id: AuctionId) {
         let now = context.now();
         let is_due = |auction: &Auction| auction.deadline().is_some_and(|at| at <= now);
@@ -161,7 +161,7 @@ impl AuctionSpace {
         }
     }
 
-    /// What an auction's deadline brings: the opening or the end.
+    /// Opens or ends an auction whose deadline has passed.
     pub(super) fn pass_deadline(&mut self, context: Context, auction_id: AuctionId) {
         let Some(auction) = self.auction(auction_id) else {
             return;

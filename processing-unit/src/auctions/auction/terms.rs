@@ -1,4 +1,4 @@
-//! Which items and terms are accepted. Every refusal names the field.
+//! Validation of items and terms. Every rejection names the field.
 
 use grid_core::{Slot, Timestamp};
 
@@ -11,7 +11,7 @@ use crate::money::AMOUNT_MINOR_MAX;
 
 /// The longest category, in bytes.
 const CATEGORY_BYTES_MAX: usize = NAME_BYTES_MAX;
-/// The longest address of a picture, in bytes.
+/// The longest image URL, in bytes.
 const IMAGE_BYTES_MAX: usize = 2_000;
 
 fn invalid(field: &str, rule: impl std::fmt::Display) -> Rejection {
@@ -47,8 +47,8 @@ pub(super) fn check_item(item: &NewItem) -> Result<(), Rejection> {
 }
 
 impl NewAuction {
-    /// Whether the terms, and those of an item that is made with them, would be accepted at `now`. What depends on
-    /// the auctions that are there already shows only when it is created.
+    /// Validates the terms, and a new item's fields, as of `now`. Conflicts with existing auctions are detected only at
+    /// creation.
     ///
     /// # Errors
     /// [`Rejection::Invalid`] names the field and its rule.
