@@ -29,7 +29,7 @@ ORDER BY s.first_end DESC, sale_id, a.hammer DESC, a.seller;
 COMMENT ON VIEW report_seller_accounts IS
     'Proceeds of every seller''s lots, by sale; latest sale first.';
 COMMENT ON COLUMN report_seller_accounts.sale IS 'the sale''s title';
-COMMENT ON COLUMN report_seller_accounts.seller IS 'user ID of the seller';
+COMMENT ON COLUMN report_seller_accounts.seller IS 'user ID of the seller; the host for the lots of consignors, whom the report consignor_accounts lists';
 COMMENT ON COLUMN report_seller_accounts.lots IS 'number of lots';
 COMMENT ON COLUMN report_seller_accounts.sold IS 'lots sold';
 COMMENT ON COLUMN report_seller_accounts.paid IS 'sold lots that are paid';
@@ -40,6 +40,6 @@ COMMENT ON COLUMN report_seller_accounts.hammer_tax IS
 COMMENT ON COLUMN report_seller_accounts.commission IS 'the auction house''s commission on the paid lots';
 COMMENT ON COLUMN report_seller_accounts.commission_tax IS 'the tax on that';
 COMMENT ON COLUMN report_seller_accounts.proceeds IS
-    'amount credited to the seller''s wallet: hammer less awaited, plus hammer_tax, less commission and commission_tax';
+    'the seller''s part of the paid lots: hammer less awaited, plus hammer_tax, less commission, commission_tax and included tax that the auction house remits';
 COMMENT ON COLUMN report_seller_accounts.currency IS 'ISO 4217 code of the amounts, which are in its major unit';
 COMMENT ON COLUMN report_seller_accounts.sale_id IS 'sale ID';

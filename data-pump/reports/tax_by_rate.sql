@@ -6,15 +6,25 @@ WITH taxed AS (
                          ELSE total - tax END AS net,
            tax + hidden AS tax
     FROM invoice_lines,
-         -- The tax on each part was rounded separately.
+         -- In a sale published below feature level 20, the tax on each part was rounded separately.
          LATERAL (SELECT CASE tax_rule WHEN 'margin'
                          THEN round(premium * tax_percent / (100 + tax_percent), scale(total))
                             + round(shipping * tax_percent / (100 + tax_percent), scale(total))
                          ELSE 0 END AS hidden) AS margin
+    WHERE NOT EXISTS (SELECT FROM invoice_taxes i WHERE i.sale_id = invoice_lines.sale_id)
     UNION ALL
-    SELECT t.sale_id, told.at, 'commission', s.tax_percent, told.sign, t.commission, t.commission_tax
+    SELECT sale_id, issued_at, tax_rule, tax_percent, CASE WHEN is_credit_note THEN -1 ELSE 1 END, sum(net), sum(tax)
+    FROM invoice_taxes
+    GROUP BY sale_id, number, lot, issued_at, tax_rule, tax_percent, is_credit_note
+    UNION ALL
+    SELECT t.sale_id, told.at, 'commission', coalesce(r.percent, s.tax_percent), told.sign, t.commission, t.commission_tax
     FROM settlements t
     JOIN sales_with_lots s USING (sale_id)
+    CROSS JOIN LATERAL (
+        SELECT (data #>> '{commission_rate,percent}')::numeric AS percent
+        FROM records
+        WHERE kind = 'settlement' AND entity = t.sale_id AND part = t.lot::text
+    ) r
     CROSS JOIN LATERAL (
         SELECT (data ->> 'paid_at')::timestamptz AS at, 1 AS sign
         FROM records
@@ -42,7 +52,7 @@ COMMENT ON COLUMN report_tax_by_rate.sale IS 'the sale''s title';
 COMMENT ON COLUMN report_tax_by_rate.tax_rule IS
     'premium_only, standard, margin or included as on the invoices; or commission, which sellers pay';
 COMMENT ON COLUMN report_tax_by_rate.tax_percent IS 'tax rate in percent';
-COMMENT ON COLUMN report_tax_by_rate.lots IS 'lots invoiced, less lots credited';
+COMMENT ON COLUMN report_tax_by_rate.lots IS 'lots invoiced, less lots credited; a lot with two rates counts under both';
 COMMENT ON COLUMN report_tax_by_rate.net IS 'taxable amount, without the tax';
 COMMENT ON COLUMN report_tax_by_rate.tax IS
     'tax amount; for margin it is not shown on invoices; for standard and included it includes the tax on hammer prices';

@@ -26,7 +26,7 @@ ORDER BY a.currency, a.account;
 COMMENT ON VIEW report_trial_balance IS
     'The balance of every ledger account. The balances of each currency sum to zero.';
 COMMENT ON COLUMN report_trial_balance.account IS
-    'available and held: users'' wallets; clearing: money in transit; cash: money at payment providers; position: currency exchanges; sales: ticket revenue. For sales with lots, escrow: money not yet paid out; fees and tax: the auction house''s; owed: receivables from banks and sellers';
+    'available and held: users'' wallets; clearing: money in transit; cash: money at payment providers; position: currency exchanges; sales: ticket revenue. For sales with lots, escrow: money not yet paid out; fees and tax: the auction house''s; owed: receivables from banks and sellers; bank: recorded payments less payouts; payable: proceeds on payout lists';
 COMMENT ON COLUMN report_trial_balance.balance IS 'the account''s balance; negative if the account owes money';
 COMMENT ON COLUMN report_trial_balance.off_wallets IS
     'difference between the postings of users'' accounts and their wallets; nonzero means that data is missing';

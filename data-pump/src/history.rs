@@ -157,11 +157,13 @@ impl StoredHistory {
         .bind(entity)
         .fetch_one(&mut connection)
         .await?;
-        // The kinds match the index `changes_saleroom`. An auction has such changes after its end, for its invoice.
+        // The kinds match the indexes `changes_saleroom` and `changes_sale_office`.
+        // An auction has such changes after its end, for its invoice.
         let (first, last): (Option<i64>, Option<i64>) = sqlx::query_as(
             "SELECT min(log_index), max(log_index) FROM changes WHERE entity = $1
-             AND kind IN ('sale_set', 'sale_changed', 'lot_listed', 'lot_opened', 'lot_step', 'promoter_drew',
-                          'paddle_changed', 'invoice_changed', 'lot_settled')",
+             AND (kind IN ('sale_set', 'sale_changed', 'lot_listed', 'lot_opened', 'lot_step', 'promoter_drew',
+                          'paddle_changed', 'invoice_changed', 'lot_settled')
+                  OR kind IN ('sale_corrected', 'statement_issued', 'seller_paid'))",
         )
         .bind(entity)
         .fetch_one(&mut connection)

@@ -132,6 +132,19 @@ pub(crate) fn from_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     Some(bytes)
 }
 
+/// A time in a zone, as the templates of emails take it.
+pub(crate) fn zoned_text(at: processing_unit::Moment, zone: &jiff::tz::TimeZone) -> String {
+    let at_ms = i64::try_from(at.0.as_millis()).unwrap_or(i64::MAX);
+    let at = jiff::Timestamp::from_millisecond(at_ms).unwrap_or_default();
+    at.to_zoned(zone.clone()).to_string()
+}
+
+/// An amount, as the templates of emails take it.
+pub(crate) fn money_text(amount: processing_unit::Money) -> String {
+    let amount = money(amount.minor, amount.currency);
+    format!("{} {}", amount.amount, amount.currency)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

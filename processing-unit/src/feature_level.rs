@@ -42,6 +42,8 @@ pub const LEVEL_ACCESS: u16 = 17;
 pub const LEVEL_UNITS: u16 = 18;
 /// An order keeps its terms, an event's deadlines move with its date, and a ticket's current holder is notified.
 pub const LEVEL_TERMS: u16 = 19;
+/// Sales with lots have consignors, recorded payments, separate tax rates and corrections.
+pub const LEVEL_CONSIGNMENT: u16 = 20;
 
 /// The newest level that this build knows.
-pub(crate) const LEVEL_NEWEST: u16 = LEVEL_TERMS;
+pub(crate) const LEVEL_NEWEST: u16 = LEVEL_CONSIGNMENT;

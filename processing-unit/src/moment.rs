@@ -19,6 +19,12 @@ const ERA_DAYS: u64 = 146_097;
 pub struct Moment(pub Timestamp);
 
 impl Moment {
+    /// The moment this many milliseconds after the Unix epoch.
+    #[must_use]
+    pub const fn from_millis(millis: u64) -> Self {
+        Self(Timestamp::from_millis(millis))
+    }
+
     /// When a day begins, such as `2026-12-18`, in UTC; `None` where there is no such day.
     pub(crate) fn of_day(text: &str) -> Option<Self> {
         read(&format!("{text}T00:00:00Z"))

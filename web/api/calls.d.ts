@@ -57,8 +57,8 @@ export type AcceptTerms = {
   consent: string;
 };
 
-/** A ledger account. `available` and `held` belong to the user, and the others to the operator. "available": Money that the user can spend. "held": The user's money that is reserved. "clearing": Money sent to other users, less money received from them. "cash": The amount that payment providers owe the operator, negated. "position": The operator's gains and losses in a currency from exchanges. "sales": Ticket revenue, less refunds. "escrow": Money paid to auction sales that is not yet paid out or refunded. "fees": The operator's earnings from auction sales: premium, commission, shipping and forfeited deposits. "tax": The tax that the operator owes on `fees`. "owed": Debts to the operator, negated: of sellers for lots that were taken back, and of payers for chargebacks. */
-export type Account = "available" | "held" | "clearing" | "cash" | "position" | "sales" | "escrow" | "fees" | "tax" | "owed";
+/** A ledger account. `available` and `held` belong to the user, and the others to the operator. "available": Money that the user can spend. "held": The user's money that is reserved. "clearing": Money sent to other users, less money received from them. "cash": The amount that payment providers owe the operator, negated. "position": The operator's gains and losses in a currency from exchanges. "sales": Ticket revenue, less refunds. "escrow": Money paid to auction sales that is not yet paid out or refunded. "fees": The operator's earnings from auction sales: premium, commission, shipping and forfeited deposits. "tax": The tax that the operator owes on `fees`. "owed": Debts to the operator, negated: of sellers for lots that were taken back, and of payers for chargebacks. "bank": The money that auction houses have received by bank transfer or at the counter, less their payouts to sellers; negated. "payable": The proceeds that auction houses owe to sellers on their payout lists. */
+export type Account = "available" | "held" | "clearing" | "cash" | "position" | "sales" | "escrow" | "fees" | "tax" | "owed" | "bank" | "payable";
 
 /** The part of an account that changed. */
 export type AccountPart = "name" | "mail" | "phone" | "login" | "password" | "passkey" | "roles" | "totp_enabled" | "totp_disabled" | "recovery_codes" | "recovery_code_used" | "second_factor_reset";
@@ -101,7 +101,7 @@ export type Amount = string | number | {
   currency?: string;
 };
 
-/** Answer a second-chance offer: buy an unpaid lot at the caller's own bid, or decline so that it goes to the next bidder. */
+/** Accept or decline the offer of an unpaid lot at the caller's own bid, or of a passed lot at the auction house's price. */
 export type AnswerSecondOffer = {
   /** The name and address for the invoice. Omit it to decline the offer. */
   billing?: Party | null;
@@ -363,6 +363,8 @@ export type AskRules = {
 
 /** Get the proceeds of a sale's lots. Staff see all lots, and sellers their own. */
 export type AskSaleAccount = {
+  /** For staff: return only the lots of the consignor with this number. */
+  consignor?: number | null;
   /** The ID of the sale. */
   sale_id: string;
   /** For staff: return only this seller's lots. */
@@ -502,6 +504,16 @@ export type Balance = {
   available: Money;
   /** The amount reserved for pending operations. */
   held: Money;
+};
+
+/** A bank account. */
+export type BankAccount = {
+  /** The BIC, sort code or routing number. */
+  bank_code?: string | null;
+  /** The account holder's name. */
+  holder: string;
+  /** The IBAN, whose check digits are verified, or a national account number. */
+  number: string;
 };
 
 /** Report the caller as present and ready for requests. Repeat the call before the presence expires. */
@@ -818,6 +830,14 @@ export type CodeUse = {
   seats: number;
 };
 
+/** A field, and the heading of its column. */
+export type ColumnOfField = {
+  /** The heading in the file. */
+  column: string;
+  /** One of the response's `fields`. */
+  field: string;
+};
+
 /** Confirm a new email address with the code that was sent to it. */
 export type ConfirmMail = {
   /** The six-digit code. */
@@ -851,7 +871,90 @@ export type Consent = {
   version?: string;
 };
 
-/** Replace an open invoice: a credit note cancels it, and a new invoice is issued with the same due date. */
+/** A consignor's contact details and terms. They are in no change event and no SQL table. */
+export type ConsignorDetails = {
+  /** The postal address, with line breaks. */
+  address?: string | null;
+  /** The account for payouts. */
+  bank?: BankAccount | null;
+  /** The consignor's commission, which replaces the sale's. It applies to lots that are not paid yet. */
+  commission?: Array<PremiumTier> | null;
+  /** The minimum commission for each sold lot, which replaces the sale's. */
+  commission_minimum?: Money | null;
+  /** The language of emails, such as `de`. */
+  language?: string | null;
+  /** The email address for results, statements and corrections. */
+  mail?: string | null;
+  /** The name of the person or company. */
+  name?: string | null;
+  /** The VAT number. */
+  tax_id?: string | null;
+};
+
+/** Changes to one consignor. */
+export type ConsignorEdit = {
+  /** The details to remove. */
+  clear?: Array<ConsignorField>;
+  /** The auction house's code for the consignor, in any case. For a seller with an account, their user ID. */
+  code: string;
+  /** The details to set. Omitted details keep their values. */
+  details?: ConsignorDetails;
+};
+
+/** One of a consignor's details. "name": The name of the person or company. "address": The postal address, with line breaks. "tax_id": The VAT number. "mail": The email address for results, statements and corrections. "language": The language of emails, such as `de`. "bank": The account for payouts. "commission": The consignor's commission, which replaces the sale's. It applies to lots that are not paid yet. "commission_minimum": The minimum commission for each sold lot, which replaces the sale's. */
+export type ConsignorField = "name" | "address" | "tax_id" | "mail" | "language" | "bank" | "commission" | "commission_minimum";
+
+/** A consignor with their results and balance. */
+export type ConsignorLine = {
+  /** The auction house's code for the consignor. */
+  code: string;
+  /** The contact details and terms. */
+  details: ConsignorDetails;
+  /** The amount to pay now. Negative if the consignor owes money, which is set off against later proceeds. */
+  due: Money;
+  /** The sum of the hammer prices of the sold lots. */
+  hammer: Money;
+  /** The number of lots. */
+  lots: number;
+  /** The consignor's number in the sale, from 1. SQL identifies consignors by it. */
+  number: number;
+  /** The payouts so far. */
+  payouts: Array<RecordedPayment>;
+  /** The number of sold lots. */
+  sold: number;
+  /** The numbers of the consignor's statements. */
+  statements: Array<number>;
+  /** The part of `hammer` that buyers have not paid yet. */
+  unpaid: Money;
+  /** The number of lines for the next statement. */
+  unstated: number;
+  /** For a seller with an account: their user ID. */
+  user?: string;
+};
+
+/** The consignors that a command named. */
+export type ConsignorNumbers = {
+  /** Their numbers, in the order of the request. */
+  consignors: Array<number>;
+};
+
+/** List a sale's consignors with their balances, as its staff. Those with an amount `due` are the payout list. */
+export type ConsignorsQuery = {
+  /** Return up to 500 consignors after this number. */
+  after?: number;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
+/** The contact details that a bidder gave when they registered. */
+export type Contact = {
+  /** The email address. */
+  mail?: string;
+  /** The phone number. */
+  phone?: string;
+};
+
+/** Replace an invoice: a credit note cancels it, and a new invoice with the current issuer takes over its due date and its payments. Only the staff can replace a paid invoice, and its amounts stay. */
 export type CorrectInvoice = {
   /** The new name and address. Omit it to keep the current ones. */
   billing?: Party | null;
@@ -859,6 +962,31 @@ export type CorrectInvoice = {
   handover?: Handover | null;
   /** The invoice's number in the sale. */
   number: number;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
+/** An entry in a sale's log of corrections. It has no values, because those may be confidential. */
+export type Correction = {
+  /** When the correction was made. */
+  at: string;
+  /** The staff member who made it. */
+  by: string;
+  /** For a lot: the changed fields. */
+  fields?: Array<LotField>;
+  /** The subject of the correction. */
+  kind: CorrectionKind;
+  /** The number of the lot, consignor, paddle or invoice. */
+  number?: number;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
+/** The subject of a correction. "lot": Fields of a lot were changed. "offer": A passed lot was offered to its best bidder. "postponement": The sale was postponed. "issuer": The issuer or the tax note of invoices was changed. "bank": The auction house's bank account was changed. "consignor": A consignor's commission or bank account was changed. "exemption": A bidder's tax exemption was changed. "invoice": An invoice was replaced. "due_date": An invoice's due date was moved. "payment": A payment or a refund was recorded. */
+export type CorrectionKind = "lot" | "offer" | "postponement" | "issuer" | "bank" | "consignor" | "exemption" | "invoice" | "due_date" | "payment";
+
+/** List a sale's latest corrections, as its staff. SQL has all of them. */
+export type CorrectionsQuery = {
   /** The ID of the sale. */
   sale_id: string;
 };
@@ -918,6 +1046,9 @@ export type DecideObjection = {
   user: string;
 };
 
+/** The decimal sign of amounts. "point": As in `1,250.50`. "comma": As in `1.250,50`. */
+export type Decimal = "point" | "comma";
+
 /** A bidder's action that a sale reports for their reputation. */
 export type Deed = {
   /** The kind of action. */
@@ -933,8 +1064,8 @@ export type Deed = {
 /** The kind of action in an event's activity log. */
 export type DeedKind = "edited" | "prices_set" | "staff_set" | "sale_opened" | "sale_closed" | "hall_edited" | "seats_added" | "seats_repriced" | "seats_held_back" | "seats_released" | "seats_taken_out" | "moved" | "cancelled" | "tickets_taken_back" | "tickets_moved" | "tickets_sent" | "refund_settled" | "part_refunded" | "invoice_corrected" | "published" | "unpublished";
 
-/** The status of a deposit. "not_needed": The sale requires no deposit, or none from this bidder. "asked": The deposit has been requested from the wallet. "paying": The bidder has to pay on the provider's page. "in_wallet": The deposit is held in the wallet. "on_card": The deposit is held on a card. "charged": The deposit was charged, and will be refunded. "failed": The balance was too low, the card was declined, or the bidder did not pay. "returned": The deposit was released, or is being refunded. "forfeited": The auction house keeps all or part of the deposit for an unpaid invoice. */
-export type DepositState = "not_needed" | "asked" | "paying" | "in_wallet" | "on_card" | "charged" | "failed" | "returned" | "forfeited";
+/** The status of a deposit. "not_needed": The sale requires no deposit, or none from this bidder. "asked": The deposit has been requested from the wallet. "paying": The bidder has to pay on the provider's page. "in_wallet": The deposit is held in the wallet. "on_card": The deposit is held on a card. "charged": The deposit was charged, and will be refunded. "failed": The balance was too low, the card was declined, or the bidder did not pay. "returned": The deposit was released, or is being refunded. "forfeited": The auction house keeps all or part of the deposit for an unpaid invoice. "applied": The deposit was counted towards an invoice, and any rest was returned. */
+export type DepositState = "not_needed" | "asked" | "paying" | "in_wallet" | "on_card" | "charged" | "failed" | "returned" | "forfeited" | "applied";
 
 /** A desk's statistics for the last 14 days. */
 export type DeskFigures = {
@@ -1073,12 +1204,26 @@ export type Dispute = {
 /** The status of a payment dispute. "open": The bank has not decided. "won": The operator keeps the money. "lost": The bank has charged the money back. */
 export type DisputeState = "open" | "won" | "lost";
 
+/** The weight in the promoter's draws of the bids that meet all given conditions. */
+export type DrawWeight = {
+  /** The bid is at least this amount. */
+  bid_from?: Money | null;
+  /** The bid is at most this amount. */
+  bid_to?: Money | null;
+  /** The bidder's reputation index was at least this when they registered. */
+  reputation_from?: number | null;
+  /** From 1 to 100. A bid with the weight 3 is three times as likely to be doubled as a bid with the weight 1. */
+  weight: number;
+};
+
 /** A draw, and the bids that it chose from. */
 export type DrawnAmong = {
   /** If a bid was doubled: the lot and paddle of each candidate, ascending. */
   among?: Array<Array<number>>;
   /** The draw's result. */
   draw: PromoterDraw;
+  /** The weight of each candidate, if the sale has `promoter_weights`. */
+  weights?: Array<number>;
 };
 
 /** Edit an event. Omitted fields are unchanged. Use `move_event` to change its time or venue. */
@@ -1117,6 +1262,18 @@ export type EditEvent = {
   staff?: Array<EventStaff> | null;
   /** The version that the editor last saw. The edit is rejected if the event has changed since. */
   version?: number | null;
+};
+
+/** Add lots, or change the named fields of lots. If one lot is invalid, none is applied. */
+export type EditLots = {
+  /** Confirms changes to lots that have bids. Without it, such a change is rejected with `confirmation_needed`. */
+  confirm?: boolean;
+  /** Only report the changes, and each lot's error. */
+  dry_run?: boolean;
+  /** At most 100 lots. */
+  lots: Array<LotEdit>;
+  /** The ID of the sale. */
+  sale_id: string;
 };
 
 /** A successful response without data. */
@@ -1292,6 +1449,9 @@ export type Exchange = {
   quote_id: string;
 };
 
+/** The reason why a buyer pays no tax. "export": The lots are exported. "intra_community": The lots go to a business in another EU member state. It needs the buyer's VAT number, and does not apply to lots under the margin scheme. "exempt": The buyer is exempt, such as a dealer with a resale certificate. */
+export type Exemption = "export" | "intra_community" | "exempt";
+
 /** A time series. Intervals without activity are omitted. */
 export type FiguresOverTime = {
   /** The length of each interval, in seconds. */
@@ -1334,7 +1494,7 @@ export type FindLots = {
   price_from?: number | null;
   /** The maximum price, in the same units as `price_from`. */
   price_to?: number | null;
-  /** Words, or their prefixes, to find in the title, category, section or description. One typo is tolerated in four letters, two in eight. */
+  /** Words, or their prefixes, to find in the label, title, category, section or description; or a lot number, such as `lot 250`. One typo is tolerated in four letters and two in eight, except after the first 500 bytes of a description. */
   q?: string | null;
   /** Return only lots of this sale. */
   sale_id?: string | null;
@@ -1354,6 +1514,14 @@ export type FindOrders = {
   partial?: boolean;
   /** Words of a name or an email address, a seat label, or the start of an order ID. */
   q?: string;
+};
+
+/** Find an account to name as a sale's staff or as a seller. For the sale's staff. */
+export type FindSaleUser = {
+  /** The ID of the sale. */
+  sale_id: string;
+  /** The account's user ID, email address, phone number or login name. */
+  who: string;
 };
 
 /** Find an account to add to an event's staff. For the event's host and managers. */
@@ -1651,10 +1819,12 @@ export type Invoice = {
   corrects?: number;
   /** The numbers of the lots that credit notes have cancelled. */
   credited?: Array<number>;
-  /** The amount due while the invoice is open: the sum of the lines that are not credited. */
+  /** The amount due while the invoice is open: the sum of the lines that are not credited, less `prepaid`. */
   due: Money;
   /** When payment is due. */
   due_at?: string;
+  /** The reason why the buyer pays no tax. */
+  exemption?: Exemption;
   /** When the lots were picked up or sent. */
   handed_over_at?: string;
   /** Whether won lots are picked up or shipped. */
@@ -1674,11 +1844,15 @@ export type Invoice = {
   /** When the invoice was paid. */
   paid_at?: string;
   /** How the invoice was paid. */
-  paid_with?: PayWith;
+  paid_with?: PaidWith;
+  /** The part that recorded payments and the deposit have paid. */
+  prepaid?: Money;
   /** For a credit note: the reason. */
   reason?: CreditReason;
   /** The printed number, including the sale's series. */
   reference: string;
+  /** The amount of recorded payments that the auction house has yet to send back. */
+  refund_due?: Money;
   /** The number of reminders sent to the buyer. */
   reminders?: number;
   /** The ID of the sale. */
@@ -1729,8 +1903,16 @@ export type InvoiceOrder = {
 
 /** An invoice with all details needed to print it. */
 export type InvoicePage = {
+  /** While the invoice is open: the account for bank transfers. */
+  bank?: BankAccount;
   /** The buyer's name and address. Absent after `kept_until`, and for a single auction until the buyer provides them. */
   billing?: Party;
+  /** The buyer's contact details. */
+  contact?: Contact;
+  /** While the invoice is open: the buyer's deposit, which `use_deposit` counts towards it. */
+  deposit?: Money;
+  /** The part of the invoice that the deposit has paid. */
+  from_deposit?: Money;
   /** The invoice's lines, totals and status. */
   invoice: Invoice;
   /** Whether the invoice is for a single auction, whose host arranges the handover. */
@@ -1739,10 +1921,18 @@ export type InvoicePage = {
   issuer: Party;
   /** The status of the buyer's last payment attempt, while the invoice is open. */
   payment?: InvoicePayment;
+  /** The payments and refunds that the staff recorded. */
+  payments?: Array<RecordedPayment>;
   /** The location of the lots. */
   place?: string;
   /** The sale's title. */
   sale_title: string;
+  /** The sellers who owe the tax on their lots' hammer prices. */
+  sellers?: Array<InvoiceSeller>;
+  /** The date of supply: when the last of the lots ended. */
+  supplied_at?: string;
+  /** The sale's note on tax. */
+  tax_note?: string;
   /** The carrier's tracking number. */
   tracking?: string;
   /** For the buyer: the provider's payment page. */
@@ -1751,6 +1941,20 @@ export type InvoicePage = {
 
 /** The status of a payment attempt. "under_way": The wallet or the provider is processing it. "promised": The buyer's bank has yet to confirm it. The invoice does not lapse meanwhile. "too_little": The wallet's balance was too low. "declined": The provider declined it, or the buyer did not pay. */
 export type InvoicePayment = "under_way" | "promised" | "too_little" | "declined";
+
+/** A seller whom an invoice names as the supplier of lots. */
+export type InvoiceSeller = {
+  /** The seller's address. */
+  address?: string;
+  /** The numbers of the lots. */
+  lots: Array<number>;
+  /** The seller's name. */
+  name?: string;
+  /** The seller's VAT number. */
+  tax_id?: string;
+  /** For a seller with an account: their user ID. */
+  user?: string;
+};
 
 /** The status of the invoice that a command named, or of the one that it issued. */
 export type InvoiceStands = {
@@ -1773,6 +1977,14 @@ export type InvoicedEvent = {
   time_zone?: string;
   /** The venue's name. */
   venue: string;
+};
+
+/** Issue a statement for each of these consignors who has paid or reversed lots that are on no statement yet. */
+export type IssueStatements = {
+  /** At most 100 consignors' codes. */
+  codes: Array<string>;
+  /** The ID of the sale. */
+  sale_id: string;
 };
 
 /** An item. */
@@ -1894,26 +2106,107 @@ export type LotBidTaken = {
   now: LotNow;
 };
 
+/** The change to one lot. */
+export type LotChange = {
+  /** In a dry run: the reason why the lot would be rejected. */
+  error?: string;
+  /** The fields that change in an existing lot. */
+  fields?: Array<LotField>;
+  /** Whether the lot has bids, so that a change needs `confirm`. */
+  has_bids?: boolean;
+  /** Whether the lot is added. */
+  is_new?: boolean;
+  /** The label as the catalogue has it. */
+  label: string;
+  /** The lot's number in the sale. Absent for a new lot in a dry run. */
+  lot?: number;
+  /** The title before the edit, if the edit changes it. */
+  previous_title?: string;
+};
+
 /** The total cost of a lot at a hammer price. */
 export type LotCost = {
   /** The buyer's own bid. */
   hammer: Money;
-  /** The buyer's premium, which goes to the auction house. */
+  /** The buyer's premium, including a fixed fee. It goes to the auction house. */
   premium: Money;
   /** The cost of shipping; zero for pickup. */
   shipping: Money;
-  /** The tax as an invoice shows it: added on top, or contained in the other amounts under the rule `included`. */
+  /** The tax that an invoice shows, whether it is added to the other amounts or included in them. */
   tax: Money;
-  /** The tax rate. */
+  /** The tax rate on the premium. */
   tax_percent: string;
   /** The parts of the cost that are taxed. */
   tax_rule: TaxRule;
+  /** Each part's rate and tax. Absent in sales that were published below feature level 20. */
+  taxes?: LotTaxes;
   /** The amount that the buyer pays. */
   total: Money;
 };
 
+/** Changes to one lot. Omitted fields keep their values. A new lot needs `title` and `start`. */
+export type LotEdit = {
+  /** For a new lot: the label of the lot that it follows. */
+  after?: string | null;
+  /** The category for searches across all sales. */
+  category?: string | null;
+  /** The optional fields to remove. */
+  clear?: Array<LotField>;
+  /** Whether the lot is timed or silent. */
+  closing?: Closing | null;
+  /** The tax on the commission. */
+  commission_tax?: TaxRate | null;
+  /** The condition report. */
+  condition?: string | null;
+  /** The consignor's code. A new code adds a consignor. */
+  consignor?: string | null;
+  /** The lot's description. */
+  description?: string | null;
+  /** The lot's end. After the first bid, it can only be moved later. */
+  ends_at?: string | null;
+  /** The high estimate. */
+  estimate_high?: Money | null;
+  /** The low estimate. */
+  estimate_low?: Money | null;
+  /** The lot's fixed fee. */
+  fee?: Money | null;
+  /** The party that remits the tax on the hammer price. */
+  hammer_owed_by?: TaxDebtor | null;
+  /** The tax on the hammer price. */
+  hammer_tax?: TaxRate | null;
+  /** The number that the catalogue prints. It matches a lot regardless of case, spaces and leading zeros. */
+  label: string;
+  /** The margin scheme that invoices name. */
+  margin_goods?: MarginGoods | null;
+  /** The IDs of uploaded pictures, main picture first. */
+  pictures?: Array<string> | null;
+  /** The lot's buyer's premium. */
+  premium?: Array<PremiumTier> | null;
+  /** The tax on premium, fee and shipping. */
+  premium_tax?: TaxRate | null;
+  /** The lowest price at which the lot is sold. After the first bid, it can only be lowered or removed. */
+  reserve?: Money | null;
+  /** The lot's section in this catalogue. */
+  section?: string | null;
+  /** The user who gets the proceeds. */
+  seller?: string | null;
+  /** The cost of shipping. */
+  shipping?: Money | null;
+  /** The lowest acceptable first bid. */
+  start?: Money | null;
+  /** The lot's tax rate. */
+  tax?: string | null;
+  /** The lot's tax rule. */
+  tax_rule?: TaxRule | null;
+  /** The lot's title. */
+  title?: string | null;
+};
+
 /** The kind of a step in a lot's history. "bid": A paddle placed a bid, which does not necessarily lead. "bid_withdrawn": A paddle's bids were withdrawn. "doubled": The promoter has doubled a paddle's bid. "ended_late": The grid could not end the lot on time, so bidding continues for 30 seconds. "ended": The lot was sold or passed. "held_back": The auction house held the lot back. "released": The lot is no longer held back. "withdrawn": The auction house withdrew the lot, or took it back from its buyer. "added": The lot was added to the catalogue. "changed": The lot's catalogue entry was changed. "unpaid": The buyer did not pay. "second_offer": Another bidder accepted a second-chance offer. */
 export type LotEvent = "bid" | "bid_withdrawn" | "doubled" | "ended_late" | "ended" | "held_back" | "released" | "withdrawn" | "added" | "changed" | "unpaid" | "second_offer";
+
+/** A field of a lot. "title": The lot's title. "pictures": The IDs of uploaded pictures, main picture first. "start": The lowest acceptable first bid. "closing": Whether the lot is timed or silent. "description": The lot's description. "condition": The condition report. "category": The category for searches across all sales. "section": The lot's section in this catalogue. "estimate_low": The low estimate. "estimate_high": The high estimate. "reserve": The lowest price at which the lot is sold. After the first bid, it can only be lowered or removed. "seller": The user who gets the proceeds. "consignor": The consignor's code. A new code adds a consignor. "shipping": The cost of shipping. "premium": The lot's buyer's premium. "fee": The lot's fixed fee. "tax": The lot's tax rate. "tax_rule": The lot's tax rule. "hammer_tax": The tax on the hammer price. "premium_tax": The tax on premium, fee and shipping. "commission_tax": The tax on the commission. "hammer_owed_by": The party that remits the tax on the hammer price. "margin_goods": The margin scheme that invoices name. "ends_at": The lot's end. After the first bid, it can only be moved later. */
+export type LotField = "title" | "pictures" | "start" | "closing" | "description" | "condition" | "category" | "section" | "estimate_low" | "estimate_high" | "reserve" | "seller" | "consignor" | "shipping" | "premium" | "fee" | "tax" | "tax_rule" | "hammer_tax" | "premium_tax" | "commission_tax" | "hammer_owed_by" | "margin_goods" | "ends_at";
 
 /** A section or a category. */
 export type LotGroup = {
@@ -1988,6 +2281,16 @@ export type LotPage = {
   steps: Array<PastStep>;
 };
 
+/** One lot of a catalogue. */
+export type LotRead = {
+  /** The lot's edit, without its pictures. */
+  edit: LotEdit;
+  /** The line or row on which the lot begins. */
+  line: number;
+  /** The lot's files among `picture_files`, in order. */
+  pictures: Array<string>;
+};
+
 /** The status of a lot. "open": The lot accepts bids once its sale opens. "held_back": The lot accepts no bids and does not end. Existing bids remain valid. "sold": The lot was sold to its leading bidder. "passed": No bid reached the starting price or the reserve. "withdrawn": The auction house withdrew the lot, or took it back from its buyer. "unpaid": The buyer did not pay. */
 export type LotState = "open" | "held_back" | "sold" | "passed" | "withdrawn" | "unpaid";
 
@@ -2005,6 +2308,44 @@ export type LotStep = {
   sale_id: string;
 };
 
+/** The taxes in a lot's cost. */
+export type LotTaxes = {
+  /** The hammer price, if it is taxed. */
+  hammer?: TaxedAmount;
+  /** The party that remits the tax on the hammer price. */
+  hammer_owed_by: TaxDebtor;
+  /** For a lot under the margin scheme: the kind of goods. */
+  margin_goods?: MarginGoods;
+  /** Premium and shipping together. Under the margin scheme, an invoice must not show this tax. */
+  premium: TaxedAmount;
+};
+
+/** The changes that an edit made, or would make. */
+export type LotsEdited = {
+  /** One entry for each lot of the request, in its order. */
+  lots: Array<LotChange>;
+};
+
+/** A catalogue as requests. */
+export type LotsRead = {
+  /** The columns that were recognised. */
+  columns: Array<ColumnOfField>;
+  /** The consignors of whom the file has details. */
+  consignors: Array<ConsignorEdit>;
+  /** All fields that `map` can name. */
+  fields: Array<string>;
+  /** The headings of the columns that were not recognised. */
+  ignored_columns: Array<string>;
+  /** The lots, in the order of the file. Empty if a required column was not recognised, which `notes` then names. */
+  lots: Array<LotRead>;
+  /** The pictures that the file names and `picture_files` lacks. */
+  missing_pictures: Array<string>;
+  /** Those of them that may affect money. Import nothing until each is in `map` or `leave_out`. */
+  money_columns: Array<string>;
+  /** Remarks on how the file was read. */
+  notes: Array<string>;
+};
+
 /** The result of adding or changing lots. */
 export type LotsSet = {
   /** How many lots were added. */
@@ -2015,8 +2356,11 @@ export type LotsSet = {
   lots: Array<number>;
 };
 
-/** The type of an email or notification. "code": The confirmation code for a new email address. "tickets_ready": An order is paid and its tickets are ready. "ticket_came": Another user transferred a ticket to the recipient. "payment_failed": A payment was declined. "paid_too_late": A payment arrived after the seats were no longer available. "money_back": A refund was issued. "event_moved": An event was rescheduled or relocated. "event_cancelled": An event was cancelled. "payment_promised": A payment was made and is pending at the buyer's bank. "money_arrived": A pending refund has arrived. "money_came_back": The buyer's bank returned a refund. "money_in_wallet": Money was credited to the buyer's wallet. "payment_disputed": A payment is disputed at the buyer's bank, so its tickets cannot be checked in. "dispute_over": The dispute ended without a chargeback, and the tickets are valid again. "access_code": The code that upgrades the read-only access of an email link to full access. "login_code": The code and link to register, log in or verify a new email address. "phone_code": The code to log in with or verify a phone number. "account_changed": The account was changed. "gift_offered": Another user offers a ticket or money as a gift. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined or expired. "outbid": The recipient was outbid. "won": The recipient won the lot. "lost": The recipient did not win the lot. "lot_soon": A lot ends soon. "hold_ending": A hold expires soon. "request_answered": A support desk replied to a request. "invoice_issued": An invoice was issued for lots won. "invoice_reminder": An invoice is still unpaid. "invoice_credited": A credit note cancels lots: they were not paid in time, or the auction house took them back. "invoice_paid": An invoice is paid. "nothing_won": A sale has ended, and the recipient owes nothing. "second_offer": A second-chance offer for a lot whose buyer did not pay. "bid_doubled": The promoter doubled the recipient's bid. "lot_withdrawn": A lot on which the recipient was leading was withdrawn from the sale. "proceeds_paid": The proceeds of the recipient's lots were credited to their wallet. "leading_again": The leading bid was withdrawn, so the recipient's bid leads. "seats_moved": The recipient was moved to other seats and has new tickets. "seats_taken_out": The recipient's seats were removed and will be refunded. "hold_taken_out": Seats that the recipient held but had not paid for were removed. "tickets_again": The organiser resent the tickets on request. "tickets_returned": The recipient returned tickets. "tickets_cancelled": The recipient's tickets are invalid: the organiser took them back, or their payment was reversed. "ticket_transferred": The recipient's ticket was transferred to another user. "gift_failed": An offered ticket was accepted, but could not be transferred. "ticket_invoice_corrected": The organiser replaced the invoice of the recipient's order. */
-export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered" | "invoice_issued" | "invoice_reminder" | "invoice_credited" | "invoice_paid" | "nothing_won" | "second_offer" | "bid_doubled" | "lot_withdrawn" | "proceeds_paid" | "leading_again" | "seats_moved" | "seats_taken_out" | "hold_taken_out" | "tickets_again" | "tickets_returned" | "tickets_cancelled" | "ticket_transferred" | "gift_failed" | "ticket_invoice_corrected";
+/** The type of an email or notification. "code": The confirmation code for a new email address. "tickets_ready": An order is paid and its tickets are ready. "ticket_came": Another user transferred a ticket to the recipient. "payment_failed": A payment was declined. "paid_too_late": A payment arrived after the seats were no longer available. "money_back": A refund was issued. "event_moved": An event was rescheduled or relocated. "event_cancelled": An event was cancelled. "payment_promised": A payment was made and is pending at the buyer's bank. "money_arrived": A pending refund has arrived. "money_came_back": The buyer's bank returned a refund. "money_in_wallet": Money was credited to the buyer's wallet. "payment_disputed": A payment is disputed at the buyer's bank, so its tickets cannot be checked in. "dispute_over": The dispute ended without a chargeback, and the tickets are valid again. "access_code": The code that upgrades the read-only access of an email link to full access. "login_code": The code and link to register, log in or verify a new email address. "phone_code": The code to log in with or verify a phone number. "account_changed": The account was changed. "gift_offered": Another user offers a ticket or money as a gift. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined or expired. "outbid": The recipient was outbid. "won": The recipient won the lot. "lost": The recipient did not win the lot. "lot_soon": A lot ends soon. "hold_ending": A hold expires soon. "request_answered": A support desk replied to a request. "invoice_issued": An invoice was issued for lots won. "invoice_reminder": An invoice is still unpaid. "invoice_credited": A credit note cancels lots: they were not paid in time, or the auction house took them back. "invoice_paid": An invoice is paid. "nothing_won": A sale has ended, and the recipient owes nothing. "second_offer": A second-chance offer for a lot whose buyer did not pay. "bid_doubled": The promoter doubled the recipient's bid. "lot_withdrawn": A lot on which the recipient was leading was withdrawn from the sale. "proceeds_paid": The proceeds of the recipient's lots were credited to their wallet. "leading_again": The leading bid was withdrawn, so the recipient's bid leads. "seats_moved": The recipient was moved to other seats and has new tickets. "seats_taken_out": The recipient's seats were removed and will be refunded. "hold_taken_out": Seats that the recipient held but had not paid for were removed. "tickets_again": The organiser resent the tickets on request. "tickets_returned": The recipient returned tickets. "tickets_cancelled": The recipient's tickets are invalid: the organiser took them back, or their payment was reversed. "ticket_transferred": The recipient's ticket was transferred to another user. "gift_failed": An offered ticket was accepted, but could not be transferred. "ticket_invoice_corrected": The organiser replaced the invoice of the recipient's order. "lot_changed": The description of a lot on which the recipient has a bid was changed. "lot_end_moved": The end of a lot on which the recipient has a bid was moved. "sale_postponed": A sale was postponed. "reserve_met": A reserve was lowered, so the recipient's leading bid now meets it. "passed_lot_offer": A lot that did not reach its reserve is offered to the recipient. "payment_received": The auction house has received part of an invoice. "due_date_moved": An invoice's due date was moved. "bank_account_changed": The bank account for an open invoice was changed. "invoice_corrected": The auction house replaced a paid invoice. "sale_results": A sale has ended; the email lists the results of the recipient's lots. "consignment_changed": The terms of the recipient's consignment were corrected. "statement_issued": A seller's statement was issued. "seller_paid": The auction house has paid the recipient. */
+export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered" | "invoice_issued" | "invoice_reminder" | "invoice_credited" | "invoice_paid" | "nothing_won" | "second_offer" | "bid_doubled" | "lot_withdrawn" | "proceeds_paid" | "leading_again" | "seats_moved" | "seats_taken_out" | "hold_taken_out" | "tickets_again" | "tickets_returned" | "tickets_cancelled" | "ticket_transferred" | "gift_failed" | "ticket_invoice_corrected" | "lot_changed" | "lot_end_moved" | "sale_postponed" | "reserve_met" | "passed_lot_offer" | "payment_received" | "due_date_moved" | "bank_account_changed" | "invoice_corrected" | "sale_results" | "consignment_changed" | "statement_issued" | "seller_paid";
+
+/** The kinds of goods under the margin scheme (article 226 (14) of the EU VAT directive). "second_hand": Second-hand goods. "works_of_art": Works of art. "antiques": Collector's items and antiques. */
+export type MarginGoods = "second_hand" | "works_of_art" | "antiques";
 
 /** An entry in a bidder's reputation. */
 export type Mark = {
@@ -2034,7 +2378,7 @@ export type Mark = {
   user: string;
 };
 
-/** The reason for a mark in a bidder's reputation. "paid": An invoice was paid. "unpaid": An invoice lapsed. "withdrawn": The bidder withdrew a bid from a timed lot. "disputed": A chargeback was requested, or the staff recorded a dispute. */
+/** The reason for a mark in a bidder's reputation. "paid": An invoice was paid. "unpaid": An invoice lapsed. "withdrawn": The bidder withdrew a bid from a timed lot, or from a silent lot in its last hour. "disputed": A chargeback was requested, or the staff recorded a dispute. */
 export type MarkKind = "paid" | "unpaid" | "withdrawn" | "disputed";
 
 /** Mark a request's messages as read. */
@@ -2045,6 +2389,18 @@ export type MarkRead = {
   request_id: string;
   /** The number of the last message that was read. */
   upto: number;
+};
+
+/** Record that the auction house has paid consignors. If one payout is invalid, none is recorded. */
+export type MarkSellersPaid = {
+  /** How the money was paid. */
+  method?: PaymentMethod;
+  /** At most 100 payouts. */
+  payouts: Array<NewPayout>;
+  /** The reference of the payment or the payment run. */
+  reference?: string | null;
+  /** The ID of the sale. */
+  sale_id: string;
 };
 
 export type Money = {
@@ -2088,8 +2444,16 @@ export type Moved = {
   wallets: Array<Balance>;
 };
 
-/** The reason for a movement of money. "sent": Sent to another user. "received": Received from another user. "returned": A transfer could not be received, and was returned. "topped_up": Paid in. "withdrawal_held": Reserved for a withdrawal. "withdrawn": Paid out. "withdrawal_returned": A withdrawal failed, and the money was released. "exchanged": Exchanged for another currency. "tickets_held": Reserved for tickets. "tickets_released": Released because the tickets did not need it. "tickets_bought": Paid for tickets. "tickets_refunded": Refunded for returned tickets or a cancelled event. "gift_held": Reserved for a gift that is waiting to be accepted. "gift_released": Released because the gift was not accepted. "deposit_held": Reserved as the deposit for a sale, or as its promoter's budget. "deposit_released": A deposit or budget that is no longer needed was released. "deposit_taken": Taken by a sale for an unpaid invoice, or for doubled bids. "invoice_paid": Paid for an invoice. "sale_refunded": Refunded by a sale. "proceeds": A seller's proceeds from lots. "proceeds_reversed": A seller's proceeds were reversed, because the lot was taken back from its buyer. "sale_charged": Between the operator's accounts: a payment for a sale arrived at the provider. "sale_earned": Between the operator's accounts: the operator's share of a sale, or its reversal. */
-export type Movement = "sent" | "received" | "returned" | "topped_up" | "withdrawal_held" | "withdrawn" | "withdrawal_returned" | "exchanged" | "tickets_held" | "tickets_released" | "tickets_bought" | "tickets_refunded" | "gift_held" | "gift_released" | "deposit_held" | "deposit_released" | "deposit_taken" | "invoice_paid" | "sale_refunded" | "proceeds" | "proceeds_reversed" | "sale_charged" | "sale_earned";
+/** The reason for a movement of money. "sent": Sent to another user. "received": Received from another user. "returned": A transfer could not be received, and was returned. "topped_up": Paid in. "withdrawal_held": Reserved for a withdrawal. "withdrawn": Paid out. "withdrawal_returned": A withdrawal failed, and the money was released. "exchanged": Exchanged for another currency. "tickets_held": Reserved for tickets. "tickets_released": Released because the tickets did not need it. "tickets_bought": Paid for tickets. "tickets_refunded": Refunded for returned tickets or a cancelled event. "gift_held": Reserved for a gift that is waiting to be accepted. "gift_released": Released because the gift was not accepted. "deposit_held": Reserved as the deposit for a sale, or as its promoter's budget. "deposit_released": A deposit or budget that is no longer needed was released. "deposit_taken": Taken by a sale for an unpaid invoice, or for doubled bids. "invoice_paid": Paid for an invoice. "sale_refunded": Refunded by a sale. "proceeds": A seller's proceeds from lots. "proceeds_reversed": A seller's proceeds were reversed, because the lot was taken back from its buyer. "sale_charged": Between the operator's accounts: a payment for a sale arrived at the provider. "sale_earned": Between the operator's accounts: the operator's share of a sale, or its reversal. "payment_recorded": Between the operator's accounts: the staff of a sale recorded a payment or a refund. "seller_paid": Between the operator's accounts: the staff of a sale paid a seller. "debt_set_off": Proceeds were set off against the seller's debt for lots that were taken back. */
+export type Movement = "sent" | "received" | "returned" | "topped_up" | "withdrawal_held" | "withdrawn" | "withdrawal_returned" | "exchanged" | "tickets_held" | "tickets_released" | "tickets_bought" | "tickets_refunded" | "gift_held" | "gift_released" | "deposit_held" | "deposit_released" | "deposit_taken" | "invoice_paid" | "sale_refunded" | "proceeds" | "proceeds_reversed" | "sale_charged" | "sale_earned" | "payment_recorded" | "seller_paid" | "debt_set_off";
+
+/** A user with the name from their profile. */
+export type NamedUser = {
+  /** The user's name. */
+  name?: string;
+  /** The user's ID. */
+  user: string;
+};
 
 /** A new auction. Give either `item` or `item_id`. */
 export type NewAuction = {
@@ -2230,7 +2594,7 @@ export type NewItem = {
   name: string;
 };
 
-/** A lot's catalogue entry. After the first bid, only its texts, estimates and pictures can change. */
+/** A lot's catalogue entry. After the first bid, its costs and its start are fixed, and its reserve can only be lowered. */
 export type NewLot = {
   /** For a new lot: the label of the lot that it follows, in the catalogue and in closing order. By default it comes last. */
   after?: string | null;
@@ -2240,18 +2604,24 @@ export type NewLot = {
   closing?: Closing;
   /** The condition report: wear and damage. */
   condition?: string | null;
+  /** The auction house's code for the consignor, who is paid from the payout list. A new code adds a consignor. Visible only to the staff and the seller. */
+  consignor?: string | null;
   /** The lot's description. */
   description?: string | null;
-  /** For a new lot: an end time other than the one that its position gives it. */
+  /** An end time other than the one that the lot's position gives it. After the first bid, the end can only be moved later. */
   ends_at?: string | null;
   /** The high estimate. */
   estimate_high?: Money | null;
   /** The low estimate. */
   estimate_low?: Money | null;
+  /** The lot's fixed fee. Defaults to the sale's. */
+  fee?: Money | null;
   /** The number that the catalogue prints, such as `12` or `12A`. An existing label changes that lot; a new label adds a lot. */
   label: string;
   /** The IDs of uploaded pictures, main picture first. */
   pictures?: Array<string>;
+  /** The lot's buyer's premium. Defaults to the sale's. */
+  premium?: Array<PremiumTier> | null;
   /** The lowest price at which the lot is sold. Visible only to the staff and the seller. */
   reserve?: Money | null;
   /** The lot's section in this catalogue. */
@@ -2266,6 +2636,8 @@ export type NewLot = {
   tax?: string | null;
   /** The lot's tax rule. Defaults to the sale's. */
   tax_rule?: TaxRule | null;
+  /** The lot's separate tax rates. Each defaults to the sale's. */
+  taxes?: Taxes;
   /** The lot's title. */
   title: string;
 };
@@ -2286,6 +2658,14 @@ export type NewPasskey = {
   label?: string | null;
   /** Ignored: the key is read from the authenticator data. */
   public_key?: string | null;
+};
+
+/** An amount paid to one consignor. */
+export type NewPayout = {
+  /** At most the unpaid balance of the consignor's statements. */
+  amount: Money;
+  /** The consignor's code. */
+  code: string;
 };
 
 /** A waiting room. */
@@ -2325,6 +2705,8 @@ export type News = {
   order_id?: string;
   /** The seats that it is about. */
   seats?: Array<string>;
+  /** The statement's number, if `about` is a sale. */
+  statement?: number;
   /** The title of the lot or sale. */
   title?: string;
 };
@@ -2399,6 +2781,16 @@ export type OfferGift = {
   money?: Money | null;
   /** One of the caller's tickets. It stays valid until the gift is accepted. */
   ticket?: WhichTicket | null;
+};
+
+/** Offer a lot that did not reach its reserve to its best bidder, who may accept with `answer_second_offer`. */
+export type OfferLot = {
+  /** The lot's number in the sale, from 1; not its catalogue label. */
+  lot: number;
+  /** The hammer price that the seller accepts. Defaults to the best bid. */
+  price?: Money | null;
+  /** The ID of the sale. */
+  sale_id: string;
 };
 
 /** A gift as the holder of its link sees it. */
@@ -2640,7 +3032,11 @@ export type OwnLot = {
   lot: LotLine;
   /** The user's maximum, or its reach once it is beaten. For a silent lot, the user's bid. */
   maximum?: Money;
-  /** The deadline of a second-chance offer to buy the lot at this bid, because its buyer did not pay. */
+  /** Whether the user may withdraw the bid until the lot ends, without a mark: its description changed, or the bid was revived. */
+  may_withdraw_freely?: boolean;
+  /** The hammer price of that offer, if it is not the user's own bid. */
+  offered_price?: Money;
+  /** The deadline of an offer to buy the lot, because its buyer did not pay or it did not reach its reserve. */
   offered_until?: string;
   /** The amount that the promoter has added to the bid. */
   promoter?: Money;
@@ -2708,6 +3104,8 @@ export type OwnRequestList = {
 export type OwnSale = {
   /** The name and address for the bidder's invoices. Absent once they are no longer needed. */
   billing?: Party;
+  /** The contact details from the registration. */
+  contact?: Contact;
   /** The provider's page for paying the deposit, while that payment is open. */
   deposit_url?: string;
   /** The numbers of older ones that did not fit. Get each with `invoice`. */
@@ -2773,8 +3171,10 @@ export type OwnTicket = {
 export type Paddle = {
   /** Whether the promoter may double the bidder's bids. */
   agrees_to_promoter: boolean;
-  /** The deposit's status. The bidder can bid while it is `not_needed`, `in_wallet`, `on_card` or `charged`. */
+  /** The deposit's status. The bidder can bid while it is `not_needed`, `in_wallet`, `on_card`, `charged` or `applied`. */
   deposit: DepositState;
+  /** The reason why the bidder pays no tax. */
+  exemption?: Exemption;
   /** Whether won lots are picked up or shipped. */
   handover: Handover;
   /** The maximum sum of the lots that the bidder leads or has won. */
@@ -2791,10 +3191,14 @@ export type Paddle = {
 export type PaddleLine = {
   /** The name and address for the bidder's invoices. Absent once they are no longer needed. */
   billing?: Party;
+  /** The contact details from the registration. */
+  contact?: Contact;
   /** Whether the bidder is a manager, or was one when they registered or bid. A manager may have read reserves before registering. */
   is_manager?: boolean;
   /** The paddle's number, limit and deposit. */
   paddle: Paddle;
+  /** The bidder's reputation index when they last registered, from 0 to 100. */
+  reputation?: number;
   /** The part of the limit that is used by lots that the bidder leads or has won. */
   used: Money;
 };
@@ -2809,6 +3213,9 @@ export type Paging = {
 
 /** How an order was paid. "online": At a payment provider, or from a wallet. "cash": In cash at the counter. "terminal": By card at the counter, on a terminal that is not connected to the grid. */
 export type PaidBy = "online" | "cash" | "terminal";
+
+/** The payment that completed an invoice. "wallet": The buyer's wallet. "provider": A card or another method on the payment provider's page. "deposit": The buyer's deposit. "recorded": A payment that the staff recorded. The invoice's page has its method. */
+export type PaidWith = "wallet" | "provider" | "deposit" | "recorded";
 
 /** The issuer or recipient of an invoice. */
 export type Party = {
@@ -2907,6 +3314,9 @@ export type PaymentChanged = {
 
 /** Additional status of an open payment. "ended": The user abandoned the payment. Money that arrives anyway is credited to them. "left": The user did not pay in time, and the provider cannot close its page. Money that arrives anyway is credited to them. "promised": The user has paid, and the payment is pending at their bank. */
 export type PaymentDetail = "ended" | "left" | "promised";
+
+/** A way to pay that the staff records by hand. "bank_transfer": A bank transfer. "cash": Cash at the counter. "cheque": A cheque. "card_terminal": The auction house's own card terminal. */
+export type PaymentMethod = "bank_transfer" | "cash" | "cheque" | "card_terminal";
 
 /** The status of a payment. "opening": A payment page has been requested from the provider. "open": The user can pay at `url`. "paying_out": Money is being paid out. "paid": The payment is complete. "declined": The provider or the user's bank declined the payment. "lapsed": The user did not pay in time. */
 export type PaymentStage = "opening" | "open" | "paying_out" | "paid" | "declined" | "lapsed";
@@ -3059,11 +3469,19 @@ export type Posted = {
   with?: string;
 };
 
-/** The buyer's premium on the part of a hammer price between `from` and the next tier. */
+/** Postpone a published sale. All lots that have not ended move by the same time, as does an opening that is still ahead. */
+export type PostponeSale = {
+  /** The new end of the lot that ends next: later than its current end, and at most a year from now. */
+  next_end: string;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
+/** The buyer's premium or the commission on the part of a hammer price between `from` and the next tier. */
 export type PremiumTier = {
   /** The lower bound of the tier; zero for the first tier. */
   from: Money;
-  /** The premium on the part of the price within this tier. */
+  /** The percentage of the part of the price within this tier. */
   percent: string;
 };
 
@@ -3246,6 +3664,28 @@ export type RatesSet = {
   rates: Rates;
 };
 
+/** Convert a catalogue into requests for `set_consignors` and `edit_lots`, without storing it. For the sale's staff. */
+export type ReadLots = {
+  /** The decimal sign. By default it is inferred from all amounts. */
+  decimal?: Decimal | null;
+  /** The catalogue in base64, at most 8 MB: a CSV table or an `.xlsx` workbook. */
+  file: string;
+  /** The headings of columns to ignore. */
+  leave_out?: Array<string>;
+  /** The fields of columns whose headings are not recognised. */
+  map?: Array<ColumnOfField>;
+  /** The names of the picture files that the user has chosen. */
+  picture_files?: Array<string>;
+  /** The ID of the sale. */
+  sale_id: string;
+  /** The sheet of a workbook that has several tables. */
+  sheet?: string | null;
+  /** The starting price of new lots that have none. */
+  starting_price?: string | null;
+  /** The zone of times that name none, such as `Europe/Berlin`. */
+  time_zone?: string | null;
+};
+
 /** Mark the caller's notifications as read. */
 export type ReadNews = {
   /** The `number` of the newest notification to mark. All earlier ones are marked too. */
@@ -3284,6 +3724,36 @@ export type ReceiverNow = {
   signals: Array<SignalNow>;
   /** The URL that webhooks are sent to. */
   url: string;
+};
+
+/** Record money that the auction house has received for an invoice, or has sent back. */
+export type RecordPayment = {
+  /** All or part of the amount due. */
+  amount: Money;
+  /** Whether the money went back to the buyer: the invoice's `refund_due`, or recorded payments of an open invoice. This also corrects a payment that was recorded by mistake. */
+  is_refund?: boolean;
+  /** How the money was paid. */
+  method: PaymentMethod;
+  /** The invoice's number in the sale. */
+  number: number;
+  /** The bank's reference or the receipt's number. Visible only to the buyer and the staff. */
+  reference?: string | null;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
+/** A payment or payout that the staff recorded. */
+export type RecordedPayment = {
+  /** The amount; negative for a refund. */
+  amount: Money;
+  /** When it was recorded. */
+  at: string;
+  /** The staff member who recorded it. */
+  by: string;
+  /** How the money was paid. */
+  method: PaymentMethod;
+  /** The bank's reference or the receipt's number. */
+  reference?: string;
 };
 
 /** A new set of recovery codes. No other call returns them. */
@@ -3378,6 +3848,10 @@ export type RegisterToBid = {
   deposit_with?: PayWith;
   /** Whether won lots are picked up or shipped. */
   handover?: Handover;
+  /** The email address at which the staff can reach the bidder. A caller who has no address yet also gets their notifications there, and a code to confirm it. */
+  mail?: string | null;
+  /** The phone number at which the staff can reach the bidder. */
+  phone?: string | null;
   /** The ID of the sale. */
   sale_id: string;
 };
@@ -3422,6 +3896,8 @@ export type ReplacedInvoice = {
 export type Reputation = {
   /** The counts over all marks. */
   counts: ReputationCounts;
+  /** The index that auction houses see, from 0 to 100: `100 × (paid + 1) / (paid + 2 + 3 × unpaid + 2 × disputed + withdrawn)`. */
+  index?: number;
   /** At most 200 marks: negative marks before the others, newest first. */
   marks: Array<Mark>;
 };
@@ -3434,7 +3910,7 @@ export type ReputationCounts = {
   paid: number;
   /** The number of lapsed invoices. */
   unpaid: number;
-  /** The number of bids withdrawn from timed lots. */
+  /** The number of withdrawn bids. */
   withdrawn: number;
 };
 
@@ -3588,10 +4064,12 @@ export type SaleAccount = {
   hammer: Money;
   /** The lots on this page, in catalogue order. */
   lots: Array<SoldLot>;
-  /** The amount credited to sellers' wallets. */
+  /** The sellers' proceeds from the paid lots. */
   proceeds: Money;
   /** The sale's terms and status. */
   sale: SaleHead;
+  /** For one seller: the numbers of their statements. */
+  statements?: Array<number>;
   /** For staff: the tax that the auction house owes on `fees`. */
   tax?: Money;
   /** The number of lots on all pages. */
@@ -3608,6 +4086,20 @@ export type SaleChanged = {
   sale_id: string;
   /** The sale's status. */
   stage: SaleStage;
+};
+
+/** A page of consignors. */
+export type SaleConsignors = {
+  /** The consignors. */
+  consignors: Array<ConsignorLine>;
+  /** The number of consignors in the sale. */
+  total: number;
+};
+
+/** A sale's latest corrections. */
+export type SaleCorrections = {
+  /** At most 200, newest first. */
+  corrections: Array<Correction>;
 };
 
 /** A sale without its lots. */
@@ -3658,6 +4150,18 @@ export type SalePaddles = {
   total: number;
 };
 
+/** The users whom a sale's office names. */
+export type SalePeople = {
+  /** The host, the staff, the authors of the latest corrections, and at most 500 sellers. */
+  people: Array<NamedUser>;
+};
+
+/** Get the names of a sale's host, staff and sellers with an account, as its staff. */
+export type SalePeopleQuery = {
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
 /** An event's sales policy and status. */
 export type SaleRules = {
   /** How many days seats stay reserved for slow payment methods. */
@@ -3680,10 +4184,16 @@ export type SaleStage = "draft" | "open" | "ended" | "cancelled";
 /** An immediate change to an on-sale. "open": Start the on-sale, or resume it after it was closed. "close": End the on-sale. Existing holds can still be paid for. "usual_end": Restore the default end, two hours after the event starts. "by_hand": Sell nothing, except with presale codes, until the on-sale is opened with `open`. */
 export type SaleStep = "open" | "close" | "usual_end" | "by_hand";
 
-/** The terms of a sale. After it is published, only `title`, `description`, `place` and `staff` can change. */
+/** The terms of a sale. After it is published, only `title`, `description`, `place`, `staff`, `issuer`, `bank` and `tax_note` can change. */
 export type SaleTerms = {
+  /** The account for bank transfers, which open invoices show. */
+  bank?: BankAccount | null;
   /** The share of the hammer price that sellers pay to the auction house; at most 50 %. */
   commission?: string;
+  /** The minimum commission for each sold lot. */
+  commission_minimum?: Money | null;
+  /** A commission that depends on the hammer price. It replaces `commission`. */
+  commission_tiers?: Array<PremiumTier>;
   /** The currency code of all amounts in the sale. */
   currency: string;
   /** The deposit that a bidder must provide to get a paddle. */
@@ -3692,6 +4202,8 @@ export type SaleTerms = {
   description?: string | null;
   /** A timed lot ends no sooner than this after its last bid, in seconds. */
   extension_s?: number;
+  /** A fixed amount for each lot, which is added to the buyer's premium. */
+  fee?: Money | null;
   /** When the first lot ends. */
   first_end: string;
   /** The issuer of the sale's invoices. */
@@ -3714,14 +4226,20 @@ export type SaleTerms = {
   premium?: Array<PremiumTier>;
   /** Enables random draws that double bids on silent lots, at the host's cost. */
   promoter?: Promoter | null;
+  /** The weights of bids in the promoter's draws. The first matching rule applies; other bids have the weight 1. */
+  promoter_weights?: Array<DrawWeight>;
   /** The users who run the sale, besides its host and the managers. Visible only to users who run the sale. */
   staff?: Array<string>;
   /** The bid increments. If empty, the increment is the highest of 1, 2, 5, 10, 20 and so on that is at most a tenth of the price. */
   steps?: Array<BidStep>;
   /** The tax rate for the commission, and for lots without a rate of their own. */
   tax?: string;
+  /** A note on every invoice, such as the legal basis of a zero rate. */
+  tax_note?: string | null;
   /** The tax rule for lots without a rule of their own. */
   tax_rule?: TaxRule;
+  /** Separate tax rates for the hammer price, the premium and the commission. */
+  taxes?: Taxes;
   /** The sale's title. */
   title: string;
 };
@@ -3867,6 +4385,14 @@ export type SetBudget = {
   entity: string;
 };
 
+/** Add or change consignors. If one is invalid, none is applied. */
+export type SetConsignors = {
+  /** At most 100 consignors. */
+  consignors: Array<ConsignorEdit>;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
 /** Change a desk's settings. Omitted fields are unchanged. A manager creates another desk by passing a new ID. */
 export type SetDesk = {
   /** A request that its staff member has not answered after this many minutes is reassigned. */
@@ -3881,6 +4407,26 @@ export type SetDesk = {
   staff?: Array<Staff> | null;
   /** How much a request adds to its staff member's load, by the kind of object that it is about: 1 to 10, and 1 by default. */
   weights?: Record<string, number> | null;
+};
+
+/** Give the buyer more time to pay an open invoice. The reminders start again. */
+export type SetDueDate = {
+  /** The new due date: later than the current one, and at most a year from now. */
+  due_at: string;
+  /** The invoice's number in the sale. */
+  number: number;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
+/** Exempt a bidder from tax, or end the exemption. Their open invoices are replaced. */
+export type SetExemption = {
+  /** The reason for the exemption. Omit it to tax the bidder again. */
+  exemption?: Exemption | null;
+  /** The paddle's number. */
+  paddle: number;
+  /** The ID of the sale. */
+  sale_id: string;
 };
 
 /** Transfer an event, an auction, a sale or an artist to another host. */
@@ -3903,7 +4449,7 @@ export type SetLimit = {
   sale_id: string;
 };
 
-/** Add or change lots. If one lot is invalid, none is applied. */
+/** Add lots, or replace all fields of existing ones; `edit_lots` changes single fields. If one lot is invalid, none is applied. */
 export type SetLots = {
   /** At most 100 lots. */
   lots: Array<NewLot>;
@@ -4021,29 +4567,37 @@ export type SettleRefund = {
 
 /** How the money for a lot was split. `proceeds`, `fees` and `tax` add up to the payments of the buyer and the promoter. */
 export type Settlement = {
-  /** The commission that the seller pays to the auction house. */
+  /** The commission that the seller pays to the auction house, without its tax. */
   commission: Money;
+  /** The rate of `commission_tax`. If absent, it is the sale's `tax`. */
+  commission_rate?: TaxRate;
   /** The tax on the commission. */
   commission_tax: Money;
+  /** The number of the consignor on whose statement the lot appears. */
+  consignor?: number;
   /** The auction house's earnings: premium, shipping and commission, excluding tax. */
   fees: Money;
   /** The hammer price, including the promoter's part. */
   hammer: Money;
   /** The tax on the hammer price, which the buyer paid on top and the seller owes. */
   hammer_tax: Money;
+  /** The tax on the hammer price, if the auction house owes it. */
+  house_hammer_tax?: Money;
   /** The number of the invoice that paid for the lot. */
   invoice: number;
+  /** Whether the proceeds are paid from the payout list, and not into the seller's wallet. */
+  is_payable?: boolean;
   /** Whether a credit note has reversed the whole settlement. */
   is_reversed?: boolean;
   /** The lot's number in the sale, from 1; not its catalogue label. */
   lot: number;
-  /** The amount credited to the seller's wallet. */
+  /** The amount that the seller gets. */
   proceeds: Money;
   /** The ID of the sale. */
   sale_id: string;
   /** The seller's user ID. */
   seller: string;
-  /** The tax on `fees`. */
+  /** The tax that the auction house owes: that on `fees`, and `house_hammer_tax`. */
   tax: Money;
 };
 
@@ -4261,11 +4815,13 @@ export type SoftClose = {
 
 /** A lot with its proceeds. */
 export type SoldLot = {
+  /** The consignor's code. */
+  consignor?: string;
   /** The lot's summary. */
   lot: LotLine;
   /** The lowest price at which the lot is sold. */
   reserve?: Money;
-  /** The seller's user ID. */
+  /** The seller's user ID. A consignor without an account has an ID that is valid only in this sale's account. */
   seller: string;
   /** How the money was split. Present once the lot is paid. */
   settlement?: Settlement;
@@ -4351,6 +4907,72 @@ export type Stage = "opening" | "open" | "paid" | "declined" | "lapsed" | "too_l
 export type StartTotp = {
 };
 
+/** A seller's statement, which is also the invoice for the commission. It never changes. */
+export type Statement = {
+  /** `proceeds` less `in_wallet`, plus `brought_forward`. */
+  balance: Money;
+  /** The unpaid balance of earlier statements; negative for a debt. */
+  brought_forward: Money;
+  /** The consignor's number. */
+  consignor: number;
+  /** The part of `proceeds` that went through the seller's wallet. */
+  in_wallet: Money;
+  /** When the statement was issued. */
+  issued_at: string;
+  /** One line for each lot that was paid or reversed. */
+  lines: Array<StatementLine>;
+  /** A sale's statements have their own sequence, from 1 and without gaps. */
+  number: number;
+  /** The proceeds of the lines, less those of reversed lines. */
+  proceeds: Money;
+  /** The printed number, including the sale's series. */
+  reference: string;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
+/** A lot on a statement. */
+export type StatementLine = {
+  /** The number that the catalogue prints. */
+  label: string;
+  /** The amounts. Those of a reversed settlement are deducted. */
+  settlement: Settlement;
+  /** The lot's title. */
+  title: string;
+};
+
+/** A statement with all details needed to print it. */
+export type StatementPage = {
+  /** The auction house's code for the consignor. */
+  code: string;
+  /** The consignor's name, address, VAT number and bank account. */
+  details: ConsignorDetails;
+  /** The issuer's name and address. */
+  issuer: Party;
+  /** When the sale ended, or is to end. */
+  sale_end: string;
+  /** The sale's title. */
+  sale_title: string;
+  /** The lines and totals. */
+  statement: Statement;
+  /** For a seller with an account: their user ID. */
+  user?: string;
+};
+
+/** Get a seller's statement, as that seller or the sale's staff. */
+export type StatementQuery = {
+  /** The statement's number in the sale. */
+  number: number;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
+/** The statements that a command issued. */
+export type StatementsIssued = {
+  /** Their numbers. */
+  statements: Array<number>;
+};
+
 /** A notification topic. Users can mute each topic separately. "tickets": Tickets bought or received, and the outcome of gifts. "payments": Payment status, refunds and disputes. "events": Events that are rescheduled, relocated or cancelled. "outbid": The user was outbid, or leads again. "results": Auction results, such as a lot won or lost. "lots": A watched lot ends soon. "holds": A hold on seats expires soon. "requests": A support desk replied to a request. */
 export type Subject = "tickets" | "payments" | "events" | "outbid" | "results" | "lots" | "holds" | "requests";
 
@@ -4362,8 +4984,45 @@ export type TakeGift = {
   link: string;
 };
 
+/** The party that remits a tax. "seller": The seller gets the tax with the proceeds, and the invoice names the seller. "house": The auction house keeps the tax in its tax account. */
+export type TaxDebtor = "seller" | "house";
+
+/** A tax rate, and how it relates to the published amount. */
+export type TaxRate = {
+  /** Whether the amount already contains the tax. Otherwise the tax is added. */
+  is_included?: boolean;
+  /** The rate. */
+  percent: string;
+};
+
 /** The parts of a lot's cost that are taxed. "premium_only": Only premium and shipping are taxed. The seller owes no tax. "standard": The hammer price is taxed too. That tax goes to the seller, who owes it. "margin": The margin scheme: premium and shipping include their tax, and invoices do not show it. "included": All prices include tax, so none is added. */
 export type TaxRule = "premium_only" | "standard" | "margin" | "included";
+
+/** An amount and its tax. */
+export type TaxedAmount = {
+  /** Whether the published amount contains the tax. */
+  is_included?: boolean;
+  /** The taxable amount, without the tax. */
+  net: Money;
+  /** The rate. */
+  percent: string;
+  /** The tax. */
+  tax: Money;
+};
+
+/** Separate tax rates. Each one replaces the rate that follows from `tax` and `tax_rule`. */
+export type Taxes = {
+  /** The tax on the seller's commission. */
+  commission?: TaxRate | null;
+  /** The tax on the hammer price. A lot that has one is outside the margin scheme. */
+  hammer?: TaxRate | null;
+  /** The party that remits the tax on the hammer price. Defaults to the seller. */
+  hammer_owed_by?: TaxDebtor | null;
+  /** The margin scheme that invoices name. Defaults to second-hand goods. */
+  margin_goods?: MarginGoods | null;
+  /** The tax on the buyer's premium, the fixed fee and shipping. */
+  premium?: TaxRate | null;
+};
 
 /** A sold seat, with the code that is printed on it. */
 export type Ticket = {
@@ -4538,6 +5197,14 @@ export type UnitCall = {
 /** The handler's output: any JSON value, as the unit's own document describes it. */
 export type UnitOutput = unknown;
 
+/** Count the buyer's deposit towards an open invoice. The rest of the deposit is returned. */
+export type UseDeposit = {
+  /** The invoice's number in the sale. */
+  number: number;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
 /** A waiting room's public state. */
 export type WaitingRoom = {
   admitted: number;
@@ -4577,6 +5244,8 @@ export type WalletView = {
   movements: number;
   /** The most recent movements, newest first. */
   newest: Array<Entry>;
+  /** The user's debt for lots that were taken back. It is set off against their next proceeds. */
+  owed?: Money;
 };
 
 /** A user's wallets and pending payments. */
@@ -4700,7 +5369,7 @@ export type WriteNote = {
 };
 
 /** The code of a rejection. */
-export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused";
+export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "obligations_open" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "confirmation_needed" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused";
 
 /** The request and the response of each call, by its released name. */
 export interface Calls {
@@ -4803,6 +5472,7 @@ export interface Calls {
   disable_totp: { sent: DisableTotp; answer: OwnAccount };
   edit_event: { sent: EditEvent; answer: Show };
   edit_hall: { sent: ChangeHall; answer: HallEffect };
+  edit_lots: { sent: EditLots; answer: LotsEdited };
   end_payment: { sent: EndPayment; answer: Payment };
   end_session: { sent: EndSession; answer: OwnAccount };
   event: { sent: {
@@ -4825,6 +5495,7 @@ export interface Calls {
   find_event_staff: { sent: FindStaff; answer: BuyerName };
   find_lots: { sent: FindLots; answer: FoundLots };
   find_orders: { sent: FindOrders; answer: FoundOrders };
+  find_sale_user: { sent: FindSaleUser; answer: NamedUser };
   follow: { sent: Follow; answer: Followed };
   forget_person: { sent: ForgetPerson; answer: PersonSaved };
   gift: { sent: AskGift; answer: OfferedGift };
@@ -4864,6 +5535,7 @@ export interface Calls {
   invoice: { sent: AskInvoice; answer: InvoicePage };
   invoice_auction: { sent: InvoiceAuction; answer: SaleHead };
   invoice_order: { sent: InvoiceOrder; answer: TicketInvoice };
+  issue_statements: { sent: IssueStatements; answer: StatementsIssued };
   item: { sent: {
   item_id: string;
 }; answer: Item };
@@ -4881,6 +5553,7 @@ export interface Calls {
   lot: { sent: AskLot; answer: LotPage };
   lot_cost: { sent: AskLotCost; answer: LotCost };
   mark_read: { sent: MarkRead; answer: ChatStands };
+  mark_sellers_paid: { sent: MarkSellersPaid; answer: ConsignorNumbers };
   move_event: { sent: MoveEvent; answer: SaleRules };
   move_ticket: { sent: MoveTicket; answer: PassedOn };
   my_sale: { sent: AskOwnSale; answer: OwnSale };
@@ -4896,6 +5569,7 @@ export interface Calls {
   partial?: boolean;
 } | undefined; answer: Objections };
   offer_gift: { sent: OfferGift; answer: OwnGift };
+  offer_lot: { sent: OfferLot; answer: LotNow };
   open_waiting_room: { sent: {
   event_id: string;
   secret?: string | null;
@@ -4951,6 +5625,7 @@ export interface Calls {
   /** If given, it must be the auction's currency. */
   currency?: string | null;
 }; answer: BidPlaced };
+  postpone_sale: { sent: PostponeSale; answer: SaleHead };
   promoter_draws: { sent: AskDraws; answer: PromoterDraws };
   publish_sale: { sent: PublishSale; answer: SaleHead };
   queue_place: { sent: {
@@ -4962,8 +5637,10 @@ export interface Calls {
   rate_per_minute: number;
 }; answer: RoomChanged };
   rates: { sent: undefined; answer: Rates };
+  read_lots: { sent: ReadLots; answer: LotsRead };
   read_news: { sent: ReadNews; answer: PersonSaved };
   read_plan: { sent: ReadPlan; answer: HallPlan };
+  record_payment: { sent: RecordPayment; answer: InvoiceStands };
   refund_order: { sent: RefundOrder; answer: Order };
   refund_request: { sent: RefundRequest; answer: DeskRequest };
   register_to_bid: { sent: RegisterToBid; answer: Paddle };
@@ -4984,8 +5661,11 @@ export interface Calls {
   return_terms: { sent: ReturnTermsQuery; answer: ReturnTerms };
   run_lot: { sent: RunLot; answer: LotNow };
   sale_account: { sent: AskSaleAccount; answer: SaleAccount };
+  sale_consignors: { sent: ConsignorsQuery; answer: SaleConsignors };
+  sale_corrections: { sent: CorrectionsQuery; answer: SaleCorrections };
   sale_invoices: { sent: AskInvoices; answer: SaleInvoices };
   sale_paddles: { sent: AskPaddles; answer: SalePaddles };
+  sale_people: { sent: SalePeopleQuery; answer: SalePeople };
   sale_rules: { sent: AskRules; answer: SaleRules };
   seats: { sent: {
   event_id: string;
@@ -5001,7 +5681,10 @@ export interface Calls {
   send_tickets: { sent: SendTickets; answer: Order };
   set_artist: { sent: SetArtist; answer: Artist };
   set_budget: { sent: SetBudget; answer: EntityBudget };
+  set_consignors: { sent: SetConsignors; answer: ConsignorNumbers };
   set_desk: { sent: SetDesk; answer: DeskSettings };
+  set_due_date: { sent: SetDueDate; answer: InvoiceStands };
+  set_exemption: { sent: SetExemption; answer: Paddle };
   set_host: { sent: SetHost; answer: HostSet };
   set_limit: { sent: SetLimit; answer: Paddle };
   set_lots: { sent: SetLots; answer: LotsSet };
@@ -5024,6 +5707,7 @@ export interface Calls {
   auction_id: string;
 }; answer: AuctionChanged };
   start_totp: { sent: StartTotp; answer: TotpEnrolment };
+  statement: { sent: StatementQuery; answer: StatementPage };
   take_gift: { sent: TakeGift; answer: Gift };
   ticket_invoice: { sent: AskTicketInvoice; answer: TicketInvoice };
   tickets: { sent: {
@@ -5042,6 +5726,7 @@ export interface Calls {
   undo_let_in: { sent: UndoLetIn; answer: Admission };
   unit_command: { sent: UnitCall; answer: UnitOutput };
   unit_query: { sent: UnitCall; answer: UnitOutput };
+  use_deposit: { sent: UseDeposit; answer: InvoiceStands };
   waiting_order: { sent: {
   /** The `next` value of the previous page. */
   after?: string | null;

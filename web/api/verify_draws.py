@@ -30,7 +30,8 @@ def main(gateway: str, sale_id: str, noted: str = "") -> int:
     hashes = {promotion["seed_hash"], noted.lower() or promotion["seed_hash"]}
     wrong = [f"the seed does not have the hash {it}" for it in hashes - {sha256(seed).hexdigest()}]
     for number, row in enumerate(rows, 1):
-        draw, among = row["draw"], sorted(row.get("among", []))
+        draw, bids = row["draw"], row.get("among", [])
+        among = sorted(bid for bid, weight in zip(bids, row.get("weights", [1] * len(bids))) for _ in range(weight))
         h = sha256(b"spacegrid promoter" + seed + number.to_bytes(4, "big")).digest()
         doubles = draw["bids"] > 0 and int.from_bytes(h[:8], "big") % one_in == 0
         if draw["draw"] != number or (doubles and len({tuple(bid) for bid in among}) != draw["bids"]):

@@ -11,8 +11,7 @@ pub(crate) mod lots;
 pub(crate) mod rates;
 mod rates_prices;
 mod rates_xml;
-pub(crate) mod sale_lots;
 pub(crate) mod venue;
 
-pub(crate) use sheets::{Mistake, columns, table};
-use sheets::{plain_text, unless};
+use sheets::unless;
+pub(crate) use sheets::{Mistake, columns, date, table};

@@ -23,7 +23,7 @@ use super::rates_prices::{self, Price};
 use super::table::{self, Format, Row, Table, is_workbook};
 use super::{Mistake, rates_xml, unless};
 use crate::amount::DecimalSign;
-use crate::common::date;
+use crate::import::date;
 
 /// The largest file in an archive, in bytes.
 const UNPACKED_BYTES_MAX: u64 = 16 << 20;

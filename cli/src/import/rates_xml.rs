@@ -12,7 +12,7 @@ use quick_xml::events::{BytesStart, Event};
 
 use super::Mistake;
 use super::rates::{Day, Entry, currency_in};
-use crate::common::date;
+use crate::import::date;
 
 /// How banks call what a rate has, in lower case.
 const CODES: [&str; 5] = ["currency", "code", "charcode", "waehrung", "kod"];

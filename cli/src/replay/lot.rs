@@ -32,7 +32,10 @@ impl Entry {
             Some(SaleChange::Drawn(draw)) => draw.doubled.is_some_and(|[of, _]| of == lot),
             Some(SaleChange::Invoice(invoice)) => invoice.lines.iter().any(|line| line.lot == lot),
             Some(SaleChange::Settled(settled)) => settled.lot == lot,
-            Some(SaleChange::Own(_)) | None => false,
+            Some(SaleChange::Corrected(correction)) => correction.lot().is_none_or(|of| of == lot),
+            Some(SaleChange::Own(_) | SaleChange::Statement(_) | SaleChange::Payout(_)) | None => {
+                false
+            }
         });
         is_listed
     }

@@ -88,18 +88,14 @@ impl Sample {
         let section = self.section().map(|place| SECTIONS[place]);
         let seller = SELLERS[one_of(SELLERS.len())].filter(|_| !self.is_gift);
         NewLot {
-            label: self.number.to_string(),
-            title: self.title(),
             description: Some(self.description()),
             condition: Some(CONDITIONS[one_of(CONDITIONS.len())].to_owned()),
             category: Some(self.category.to_owned()),
             section: section
                 .filter(|_| !self.is_gift)
                 .map(|(name, ..)| name.to_owned()),
-            pictures: Vec::new(),
             estimate_low: Some(euros(self.low)),
             estimate_high: Some(euros(self.high)),
-            start: euros(self.start),
             reserve: self.reserve.map(euros),
             seller: seller.map(|id| UserId(Uuid::from_u128(id))),
             closing: if self.is_gift {
@@ -108,10 +104,8 @@ impl Sample {
                 Closing::Timed
             },
             shipping: section.and_then(|(.., shipping)| shipping).map(euros),
-            tax: None,
             tax_rule: (seller.is_some() && one_of(3) == 0).then_some(TaxRule::Margin),
-            after: None,
-            ends_at: None,
+            ..NewLot::new(self.number.to_string(), self.title(), euros(self.start))
         }
     }
 }

@@ -229,6 +229,11 @@ pub const REPORTS: &[Report] = &[
         ..plain!("seller_accounts")
     },
     Report {
+        description: "the proceeds and payouts of every consignor, by sale",
+        by_sale: true,
+        ..plain!("consignor_accounts")
+    },
+    Report {
         description: "a sale's money by its postings, against its invoices and settlements",
         by_sale: true,
         ..plain!("sale_books")

@@ -42,6 +42,7 @@ const FILES: &[(&str, &str)] = files![
     "0033_halls",
     "0034_seat_limits",
     "0035_units",
+    "0036_consignment",
 ];
 
 pub(super) static MIGRATOR: LazyLock<Migrator> = LazyLock::new(|| {

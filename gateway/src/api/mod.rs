@@ -8,3 +8,4 @@ pub(crate) mod management;
 pub(crate) mod payments;
 pub(crate) mod ticketing;
 pub(crate) mod units;
+mod uploads;

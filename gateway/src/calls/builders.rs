@@ -158,7 +158,7 @@ pub(crate) async fn execute(
     by: Actor,
     order: Command,
 ) -> Result<Value, Failure> {
-    features::check(context.shared.settings.wallets, &order)?;
+    features::check(context.shared, &order)?;
     let bought = purchase(&order);
     let done = async {
         let operation = context

@@ -30,6 +30,8 @@ pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
         gifts::calls(),
         notifications::calls(),
         saleroom::calls(),
+        auctions::office::calls(),
+        auctions::import::calls(),
         shows::calls(),
         ticketing::plans::calls(),
         management::calls(),

@@ -3,7 +3,9 @@
 
 use processing_unit::accounts::person::ShowAccessCode;
 use processing_unit::auctions::auction::ItemChoice;
-use processing_unit::auctions::saleroom::{SaleTerms, SetLots, SetSale};
+use processing_unit::auctions::saleroom::{
+    EditLots, MarkSellersPaid, SaleTerms, SetConsignors, SetLots, SetSale,
+};
 use processing_unit::ticketing::show::EditEvent;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
@@ -39,7 +41,7 @@ fn act<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<T, Failure> {
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// By a name that is fit for a folder.
-pub(crate) const BODIES: [(&str, Decoder); 26] = [
+pub(crate) const BODIES: [(&str, Decoder); 30] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Purpose::Create)?;
         drop(auctions::new_item(Uuid::nil(), body));
@@ -78,6 +80,16 @@ pub(crate) const BODIES: [(&str, Decoder); 26] = [
     ("sale_terms", |bytes| act::<SaleTerms>(bytes).map(drop)),
     ("set_sale", |bytes| act::<SetSale>(bytes).map(drop)),
     ("set_lots", |bytes| act::<SetLots>(bytes).map(drop)),
+    ("edit_lots", |bytes| act::<EditLots>(bytes).map(drop)),
+    ("read_lots", |bytes| {
+        act::<auctions::import::ReadLots>(bytes).map(drop)
+    }),
+    ("set_consignors", |bytes| {
+        act::<SetConsignors>(bytes).map(drop)
+    }),
+    ("mark_sellers_paid", |bytes| {
+        act::<MarkSellersPaid>(bytes).map(drop)
+    }),
     ("edit_event", |bytes| act::<EditEvent>(bytes).map(drop)),
     ("edit_hall", |bytes| act::<ChangeHall>(bytes).map(drop)),
     ("set_artist", |bytes| act::<SetArtist>(bytes).map(drop)),

@@ -57,7 +57,7 @@ async fn login(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
         pays_here: payments.is_some(),
         needs_mail: payments.is_some_and(|payments| payments.needs_mail),
         passes: shared.house.passes(),
-        not_offered: features::not_offered(shared.settings.wallets),
+        not_offered: features::not_offered(&shared),
     })
 }
 

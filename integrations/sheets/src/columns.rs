@@ -35,6 +35,7 @@ pub struct Columns {
     left_out: Vec<String>,
     /// The most rows, and the advice for a longer table.
     pub(crate) rows_max: (usize, &'static str),
+    rejects_typos: bool,
 }
 
 /// Which columns hold a field.
@@ -47,6 +48,8 @@ pub struct Layout {
     pub(crate) end: usize,
     /// The headings of non-empty columns that match no field and were not explicitly left out.
     pub unused: Vec<String>,
+    /// The unused headings that nearly match a field.
+    pub misspelt: Vec<String>,
 }
 
 impl Columns {
@@ -74,6 +77,7 @@ impl Columns {
             mapped: mapped.collect::<Result<_, String>>()?,
             left_out: left_out.to_vec(),
             rows_max: (ROWS_MAX, "import it in parts"),
+            rejects_typos: true,
         })
     }
 
@@ -81,6 +85,13 @@ impl Columns {
     #[must_use]
     pub const fn at_most(mut self, rows: usize, advice: &'static str) -> Self {
         self.rows_max = (rows, advice);
+        self
+    }
+
+    /// Lists a misspelt heading among [`Layout::misspelt`] instead of rejecting it, for a page on which the user maps columns.
+    #[must_use]
+    pub const fn without_typo_check(mut self) -> Self {
+        self.rejects_typos = false;
         self
     }
 
@@ -124,6 +135,7 @@ impl Columns {
             headings: heading.cells.clone(),
             end: 0,
             unused: Vec::new(),
+            misspelt: Vec::new(),
         };
         let mut mistakes = Vec::new();
         let mut wrong = |name: &str, reason: String| {
@@ -156,6 +168,10 @@ impl Columns {
                 continue;
             }
             match self.nearly(name) {
+                Some(_) if !self.rejects_typos => {
+                    layout.misspelt.push(name.clone());
+                    layout.unused.push(name.clone());
+                }
                 Some(field) => wrong(
                     name,
                     format!(

@@ -1,4 +1,4 @@
-//! Parses imported files: text in any encoding, tables, JSON with comments, and amounts. Pure: it takes bytes, and returns values
+//! Parses imported files: text in any encoding, tables, JSON with comments, amounts, dates, and catalogues of lots. Pure: it takes bytes, and returns values
 //! or all errors.
 //!
 //! ```text
@@ -8,12 +8,15 @@
 //! ```
 
 pub mod amount;
+pub mod catalogue;
 pub mod columns;
+pub mod date;
 pub mod located;
 mod mistake;
 pub mod plain_text;
 mod row;
 pub mod table;
 pub mod text;
+mod workbook;
 
 pub use mistake::{Mistake, unless};

@@ -15,3 +15,16 @@ impl Row {
         self.cells.get(place).map_or("", String::as_str)
     }
 }
+
+/// The most cells of a file. Each takes memory, however empty.
+pub(crate) const CELLS_MAX: usize = 8_000_000;
+/// Some programs write this for an empty cell.
+const NO_NUMBER: &str = "NaN";
+
+/// A cell without the spaces around it.
+pub(crate) fn trimmed(cell: &str) -> String {
+    match cell.trim() {
+        NO_NUMBER => String::new(),
+        text => text.to_owned(),
+    }
+}

@@ -2,9 +2,6 @@
 //!
 //! Titles and remarks may precede the headings. The reader picks the line and the separator that give the most known headings.
 
-use std::io::Cursor;
-
-use calamine::{Data, Reader, SheetVisible};
 use encoding_rs::Encoding;
 use html_escape::decode_html_entities;
 
@@ -12,19 +9,15 @@ use crate::amount::{self, DecimalSign};
 use crate::columns::{Columns, Layout};
 use crate::mistake::{Mistake, unless};
 pub use crate::row::Row;
+use crate::row::{CELLS_MAX, trimmed};
 use crate::text::decode;
+use crate::workbook;
 
-/// The most cells of a text. Each takes memory, however empty.
-const CELLS_MAX: usize = 8_000_000;
-/// The largest workbook, in bytes once it is unpacked.
-const UNPACKED_BYTES_MAX: u64 = 256 << 20;
 /// Rows that are searched for the headings.
 const HEADING_ROWS_MAX: usize = 30;
 const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
 /// The code fence that chats put around a table.
 pub(crate) const FENCE: &str = "```";
-/// Some programs write this for an empty cell.
-const NO_NUMBER: &str = "NaN";
 /// The first words of a line of totals.
 const TOTALS: [&str; 8] = [
     "total",
@@ -46,6 +39,11 @@ pub struct Format<'a> {
     pub encoding: Option<&'static Encoding>,
     /// The sheet of a workbook.
     pub sheet: Option<&'a str>,
+    /// Whether the numbers of an `.xlsx` file are read as their format shows them: as percentages, rounded, with leading zeros
+    /// and with a currency sign.
+    pub as_shown: bool,
+    /// Whether a server reads the file for a client. It then takes only small workbooks, and only `.xlsx`.
+    pub is_upload: bool,
 }
 
 /// A table below its headings, without empty rows.
@@ -103,7 +101,7 @@ pub fn is_workbook(bytes: &[u8]) -> bool {
 pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table, Vec<Mistake>> {
     let mut notes = Vec::new();
     let (rows, usual_decimal) = if is_workbook(bytes) {
-        (sheet(bytes, format.sheet, columns)?, DecimalSign::Point)
+        (sheet(bytes, format, columns)?, DecimalSign::Point)
     } else {
         let decoded = decode(bytes, format.encoding).map_err(|mistake| vec![mistake])?;
         notes.extend(decoded.note);
@@ -253,14 +251,6 @@ fn separated(text: &str, separator: u8, rows_max: usize) -> (Vec<Row>, Option<Mi
     (rows, None)
 }
 
-/// A cell without the spaces around it.
-fn trimmed(cell: &str) -> String {
-    match cell.trim() {
-        NO_NUMBER => String::new(),
-        text => text.to_owned(),
-    }
-}
-
 /// Whether each quoted cell ends where its quotes do. Where one does not, the reader takes the rows behind it for a part
 /// of it, and they are lost.
 fn closes_its_quotes(record: &str, separator: char) -> bool {
@@ -295,43 +285,16 @@ fn behind_quotes(quoted: &str) -> Option<&str> {
 }
 
 /// The rows of the workbook's sheet that has a table.
-fn sheet(bytes: &[u8], named: Option<&str>, columns: &Columns) -> Result<Vec<Row>, Vec<Mistake>> {
+fn sheet(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Vec<Row>, Vec<Mistake>> {
     let wrong = |reason: String| vec![Mistake::of_line(1, reason)];
-    if unpacked_bytes(bytes) > UNPACKED_BYTES_MAX {
-        let reason = format!("unpacks to more than {} MiB", UNPACKED_BYTES_MAX >> 20);
-        return Err(wrong(reason));
-    }
-    let unreadable = |error: calamine::Error| {
-        wrong(format!(
-            "no workbook that can be read ({error}): save it again as .xlsx, without a password"
-        ))
+    let named = format.sheet;
+    let options = workbook::Options {
+        sheet: named,
+        as_shown: format.as_shown,
+        is_upload: format.is_upload,
     };
-    let mut workbook =
-        calamine::open_workbook_auto_from_rs(Cursor::new(bytes)).map_err(unreadable)?;
-    let sheets: Vec<String> = workbook
-        .sheets_metadata()
-        .iter()
-        .filter(|sheet| match named {
-            Some(name) => sheet.name == name,
-            None => sheet.visible == SheetVisible::Visible,
-        })
-        .map(|sheet| sheet.name.clone())
-        .collect();
-    let mut found = Vec::new();
-    for name in sheets {
-        let range = workbook.worksheet_range(&name).map_err(unreadable)?;
-        let first = range.start().map_or(0, |(row, _)| u64::from(row));
-        let rows: Vec<Row> = (first + 1..)
-            .zip(range.rows())
-            .map(|(line, cells)| Row {
-                line,
-                cells: cells.iter().map(cell).collect(),
-            })
-            .collect();
-        if heading(&rows, columns).1.is_some() || named.is_some() {
-            found.push((name, rows));
-        }
-    }
+    let mut found = workbook::sheets(bytes, options).map_err(wrong)?;
+    found.retain(|(_, rows)| heading(rows, columns).1.is_some() || named.is_some());
     match found.len() {
         0 => Err(wrong(match named {
             Some(name) => format!("there is no sheet {name}"),
@@ -345,46 +308,6 @@ fn sheet(bytes: &[u8], named: Option<&str>, columns: &Columns) -> Result<Vec<Row
                 "there are tables on several sheets: say which with --sheet; they are {names}"
             )))
         }
-    }
-}
-
-/// The unpacked size that a zipped workbook declares.
-fn unpacked_bytes(bytes: &[u8]) -> u64 {
-    let Ok(mut archive) = zip::ZipArchive::new(Cursor::new(bytes)) else {
-        return 0;
-    };
-    let files = 0..archive.len();
-    let sizes = files.map(|place| archive.by_index_raw(place).map_or(0, |file| file.size()));
-    sizes.fold(0, u64::saturating_add)
-}
-
-/// A workbook's cell as text.
-fn cell(value: &Data) -> String {
-    match value {
-        Data::Empty => String::new(),
-        Data::String(text) | Data::DateTimeIso(text) | Data::DurationIso(text) => trimmed(text),
-        Data::Bool(value) => value.to_string(),
-        Data::Int(value) => value.to_string(),
-        Data::Float(value) => number(*value),
-        Data::DateTime(at) if at.is_datetime() => {
-            let (year, month, day, hour, minute, second, _) = at.to_ymd_hms_milli();
-            format!("{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}")
-        }
-        Data::DateTime(duration) => number(duration.as_f64()),
-        Data::Error(error) => error.to_string(),
-    }
-}
-
-/// A number as a spreadsheet shows it, with 15 digits at most. Where three decimals could be taken for thousands a
-/// zero follows them.
-fn number(value: f64) -> String {
-    let text = match format!("{value:.14e}").parse::<f64>() {
-        Ok(shown) => shown.to_string(),
-        Err(_) => value.to_string(),
-    };
-    match text.split_once('.') {
-        Some((_, decimals)) if decimals.len() == 3 => format!("{text}0"),
-        _ => text,
     }
 }
 
@@ -413,7 +336,7 @@ fn check_widths(heading: &Row, rows: &[Row], layout: &Layout) -> Result<(), Vec<
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write;
+    use std::io::{Cursor, Write};
 
     use super::*;
     use crate::columns::Field;
@@ -466,6 +389,24 @@ mod tests {
         files.push(("_rels/.rels".to_owned(), links(&root)));
         files.push(("xl/workbook.xml".to_owned(), book));
         files.push(("xl/_rels/workbook.xml.rels".to_owned(), links(&sheet_links)));
+        let codes = [
+            "0%",
+            "0.000%",
+            "000",
+            "0.00",
+            "[$€-407] #,##0",
+            "0&quot;%&quot;",
+        ];
+        let formats = (164..)
+            .zip(codes)
+            .map(|(id, code)| format!(r#"<numFmt numFmtId="{id}" formatCode="{code}"/>"#));
+        let styles = (164..170).map(|id| format!(r#"<xf numFmtId="{id}"/>"#));
+        let styles = format!(
+            r#"<styleSheet xmlns="{main}"><numFmts>{}</numFmts><cellXfs><xf numFmtId="0"/>{}</cellXfs></styleSheet>"#,
+            formats.collect::<String>(),
+            styles.collect::<String>()
+        );
+        files.push(("xl/styles.xml".to_owned(), styles));
         let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
         let stored = zip::write::SimpleFileOptions::default()
             .compression_method(zip::CompressionMethod::Stored);
@@ -515,6 +456,41 @@ mod tests {
         assert!(table(&two, Some("Day 2")).is_ok());
         assert!(table(&two, Some("Day 3")).is_err());
         assert!(table(&book[..book.len() / 2], None).is_err(), "cut off");
+    }
+
+    #[test]
+    fn numbers_are_read_as_their_format_shows_them() {
+        let cases = [
+            (1, "0.2", "20%"),
+            (2, "0.08875", "8.875%"),
+            (3, "7", "007"),
+            (4, "1.1", "1.10"),
+            (4, "12.345", "12.35"),
+            (5, "1200", "€1200"),
+            (6, "19", "19%"),
+        ];
+        let rows = cases
+            .map(|(style, value, _)| format!(r#"<row><c s="{style}"><v>{value}</v></c></row>"#));
+        let book = workbook(&[("Lots", &(row(&["lot"]) + &rows.concat()))]);
+        let columns = Columns::new(FIELDS, &[], &[], &[]).expect("known fields");
+        let format = Format {
+            as_shown: true,
+            ..Format::default()
+        };
+        let found = read(&book, format, &columns).expect("a table");
+        let shown: Vec<&str> = found.rows.iter().map(|row| row.cell(0)).collect();
+        assert_eq!(shown, cases.map(|(.., shown)| shown));
+    }
+
+    #[test]
+    fn a_cell_in_the_far_corner_of_a_sheet_costs_no_memory() {
+        let corner = r#"<row r="1048576"><c r="XFD1048576"><v>1</v></c></row>"#;
+        let book = workbook(&[(
+            "Lots",
+            &(row(&["lot", "title"]) + &row(&["1", "Oak"]) + corner),
+        )]);
+        let mistakes = table(&book, None).expect_err("a stray cell");
+        assert!(mistakes[0].reason.contains("1048576"), "{mistakes:?}");
     }
 
     #[test]

@@ -104,13 +104,16 @@ macro_rules! domains {
                 record Paddle(saleroom::Paddle),
                 record Invoice(saleroom::Invoice),
                 record Settlement(saleroom::Settlement),
+                record Statement(saleroom::Statement),
+                record Payout(saleroom::SellerPayout),
                 due next_deadline => fire_next(),
             }
             reputations: ReputationSpace = Reputation {
-                command reputation::Command => apply() -> reputation::Mark | reputation::Rejection,
+                command reputation::Command => apply() -> Option<reputation::Mark> | reputation::Rejection,
                 query reputation::Query => query() -> reputation::Reputation,
                 change reputation::Mark,
                 message Deed(reputation::BidderActivity) => deliver(),
+                message CarriedMark(reputation::CarriedMark) => receive_mark(),
                 due next_deadline => fire_next(),
             }
             shows: ShowSpace = Show {

@@ -48,7 +48,7 @@ fn check_reply(came: &Effects, verdict: &Verdict) -> Result<(), String> {
         Some(Ok(Done::Lot(now))) => Ok(ModelReply::Lot(uncounted(*now))),
         Some(Ok(Done::Paddle(paddle))) => Ok(ModelReply::Limit(paddle.limit)),
         Some(Ok(Done::Lots(set))) => Ok(ModelReply::Added(set.lots[0])),
-        Some(Ok(Done::Sale(_) | Done::Invoice(_))) | None => Ok(ModelReply::Nothing),
+        Some(Ok(_)) | None => Ok(ModelReply::Nothing),
         Some(Err(Rejection::Invalid(_))) => Err(Rejection::Invalid(String::new())),
         Some(Err(Rejection::NotFound(_))) => Err(Rejection::NotFound(String::new())),
         Some(Err(rejection)) => Err(rejection.clone()),

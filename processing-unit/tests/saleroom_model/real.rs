@@ -8,6 +8,7 @@ use processing_unit::auctions::saleroom::{
     RunLot, SaleAccountQuery, SaleTerms, SetLimit, SetLots, WithdrawLotBid,
 };
 use processing_unit::{Change, Moment, Named, Reply, Unit, UserId, domains};
+use serde_json::json;
 use uuid::Uuid;
 
 use crate::story::{Act, BEGIN_MS, Offer, Terms};
@@ -72,6 +73,8 @@ impl<'a> Real<'a> {
                 handover: Default::default(),
                 deposit_with: Default::default(),
                 agrees_to_promoter: false,
+                mail: None,
+                phone: None,
             };
             let reputation = Default::default();
             real.must(paddle, Command::Enrol(Enrol { sent, reputation }));
@@ -85,29 +88,12 @@ impl<'a> Real<'a> {
             from: terms.money(*from),
             step: terms.money(*step),
         });
-        SaleTerms {
-            title: "Sale".to_owned(),
-            description: None,
-            place: None,
-            currency: terms.currency,
-            opens_at: None,
-            first_end: moment(terms.first_end),
-            pace_s: terms.pace_s,
-            extension_s: terms.extension_s,
-            steps: steps.collect(),
-            premium: Vec::new(),
-            commission: Default::default(),
-            tax: Default::default(),
-            tax_rule: Default::default(),
-            deposit: None,
-            limit: terms.limit.map(|limit| terms.money(limit)),
-            least_reputation: None,
-            pay_s: 604_800,
-            keep_years: 10,
-            issuer: party(),
-            promoter: None,
-            staff: Vec::new(),
-        }
+        let fields = json!({
+            "title": "Sale", "currency": terms.currency.code(), "first_end": moment(terms.first_end), "issuer": party(),
+            "pace_s": terms.pace_s, "extension_s": terms.extension_s, "steps": steps.collect::<Vec<_>>(),
+            "limit": terms.limit.map(|limit| terms.money(limit)),
+        });
+        serde_json::from_value(fields).expect("terms")
     }
 
     fn set_lots(&self, offers: &[Offer]) -> Command {
@@ -134,6 +120,10 @@ impl<'a> Real<'a> {
             tax_rule: None,
             after: offer.after.map(|lot| lot.to_string()),
             ends_at: offer.ends_at.map(moment),
+            consignor: None,
+            premium: None,
+            fee: None,
+            taxes: Default::default(),
         });
         Command::SetLots(SetLots {
             sale_id: SALE,
@@ -276,6 +266,7 @@ impl<'a> Real<'a> {
         let account = QueryKind::Account(SaleAccountQuery {
             sale_id,
             seller: None,
+            consignor: None,
             skip: 0,
         });
         let lots = (1..=self.lots).map(|lot| QueryKind::Lot(LotQuery { sale_id, lot }));

@@ -103,7 +103,7 @@ async fn billing(api: &Api, tables: &Value) -> anyhow::Result<Vec<Value>> {
         let line = &api.get::<Value>(&path).await?["paddles"][0];
         if line["paddle"]["user"] == row["person"] {
             kept.push(
-                json!({"sale_id": sale_id, "paddle": row["paddle"], "billing": line["billing"]}),
+                json!({"sale_id": sale_id, "paddle": row["paddle"], "billing": line["billing"], "contact": line["contact"]}),
             );
         }
     }
@@ -111,7 +111,8 @@ async fn billing(api: &Api, tables: &Value) -> anyhow::Result<Vec<Value>> {
         let (sale_id, number) = (row["sale_id"].as_str().unwrap_or_default(), &row["number"]);
         let path = format!("/v1/invoice?sale_id={sale_id}&number={number}");
         let page: Value = api.get(&path).await?;
-        kept.push(json!({"sale_id": sale_id, "invoice": number, "billing": page["billing"], "tracking": page["tracking"]}));
+        kept.push(json!({"sale_id": sale_id, "invoice": number, "billing": page["billing"], "tracking": page["tracking"],
+            "contact": page["contact"], "payments": page["payments"]}));
     }
     kept.retain(|one| !one["billing"].is_null() || !one["tracking"].is_null());
     Ok(kept)

@@ -1,7 +1,7 @@
 //! The gateway requests with which the import and the demo create a sale with lots.
 
 use processing_unit::auctions::saleroom::{LOTS_AT_A_TIME_MAX, NewLot};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -11,24 +11,17 @@ use crate::failure::Failure;
 /// The lots of one command as JSON, in bytes; a gateway takes 256 KiB.
 const LOTS_BYTES_MAX: usize = 200 << 10;
 
-/// What became of a picture.
+/// The result of a picture's upload.
 pub(crate) enum UploadOutcome {
     /// With its id.
     New(String),
-    /// The house had it.
+    /// The grid already had it.
     Known(String),
-    /// With why.
+    /// With the reason.
     Unfit(String),
 }
 
-/// How many lots were not there as they are now.
-#[derive(Default, Deserialize)]
-pub(crate) struct LotCounts {
-    pub(crate) added: usize,
-    pub(crate) changed: usize,
-}
-
-/// Gives the house a picture, unless it has it.
+/// Uploads a picture, unless the grid has it.
 pub(crate) async fn send_picture(api: &Api, file: &[u8]) -> anyhow::Result<UploadOutcome> {
     let id = pictures::written(pictures::id_of(file));
     if api.has(&format!("/v1/pictures/{id}/small")).await? {
@@ -59,46 +52,54 @@ pub(crate) async fn create(api: &Api, terms: &Value) -> anyhow::Result<Uuid> {
     Ok(created.sale_id)
 }
 
-/// Adds or changes lots, in as many commands as that takes.
-pub(crate) async fn set_lots(
-    api: &Api,
-    sale_id: Uuid,
-    mut lots: &[NewLot],
-) -> anyhow::Result<LotCounts> {
-    let mut all = LotCounts::default();
-    while !lots.is_empty() {
+/// Splits entries into batches that each fit into one command.
+pub(crate) fn batches<T: Serialize>(mut entries: &[T]) -> anyhow::Result<Vec<&[T]>> {
+    let mut batches = Vec::new();
+    while !entries.is_empty() {
         let (mut count, mut bytes) = (0, 0);
-        for lot in lots.iter().take(LOTS_AT_A_TIME_MAX) {
-            bytes += serde_json::to_vec(lot)?.len();
+        for entry in entries.iter().take(LOTS_AT_A_TIME_MAX) {
+            bytes += serde_json::to_vec(entry)?.len();
             count += usize::from(count == 0 || bytes <= LOTS_BYTES_MAX);
         }
-        let (now, later) = lots.split_at(count);
-        let body = json!({"sale_id": sale_id, "lots": now});
-        let set = api
-            .post::<LotCounts>("/v1/saleroom/set-lots", &body, None)
-            .await;
-        let set = set.map_err(|error| naming_the_lot(error, now))?;
-        all.added += set.added;
-        all.changed += set.changed;
-        lots = later;
+        let (batch, rest) = entries.split_at(count);
+        batches.push(batch);
+        entries = rest;
     }
-    Ok(all)
+    Ok(batches)
 }
 
-/// A refusal counts the lots of its command, which nobody who has a table can follow.
-fn naming_the_lot(mut error: anyhow::Error, lots: &[NewLot]) -> anyhow::Error {
+/// Adds or replaces lots.
+pub(crate) async fn set_lots(api: &Api, sale_id: Uuid, lots: &[NewLot]) -> anyhow::Result<()> {
+    for batch in batches(lots)? {
+        let body = json!({"sale_id": sale_id, "lots": batch});
+        let set = api
+            .post::<Value>("/v1/saleroom/set-lots", &body, None)
+            .await;
+        set.map_err(|error| {
+            naming_the_entry(error, "lot", |place| Some(&batch.get(place)?.label))
+        })?;
+    }
+    Ok(())
+}
+
+/// Replaces the position in a rejection, such as `lots[3]`, with the entry's name, which the user knows from their table.
+pub(crate) fn naming_the_entry<'a>(
+    mut error: anyhow::Error,
+    kind: &str,
+    name_at: impl Fn(usize) -> Option<&'a String>,
+) -> anyhow::Error {
     if let Some(Failure::Refused { message, .. }) = error.downcast_mut()
         && let Some((place, why)) = message
-            .strip_prefix("lots[")
+            .strip_prefix(&format!("{kind}s["))
             .and_then(|rest| rest.split_once("]."))
-        && let Some(lot) = place.parse().ok().and_then(|place: usize| lots.get(place))
+        && let Some(name) = place.parse().ok().and_then(name_at)
     {
-        *message = format!("lot {}, {why}", lot.label);
+        *message = format!("{kind} {name}, {why}");
     }
     error
 }
 
-/// Shows a draft to everybody.
+/// Publishes a draft.
 pub(crate) async fn publish(api: &Api, sale_id: Uuid) -> anyhow::Result<()> {
     let body = json!({"sale_id": sale_id});
     api.post::<Value>("/v1/saleroom/publish", &body, None)

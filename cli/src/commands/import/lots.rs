@@ -14,13 +14,13 @@ use super::sale::{self, SaleArgs};
 use super::{LOTS_SHOWN_MAX, TableArgs, lines, refuse};
 use crate::amount;
 use crate::api::Api;
-use crate::common::date;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::import::date;
 use crate::import::existing_lots::{self, Auction, Item};
 use crate::import::lots::{self, Defaults, Hours, Lot};
 use crate::import::table::{self, Table};
-use crate::import::{Mistake, file, sale_lots};
+use crate::import::{Mistake, file};
 use crate::output;
 
 /// Requests under way while lots are imported.
@@ -53,9 +53,9 @@ pub(crate) struct LotsArgs {
         conflicts_with = "duration"
     )]
     end: Option<String>,
-    /// Duration of the auctions, such as 10m or 2h
-    #[arg(long, default_value = "24h")]
-    duration: SignedDuration,
+    /// Duration of the auctions, such as 10m or 2h [default: 24h]
+    #[arg(long)]
+    duration: Option<SignedDuration>,
     /// Interval between the end times of consecutive auctions
     #[arg(long, default_value = "0s", value_name = "DURATION")]
     stagger: SignedDuration,
@@ -86,7 +86,7 @@ impl LotsArgs {
         let end = match time("--end", &self.end)? {
             Some(end) => end,
             None => start
-                .checked_add(self.duration)
+                .checked_add(self.duration.unwrap_or(SignedDuration::from_hours(24)))
                 .map_err(|_| Failure::Usage("--duration is too long".to_owned()))?,
         };
         Ok(Hours {
@@ -102,6 +102,7 @@ impl LotsArgs {
             starting_price: self.starting_price.clone(),
             decimal: self.table.decimal,
             zone: self.table.time_zone.clone(),
+            is_for_sale: self.sale.is_wanted(),
         }
     }
 
@@ -137,23 +138,26 @@ pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::R
     let bytes = file::read(&args.file)?;
     let is_sale = args.sale.is_wanted();
     let fields = if is_sale {
-        &sale_lots::FIELDS[..]
+        &sheets::catalogue::sale::FIELDS[..]
     } else {
         lots::FIELDS
     };
     let columns = args.table.columns(fields, lots::REPEATED)?;
     let refuse = |mistakes: Vec<Mistake>| refuse(&args.file, &mistakes);
-    let mut table = table::read(&bytes, args.table.format(), &columns).map_err(refuse)?;
+    let format = table::Format {
+        as_shown: true,
+        ..args.table.format()
+    };
+    let mut table = table::read(&bytes, format, &columns).map_err(refuse)?;
     let mut notes = std::mem::take(&mut table.notes);
     let mut defaults = args.defaults();
-    let api = (is_sale && !args.dry_run)
-        .then(|| context.api())
-        .transpose()?;
-    let earlier = match &api {
-        Some(api) => args.sale.earlier(api).await?,
-        None => None,
+    let earlier = match is_sale {
+        true => args.sale.existing(context, args.dry_run).await?,
+        false => None,
     };
-    defaults.currency = defaults.currency.or_else(|| earlier.as_ref()?.currency());
+    defaults.currency = defaults
+        .currency
+        .or(earlier.as_ref().map(sale::ExistingSale::currency));
     let lots = lots::read(&table, &defaults, &mut notes).map_err(refuse)?;
     table.notes = notes;
     if is_sale {
@@ -162,9 +166,10 @@ pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::R
             table,
             lots,
             hours: args.hours(now)?,
+            has_times: args.start.is_some() || args.end.is_some() || args.duration.is_some(),
             pace: args.pace.or(Some(args.stagger).filter(|it| !it.is_zero())),
         };
-        return sale::import(context, &args.sale, read, (api, earlier)).await;
+        return sale::import(context, &args.sale, read, earlier, args.dry_run).await;
     }
     let requests = lots::requests(&lots, args.hours(now)?, now).map_err(refuse)?;
     if args.dry_run {

@@ -14,11 +14,11 @@ use jiff::tz::TimeZone;
 use sheets::text;
 
 use crate::amount::DecimalSign;
-use crate::common::date;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::import::Mistake;
 use crate::import::columns::{Columns, Field};
+use crate::import::date;
 use crate::import::table::Format;
 
 pub(crate) use venue::{VenueArgs, import_venue};
@@ -87,6 +87,7 @@ impl TableArgs {
         Format {
             encoding: self.encoding,
             sheet: self.sheet.as_deref(),
+            ..Format::default()
         }
     }
 }

@@ -12,9 +12,9 @@ use processing_unit::payments::wallet::RATE_SCALE;
 
 use super::{TableArgs, refuse};
 use crate::amount;
-use crate::common::date;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::import::date;
 use crate::import::file;
 use crate::import::rates::{self, FIELDS, RateOptions};
 use crate::output::table;

@@ -55,6 +55,7 @@ pub(crate) fn take_payments(
     gateway.takes_payments(TakesPayments {
         stripe_secret: secret.map(|secret| secret.trim().to_owned()),
         needs_mail: settings.needs_mail(),
+        lacks_payouts: settings.has_provider() && settings.provider_url.is_none(),
         providers: providers
             .map(|providers| Arc::new(ProviderLookup(providers)) as Arc<dyn ProviderQueries>),
     });

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use crate::api::Api;
 use crate::commands::auctions::sale_client::{self, UploadOutcome};
-use crate::import::sale_lots::moment;
+use crate::import::lots::moment;
 use crate::sample::{self, Sample};
 
 /// When the first lot of each sale ends.

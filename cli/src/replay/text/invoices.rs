@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use processing_unit::auctions::saleroom::{CreditReason, Invoice, InvoiceState, PayWith};
+use processing_unit::auctions::saleroom::{CreditReason, Invoice, InvoiceState, PaidWith};
 
 use crate::common::time_format;
 
@@ -21,8 +21,10 @@ impl Invoices {
         };
         let what = if now.paid_with != before.paid_with {
             match now.paid_with {
-                Some(PayWith::Provider) => "is paid at the provider",
-                Some(PayWith::Wallet) | None => "is paid from the wallet",
+                Some(PaidWith::Provider) => "is paid at the provider",
+                Some(PaidWith::Deposit) => "is paid from the deposit",
+                Some(PaidWith::Recorded) => "is paid to the auction house",
+                Some(PaidWith::Wallet) | None => "is paid from the wallet",
             }
         } else if now.reminders > before.reminders {
             "is not paid: a reminder is sent"

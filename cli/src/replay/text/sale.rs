@@ -6,8 +6,9 @@ use std::fmt::Write as _;
 use grid_core::Timestamp;
 use processing_unit::UserId;
 use processing_unit::auctions::saleroom::{
-    Change, Closing, DepositState, LotEvent, LotListed, LotNow, LotState, LotStep, Paddle,
-    PriceReason, PromoterDraw, SaleSet, SaleStage, Settlement,
+    Change, Closing, Correction, CorrectionKind, DepositState, LotEvent, LotListed, LotNow,
+    LotState, LotStep, Paddle, PriceReason, PromoterDraw, SaleSet, SaleStage, Settlement,
+    Statement,
 };
 
 use super::invoices::Invoices;
@@ -84,7 +85,32 @@ impl SaleText {
             Change::Settled(settled) if self.is_private => {
                 step_line(Some(settled.lot), None, shared(settled))
             }
-            Change::Settled(_) | Change::Changed(_) | Change::Own(_) => return None,
+            Change::Corrected(correction) => {
+                step_line(correction.lot(), None, self.correction(correction)?)
+            }
+            Change::Statement(statement) if self.is_private => {
+                let Statement {
+                    consignor,
+                    reference,
+                    proceeds,
+                    ..
+                } = &**statement;
+                step_line(
+                    None,
+                    None,
+                    format!("consignor {consignor} gets statement {reference} over {proceeds}"),
+                )
+            }
+            Change::Payout(payout) if self.is_private => step_line(
+                None,
+                None,
+                format!("consignor {} is paid {}", payout.consignor, payout.amount),
+            ),
+            Change::Settled(_)
+            | Change::Statement(_)
+            | Change::Payout(_)
+            | Change::Changed(_)
+            | Change::Own(_) => return None,
         };
         Some(self.columns(at, &step_line))
     }
@@ -144,6 +170,31 @@ impl SaleText {
         what
     }
 
+    /// Only the private form has corrections, because they tell when a reserve was lowered.
+    fn correction(&self, correction: &Correction) -> Option<String> {
+        let (number, fields) = (correction.number.unwrap_or(0), correction.fields.iter());
+        let what = match correction.kind {
+            CorrectionKind::Lot => format!(
+                "corrects {}",
+                fields
+                    .map(|field| field.as_str())
+                    .collect::<Vec<_>>()
+                    .join(", ")
+            ),
+            CorrectionKind::Offer => "offers it to its best bidder".to_owned(),
+            CorrectionKind::Postponement => "postpones the sale".to_owned(),
+            CorrectionKind::Issuer => "corrects the issuer".to_owned(),
+            CorrectionKind::Bank => "changes the bank account".to_owned(),
+            CorrectionKind::Consignor => format!("changes the terms of consignor {number}"),
+            CorrectionKind::Exemption => format!("changes the tax exemption of paddle {number}"),
+            CorrectionKind::Invoice => format!("replaces invoice {number}"),
+            CorrectionKind::DueDate => format!("moves the due date of invoice {number}"),
+            CorrectionKind::Payment => format!("records a payment or refund for invoice {number}"),
+        };
+        self.is_private
+            .then(|| format!("the staff {what}  ({})", correction.by))
+    }
+
     fn paddle(&mut self, paddle: &Paddle) -> Option<String> {
         let is_new = self.people.insert(paddle.paddle, paddle.user).is_none();
         if self.is_of_one_lot || !(is_new || self.is_private) {
@@ -160,6 +211,7 @@ impl SaleText {
                 DepositState::Failed => "not left",
                 DepositState::Returned => "returned",
                 DepositState::Forfeited => "kept by the house",
+                DepositState::Applied => "counted towards an invoice",
             };
             let _ = write!(what, ": deposit {deposit}");
             if let Some(limit) = paddle.limit {

@@ -222,7 +222,7 @@ async fn offer(context: CallContext<'_>, (): (), sent: OfferGift) -> Result<OwnG
         mail: None,
         language: sent.language,
     };
-    features::check(shared.settings.wallets, &offer.clone().into())?;
+    features::check(shared, &offer.clone().into())?;
     if let Some(text) = sent.mail {
         let mut mail = store::naming(shared)
             .await?

@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::api::accounts::{codes, guests, managers, sessions, store};
+use crate::api::auctions::bidders;
 use crate::calls::builders::{
     DomainResult, as_caller, command, command_with, fingerprint_of, query,
 };
@@ -111,6 +112,9 @@ async fn forget_person(
         && (user == caller.user || caller.is_manager)
     {
         managers::check_not_last(context, user, account).await?;
+    }
+    if user == caller.user || caller.is_manager {
+        Box::pin(bidders::prepare_erasure(context, user)).await?;
     }
     let address = guests::confirmed_address(context.shared, user).await?;
     let command = sent.into();

@@ -1,7 +1,11 @@
 //! Calls for items, single auctions and sales with lots, and the events that an auction's subscribers get.
 
+pub(crate) mod bidders;
 pub(crate) mod commands;
 mod events;
+pub(crate) mod import;
+pub(crate) mod mails;
+pub(crate) mod office;
 pub(crate) mod queries;
 mod rejections;
 pub(crate) mod saleroom;

@@ -1,7 +1,6 @@
 //! Calls for sales with lots and for reputations.
 
 use futures_util::TryFutureExt;
-use grid::Read;
 use grid_core::PartitionId;
 use processing_unit::archive::ended::Kind;
 use processing_unit::archive::inquiry::{Finding, Inquiry, Listed, Listing};
@@ -12,18 +11,19 @@ use processing_unit::auctions::reputation::{
 use processing_unit::auctions::saleroom;
 use processing_unit::auctions::saleroom::{
     Answer, AnswerSecondOffer, BidOnLot, CancelSale, Catalogue, CatalogueQuery, CorrectInvoice,
-    Create, CreditInvoice, DrawsQuery, Enrol, FindLots, FoundLots, InvoiceAuction, InvoicePage,
-    InvoiceQuery, InvoiceStatus, InvoicesQuery, LookFrom, LotBidTaken, LotCost, LotCostQuery,
-    LotNow, LotPage, LotQuery, LotsSet, NoteInvoice, OwnSale, OwnSaleQuery, OwnSales, Paddle,
-    PaddlesQuery, PayInvoice, PromoterDraws, PublishSale, QueryKind, RegisterToBid, RunLot,
-    SALES_LISTED_MAX, SaleAccount, SaleAccountQuery, SaleHead, SaleInvoices, SaleList, SalePaddles,
-    SaleTerms, SalesQuery, Search, SetLimit, SetLots, SetSale, WatchLot, WithdrawLotBid,
+    Create, CreditInvoice, DrawsQuery, FindLots, FoundLots, InvoiceAuction, InvoiceStatus,
+    InvoicesQuery, LookFrom, LotBidTaken, LotCost, LotCostQuery, LotNow, LotPage, LotQuery,
+    LotsSet, NoteInvoice, OwnSale, OwnSaleQuery, OwnSales, Paddle, PaddlesQuery, PayInvoice,
+    PromoterDraws, PublishSale, QueryKind, RunLot, SALES_LISTED_MAX, SaleAccount, SaleAccountQuery,
+    SaleHead, SaleInvoices, SaleList, SalePaddles, SaleTerms, SalesQuery, Search, SetLimit,
+    SetLots, SetSale, WatchLot, WithdrawLotBid,
 };
 use processing_unit::domains::{self, Command, DomainQuery};
 use processing_unit::{Named, UserId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::{bidders, office};
 use crate::api::accounts::managers;
 use crate::calls::builders::{
     DomainResult, OwnQuery, as_caller, command, command_with, fingerprint_of, own_query, query,
@@ -31,7 +31,7 @@ use crate::calls::builders::{
 };
 use crate::calls::call::{Call, Price};
 use crate::calls::context::CallContext;
-use crate::calls::domains::{answer, refused};
+use crate::calls::domains::refused;
 use crate::calls::guard::Guard;
 use crate::calls::queries::{query_all, query_entity, query_partition};
 use crate::failure::Failure;
@@ -40,13 +40,13 @@ use crate::people::authorisation::Who::{Bidder, Known, Seller, Staff, Watcher};
 use crate::people::random_secret;
 
 /// The longest terms or lots of one command, in bytes.
-const CATALOGUE_BYTES_MAX: usize = 256 << 10;
-/// Looks at one partition for one search, of 256 lots each.
+pub(super) const CATALOGUE_BYTES_MAX: usize = 256 << 10;
+/// The most steps of one search in one partition, of 256 lots each.
 const LOOKS_MAX: usize = 256;
 /// Archived single auctions that a search looks at.
 const ARCHIVED_MAX: u32 = 200;
 
-/// Whoever is of a sale's staff is so by that sale, not by their login.
+/// A sale names its own staff, so their calls need no role.
 pub(crate) fn calls() -> Vec<Call> {
     let running = [
         command_with("create_sale", "/v1/saleroom/create", Seller, create)
@@ -79,7 +79,12 @@ pub(crate) fn calls() -> Vec<Call> {
             .priced(Price::AllPartitions),
     ];
     let bidding = [
-        command_with("register_to_bid", "/v1/saleroom/register", Bidder, register),
+        command_with(
+            "register_to_bid",
+            "/v1/saleroom/register",
+            Bidder,
+            bidders::register,
+        ),
         command::<BidOnLot, LotBidTaken>("bid_on_lot", "/v1/saleroom/bid", Bidder),
         command::<WithdrawLotBid, LotNow>("withdraw_lot_bid", "/v1/saleroom/withdraw-bid", Known),
         command::<WatchLot, LotNow>("watch_lot", "/v1/saleroom/watch", Known),
@@ -89,7 +94,7 @@ pub(crate) fn calls() -> Vec<Call> {
             .priced(Price::AllPartitions),
     ];
     let paying = [
-        query::<InvoiceQuery, InvoicePage>("invoice", "/v1/invoice", Known),
+        query_with("invoice", "/v1/invoice", Known, office::invoice),
         command::<PayInvoice, InvoiceStatus>("pay_invoice", "/v1/invoices/pay", Known).draining(),
         command::<CorrectInvoice, InvoiceStatus>("correct_invoice", "/v1/invoices/correct", Known),
         command::<CreditInvoice, InvoiceStatus>("credit_invoice", "/v1/invoices/credit", Known),
@@ -148,32 +153,6 @@ async fn create(
     .await
 }
 
-/// With the caller's reputation.
-async fn register(context: CallContext<'_>, (): (), sent: RegisterToBid) -> DomainResult<Paddle> {
-    let user = context.by.user();
-    let returned = answer(
-        context.grid(),
-        user.0,
-        Reputation::for_user(user),
-        Read::Linearizable,
-    );
-    let (domains::Answer::Reputation(has), _) = returned.await? else {
-        return Err(Failure::unexpected("a reputation was asked for"));
-    };
-    let with = |reputation| {
-        Command::from(Enrol {
-            sent: sent.clone(),
-            reputation,
-        })
-    };
-    as_caller(
-        context,
-        &fingerprint_of(&with(Default::default())),
-        with(has.counts),
-    )
-    .await
-}
-
 /// A sale knows which bidders acted as managers. This adds the accounts that have got the role since their last command.
 async fn paddles(
     context: CallContext<'_>,
@@ -201,10 +180,10 @@ async fn list(
     (): (),
     which: SalesQuery,
 ) -> Result<Partial<SaleList>, Failure> {
-    let question = wanting(QueryKind::Sales {
+    let query = wanting(QueryKind::Sales {
         asked: which.clone(),
     });
-    let all = query_all(context, question, |answer| match answer {
+    let all = query_all(context, query, |answer| match answer {
         domains::Answer::Saleroom(Answer::Sales(list)) => Some(list.sales),
         _ => None,
     });
@@ -285,7 +264,7 @@ async fn find(
     }))
 }
 
-/// A look at a time, so that bids have their turns between them.
+/// Searches a partition in steps, so that bids are applied between them.
 async fn look_through(
     context: CallContext<'_>,
     partition: PartitionId,
@@ -297,12 +276,12 @@ async fn look_through(
         let Some(from) = next else {
             break;
         };
-        let question = wanting(QueryKind::Find {
+        let query = wanting(QueryKind::Find {
             asked: Box::new(wanted.clone()),
             from,
         });
         let domains::Answer::Saleroom(Answer::Found(part, further)) =
-            query_partition(context, partition, question).await?
+            query_partition(context, partition, query).await?
         else {
             return Err(Failure::unexpected("lots were looked for"));
         };
@@ -315,7 +294,7 @@ async fn look_through(
     })
 }
 
-/// The database forgives no typing mistakes, and a search does without it when it is away. Says whether all were looked at.
+/// The database tolerates no typos, and is skipped while it is down. Returns whether all archived auctions were searched.
 async fn look_in_archive(
     context: CallContext<'_>,
     search: &mut Search<'_>,

@@ -1,15 +1,23 @@
 //! Wallet features that the operator can turn off. The gateway rejects their commands, and pages hide them.
 
-use grid_config::WalletSettings;
 use processing_unit::accounts::gift;
 use processing_unit::domains::Command;
 use processing_unit::payments::wallet;
 
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
+use crate::shared::Shared;
+
+fn lacks_payouts(shared: &Shared) -> bool {
+    shared
+        .payments
+        .get()
+        .is_some_and(|takes| takes.lacks_payouts)
+}
 
 /// Rejects a command whose feature is turned off.
-pub(crate) fn check(offered: WalletSettings, command: &Command) -> Result<(), Failure> {
+pub(crate) fn check(shared: &Shared, command: &Command) -> Result<(), Failure> {
+    let offered = shared.settings.wallets;
     let transfers = (offered.transfers, "sending money to others");
     let command = match command {
         Command::Wallet(command) => command,
@@ -27,6 +35,10 @@ pub(crate) fn check(offered: WalletSettings, command: &Command) -> Result<(), Fa
         wallet::Command::TopUp(command) if command.quote_id.is_some() => {
             (offered.exchange, "exchanging money")
         }
+        wallet::Command::Withdraw(_) if offered.withdrawals && lacks_payouts(shared) => {
+            let text = "the payment provider cannot pay money out of wallets: ask the operator for a bank transfer";
+            return Err(Failure::new(ErrorCode::Forbidden, text));
+        }
         wallet::Command::Withdraw(_) => (offered.withdrawals, "paying money out of wallets"),
         wallet::Command::TopUp(_) | wallet::Command::EndPayment(_) => return Ok(()),
     })
@@ -43,11 +55,12 @@ fn allow((is_offered, what): (bool, &str)) -> Result<(), Failure> {
 }
 
 /// The names of the settings that are turned off, so that pages can hide their features.
-pub(crate) fn not_offered(offered: WalletSettings) -> Vec<&'static str> {
+pub(crate) fn not_offered(shared: &Shared) -> Vec<&'static str> {
+    let offered = shared.settings.wallets;
     let parts = [
         ("transfers", offered.transfers),
         ("exchange", offered.exchange),
-        ("withdrawals", offered.withdrawals),
+        ("withdrawals", offered.withdrawals && !lacks_payouts(shared)),
     ];
     let lacking = parts.into_iter().filter(|(_, is_offered)| !is_offered);
     lacking.map(|(name, _)| name).collect()

@@ -15,6 +15,8 @@ pub struct TakesPayments {
     pub stripe_secret: Option<String>,
     /// Whether buyers must have given a mail address, since a receipt goes there.
     pub needs_mail: bool,
+    /// Whether providers are configured, and none of them can pay money out of wallets.
+    pub lacks_payouts: bool,
     /// The providers themselves.
     pub providers: Option<Arc<dyn ProviderQueries>>,
 }

@@ -66,7 +66,7 @@ async fn quote(
     Quote { sell, buy }: Quote,
 ) -> DomainResult<Quoted> {
     let at = |rate| Command::from(wallet::Quote { sell, buy, rate });
-    features::check(context.shared.settings.wallets, &at(None))?;
+    features::check(context.shared, &at(None))?;
     let rates = answer(
         context.grid(),
         rates::RATES_ID,

@@ -10,8 +10,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use sheets::columns::Columns;
 use sheets::{Mistake, table};
-use tokio::sync::Semaphore;
 
+use crate::api::uploads;
 use crate::calls::{Call, CallContext, Guard, Price, Who, query_all};
 use crate::convert::currency_from;
 use crate::failure::Failure;
@@ -23,17 +23,6 @@ use crate::protocol::code::ErrorCode;
 const FILE_BYTES_MAX: usize = 12_000_000;
 /// With room for the prices of all categories.
 const BODY_BYTES_MAX: usize = FILE_BYTES_MAX / 3 * 4 + (512 << 10);
-/// The most errors that a response lists. It counts the rest.
-const MISTAKES_LISTED_MAX: usize = 20;
-/// Errors quote the file, so they are truncated to this length.
-const MISTAKE_BYTES_MAX: usize = 400;
-/// The retry delay for a rejected caller, in ms.
-const RETRY_AFTER_MS: u64 = 1_000;
-
-/// For plans that are read or wait for it; one more is refused. Of the process, whose memory they take.
-static PLACES: Semaphore = Semaphore::const_new(8);
-/// One is read at a time, so that buyers keep the other cores.
-static TURN: Semaphore = Semaphore::const_new(1);
 
 pub(crate) fn calls() -> Vec<Call> {
     let route = (Method::POST, "/v1/halls/read");
@@ -68,23 +57,7 @@ struct CategoryPrice {
 
 async fn read_plan(context: CallContext<'_>, (): (), sent: ReadPlan) -> Result<Plan, Failure> {
     check_allowed(context).await?;
-    let busy = || {
-        let text = "many plans are being read: send this one again in a moment";
-        Failure::later(ErrorCode::Overloaded, text, RETRY_AFTER_MS)
-    };
-    let place = PLACES.try_acquire().map_err(|_| busy())?;
-    let turn = TURN.acquire().await.map_err(|_| busy())?;
-    let reading = tokio::task::spawn_blocking(move || {
-        // The work goes on when its client has gone.
-        let _held = (place, turn);
-        sent.read()
-    });
-    let gave_up = |_| {
-        Err(Failure::bad_request(
-            "the plan cannot be read: export it again",
-        ))
-    };
-    reading.await.unwrap_or_else(gave_up)
+    uploads::parse(move || sent.read()).await
 }
 
 /// An event's staff are so by that event, and not by their login.
@@ -166,15 +139,7 @@ impl ReadPlan {
 
 /// A mistake a line.
 fn to_failure(mistakes: &[Mistake]) -> Failure {
-    let returned = mistakes.iter().take(MISTAKES_LISTED_MAX).map(|mistake| {
-        let mut line = mistake.to_string().replace(char::is_control, " ");
-        line.truncate(line.floor_char_boundary(MISTAKE_BYTES_MAX));
-        line
-    });
-    let mut lines: Vec<String> = returned.collect();
-    if let more @ 1.. = mistakes.len() - lines.len() {
-        lines.push(format!("and {more} more"));
-    }
+    let mut lines = uploads::listed(mistakes);
     if lines.iter().any(|line| line.contains(" --")) {
         lines.push(
             "options such as these are those of `grid import venue`: here, change the file".into(),

@@ -1,5 +1,7 @@
 //! A sale with lots, from its draft to its paid invoice, by [both ways](super::both).
 
+mod office;
+
 use gateway::TakesPayments;
 use gateway::calls::CALLS;
 use reqwest::Method;
@@ -476,6 +478,7 @@ async fn a_sale_goes_from_its_draft_to_its_paid_invoice_as_described() {
     story.second_sale().await;
     story.objection().await;
     story.single_auction(auction).await;
+    story.office().await;
 
     let missed: Vec<_> = messages()
         .filter(|name| !story.talk.seen.contains(*name))

@@ -73,7 +73,23 @@ impl Language {
     /// An amount such as `1200.00 EUR` as this language writes it.
     fn write_money(&self, money: &str) -> String {
         let decimal = self.decimal.as_deref().unwrap_or(".");
-        tickets::with_separators(money, decimal, &self.thousands)
+        // The sign must not be grouped as a digit.
+        let (sign, amount) = money.split_at(usize::from(money.starts_with('-')));
+        let amount = tickets::with_separators(amount, decimal, &self.thousands);
+        format!("{sign}{amount}")
+    }
+
+    /// Formats all amounts among the template variables, including those of each lot.
+    fn write_amounts(&self, facts: &mut Value) {
+        for field in ["money", "balance", "hammer", "commission"] {
+            if let Some(Value::String(money)) = facts.get_mut(field) {
+                *money = self.write_money(money);
+            }
+        }
+        let lots = facts.get_mut("lots").and_then(Value::as_array_mut);
+        for lot in lots.into_iter().flatten() {
+            self.write_amounts(lot);
+        }
     }
 }
 
@@ -156,9 +172,7 @@ impl Texts {
         let text = language.mails.get(&kind).ok_or("there is no such text")?;
         let mut facts = facts.clone();
         write_dates(&mut facts, &language.date);
-        if let Some(money) = facts["money"].as_str() {
-            facts["money"] = language.write_money(money).into();
-        }
+        language.write_amounts(&mut facts);
         let engine = engine();
         let write = |template: &str| {
             let written = engine.render_str(template, Serde(&facts));
@@ -275,6 +289,17 @@ mod tests {
             "returns": [{"until": "2026-12-22T18:45:00+01:00[Europe/Berlin]", "percent": 80}],
             "title": "A piano",
             "invoice": {"reference": "3F2A9C41D07E-0012", "reason": "unpaid"},
+            "may_withdraw": true,
+            "is_about_lot": true,
+            "statement": {"reference": "3F2A9C41D07E-S0003"},
+            "lots": [
+                {"label": "12A", "title": "A cello", "is_sold": true, "is_reversed": false,
+                 "hammer": "1500.00 EUR", "commission": "178.50 EUR", "money": "1321.50 EUR"},
+                {"label": "13", "title": "A flute", "is_sold": false, "is_reversed": true,
+                 "hammer": "-200.00 EUR", "commission": "-23.80 EUR", "money": "-176.20 EUR"},
+            ],
+            "more_lots": 47,
+            "balance": "1145.30 EUR",
             "change": "mail",
             "until": "2026-12-31T21:15:00+01:00[Europe/Berlin]",
             "pages": {"about": "/about", "account": "/account", "gift": "/gift#1", "login": "/login#1",
@@ -326,20 +351,42 @@ mod tests {
                     MailKind::AccountChanged => &["/account"],
                     MailKind::GiftOffered => &["seat 2", "21:15", "/gift#1"],
                     MailKind::GiftAccepted | MailKind::GiftReturned => &["seat 2", "/about"],
-                    MailKind::InvoiceIssued | MailKind::InvoiceReminder => {
+                    MailKind::InvoiceIssued
+                    | MailKind::InvoiceReminder
+                    | MailKind::PaymentReceived
+                    | MailKind::DueDateMoved
+                    | MailKind::BankAccountChanged => {
                         &["A piano", "378.00 EUR", "D07E-0012", "21:15", "/about"]
                     }
-                    MailKind::InvoiceCredited | MailKind::InvoicePaid => {
+                    MailKind::InvoiceCredited
+                    | MailKind::InvoicePaid
+                    | MailKind::InvoiceCorrected => {
                         &["A piano", "378.00 EUR", "D07E-0012", "/about"]
                     }
-                    MailKind::NothingWon | MailKind::LotWithdrawn => &["A piano", "/about"],
-                    MailKind::SecondOffer => &["A piano", "378.00 EUR", "21:15", "/about"],
+                    MailKind::NothingWon
+                    | MailKind::LotWithdrawn
+                    | MailKind::LotChanged
+                    | MailKind::ConsignmentChanged => &["A piano", "/about"],
+                    MailKind::LotEndMoved | MailKind::SalePostponed => {
+                        &["A piano", "21:15", "/about"]
+                    }
+                    MailKind::SecondOffer | MailKind::PassedLotOffer => {
+                        &["A piano", "378.00 EUR", "21:15", "/about"]
+                    }
+                    MailKind::SaleResults => {
+                        &["A piano", "378.00 EUR", "12A", "A flute", "47", "/about"]
+                    }
+                    MailKind::StatementIssued => {
+                        &["S0003", "378.00 EUR", "12A", "A flute", "47", "/about"]
+                    }
                     MailKind::Outbid
                     | MailKind::LeadingAgain
                     | MailKind::Won
                     | MailKind::Lost
                     | MailKind::LotSoon
                     | MailKind::BidDoubled
+                    | MailKind::ReserveMet
+                    | MailKind::SellerPaid
                     | MailKind::ProceedsPaid => &["A piano", "378.00 EUR", "/about"],
                     MailKind::TicketsReturned | MailKind::TicketsCancelled => {
                         &["378.00 EUR", "seat 3"]
@@ -388,6 +435,63 @@ mod tests {
         assert!(given.contains("the person who paid"), "{given}");
     }
 
+    /// Renders an email from the sample values, with some of them replaced.
+    fn text_with(texts: &Texts, language: &str, kind: MailKind, changes: &Value) -> String {
+        let mut facts = sample_values();
+        for (name, value) in changes.as_object().expect("an object") {
+            facts[name] = value.clone();
+        }
+        let written = texts.write(Some(language), kind, &facts);
+        written.expect("written").text
+    }
+
+    #[test]
+    fn emails_to_consignors_without_an_account_end_without_a_link() {
+        let texts = Texts::read(None).expect("built in");
+        for (language, _) in BUILT_IN {
+            for kind in [
+                MailKind::SalePostponed,
+                MailKind::SaleResults,
+                MailKind::ConsignmentChanged,
+                MailKind::StatementIssued,
+                MailKind::SellerPaid,
+            ] {
+                let text = text_with(&texts, language, kind, &json!({"pages": {}}));
+                assert!(!text.ends_with(':'), "{language} {kind:?}: {text}");
+            }
+        }
+    }
+
+    #[test]
+    fn withdrawal_is_offered_only_to_bidders_who_may_withdraw() {
+        let texts = Texts::read(None).expect("built in");
+        for (language, _) in BUILT_IN {
+            for kind in [MailKind::LeadingAgain, MailKind::LotChanged] {
+                let [bound, free] = [false, true]
+                    .map(|may| text_with(&texts, language, kind, &json!({"may_withdraw": may})));
+                assert!(bound.len() < free.len(), "{language} {kind:?}: {bound}");
+            }
+        }
+    }
+
+    #[test]
+    fn statements_localise_every_amount_and_explain_the_balance() {
+        let texts = Texts::read(None).expect("built in");
+        let kind = MailKind::StatementIssued;
+        let german = text_with(&texts, "de", kind, &json!({}));
+        for amount in ["1.500,00", "178,50", "1.321,50", "-176,20", "1.145,30"] {
+            assert!(german.contains(amount), "{amount}: {german}");
+        }
+        for (balance, wanted) in [
+            (json!("5.00 EUR"), "payable to you: 5.00 EUR"),
+            (json!("-5.00 EUR"), "in the auction house's favour"),
+            (Value::Null, "through your wallet"),
+        ] {
+            let text = text_with(&texts, "en", kind, &json!({"balance": balance}));
+            assert!(text.contains(wanted), "{text}");
+        }
+    }
+
     #[test]
     fn amounts_are_written_as_the_language_does() {
         let texts = Texts::read(None).expect("built in");
@@ -396,6 +500,8 @@ mod tests {
             ("de", "1200.00 EUR", "1.200,00 EUR"),
             ("ru", "35200 JPY", "35\u{a0}200 JPY"),
             ("fr", "0.500 KWD", "0,500 KWD"),
+            ("en", "-378.00 EUR", "-378.00 EUR"),
+            ("de", "-123456.00 EUR", "-123.456,00 EUR"),
         ] {
             assert_eq!(texts.languages[language].write_money(money), written);
         }

@@ -4,6 +4,8 @@ use std::time::{Duration, Instant};
 
 use grid::{GridClient, Read};
 use processing_unit::accounts::person::{self, Addressee, Mail, MailOutcome, Push};
+use processing_unit::auctions::auction::Actor;
+use processing_unit::auctions::saleroom::{self, QueryKind};
 use processing_unit::domains::{self, DomainQuery};
 use processing_unit::{Answer, Named, Query, Unit, UserId};
 use uuid::Uuid;
@@ -14,11 +16,10 @@ use crate::payments::providers::Attempt;
 /// How long a partition may take to say it.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
-async fn query_person(
+async fn query_domain(
     client: &GridClient<Unit>,
-    domain_query: person::Query,
-) -> Result<person::Answer, String> {
-    let domain_query = DomainQuery::Person(domain_query);
+    domain_query: DomainQuery,
+) -> Result<domains::Answer, String> {
     let entity = domain_query.entity(UserId(Uuid::nil()));
     let partition = client.layout().partition_of(entity);
     let query = Query::Domain(Named(domain_query));
@@ -29,9 +30,42 @@ async fn query_person(
         Instant::now() + QUERY_TIMEOUT,
     );
     match asking.await.map_err(|error| error.to_string())?.answer {
-        Answer::Domain(Named(domains::Answer::Person(answer))) => Ok(answer),
+        Answer::Domain(Named(answer)) => Ok(answer),
+        _ => Err("a domain was queried".to_owned()),
+    }
+}
+
+async fn query_person(
+    client: &GridClient<Unit>,
+    query: person::Query,
+) -> Result<person::Answer, String> {
+    match query_domain(client, DomainQuery::Person(query)).await? {
+        domains::Answer::Person(answer) => Ok(answer),
         _ => Err("a person was asked for".to_owned()),
     }
+}
+
+/// Looks up the address that a sale's staff has entered for a consignor.
+async fn consignor(
+    client: &GridClient<Unit>,
+    sale_id: Uuid,
+    number: u32,
+) -> Result<Option<Addressee>, String> {
+    let query = saleroom::Query {
+        by: Actor::new(UserId(sale_id), true),
+        wanted: QueryKind::Consignor { sale_id, number },
+    };
+    let domains::Answer::Saleroom(saleroom::Answer::Consignor(line)) =
+        query_domain(client, query.into()).await?
+    else {
+        return Err("a consignor was asked for".to_owned());
+    };
+    let details = line.details;
+    Ok(details.mail.map(|mail| Addressee {
+        name: details.name,
+        is_unproven: false,
+        ..Addressee::stranger(mail, details.language)
+    }))
 }
 
 /// Asks for a person's name and address.
@@ -55,7 +89,11 @@ pub(crate) async fn mail(
         return Attempt::Done(MailOutcome::Nowhere);
     };
     let (kind, about) = (mail.kind, mail.about);
-    match addressee(client, person::Query::Addressee { user, kind, about }).await {
+    let found = match mail.consignor {
+        Some(number) => consignor(client, user.0, number).await,
+        None => addressee(client, person::Query::Addressee { user, kind, about }).await,
+    };
+    match found {
         Ok(addressee) => mailer.attempt((user, key), addressee, mail).await,
         Err(why) => Attempt::Failed(why),
     }

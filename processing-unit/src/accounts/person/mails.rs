@@ -1,56 +1,15 @@
-//! Notification types and their channels: email, push and the in-app list.
+//! Notifications and their channels: email, push and the in-app list.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+pub use super::mail_kinds::{MailKind, Subject};
 use crate::common::named::is_default;
 use crate::domain::message::{self, JobKind};
-use crate::feature_level::{LEVEL_PEOPLE, LEVEL_TERMS};
 use crate::ids::{EventId, HoldId};
 use crate::moment::Moment;
 use crate::money::Money;
-
-/// A notification topic. Users can mute each topic separately.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(rename_all = "snake_case")]
-pub enum Subject {
-    /// Tickets bought or received, and the outcome of gifts.
-    Tickets,
-    /// Payment status, refunds and disputes.
-    Payments,
-    /// Events that are rescheduled, relocated or cancelled.
-    Events,
-    /// The user was outbid, or leads again.
-    Outbid,
-    /// Auction results, such as a lot won or lost.
-    Results,
-    /// A watched lot ends soon.
-    Lots,
-    /// A hold on seats expires soon.
-    Holds,
-    /// A support desk replied to a request.
-    Requests,
-}
-
-impl Subject {
-    /// The serialised name.
-    #[must_use]
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Tickets => "tickets",
-            Self::Payments => "payments",
-            Self::Events => "events",
-            Self::Outbid => "outbid",
-            Self::Results => "results",
-            Self::Lots => "lots",
-            Self::Holds => "holds",
-            Self::Requests => "requests",
-        }
-    }
-}
 
 /// An email to send to a user. It identifies no recipient: the name and address are looked up when it is rendered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -84,6 +43,12 @@ pub struct Mail {
     /// The part of the account that changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<AccountPart>,
+    /// The statement's number, if `about` is a sale.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub statement: Option<u32>,
+    /// The number of the consignor who gets the email, if it goes to no user.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consignor: Option<u32>,
 }
 
 impl Mail {
@@ -101,6 +66,8 @@ impl Mail {
             lot: None,
             invoice: None,
             change: None,
+            statement: None,
+            consignor: None,
         }
     }
 }
@@ -108,274 +75,6 @@ impl Mail {
 impl message::Task for Mail {
     fn kind(&self) -> JobKind {
         JobKind::Mail
-    }
-}
-
-/// The type of an email or notification.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(rename_all = "snake_case")]
-pub enum MailKind {
-    /// The confirmation code for a new email address.
-    Code,
-    /// An order is paid and its tickets are ready.
-    TicketsReady,
-    /// Another user transferred a ticket to the recipient.
-    TicketCame,
-    /// A payment was declined.
-    PaymentFailed,
-    /// A payment arrived after the seats were no longer available.
-    PaidTooLate,
-    /// A refund was issued.
-    MoneyBack,
-    /// An event was rescheduled or relocated.
-    EventMoved,
-    /// An event was cancelled.
-    EventCancelled,
-    /// A payment was made and is pending at the buyer's bank.
-    PaymentPromised,
-    /// A pending refund has arrived.
-    MoneyArrived,
-    /// The buyer's bank returned a refund.
-    MoneyCameBack,
-    /// Money was credited to the buyer's wallet.
-    MoneyInWallet,
-    /// A payment is disputed at the buyer's bank, so its tickets cannot be checked in.
-    PaymentDisputed,
-    /// The dispute ended without a chargeback, and the tickets are valid again.
-    DisputeOver,
-    /// The code that upgrades the read-only access of an email link to full access.
-    AccessCode,
-    /// The code and link to register, log in or verify a new email address.
-    LoginCode,
-    /// The code to log in with or verify a phone number.
-    PhoneCode,
-    /// The account was changed.
-    AccountChanged,
-    /// Another user offers a ticket or money as a gift.
-    GiftOffered,
-    /// A gift was accepted.
-    GiftAccepted,
-    /// A gift was declined or expired.
-    GiftReturned,
-    /// The recipient was outbid.
-    Outbid,
-    /// The recipient won the lot.
-    Won,
-    /// The recipient did not win the lot.
-    Lost,
-    /// A lot ends soon.
-    LotSoon,
-    /// A hold expires soon.
-    HoldEnding,
-    /// A support desk replied to a request.
-    RequestAnswered,
-    /// An invoice was issued for lots won.
-    InvoiceIssued,
-    /// An invoice is still unpaid.
-    InvoiceReminder,
-    /// A credit note cancels lots: they were not paid in time, or the auction house took them back.
-    InvoiceCredited,
-    /// An invoice is paid.
-    InvoicePaid,
-    /// A sale has ended, and the recipient owes nothing.
-    NothingWon,
-    /// A second-chance offer for a lot whose buyer did not pay.
-    SecondOffer,
-    /// The promoter doubled the recipient's bid.
-    BidDoubled,
-    /// A lot on which the recipient was leading was withdrawn from the sale.
-    LotWithdrawn,
-    /// The proceeds of the recipient's lots were credited to their wallet.
-    ProceedsPaid,
-    /// The leading bid was withdrawn, so the recipient's bid leads.
-    LeadingAgain,
-    /// The recipient was moved to other seats and has new tickets.
-    SeatsMoved,
-    /// The recipient's seats were removed and will be refunded.
-    SeatsTakenOut,
-    /// Seats that the recipient held but had not paid for were removed.
-    HoldTakenOut,
-    /// The organiser resent the tickets on request.
-    TicketsAgain,
-    /// The recipient returned tickets.
-    TicketsReturned,
-    /// The recipient's tickets are invalid: the organiser took them back, or their payment was reversed.
-    TicketsCancelled,
-    /// The recipient's ticket was transferred to another user.
-    TicketTransferred,
-    /// An offered ticket was accepted, but could not be transferred.
-    GiftFailed,
-    /// The organiser replaced the invoice of the recipient's order.
-    TicketInvoiceCorrected,
-}
-
-impl MailKind {
-    /// Every type, in declaration order.
-    pub const ALL: [Self; 46] = [
-        Self::Code,
-        Self::TicketsReady,
-        Self::TicketCame,
-        Self::PaymentFailed,
-        Self::PaidTooLate,
-        Self::MoneyBack,
-        Self::EventMoved,
-        Self::EventCancelled,
-        Self::PaymentPromised,
-        Self::MoneyArrived,
-        Self::MoneyCameBack,
-        Self::MoneyInWallet,
-        Self::PaymentDisputed,
-        Self::DisputeOver,
-        Self::AccessCode,
-        Self::LoginCode,
-        Self::PhoneCode,
-        Self::AccountChanged,
-        Self::GiftOffered,
-        Self::GiftAccepted,
-        Self::GiftReturned,
-        Self::Outbid,
-        Self::Won,
-        Self::Lost,
-        Self::LotSoon,
-        Self::HoldEnding,
-        Self::RequestAnswered,
-        Self::InvoiceIssued,
-        Self::InvoiceReminder,
-        Self::InvoiceCredited,
-        Self::InvoicePaid,
-        Self::NothingWon,
-        Self::SecondOffer,
-        Self::BidDoubled,
-        Self::LotWithdrawn,
-        Self::ProceedsPaid,
-        Self::LeadingAgain,
-        Self::SeatsMoved,
-        Self::SeatsTakenOut,
-        Self::HoldTakenOut,
-        Self::TicketsAgain,
-        Self::TicketsReturned,
-        Self::TicketsCancelled,
-        Self::TicketTransferred,
-        Self::GiftFailed,
-        Self::TicketInvoiceCorrected,
-    ];
-
-    /// The lowest feature level at which a cross-partition message may carry this type.
-    pub(crate) const fn since(self) -> u16 {
-        match self {
-            Self::TicketsReturned
-            | Self::TicketsCancelled
-            | Self::TicketTransferred
-            | Self::GiftFailed
-            | Self::TicketInvoiceCorrected => LEVEL_TERMS,
-            _ => LEVEL_PEOPLE,
-        }
-    }
-
-    /// Whether the email is about a purchase. Such emails also go to an unconfirmed address, because a buyer who has closed
-    /// the page has no other way to reach their tickets.
-    #[must_use]
-    pub const fn follows_purchase(self) -> bool {
-        let is_of_orders = matches!(
-            self.subject(),
-            Some(Subject::Tickets | Subject::Payments | Subject::Events)
-        );
-        (is_of_orders
-            || matches!(
-                self,
-                Self::SeatsMoved
-                    | Self::SeatsTakenOut
-                    | Self::HoldTakenOut
-                    | Self::TicketsAgain
-                    | Self::TicketsCancelled
-                    | Self::TicketTransferred
-                    | Self::TicketInvoiceCorrected
-            ))
-            && !matches!(
-                self,
-                Self::TicketCame
-                    | Self::PaymentFailed
-                    | Self::GiftAccepted
-                    | Self::GiftReturned
-                    | Self::GiftFailed
-            )
-    }
-
-    /// Whether the email carries a code. Such an email contains no other credential.
-    #[must_use]
-    pub const fn has_code(self) -> bool {
-        matches!(
-            self,
-            Self::Code | Self::AccessCode | Self::LoginCode | Self::PhoneCode
-        )
-    }
-
-    /// Whether the notification is transient: useful for only a few minutes, and likely to be followed by similar ones.
-    #[must_use]
-    pub const fn is_passing(self) -> bool {
-        matches!(
-            self,
-            Self::Outbid
-                | Self::LeadingAgain
-                | Self::Lost
-                | Self::LotSoon
-                | Self::HoldEnding
-                | Self::RequestAnswered
-        )
-    }
-
-    /// The topic under which users can mute this type. `None` if it cannot be muted: codes, gift offers, resent tickets,
-    /// changes to the account, to seats or to invoices, lost tickets, and amounts owed.
-    #[must_use]
-    pub const fn subject(self) -> Option<Subject> {
-        match self {
-            Self::Code
-            | Self::AccessCode
-            | Self::LoginCode
-            | Self::PhoneCode
-            | Self::AccountChanged
-            | Self::GiftOffered
-            | Self::InvoiceIssued
-            | Self::InvoiceReminder
-            | Self::InvoiceCredited
-            | Self::SeatsMoved
-            | Self::SeatsTakenOut
-            | Self::HoldTakenOut
-            | Self::TicketsAgain
-            | Self::TicketsCancelled
-            | Self::TicketTransferred
-            | Self::TicketInvoiceCorrected => None,
-            Self::Outbid | Self::LeadingAgain => Some(Subject::Outbid),
-            Self::Won
-            | Self::Lost
-            | Self::InvoicePaid
-            | Self::NothingWon
-            | Self::SecondOffer
-            | Self::BidDoubled
-            | Self::LotWithdrawn
-            | Self::ProceedsPaid => Some(Subject::Results),
-            Self::LotSoon => Some(Subject::Lots),
-            Self::HoldEnding => Some(Subject::Holds),
-            Self::RequestAnswered => Some(Subject::Requests),
-            Self::TicketsReady
-            | Self::TicketCame
-            | Self::GiftAccepted
-            | Self::GiftReturned
-            | Self::GiftFailed
-            | Self::TicketsReturned => Some(Subject::Tickets),
-            Self::PaymentFailed
-            | Self::PaidTooLate
-            | Self::MoneyBack
-            | Self::PaymentPromised
-            | Self::MoneyArrived
-            | Self::MoneyCameBack
-            | Self::MoneyInWallet
-            | Self::PaymentDisputed
-            | Self::DisputeOver => Some(Subject::Payments),
-            Self::EventMoved | Self::EventCancelled => Some(Subject::Events),
-        }
     }
 }
 
@@ -506,6 +205,9 @@ pub struct Notification {
     /// The part of the account that changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<AccountPart>,
+    /// The statement's number, if `about` is a sale.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub statement: Option<u32>,
 }
 
 impl Notification {
@@ -525,6 +227,7 @@ impl Notification {
             lot: mail.lot,
             invoice: mail.invoice,
             change: mail.change,
+            statement: mail.statement,
         }
     }
 }

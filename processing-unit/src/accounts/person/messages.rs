@@ -238,6 +238,12 @@ rejections! {
     /// No account would have the role manager afterwards.
     #[error("this is the last manager: give the role manager to another account first")]
     LastManager {} => "last_manager",
+    /// The user cannot be erased yet.
+    #[error("this user has a binding bid, an unpaid invoice or a debt as a seller: settle that first")]
+    ObligationsOpen {
+        /// The titles of the sales concerned.
+        sales: Vec<String>,
+    } => "obligations_open",
     /// The server is overloaded; nothing was changed.
     #[error("too much is under way just now: try again in a moment")]
     Busy {} => shared "overloaded",

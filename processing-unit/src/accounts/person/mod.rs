@@ -23,6 +23,7 @@ mod account;
 mod address;
 mod consent;
 mod lifecycle;
+mod mail_kinds;
 mod mails;
 pub(crate) mod messages;
 mod notifications;

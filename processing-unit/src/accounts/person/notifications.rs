@@ -9,7 +9,7 @@ use super::messages::{
 };
 use super::space::{PersonSpace, reaches_buyers, send};
 use super::state::{Browser, StoredUser};
-use crate::feature_level::LEVEL_PEOPLE;
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_PEOPLE};
 use crate::ids::{EventId, UserId};
 use crate::messages::{Context, Task, enqueue_job};
 use crate::moment::Moment;
@@ -22,11 +22,17 @@ const WAITING_MAX: usize = 16;
 const NOTIFICATIONS_MAX: usize = 50;
 /// Transient notifications sent by email or push per hour. Further ones appear only in the app.
 const PASSING_AN_HOUR_MAX: usize = 6;
+/// The lots per hour whose first outbid notification is sent regardless of that limit.
+const OUTBID_LOTS_AN_HOUR_MAX: usize = 100;
 const HOUR_MS: u64 = 3_600_000;
 /// Push subscriptions per user; the oldest is dropped.
 const BROWSERS_MAX: usize = 8;
 /// Orders whose ticket name is kept. Tickets of older orders show the current name.
 const TICKET_NAMES_MAX: usize = 100;
+
+fn binds(context: Context, mail: &Mail) -> bool {
+    mail.kind.binds() && context.feature_level() >= LEVEL_CONSIGNMENT
+}
 
 impl PersonSpace {
     /// Notifies a user on every channel that they have not muted.
@@ -40,7 +46,10 @@ impl PersonSpace {
             if let Some(news) = kept.add_notification(context.now().into(), &mail) {
                 context.emit(Change::NewsCame(NotificationAdded { user, news }));
             }
-            if mail.kind.is_passing() && !kept.may_be_disturbed(context, &mail) {
+            if mail.kind.is_passing()
+                && !binds(context, &mail)
+                && !kept.may_be_disturbed(context, &mail)
+            {
                 return;
             }
             kept.push(context, user, &mail);
@@ -56,7 +65,9 @@ impl PersonSpace {
         if !kept.wants_mail(&mail) {
             return;
         }
+        let binds = binds(context, &mail);
         let may_send = match mail.kind {
+            _ if binds => context.may_open_job(),
             MailKind::AccountChanged => context.may_open_job(),
             _ => context.may_open_minor_job(),
         };
@@ -68,12 +79,16 @@ impl PersonSpace {
             }
             return;
         }
-        let Some(new) = kept.new_mail.as_ref().filter(|_| !mail.kind.is_passing()) else {
+        let Some(new) = kept
+            .new_mail
+            .as_ref()
+            .filter(|_| binds || !mail.kind.is_passing())
+        else {
             return;
         };
         let goes_at_once = may_reach
             && may_send
-            && mail.kind.follows_purchase()
+            && (binds || mail.kind.follows_purchase())
             && new.sent.len() < UNPROVEN_MAILS_MAX;
         if !goes_at_once && new.waiting.len() >= WAITING_MAX {
             return;
@@ -151,7 +166,7 @@ impl PersonSpace {
             mail.kind,
             MailKind::LoginCode | MailKind::PhoneCode | MailKind::GiftOffered
         );
-        if is_to_others || former.is_some() {
+        if is_to_others || former.is_some() || mail.consignor.is_some() {
             return;
         }
         let outcome = match outcome {
@@ -192,7 +207,7 @@ impl PersonSpace {
                 let (_, former) = kept.former.iter().find(|(id, _)| Some(*id) == about)?;
                 (former, None)
             }
-            _ if kind.follows_purchase() => (kept.address()?, None),
+            _ if kind.follows_purchase() || kind.binds() => (kept.address()?, None),
             _ => (kept.mail.as_ref()?, None),
         };
         Some(Addressee {
@@ -300,11 +315,34 @@ impl StoredUser {
         let now = context.now();
         self.disturbed.retain(|at| now.millis_since(*at) < HOUR_MS);
         let is_wanted = self.wants_push(mail) || (self.wants_mail(mail) && self.mail.is_some());
+        if is_wanted && self.is_first_outbid(context, mail) {
+            return true;
+        }
         let may = is_wanted && self.disturbed.len() < PASSING_AN_HOUR_MAX;
         if may {
             self.disturbed.push(now);
         }
         may
+    }
+
+    /// Records an outbid notification, if it is the first for its lot in an hour.
+    fn is_first_outbid(&mut self, context: Context, mail: &Mail) -> bool {
+        let (now, lot) = (
+            context.now(),
+            (mail.about.unwrap_or_default(), mail.lot.unwrap_or(0)),
+        );
+        self.outbid_on
+            .retain(|(.., at)| now.millis_since(*at) < HOUR_MS);
+        let is_first = mail.kind == MailKind::Outbid
+            && context.feature_level() >= LEVEL_CONSIGNMENT
+            && self.outbid_on.len() < OUTBID_LOTS_AN_HOUR_MAX
+            && self
+                .outbid_on
+                .iter()
+                .all(|(about, number, _)| (*about, *number) != lot);
+        self.outbid_on
+            .extend(is_first.then_some((lot.0, lot.1, now)));
+        is_first
     }
 
     fn push(&self, context: Context, user: UserId, mail: &Mail) {

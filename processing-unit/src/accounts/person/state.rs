@@ -57,6 +57,9 @@ pub(super) struct StoredUser {
     /// When transient notifications were recently sent by email or push, for rate limiting.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) disturbed: Vec<Timestamp>,
+    /// The auctions and lots for which an outbid notification was recently sent, and when. Since feature level 20.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) outbid_on: Vec<(Uuid, u32, Timestamp)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) browsers: Vec<Browser>,
     /// Oldest first.

@@ -1,17 +1,17 @@
-//! What goes into and comes out of reputations.
+//! The commands, queries and views of reputations.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::domain::message::{self, ChangeKind, commands, rejections};
-use crate::feature_level::LEVEL_SALEROOM;
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_SALEROOM};
 use crate::ids::UserId;
 use crate::moment::Moment;
 
 /// For how long a mark counts, in ms: two years.
 pub const MARK_MS: u64 = 730 * 86_400_000;
-/// An objection that nobody has decided after so long strikes its mark, in ms: thirty days.
+/// An objection that is undecided after this time strikes its mark, in ms: thirty days.
 pub const OBJECTION_MS: u64 = 30 * 86_400_000;
 /// The most marks of a list.
 pub const MARKS_LISTED_MAX: usize = 200;
@@ -24,7 +24,7 @@ pub enum MarkKind {
     Paid,
     /// An invoice lapsed.
     Unpaid,
-    /// The bidder withdrew a bid from a timed lot.
+    /// The bidder withdrew a bid from a timed lot, or from a silent lot in its last hour.
     Withdrawn,
     /// A chargeback was requested, or the staff recorded a dispute.
     Disputed,
@@ -37,10 +37,31 @@ pub struct ReputationCounts {
     pub paid: u32,
     /// The number of lapsed invoices.
     pub unpaid: u32,
-    /// The number of bids withdrawn from timed lots.
+    /// The number of withdrawn bids.
     pub withdrawn: u32,
     /// The number of disputed payments.
     pub disputed: u32,
+}
+
+impl ReputationCounts {
+    /// The reputation index, from 0 to 100: `100 × (paid + 1) / (paid + 2 + 3 × unpaid + 2 × disputed + withdrawn)`, rounded
+    /// down. A new bidder has 50.
+    #[must_use]
+    pub fn index(self) -> u8 {
+        let [paid, unpaid, disputed, withdrawn] =
+            [self.paid, self.unpaid, self.disputed, self.withdrawn].map(u64::from);
+        (100 * (paid + 1) / (paid + 2 + 3 * unpaid + 2 * disputed + withdrawn)) as u8
+    }
+
+    /// Counts a mark, unless it is struck.
+    pub fn add(&mut self, mark: &Mark) {
+        *match mark.deed.kind {
+            MarkKind::Paid => &mut self.paid,
+            MarkKind::Unpaid => &mut self.unpaid,
+            MarkKind::Withdrawn => &mut self.withdrawn,
+            MarkKind::Disputed => &mut self.disputed,
+        } += u32::from(!mark.is_struck());
+    }
 }
 
 /// A bidder's action that a sale reports for their reputation.
@@ -79,6 +100,39 @@ pub struct Mark {
     /// The bidder's objection, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub objection: Option<Objection>,
+}
+
+impl Mark {
+    pub(super) fn is_struck(&self) -> bool {
+        self.objection
+            .is_some_and(|it| it.state == ObjectionState::Struck)
+    }
+}
+
+/// Passes negative marks between an erased user, the hash of their address, and a new user. Only gateways send it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CarryMarks {
+    /// The user.
+    pub user: UserId,
+    /// The keyed hash of the user's email address or phone number.
+    pub handle: Uuid,
+    /// `true` copies the user's marks to the handle, and `false` moves the handle's marks to the user.
+    pub is_erased: bool,
+}
+
+/// A mark on its way to a user or to a handle.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CarriedMark {
+    /// The mark as its previous owner had it.
+    pub mark: Mark,
+    /// Whether it goes to a handle, which must not appear in a change event.
+    pub is_for_handle: bool,
+}
+
+impl message::Notice for CarriedMark {
+    fn since(&self) -> u16 {
+        LEVEL_CONSIGNMENT
+    }
 }
 
 impl message::ChangeEvent for Mark {
@@ -152,11 +206,12 @@ pub struct DecideObjection {
 }
 
 commands! {
-    /// What somebody orders.
+    /// A command to a reputation.
     #[derive(Copy)]
     Command {
         Object(ObjectToMark),
         Decide(DecideObjection),
+        Carry(CarryMarks),
     }
 }
 
@@ -165,11 +220,16 @@ impl message::Command for Command {
         match self {
             Self::Object(_) => by.0,
             Self::Decide(decided) => decided.user.0,
+            Self::Carry(carry) if carry.is_erased => carry.user.0,
+            Self::Carry(carry) => carry.handle,
         }
     }
 
     fn since(&self) -> u16 {
-        LEVEL_SALEROOM
+        match self {
+            Self::Object(_) | Self::Decide(_) => LEVEL_SALEROOM,
+            Self::Carry(_) => LEVEL_CONSIGNMENT,
+        }
     }
 
     fn adds(&self) -> bool {
@@ -178,23 +238,26 @@ impl message::Command for Command {
 }
 
 rejections! {
-    /// It is somebody else's, too old, or nothing to object to.
+    /// The mark is another user's, has expired, or is not negative.
     #[error("there is no such mark, or no open objection to it")]
     NotFound {} => shared "not_found",
-    /// Nobody judges their own case.
+    /// A manager cannot decide their own objection.
     #[error("another manager decides this")]
     Forbidden {} => shared "forbidden",
     /// There is one objection a mark.
     #[error("mark_id: you have objected to it already")]
     Objected {} => shared "bad_request",
+    /// Too many cross-partition messages are pending. Nothing was changed.
+    #[error("too much is under way just now: try again in a moment")]
+    Busy {} => shared "overloaded",
 }
 
-/// A question.
+/// A query about reputations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Query {
-    /// Somebody's marks.
+    /// One user's marks.
     Of {
-        /// Whose.
+        /// The user's ID.
         user: UserId,
     },
     /// Of one partition: the marks whose objections are open, the oldest first.
@@ -215,6 +278,9 @@ impl message::Query for Query {
 pub struct Reputation {
     /// The counts over all marks.
     pub counts: ReputationCounts,
+    /// The index that auction houses see, from 0 to 100: `100 × (paid + 1) / (paid + 2 + 3 × unpaid + 2 × disputed + withdrawn)`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub index: Option<u8>,
     /// At most 200 marks: negative marks before the others, newest first.
     pub marks: Vec<Mark>,
 }

@@ -6,7 +6,10 @@
 //! Invariants: a mark names its cause; it counts for two years, or until an objection strikes it; an objection is decided within
 //! thirty days, by a manager or else in the bidder's favour.
 //!
-//! Out of scope: storing free text, and combining the counts into a score.
+//! When a user is erased, their negative marks are copied to the keyed hash of their email address and phone number. A user who
+//! later registers for a sale with one of those takes the marks over.
+//!
+//! Out of scope: storing free text.
 
 pub(crate) mod messages;
 mod space;

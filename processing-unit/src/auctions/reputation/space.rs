@@ -7,14 +7,14 @@ use grid_core::{CodecError, PartitionMessage, Slot, Timestamp};
 use uuid::Uuid;
 
 use super::messages::{
-    BidderActivity, Command, MARK_MS, MARKS_LISTED_MAX, Mark, MarkKind, OBJECTION_MS, Objection,
-    ObjectionState, Query, Rejection, Reputation, ReputationCounts,
+    BidderActivity, CarriedMark, CarryMarks, Command, MARK_MS, MARKS_LISTED_MAX, Mark, MarkKind,
+    OBJECTION_MS, Objection, ObjectionState, Query, Rejection, Reputation, ReputationCounts,
 };
 use crate::common::slots::SlotsView;
 use crate::common::timed::{Due, Key, Timed};
 use crate::domain::Domain;
 use crate::ids::{Actor, UserId};
-use crate::messages::Context;
+use crate::messages::{Context, write};
 use crate::moment::Moment;
 
 impl Mark {
@@ -48,17 +48,18 @@ pub struct ReputationSpace {
 }
 
 impl ReputationSpace {
-    /// Notes an objection, or what became of it.
+    /// Records an objection or its decision, and returns the mark.
     ///
     /// # Errors
-    /// A refusal: nothing was done.
+    /// A rejection, which changes nothing.
     pub(crate) fn apply(
         &mut self,
         context: Context,
         by: Actor,
         command: Command,
-    ) -> Result<Mark, Rejection> {
+    ) -> Result<Option<Mark>, Rejection> {
         let (mark, objection) = match command {
+            Command::Carry(carry) => return self.carry(context, carry).map(|()| None),
             Command::Object(objected) => {
                 let mark = self.marks.get((by.user.0, objected.mark_id));
                 let mark = mark.filter(|mark| mark.deed.kind != MarkKind::Paid);
@@ -97,10 +98,57 @@ impl ReputationSpace {
             ..mark.clone()
         };
         self.keep(context, mark.clone());
-        Ok(mark)
+        Ok(Some(mark))
     }
 
-    /// Takes what a sale writes of a bidder.
+    fn carry(&mut self, context: Context, carry: CarryMarks) -> Result<(), Rejection> {
+        if !context.may_request() {
+            return Err(Rejection::Busy {});
+        }
+        let (from, to) = match carry.is_erased {
+            true => (carry.user.0, carry.handle),
+            false => (carry.handle, carry.user.0),
+        };
+        let marks = self.marks.of(from).map(|(_, mark)| mark);
+        let negative = marks.filter(|mark| mark.deed.kind != MarkKind::Paid && !mark.is_struck());
+        for mark in negative.take(MARKS_LISTED_MAX).cloned().collect::<Vec<_>>() {
+            if !carry.is_erased {
+                self.forget(mark.key());
+            }
+            let is_for_handle = carry.is_erased;
+            write(
+                context,
+                (from, to),
+                CarriedMark {
+                    mark,
+                    is_for_handle,
+                },
+            );
+        }
+        Ok(())
+    }
+
+    /// Stores a mark of an erased user. It keeps its ID and its expiry.
+    pub(crate) fn receive_mark(
+        &mut self,
+        context: Context,
+        message: &PartitionMessage,
+        carried: CarriedMark,
+    ) {
+        let mark = Mark {
+            user: UserId(message.to),
+            // The new owner can object again if no manager has decided.
+            objection: carried.mark.objection_in(ObjectionState::Stands),
+            ..carried.mark
+        };
+        if carried.is_for_handle {
+            self.marks.put(mark.key(), mark);
+        } else if self.marks.get(mark.key()).is_none() {
+            self.keep(context, mark);
+        }
+    }
+
+    /// Adds the mark that a sale reports.
     pub(crate) fn deliver(
         &mut self,
         context: Context,
@@ -151,7 +199,7 @@ impl ReputationSpace {
         }
     }
 
-    /// Answers a question.
+    /// Answers a query.
     #[must_use]
     pub fn query(&self, query: &Query) -> Reputation {
         let mut marks: Vec<&Mark> = match query {
@@ -167,16 +215,13 @@ impl ReputationSpace {
             marks.sort_by_key(|mark| (mark.deed.kind == MarkKind::Paid, Reverse(mark.at)));
         }
         let mut counts = ReputationCounts::default();
-        for mark in &marks {
-            *match mark.deed.kind {
-                MarkKind::Paid => &mut counts.paid,
-                MarkKind::Unpaid => &mut counts.unpaid,
-                MarkKind::Withdrawn => &mut counts.withdrawn,
-                MarkKind::Disputed => &mut counts.disputed,
-            } += u32::from(mark.objection_in(ObjectionState::Struck).is_none());
-        }
+        marks.iter().for_each(|mark| counts.add(mark));
         let marks = marks.into_iter().take(MARKS_LISTED_MAX).cloned().collect();
-        Reputation { counts, marks }
+        Reputation {
+            counts,
+            index: Some(counts.index()),
+            marks,
+        }
     }
 }
 

@@ -4,15 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
+use super::accounts::KeptInvoice;
 use super::checks::amount;
-use super::cost::bill;
+use super::cost::{Pricing, released_cost};
 use super::messages::{
-    Answer, BID_MINOR_MAX, Catalogue, CatalogueQuery, InvoicePage, LotCost, LotCostQuery, LotGroup,
-    LotLine, LotPage, LotState, NewLot, OwnLot, OwnSale, PaddleLine, PromoterDraws, QueryKind,
-    ROWS_MAX, ROWS_USUAL, Rejection, SaleAccount, SaleAccountQuery, SaleHead, SaleInvoices,
-    SalePaddles, SaleTerms, Settlement, SilentBid, SoldLot,
+    Answer, BID_MINOR_MAX, Catalogue, CatalogueQuery, InvoicePage, InvoiceState, LotCost,
+    LotCostQuery, LotGroup, LotLine, LotPage, LotState, NewLot, OwnLot, OwnSale, PaddleLine,
+    PromoterDraws, QueryKind, ROWS_MAX, ROWS_USUAL, Rejection, SaleAccount, SaleAccountQuery,
+    SaleCorrections, SaleHead, SaleInvoices, SalePaddles, SaleTerms, Settlement, SilentBid,
+    SoldLot,
 };
-use super::state::{KeptInvoice, Offer, Sale};
+use super::state::{Offer, Sale};
 use crate::common::weight::weigh;
 use crate::ids::{Actor, UserId};
 
@@ -78,6 +80,39 @@ impl Sale {
                 })
             }
             QueryKind::Account(request) => Answer::Account(Box::new(self.account(by, request)?)),
+            QueryKind::Consignors(request) => {
+                self.check_staff(by)?;
+                Answer::Consignors(self.consignors_after(request.after, ROWS_MAX))
+            }
+            QueryKind::Consignor { number, .. } => {
+                self.check_staff(by)?;
+                self.named_consignor(*number)?;
+                let line = self.consignors_after(number - 1, 1).consignors.pop();
+                Answer::Consignor(Box::new(
+                    line.ok_or_else(|| Rejection::NotFound("consignor".to_owned()))?,
+                ))
+            }
+            QueryKind::Statement(request) => {
+                Answer::Statement(Box::new(self.statement_page(by, request.number)?))
+            }
+            QueryKind::People { .. } => {
+                self.check_staff(by)?;
+                let authors = self.corrections.iter().map(|correction| &correction.by);
+                let sellers = self.sellers.keys().take(ROWS_MAX as usize);
+                let all = self
+                    .terms
+                    .staff
+                    .iter()
+                    .chain([&self.host])
+                    .chain(authors)
+                    .chain(sellers);
+                Answer::People(all.copied().collect::<BTreeSet<_>>().into_iter().collect())
+            }
+            QueryKind::Corrections(_) => {
+                self.check_staff(by)?;
+                let corrections = self.corrections.iter().rev().cloned().collect();
+                Answer::Corrections(SaleCorrections { corrections })
+            }
             _ => Answer::Head(Box::new(self.head(false))),
         })
     }
@@ -154,7 +189,7 @@ impl Sale {
         let lot = self.named_lot(number)?;
         let mut about = NewLot::clone(&lot.about);
         if !self.is_staff(by) && self.seller(lot) != by.user {
-            (about.reserve, about.seller) = (None, None);
+            (about.reserve, about.seller, about.consignor) = (None, None, None);
         }
         let mut silent: Vec<_> = lot.offers.iter().take_while(|_| lot.is_silent()).collect();
         let rank = |(_, offer): &(&u32, &Offer)| offer.rank();
@@ -190,12 +225,16 @@ impl Sale {
         let hammer = currency.parse_amount(&request.amount);
         let hammer = hammer.map_err(|error| Rejection::Invalid(format!("amount: {error}")))?;
         amount("amount", (self.money(hammer), currency), 1..=BID_MINOR_MAX)?;
-        let own = self
-            .paddles
-            .get(&user)
-            .map(|paddle| self.bidder(*paddle).handover);
-        let handover = request.handover.or(own).unwrap_or_default();
-        Ok(bill(&self.terms, &lot.about, hammer, handover).cost)
+        let own = self.paddles.get(&user).map(|paddle| self.bidder(*paddle));
+        let handover = request
+            .handover
+            .or(own.map(|own| own.handover))
+            .unwrap_or_default();
+        let mut pricing = Pricing::new(&self.terms, handover, own.and_then(|own| own.exemption));
+        Ok(match self.has_consignment_rules {
+            true => pricing.line(&lot.about, hammer),
+            false => released_cost(&self.terms, &lot.about, hammer, handover).0,
+        })
     }
 
     fn watched_by(&self, user: UserId) -> impl Iterator<Item = u32> {
@@ -240,6 +279,11 @@ impl Sale {
                     .filter(|offer| offer.gift > 0)
                     .map(|offer| self.money(offer.gift)),
                 offered_until: offered.map(|(_, until)| until.into()),
+                offered_price: offered
+                    .and(lot.offered_price)
+                    .map(|price| self.money(price)),
+                may_withdraw_freely: lot.is_unfinished()
+                    && offer.is_some_and(|offer| offer.is_revocable),
             }
         };
         let lots: Vec<_> = numbers
@@ -267,16 +311,34 @@ impl Sale {
                 .map(|number| self.kept(*number).invoice.clone())
                 .collect(),
             selling: self.sellers.get(&user).copied().unwrap_or(0),
+            contact: bidder
+                .map(|bidder| bidder.contact.clone())
+                .unwrap_or_default(),
         }
     }
 
     fn invoice_page(&self, user: UserId, kept: &KeptInvoice) -> InvoicePage {
+        let invoice = &kept.invoice;
+        // A credit note names the parties of the invoice that it corrects.
+        let original = invoice.corrects.map_or(kept, |number| self.kept(number));
+        let (issuer, tax_note) = self.issuer_of(original.invoice.number);
+        let is_open = invoice.state == InvoiceState::Open;
+        let some = |minor| (minor > 0).then(|| self.money(minor));
+        let ends = invoice.lines.iter().map(|line| self.lot(line.lot).ends_at);
         InvoicePage {
-            invoice: kept.invoice.clone(),
+            supplied_at: ends.max().map(Into::into),
+            sellers: original.sellers.clone(),
+            tax_note: tax_note.clone(),
+            bank: self.terms.bank.clone().filter(|_| is_open),
+            deposit: some(self.usable_deposit(invoice.paddle)).filter(|_| is_open),
+            from_deposit: some(kept.prepayments.deposit),
+            payments: kept.prepayments.log.clone(),
+            contact: kept.contact.clone(),
+            invoice: invoice.clone(),
             sale_title: self.terms.title.clone(),
             place: self.terms.place.clone(),
             is_single: self.is_single,
-            issuer: self.terms.issuer.clone(),
+            issuer: issuer.clone(),
             billing: kept.billing.clone(),
             tracking: kept.tracking.clone(),
             payment: kept.payment,
@@ -285,10 +347,10 @@ impl Sale {
     }
 
     fn draws_after(&self, after: u32) -> PromoterDraws {
-        let mut told = 0;
+        let mut listed = 0;
         let draws = self.draws.iter().skip(after as usize).take_while(|drawn| {
-            told += drawn.among.len();
-            told - drawn.among.len() < AMONG_LISTED_MIN
+            listed += drawn.among.len();
+            listed - drawn.among.len() < AMONG_LISTED_MIN
         });
         PromoterDraws {
             draws: draws.map(|drawn| (**drawn).clone()).collect(),
@@ -305,6 +367,8 @@ impl Sale {
             billing: self.bidder(paddle).billing.clone(),
             used: self.money(self.bidder(paddle).used),
             is_manager: self.bidder(paddle).is_manager,
+            contact: self.bidder(paddle).contact.clone(),
+            reputation: self.bidder(paddle).reputation,
         };
         SalePaddles {
             total: self.paddles.len() as u32,
@@ -322,7 +386,18 @@ impl Sale {
         } else {
             Some(by.user)
         };
-        let is_theirs = |number: &u32| seller.is_none_or(|it| it == self.seller(self.lot(*number)));
+        let is_theirs = |number: &u32| {
+            let lot = self.lot(*number);
+            seller.is_none_or(|it| it == self.reported_seller(lot))
+                && request
+                    .consignor
+                    .is_none_or(|it| self.account_of(lot) == Some(it))
+        };
+        let account = seller.and_then(|user| self.consignor_by_code(&user.to_string()));
+        let account = account.or(request.consignor.filter(|_| is_staff));
+        let account = account
+            .map(|number| self.named_consignor(number))
+            .transpose()?;
         let numbers: Vec<u32> = self.order.iter().copied().filter(is_theirs).collect();
         let sold = || {
             numbers
@@ -345,9 +420,10 @@ impl Sale {
             let lot = self.lot(*number);
             SoldLot {
                 lot: self.line(*number),
-                seller: self.seller(lot),
+                seller: self.reported_seller(lot),
                 reserve: lot.about.reserve,
                 settlement: lot.settlement,
+                consignor: lot.about.consignor.clone(),
             }
         };
         Ok(SaleAccount {
@@ -361,6 +437,7 @@ impl Sale {
             tax: is_staff.then(|| settled(|it| it.tax.minor)),
             forfeited: is_staff.then(|| self.money(self.forfeited)),
             lots: page.map(sold_lot).collect(),
+            statements: account.map(|it| it.statements.clone()).unwrap_or_default(),
         })
     }
 }

@@ -10,7 +10,7 @@ use super::notifications::check_room;
 use super::state::{Lot, Sale};
 use crate::accounts::person::messages::MailKind;
 use crate::auctions::reputation::messages::MarkKind;
-use crate::feature_level::LEVEL_BUDGETS;
+use crate::feature_level::{LEVEL_BUDGETS, LEVEL_CONSIGNMENT};
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 
@@ -26,8 +26,8 @@ const OWN_WITHDRAWAL_BIDDERS_MAX: usize = 10_000;
 const SILENT_WITHDRAWAL_BIDDERS_MAX: usize = 50_000;
 /// The work of looking at one paddle's bid, in steps.
 const OFFER_STEPS: u64 = 8;
-/// Bidders cannot withdraw this long before a timed lot's end, in ms. Otherwise a high bid could deter others and then be
-/// withdrawn.
+/// This long before a lot's end, in ms, bidders cannot withdraw from a timed lot, and get a mark for withdrawing from a silent one.
+/// Otherwise a high bid could deter others and then be withdrawn.
 const BINDS_MS: u64 = 3_600_000;
 
 /// Rejects a bidder's withdrawal that would exceed the work budget.
@@ -77,7 +77,8 @@ impl Sale {
         };
         let most = amount(field, (money, self.terms.currency), 1..=BID_MINOR_MAX)?;
         self.check_open(context, lot)?;
-        if self.is_run_by(user) || self.seller(lot) == user {
+        let consignor = lot.consignor.and_then(|number| self.consignor(number).user);
+        if self.is_run_by(user) || self.seller(lot) == user || consignor == Some(user) {
             return Err(Rejection::OwnLot {});
         }
         let paddle = self.paddles.get(&user).copied();
@@ -122,7 +123,7 @@ impl Sale {
         }
     }
 
-    fn extend(&mut self, context: Context, number: u32) {
+    pub(super) fn extend(&mut self, context: Context, number: u32) {
         let (lot, least_ms) = (self.lot(number), u64::from(self.terms.extension_s) * 1_000);
         let ends_at = context.now() + least_ms;
         if !lot.is_silent() && lot.ends_at < ends_at {
@@ -151,19 +152,33 @@ impl Sale {
             .filter(|paddle| lot.offers.contains_key(paddle));
         let paddle = paddle.ok_or_else(|| Rejection::NotFound("bid".to_owned()))?;
         let (before, bidders) = (lot.leader(), lot.offers.len());
+        let is_revocable = lot
+            .offers
+            .get(&paddle)
+            .is_some_and(|offer| offer.is_revocable);
+        let is_late = lot.ends_at < context.now() + BINDS_MS;
+        if context.feature_level() >= LEVEL_CONSIGNMENT {
+            // The bidder who is bound instead must get their notification.
+            check_room(context)?;
+        }
         if lot.is_silent() {
             if is_own && before == Some(paddle) {
                 check_bidders(context, bidders, SILENT_WITHDRAWAL_BIDDERS_MAX)?;
             }
+            if is_own && is_late && !is_revocable && self.has_consignment_rules {
+                self.mark(context, paddle, MarkKind::Withdrawn, number);
+            }
             self.delete_silent(number, paddle);
         } else {
             if is_own {
-                if lot.ends_at < context.now() + BINDS_MS {
+                if is_late && !is_revocable {
                     return Err(Rejection::BidBinds {});
                 }
                 check_bidders(context, bidders, OWN_WITHDRAWAL_BIDDERS_MAX)?;
                 check_room(context)?;
-                self.mark(context, paddle, MarkKind::Withdrawn, number);
+                if !is_revocable {
+                    self.mark(context, paddle, MarkKind::Withdrawn, number);
+                }
             }
             self.withdraw_timed(number, paddle);
             self.extend(context, number);
@@ -172,6 +187,12 @@ impl Sale {
         self.step(context, number, LotEvent::BidWithdrawn, Some(paddle));
         // The new leader was notified earlier of being outbid, and is now bound again.
         if let Some(leader) = self.lot(number).leader().filter(|it| Some(*it) != before) {
+            // A silent bid was never spent, so only a timed one is revived.
+            if self.has_consignment_rules && !self.lot(number).is_silent() {
+                let offer = self.lot_mut(number).offers.entry(leader);
+                offer.and_modify(|offer| offer.is_revocable = true);
+                self.nudge(context, leader);
+            }
             let news = self.lot_notification(MailKind::LeadingAgain, number);
             self.notify(context, self.bidder(leader).user, news);
         }

@@ -7,37 +7,47 @@ use grid_core::Timestamp;
 
 use super::checks::{self, invalid, require};
 use super::messages::{
-    Change, DepositState, LOTS_AT_A_TIME_MAX, LOTS_MAX, LotAct, LotEvent, LotState, LotStatus,
-    LotsSet, NewLot, Rejection, RunLot, SaleStage, SaleTerms,
+    Change, CorrectionKind, DepositState, LOTS_AT_A_TIME_MAX, LOTS_MAX, LotAct, LotEvent, LotState,
+    LotStatus, LotsSet, NewLot, Rejection, RunLot, SaleStage, SaleTerms,
 };
 use super::notifications::check_room;
 use super::sizes::lot_bytes;
 use super::state::{Lot, PROMOTER, Sale, Turn};
-use super::words::of_lot;
+use super::words::{more_of_lot, of_lot};
+use crate::feature_level::LEVEL_CONSIGNMENT;
+use crate::ids::UserId;
 use crate::messages::Context;
 
 impl Sale {
     pub(super) fn set_terms(
         &mut self,
         context: Context,
+        by: UserId,
         terms: SaleTerms,
     ) -> Result<(), Rejection> {
         checks::terms(&terms)?;
         let before = &*self.terms;
-        let same_rules = SaleTerms {
+        let mut same_rules = SaleTerms {
             title: before.title.clone(),
             description: before.description.clone(),
             place: before.place.clone(),
             staff: before.staff.clone(),
             ..terms.clone()
         };
-        let rule = "of a published sale only title, description, place and staff change";
+        let mut rule = "of a published sale only title, description, place and staff change";
+        if context.feature_level() >= LEVEL_CONSIGNMENT {
+            same_rules.issuer = before.issuer.clone();
+            (same_rules.bank, same_rules.tax_note) = (before.bank.clone(), before.tax_note.clone());
+            rule = "a published sale keeps its rules: only title, description, place, staff, issuer, bank and tax_note can \
+                    change, and postpone_sale moves its times";
+        }
         require(
             self.stage == SaleStage::Draft || same_rules == *before,
             "terms",
             rule,
         )?;
-        let keeps_currency = self.lots.is_empty() || terms.currency == before.currency;
+        let keeps_currency = (self.lots.is_empty() && self.consignors.is_empty())
+            || terms.currency == before.currency;
         require(keeps_currency, "currency", "that of its lots")?;
         let has_no_paddle = terms
             .staff
@@ -45,6 +55,7 @@ impl Sale {
             .all(|user| !self.paddles.contains_key(user));
         require(has_no_paddle, "staff", "nobody who has a paddle")?;
         if terms != *before {
+            self.correct_terms(context, by, &terms)?;
             self.terms = Arc::new(terms);
             self.plan_draft();
             self.emit_sale(context);
@@ -53,7 +64,7 @@ impl Sale {
     }
 
     /// Gives the lots of a draft their ends, one after another in the catalogue's order.
-    fn plan_draft(&mut self) {
+    pub(super) fn plan_draft(&mut self) {
         if self.stage != SaleStage::Draft {
             return;
         }
@@ -87,6 +98,7 @@ impl Sale {
     pub(super) fn set_lots(
         &mut self,
         context: Context,
+        by: UserId,
         lots: Vec<NewLot>,
     ) -> Result<LotsSet, Rejection> {
         if self.is_over() || self.is_cancelled {
@@ -100,7 +112,7 @@ impl Sale {
         )?;
         let mut before = BTreeSet::new();
         for (place, lot) in lots.iter().enumerate() {
-            let checked = self.check_lot(lot, &before, context.now());
+            let checked = self.check_lot(context, lot, &before);
             checked
                 .map_err(|rejection| Rejection::Invalid(format!("lots[{place}].{rejection}")))?;
             before.insert(&lot.label);
@@ -112,6 +124,7 @@ impl Sale {
         if self.lots.len() + added > LOTS_MAX {
             return Err(Rejection::SaleFull {});
         }
+        self.check_room_for_lots(context, &lots)?;
         let mut set = LotsSet {
             lots: Vec::new(),
             added: added as u32,
@@ -120,7 +133,7 @@ impl Sale {
         for lot in lots {
             let number = match self.labels.get(&lot.label).copied() {
                 Some(number) => {
-                    set.changed += u32::from(self.change_about(context, number, lot));
+                    set.changed += u32::from(self.change_about(context, by, number, lot));
                     number
                 }
                 None => self.add_lot(context, lot),
@@ -132,15 +145,32 @@ impl Sale {
     }
 
     /// `before` has the labels that come before it in its command.
-    fn check_lot(
+    pub(super) fn check_lot(
         &self,
+        context: Context,
         lot: &NewLot,
         before: &BTreeSet<&String>,
-        now: Timestamp,
     ) -> Result<(), Rejection> {
+        let now = context.now();
         checks::lot(lot, self.terms.currency)?;
+        let applies = self.has_consignment_rules
+            || self.stage == SaleStage::Draft
+            || !lot.has_separate_terms();
+        let rule =
+            "this sale was published before lots could have their own premium, fee and taxes";
+        require(applies, "premium", rule)?;
         require(!before.contains(&lot.label), "label", "each only once")?;
+        require(
+            lot.seller.and_then(|id| self.consignor_by_id(id)).is_none(),
+            "seller",
+            "this consignor has no account: give their code as `consignor`",
+        )?;
         let Some(known) = self.labels.get(&lot.label).map(|number| self.lot(*number)) else {
+            require(
+                !self.is_over(),
+                "label",
+                "the sale has ended, so no lot can be added",
+            )?;
             let is_there = |label| self.labels.contains_key(label) || before.contains(label);
             require(
                 lot.after.as_ref().is_none_or(is_there),
@@ -155,6 +185,9 @@ impl Sale {
                 "in the future, and after the sale opens",
             );
         };
+        if context.feature_level() >= LEVEL_CONSIGNMENT {
+            return self.check_correction(now, known, lot);
+        }
         let rules = |it: &NewLot| {
             (
                 it.start,
@@ -176,12 +209,23 @@ impl Sale {
         )
     }
 
-    fn change_about(&mut self, context: Context, number: u32, mut about: NewLot) -> bool {
+    /// Replaces a lot's catalogue entry, and returns whether it changed.
+    pub(super) fn change_about(
+        &mut self,
+        context: Context,
+        by: UserId,
+        number: u32,
+        mut about: NewLot,
+    ) -> bool {
         let known = self.lot(number);
-        (about.after, about.ends_at) = (None, known.about.ends_at);
+        let corrects = context.feature_level() >= LEVEL_CONSIGNMENT;
+        about.after = None;
+        about.ends_at = about.ends_at.filter(|_| corrects).or(known.about.ends_at);
+        about.consignor = about.consignor.map(|code| self.spelt_code(code));
         if about == *known.about {
             return false;
         }
+        let (before, consignor_before) = (Arc::clone(&known.about), known.consignor);
         let (seller, bytes_before) = (self.seller(known), lot_bytes(&known.about));
         let new_seller = about.seller.or(known.default_seller).unwrap_or(self.host);
         self.content_bytes = self.content_bytes - bytes_before + lot_bytes(&about);
@@ -190,8 +234,15 @@ impl Sale {
             _ => drop(self.sellers.remove(&seller)),
         }
         *self.sellers.entry(new_seller).or_default() += 1;
+        let consignor = self.count_lot(about.consignor.as_deref(), consignor_before);
         let lot = self.lot_mut(number);
-        (lot.words, lot.about) = (of_lot(&about).into(), Arc::new(about));
+        (lot.words, lot.more_words) = (of_lot(&about).into(), more_of_lot(&about).into());
+        (lot.about, lot.consignor) = (Arc::new(about), consignor);
+        if corrects && self.stage != SaleStage::Draft {
+            let fields =
+                self.follow_correction(context, number, &before, (seller, consignor_before));
+            self.log(context, by, (CorrectionKind::Lot, Some(number)), fields);
+        }
         self.list(context, number, LotEvent::Changed);
         true
     }
@@ -216,9 +267,12 @@ impl Sale {
             .entry(about.seller.unwrap_or(self.host))
             .or_default() += 1;
         self.unfinished += 1;
+        about.consignor = about.consignor.map(|code| self.spelt_code(code));
+        let consignor = self.count_lot(about.consignor.as_deref(), None);
         self.content_bytes += lot_bytes(&about);
         self.lots.push(Arc::new(Lot {
             words: of_lot(&about).into(),
+            more_words: more_of_lot(&about).into(),
             about: Arc::new(about),
             state: LotState::Open,
             step: 0,
@@ -234,6 +288,9 @@ impl Sale {
             second_offers: 0,
             settlement: None,
             default_seller: None,
+            consignor,
+            offered_price: None,
+            is_invoiced_early: false,
         }));
         if self.stage == SaleStage::Open {
             self.plan_end(number, ends_at, now);
@@ -290,6 +347,7 @@ impl Sale {
         }
         self.is_cancelled = true;
         if self.stage == SaleStage::Draft {
+            self.erase_consignors();
             return Ok(());
         }
         self.turns
@@ -309,12 +367,17 @@ impl Sale {
             return Err(Rejection::SaleNotOpen {});
         }
         match (request.act, lot.state) {
+            (LotAct::Withdraw, LotState::Sold) if lot.is_invoiced_early => {
+                return invalid("lot", "it has an invoice: take it back with credit_invoice");
+            }
             (LotAct::Withdraw, LotState::Open | LotState::HeldBack | LotState::Sold) => {
                 self.withdraw_lot(context, number);
             }
             (LotAct::HoldBack, LotState::Open) => {
                 self.change_end(number, now, |lot| lot.state = LotState::HeldBack);
                 self.step_if_open(context, number, LotEvent::HeldBack);
+                // A short pause of the last lot must not split its buyer's invoice.
+                self.plan_early_invoices(self.lot(number).ends_at);
             }
             (LotAct::Release, LotState::HeldBack) => {
                 let planned = Some(lot.ends_at).filter(|at| *at > now);

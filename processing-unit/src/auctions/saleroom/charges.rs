@@ -1,7 +1,7 @@
 //! Payments at the provider, for deposits and invoices.
 //!
-//! A payment is over when the provider says so. Money that comes when its deposit or invoice does not want it any more (late, twice, or
-//! of another sum) is booked all the same, and sent back.
+//! Only the provider's result ends a payment. A payment that its deposit or invoice no longer needs (late, duplicate, or of another
+//! amount) is booked and then refunded.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,16 +9,17 @@ use std::sync::Arc;
 use grid_core::Timestamp;
 use uuid::Uuid;
 
+use super::accounts::{Charge, ChargeStage, Review};
 use super::deposits::NOTE;
 use super::invoices::sum;
-use super::messages::{DepositState, InvoicePayment, InvoiceState, PayWith, Rejection};
-use super::state::{Charge, ChargeStage, Review, Sale};
+use super::messages::{DepositState, InvoicePayment, InvoiceState, PaidWith, Rejection};
+use super::state::Sale;
 use crate::messages::{self, Context};
 use crate::payments::payment::{Item, Task, TaskResult};
 use crate::payments::wallet::Account;
 use crate::payments::wallet::messages::{PAYING_IN_MS, PAYMENTS_OPEN_MAX};
 
-/// The most lines that a provider is told; a longer invoice is one line.
+/// The most line items sent to a provider; a longer invoice is sent as one item.
 const ITEMS_MAX: usize = 50;
 
 impl Sale {
@@ -41,7 +42,7 @@ impl Sale {
             .to_owned()
     }
 
-    /// What is paid for, piece by piece where that is just this sum.
+    /// The invoice's lines if they add up to `minor`, and otherwise one item.
     fn items(&self, invoice: Option<u32>, minor: i64) -> Vec<Item> {
         let lines = invoice
             .into_iter()
@@ -65,7 +66,7 @@ impl Sale {
         }
     }
 
-    /// Has the provider open a page for a paddle's invoice, or else its deposit.
+    /// Requests a payment page for a paddle's invoice, or else for its deposit.
     pub(super) fn open_charge(
         &mut self,
         context: Context,
@@ -104,7 +105,7 @@ impl Sale {
         payment_id
     }
 
-    /// Has the provider do something with a payment that is at this stage, which then is at that one.
+    /// Enqueues a task for a payment at the stage `from`, and moves it to the stage `to`.
     fn go_on(
         &mut self,
         context: Context,
@@ -122,7 +123,7 @@ impl Sale {
         }
     }
 
-    /// Ends a page where nobody is to pay any more. One that is still being opened is closed when it is there.
+    /// Closes a payment page that is no longer needed. A page that is still being opened is closed once it exists.
     pub(super) fn close_page(&mut self, context: Context, payment_id: Option<Uuid>) {
         if let Some(payment_id) = payment_id {
             let close = |payment_id, reference| Task::Close {
@@ -164,13 +165,13 @@ impl Sale {
         );
     }
 
-    /// Has the receipt given that is due when the lots of a paid invoice are handed over, if one is.
+    /// Requests the second receipt, if the law requires one when a paid invoice's lots are handed over.
     pub(super) fn give_receipt(&self, context: Context, number: u32) {
         let kept = self.kept(number);
         if let Some(payment_id) = kept.charge
             && let Some(charge) = self.charges.get(&payment_id).filter(|it| it.receipt_due)
         {
-            let minor = sum(&self.uncredited_lines(number));
+            let minor = sum(&self.uncredited_lines(number)) - kept.prepayments.sum();
             let receipt = Task::Receipt {
                 payment_id,
                 reference: charge.reference.clone().unwrap_or_default(),
@@ -236,7 +237,7 @@ impl Sale {
                 self.leave_open(payment_id, ChargeStage::Paid);
                 self.charged(context, payment_id, &charge);
             }
-            // A page is both watched and closed, and either may say so second.
+            // A page can be watched and closed at once, and the second result has nothing to do.
             (Task::Watch { .. } | Task::Close { .. }, _) if !is_open => {}
             (Task::Watch { .. } | Task::Close { .. }, Some(Held)) => {
                 self.leave_open(payment_id, ChargeStage::Held);
@@ -251,9 +252,9 @@ impl Sale {
                     is_promised,
                     ..
                 },
-                Some(news @ (Promised | Left | NotYet)),
+                Some(status @ (Promised | Left | NotYet)),
             ) => {
-                let is_promised = *is_promised || *news == Promised;
+                let is_promised = *is_promised || *status == Promised;
                 self.watch_charge(context, payment_id, (reference, None), (None, is_promised));
                 match charge.invoice {
                     _ if !is_wanted => {}
@@ -321,11 +322,11 @@ impl Sale {
             &self.note_of(charge.invoice),
         );
         match charge.invoice {
-            // Also by a page that was given up: the buyer has paid what is due.
+            // This includes an abandoned page, because the buyer has paid the amount due.
             Some(number) if self.is_due(number, charge.minor) => {
                 let other = self.kept_mut(number).charge.replace(payment_id);
                 self.close_page(context, other);
-                self.settle(context, number, PayWith::Provider);
+                self.settle(context, number, PaidWith::Provider);
             }
             None if self.wants(payment_id, charge) => {
                 self.set_deposit(context, charge.paddle, DepositState::Charged);

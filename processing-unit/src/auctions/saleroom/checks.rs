@@ -1,18 +1,24 @@
-//! What terms, lots and addresses may be.
+//! Validates terms, lots and addresses.
 
 use std::ops::RangeInclusive;
 
-use super::messages::{BID_MINOR_MAX, LIMIT_MINOR_MAX, NewLot, Percent, Rejection, SaleTerms};
+use super::messages::{
+    BID_MINOR_MAX, BankAccount, ConsignorDetails, Contact, FinePercent, LIMIT_MINOR_MAX, NewLot,
+    PremiumTier, Rejection, SaleTerms,
+};
+use crate::accounts::person::read_address;
 use crate::common::validation::{self, InvalidField, NOTE_BYTES_MAX, TEXT_BYTES_MAX, pictures};
 pub(super) use crate::common::validation::{LINE_BYTES_MAX, party, text};
 use crate::money::{Currency, Money};
 
-/// Of a label, in bytes.
+/// The longest label, in bytes.
 const LABEL_BYTES_MAX: usize = 20;
-/// Rows of a table of steps or tiers.
+/// The longest code, account number, phone number or payment reference, in bytes.
+pub(super) const CODE_BYTES_MAX: usize = 140;
+/// The most rows of a table of increments, tiers or weights.
 const TABLE_ROWS_MAX: usize = 40;
 const STAFF_MAX: usize = 50;
-/// Of one lot, in minor units: all lots together stay far below the largest amount.
+/// The highest shipping cost or fixed fee of one lot, in minor units. It keeps all lots together far below the largest amount.
 const SHIPPING_MINOR_MAX: i64 = 10_000_000_000;
 const DAY_S: u32 = 86_400;
 
@@ -81,6 +87,103 @@ fn table(field: &str, currency: Currency, froms: &[Money]) -> Result<(), Rejecti
     )
 }
 
+fn tiers(field: &str, currency: Currency, tiers: &[PremiumTier]) -> Result<(), Rejection> {
+    let froms: Vec<_> = tiers.iter().map(|tier| tier.from).collect();
+    table(field, currency, &froms)
+}
+
+fn commission(field: &str, currency: Currency, rows: &[PremiumTier]) -> Result<(), Rejection> {
+    tiers(field, currency, rows)?;
+    let is_usual = |tier: &PremiumTier| tier.percent.0 <= FinePercent::ALL.0 / 2;
+    require(rows.iter().all(is_usual), field, "at most 50 percent")
+}
+
+fn draw_weights(terms: &SaleTerms) -> Result<(), Rejection> {
+    let (field, rules) = ("promoter_weights", &terms.promoter_weights);
+    validation::at_most(field, rules.len(), TABLE_ROWS_MAX)?;
+    require(
+        rules.is_empty() || terms.promoter.is_some(),
+        field,
+        "only with a promoter",
+    )?;
+    for rule in rules {
+        between("promoter_weights.weight", rule.weight.into(), 1..=100)?;
+        let reputation = rule.reputation_from.unwrap_or(0);
+        between(
+            "promoter_weights.reputation_from",
+            reputation.into(),
+            0..=100,
+        )?;
+        let bounds = [rule.bid_from, rule.bid_to];
+        amounts(
+            terms.currency,
+            bounds.map(|bound| (field, bound, 0..=BID_MINOR_MAX)),
+        )?;
+    }
+    Ok(())
+}
+
+/// Whether an account number is no IBAN, or one with the right check digits (ISO 13616).
+fn has_valid_check_digits(number: &str) -> bool {
+    let letters: Vec<char> = number.chars().filter(|it| it.is_alphanumeric()).collect();
+    let is_iban = matches!(letters[..], [a, b, c, d, _, _, _, _, ..]
+        if a.is_ascii_alphabetic() && b.is_ascii_alphabetic() && c.is_ascii_digit() && d.is_ascii_digit());
+    if !is_iban {
+        return true;
+    }
+    let rest = letters[4..]
+        .iter()
+        .chain(&letters[..4])
+        .try_fold(0, |rest, letter| {
+            let value = letter.to_digit(36)?;
+            Some((rest * if value < 10 { 10 } else { 100 } + value) % 97)
+        });
+    rest == Some(1)
+}
+
+fn bank(account: Option<&BankAccount>) -> Result<(), Rejection> {
+    let Some(account) = account else {
+        return Ok(());
+    };
+    text("bank.holder", Some(&account.holder), LINE_BYTES_MAX)?;
+    text("bank.number", Some(&account.number), CODE_BYTES_MAX)?;
+    text("bank.bank_code", account.bank_code.as_ref(), CODE_BYTES_MAX)?;
+    let rule = "this IBAN has a typo, because its check digits do not match";
+    require(has_valid_check_digits(&account.number), "bank.number", rule)
+}
+
+fn mail(address: Option<&String>) -> Result<(), Rejection> {
+    let is_address = address.is_none_or(|it| read_address(it).as_ref() == Some(it));
+    require(is_address, "mail", "one address, such as ann@example.com")
+}
+
+pub(super) fn contact(contact: &Contact) -> Result<(), Rejection> {
+    mail(contact.mail.as_ref())?;
+    Ok(text("phone", contact.phone.as_ref(), CODE_BYTES_MAX)?)
+}
+
+pub(super) fn consignor(details: &ConsignorDetails, currency: Currency) -> Result<(), Rejection> {
+    text("name", details.name.as_ref(), LINE_BYTES_MAX)?;
+    text("address", details.address.as_ref(), NOTE_BYTES_MAX / 4)?;
+    text("tax_id", details.tax_id.as_ref(), CODE_BYTES_MAX)?;
+    text("language", details.language.as_ref(), LABEL_BYTES_MAX)?;
+    mail(details.mail.as_ref())?;
+    bank(details.bank.as_ref())?;
+    commission(
+        "commission",
+        currency,
+        details.commission.as_deref().unwrap_or_default(),
+    )?;
+    amounts(
+        currency,
+        [(
+            "commission_minimum",
+            details.commission_minimum,
+            0..=BID_MINOR_MAX,
+        )],
+    )
+}
+
 pub(super) fn terms(terms: &SaleTerms) -> Result<(), Rejection> {
     let currency = terms.currency;
     text("title", Some(&terms.title), LINE_BYTES_MAX)?;
@@ -99,7 +202,7 @@ pub(super) fn terms(terms: &SaleTerms) -> Result<(), Rejection> {
         &format!("at most {STAFF_MAX}"),
     )?;
     require(
-        terms.commission.0 <= Percent::ALL.0 / 2,
+        terms.commission.0 <= FinePercent::ALL.0 / 2,
         "commission",
         "at most 50",
     )?;
@@ -108,8 +211,17 @@ pub(super) fn terms(terms: &SaleTerms) -> Result<(), Rejection> {
     for step in &terms.steps {
         amount("steps", (step.step, currency), 1..=BID_MINOR_MAX)?;
     }
-    let tiers: Vec<_> = terms.premium.iter().map(|tier| tier.from).collect();
-    table("premium", currency, &tiers)?;
+    tiers("premium", currency, &terms.premium)?;
+    commission("commission_tiers", currency, &terms.commission_tiers)?;
+    let has_one_commission = terms.commission.0 == 0 || terms.commission_tiers.is_empty();
+    require(
+        has_one_commission,
+        "commission",
+        "either this or commission_tiers",
+    )?;
+    text("tax_note", terms.tax_note.as_ref(), NOTE_BYTES_MAX / 4)?;
+    bank(terms.bank.as_ref())?;
+    draw_weights(terms)?;
     if let Some(promoter) = terms.promoter {
         between("promoter.every_s", promoter.every_s, 1..=30 * DAY_S)?;
         between("promoter.one_in", promoter.one_in, 1..=1_000_000)?;
@@ -118,6 +230,12 @@ pub(super) fn terms(terms: &SaleTerms) -> Result<(), Rejection> {
         currency,
         [
             ("deposit", terms.deposit, 1..=BID_MINOR_MAX),
+            ("fee", terms.fee, 0..=SHIPPING_MINOR_MAX),
+            (
+                "commission_minimum",
+                terms.commission_minimum,
+                0..=BID_MINOR_MAX,
+            ),
             ("limit", terms.limit, 0..=LIMIT_MINOR_MAX),
             (
                 "promoter.most",
@@ -136,7 +254,7 @@ pub(super) fn terms(terms: &SaleTerms) -> Result<(), Rejection> {
 /// Checks a lot by itself, for a sale in this currency.
 ///
 /// # Errors
-/// The first field that is wrong.
+/// The first invalid field.
 pub fn lot(lot: &NewLot, currency: Currency) -> Result<(), Rejection> {
     text("label", Some(&lot.label), LABEL_BYTES_MAX)?;
     text("title", Some(&lot.title), LINE_BYTES_MAX)?;
@@ -145,6 +263,12 @@ pub fn lot(lot: &NewLot, currency: Currency) -> Result<(), Rejection> {
     text("category", lot.category.as_ref(), LINE_BYTES_MAX)?;
     text("section", lot.section.as_ref(), LINE_BYTES_MAX)?;
     pictures("pictures", &lot.pictures)?;
+    text("consignor", lot.consignor.as_ref(), CODE_BYTES_MAX)?;
+    tiers(
+        "premium",
+        currency,
+        lot.premium.as_deref().unwrap_or_default(),
+    )?;
     require(
         lot.seller.is_none_or(|seller| !seller.0.is_nil()),
         "seller",
@@ -158,6 +282,7 @@ pub fn lot(lot: &NewLot, currency: Currency) -> Result<(), Rejection> {
             ("reserve", lot.reserve, lot.start.minor..=BID_MINOR_MAX),
             ("estimate_low", lot.estimate_low, 1..=BID_MINOR_MAX),
             ("estimate_high", lot.estimate_high, low..=BID_MINOR_MAX),
+            ("fee", lot.fee, 0..=SHIPPING_MINOR_MAX),
             ("shipping", lot.shipping, 0..=SHIPPING_MINOR_MAX),
         ],
     )

@@ -37,7 +37,10 @@ impl Sale {
         let acting = self.without_conflict(by);
         // Staff have no paddle, so a bid or an invoice that they name is another user's.
         let is_new_staff = (command.is_for_staff()
-            || matches!(command, Command::WithdrawBid(_) | Command::Correct(_)))
+            || matches!(
+                command,
+                Command::WithdrawBid(_) | Command::Correct(_) | Command::UseDeposit(_)
+            ))
             && self.is_staff(acting)
             && by.user != self.host
             && !self.staff_history.contains(&by.user);

@@ -3,10 +3,9 @@
 use grid_core::Timestamp;
 use uuid::Uuid;
 
-use super::messages::{LotEvent, LotState, SaleStage};
+use super::messages::{Contact, LotEvent, LotState, SaleStage};
 use super::notifications::check_room;
-use super::sizes::billing_bytes;
-use super::state::{Lot, PROMOTER, Sale, Turn};
+use super::state::{Lot, PROMOTER, Recipients, Sale, Turn};
 use crate::accounts::follow::messages::LOT_SOON_MS;
 use crate::accounts::person::messages::MailKind;
 use crate::ids::UserId;
@@ -76,12 +75,13 @@ impl Sale {
         match turn {
             Turn::End(number) => self.look_at_lot(context, number, at),
             Turn::Draw => self.draw(context, at),
-            Turn::Forget(number) => {
-                let kept = self.kept_mut(number);
-                kept.tracking = None;
-                let billing = kept.billing.take();
-                self.content_bytes -= billing_bytes(billing.as_ref());
-            }
+            Turn::Forget(number) => self.change_invoice(number, |kept| {
+                (kept.billing, kept.tracking, kept.contact) = (None, None, Contact::default());
+                kept.sellers.clear();
+                let payments = kept.prepayments.log.iter_mut();
+                payments.for_each(|payment| payment.reference = None);
+            }),
+            Turn::ForgetConsignors => self.forget_consignors(context.now()),
             _ if check_room(context).is_err() => {
                 self.turns.insert((context.now() + AGAIN_MS, turn));
             }
@@ -90,6 +90,8 @@ impl Sale {
             Turn::Invoice(number) => self.press(context, number),
             Turn::Capture(payment_id) => self.capture(context, payment_id),
             Turn::Review(payment_id) => self.review(context, payment_id),
+            Turn::Notify(kind, to, first) => self.notify_batch(context, kind, to, first),
+            Turn::InvoiceEarly(paddle) => self.invoice_early(context, paddle),
             Turn::SecondOffer(number) => self.expire_second_offer(context, number),
         }
     }
@@ -142,6 +144,7 @@ impl Sale {
         if self.unfinished == 0 && self.stage == SaleStage::Open {
             self.end(context);
         }
+        self.plan_early_invoices(context.now());
     }
 
     pub(super) fn end(&mut self, context: Context) {
@@ -150,9 +153,17 @@ impl Sale {
             true => SaleStage::Cancelled,
             false => SaleStage::Ended,
         };
-        self.turns
-            .retain(|(_, turn)| !matches!(turn, Turn::Draw | Turn::Soon(..)));
+        self.turns.retain(|(_, turn)| {
+            !matches!(turn, Turn::Draw | Turn::Soon(..) | Turn::InvoiceEarly(_))
+        });
         self.turns.insert((context.now(), Turn::Reckon(PROMOTER)));
+        if self.has_consignment_rules {
+            self.broadcast(context, MailKind::SaleResults, Recipients::Sellers);
+        }
+        if !self.consignors.is_empty() {
+            self.broadcast(context, MailKind::SaleResults, Recipients::Consignors);
+            self.plan_forgetting(context.now());
+        }
         self.emit_sale(context);
     }
 

@@ -1,13 +1,16 @@
-//! Deposits: held by a wallet or a card, or charged; and what becomes of them after the end.
+//! Deposits: held by a wallet or a card, or charged; then returned, forfeited, or counted towards an invoice.
 //!
 //! A card's hold lapses after about seven days. So a deposit is charged at once where the sale lasts longer than [`CARD_HOLDS_MS`], and
-//! a hold that is still needed by then is charged then. What was charged is sent back.
+//! a hold that is still needed after that time is charged too. A charged deposit is returned by a refund.
 
 use uuid::Uuid;
 
-use super::messages::{DepositState, InvoiceState};
-use super::state::{ChargeStage, PROMOTER, Sale, Turn};
-use crate::ids::UserId;
+use super::accounts::ChargeStage;
+use super::checks::require;
+use super::messages::{DepositState, InvoiceState, PaidWith, Rejection};
+use super::notifications::check_room;
+use super::state::{PROMOTER, Sale, Turn};
+use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 use crate::money::Money;
 use crate::payments::wallet::Account;
@@ -15,7 +18,7 @@ use crate::payments::wallet::messages::SaleMoney;
 
 /// For how long a card's hold is relied on, in ms: four days. Some cards hold for five, most for seven.
 pub(super) const CARD_HOLDS_MS: u64 = 4 * 86_400_000;
-/// What postings say of it.
+/// The note of a deposit's postings.
 pub(super) const NOTE: &str = "deposit";
 
 impl Sale {
@@ -28,7 +31,7 @@ impl Sale {
         );
     }
 
-    /// Takes a wallet's answer.
+    /// Handles a wallet's reply.
     pub(super) fn on_wallet_deposit(&mut self, context: Context, user: UserId, is_there: bool) {
         let paddle = self.paddles.get(&user).copied().unwrap_or(PROMOTER);
         if self.bidder(paddle).deposit == DepositState::Asked {
@@ -48,7 +51,7 @@ impl Sale {
         (bidder.deposit, bidder.charge) = (DepositState::Paying, Some(payment_id));
     }
 
-    /// Notes that a card holds a deposit.
+    /// Records that a card holds a deposit.
     pub(super) fn card_holds(&mut self, context: Context, paddle: u32, payment_id: Uuid) {
         if let Some(charge) = self.charges.get(&payment_id) {
             self.turns
@@ -57,11 +60,79 @@ impl Sale {
         self.set_deposit(context, paddle, DepositState::OnCard);
     }
 
-    /// Notes where a deposit is. One that comes after the end goes back at once.
+    /// Sets a deposit's status. A deposit that arrives after the sale's end is returned at once.
     pub(super) fn set_deposit(&mut self, context: Context, paddle: u32, state: DepositState) {
         self.bidder_mut(paddle).deposit = state;
         self.emit_paddle(context, paddle);
+        if let Some(number) = self.bidder_mut(paddle).deposit_for.take()
+            && self.kept(number).check_open().is_ok()
+        {
+            self.apply_deposit(context, number);
+        }
         self.end_deposit(context, paddle);
+    }
+
+    /// The amount of a paddle's deposit that can count towards an invoice now.
+    pub(super) fn usable_deposit(&self, paddle: u32) -> i64 {
+        use DepositState::{Charged, InWallet, OnCard};
+
+        let bidder = self.bidder(paddle);
+        // A wallet that is paying an invoice may release the deposit for it.
+        let is_collecting = |number: &u32| self.kept(*number).is_collecting;
+        let is_usable = self.has_consignment_rules
+            && matches!(bidder.deposit, InWallet | OnCard | Charged)
+            && bidder.defaulted == 0
+            && !bidder.invoices.iter().any(is_collecting);
+        let deposit = self.terms.deposit.filter(|_| is_usable);
+        deposit.map_or(0, |deposit| deposit.minor)
+    }
+
+    pub(super) fn use_deposit(
+        &mut self,
+        context: Context,
+        by: Actor,
+        number: u32,
+    ) -> Result<(), Rejection> {
+        let kept = self.invoice_for(by, number)?;
+        kept.check_open()?;
+        let has_deposit = self.usable_deposit(kept.invoice.paddle) > 0;
+        require(
+            has_deposit,
+            "number",
+            "its buyer has no deposit that can count towards it",
+        )?;
+        check_room(context)?;
+        self.apply_deposit(context, number);
+        Ok(())
+    }
+
+    /// Pays an open invoice from the deposit as far as that goes, and returns the rest. A hold on a card is charged first.
+    pub(super) fn apply_deposit(&mut self, context: Context, number: u32) {
+        let invoice = &self.kept(number).invoice;
+        let (paddle, deposit) = (invoice.paddle, self.usable_deposit(invoice.paddle));
+        let (take, bidder) = (deposit.min(invoice.due.minor), self.bidder(paddle));
+        let charge = bidder.charge;
+        match (bidder.deposit, charge) {
+            _ if take == 0 => return,
+            (DepositState::OnCard, Some(payment_id)) => {
+                self.bidder_mut(paddle).deposit_for = Some(number);
+                return self.capture(context, payment_id);
+            }
+            (DepositState::Charged, Some(payment_id)) => {
+                self.send_back(context, payment_id, deposit - take)
+            }
+            (DepositState::InWallet, _) => {
+                self.send_to_wallet(context, bidder.user, SaleMoney::EndDeposit { take });
+                self.escrow += take;
+            }
+            _ => return,
+        }
+        let bidder = self.bidder_mut(paddle);
+        (bidder.deposit, bidder.charge) = (DepositState::Applied, None);
+        self.emit_paddle(context, paddle);
+        let prepayments = &mut self.kept_mut(number).prepayments;
+        (prepayments.deposit, prepayments.deposit_charge) = (take, charge);
+        self.update_due(context, number, PaidWith::Deposit);
     }
 
     pub(super) fn open_invoices(&self, paddle: u32) -> usize {
@@ -69,7 +140,7 @@ impl Sale {
         self.bidder(paddle).invoices.iter().filter(is_open).count()
     }
 
-    /// Gives a deposit back, less what its owner left unpaid, if they have had their turn and owe nothing else.
+    /// Returns a deposit, less the amount that its owner left unpaid, once they were invoiced and have no open invoice.
     pub(super) fn end_deposit(&mut self, context: Context, paddle: u32) {
         let bidder = self.bidder(paddle);
         if !bidder.is_reckoned || self.open_invoices(paddle) > 0 {

@@ -1,8 +1,10 @@
 //! Checks a sale's invariants by recounting its state.
 
+use super::accounts::RefundStage;
+use super::consignors::payable;
 use super::invoices::sum;
 use super::messages::{DepositState, InvoiceState, LotState, SaleStage};
-use super::state::{Lot, PROMOTER, RefundStage, Sale, Turn};
+use super::state::{Lot, PROMOTER, Sale, Turn};
 
 fn holds(is_so: bool, broken: impl FnOnce() -> String) -> Result<(), String> {
     is_so.then_some(()).ok_or_else(broken)
@@ -47,7 +49,7 @@ impl Sale {
             let invoice = &kept.invoice;
             let is_open = invoice.state == InvoiceState::Open;
             let due = if is_open {
-                sum(&self.uncredited_lines(number))
+                sum(&self.uncredited_lines(number)) - kept.prepayments.sum()
             } else {
                 0
             };
@@ -56,10 +58,35 @@ impl Sale {
                 && invoice.due.minor == due;
             holds(adds_up, || format!("invoice {number} does not add up"))?;
         }
+        self.check_consignors()?;
         let (escrow, owed) = (self.escrow, self.owed());
         holds(escrow == owed, || {
             format!("{escrow} are in escrow, and {owed} should be")
         })
+    }
+
+    /// Each consignor's payouts and balance must add up to the proceeds of their lots.
+    fn check_consignors(&self) -> Result<(), String> {
+        let mut rest = vec![0; self.consignors.len()];
+        let settlements = self.lots.iter().filter_map(|lot| lot.settlement);
+        for settlement in settlements.filter(|it| it.is_payable && !it.is_reversed) {
+            let number = settlement
+                .consignor
+                .ok_or("payable proceeds have no consignor")?;
+            rest[number as usize - 1] += settlement.proceeds.minor;
+        }
+        for (account, proceeds) in self.consignors.iter().zip(rest) {
+            let paid: i64 = account
+                .payouts
+                .iter()
+                .map(|payout| payout.amount.minor)
+                .sum();
+            holds(
+                paid + account.balance + payable(&account.unstated) == proceeds,
+                || "a consignor's account does not add up".to_owned(),
+            )?;
+        }
+        Ok(())
     }
 
     /// The money that the sale has received and not yet paid out.
@@ -80,7 +107,12 @@ impl Sale {
         let gifts = unpaid
             .map(|lot| lot.gift())
             .filter(|_| self.bidder(PROMOTER).is_reckoned);
+        let prepaid = self.invoices.iter().map(|kept| {
+            let is_open = kept.invoice.state == InvoiceState::Open;
+            kept.prepayments.refund_due + if is_open { kept.prepayments.sum() } else { 0 }
+        });
         deposits
+            + prepaid.sum::<i64>()
             + refunds
                 .filter(|it| it.stage != RefundStage::Sent)
                 .map(|it| it.minor)

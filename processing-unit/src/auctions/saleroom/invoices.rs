@@ -1,41 +1,48 @@
-//! Invoices: issuing them after the sale's end, sending reminders, and correcting them, which only credit notes can do.
+//! Issues invoices, sends their reminders, and records handovers and disputes.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use grid_core::Timestamp;
 
-use super::checks::{self, LINE_BYTES_MAX, invalid, require};
-use super::cost::bill;
+use super::accounts::{KeptInvoice, Prepayments};
+use super::checks::{self, LINE_BYTES_MAX, invalid};
+use super::cost::{Pricing, released_cost};
 use super::deadlines::AGAIN_MS;
 use super::messages::{
-    CorrectInvoice, CreditInvoice, CreditReason, Handover, Invoice, InvoiceLine, InvoicePayment,
-    InvoiceState, LotEvent, LotState, NoteInvoice, Party, Rejection,
+    Contact, Exemption, Handover, Invoice, InvoiceLine, InvoicePayment, InvoiceSeller,
+    InvoiceState, LotState, NoteInvoice, Party, Rejection, SaleStage, TaxDebtor,
 };
 use super::notifications::check_room;
-use super::state::{KeptInvoice, PROMOTER, Sale, Turn};
+use super::state::{Lot, PROMOTER, Sale, Turn};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::auctions::reputation::messages::MarkKind;
-use crate::feature_level::LEVEL_BUDGETS;
 use crate::ids::Actor;
 use crate::messages::Context;
 use crate::moment::Moment;
-use crate::payments::wallet::messages::Movement;
 
 /// The number of reminders before an invoice lapses: one at half its payment period, and one when it is due.
 const REMINDERS: u32 = 2;
 /// The interval for rechecking an invoice whose payment is pending at a bank, in ms.
 const PROMISED_MS: u64 = 86_400_000;
-/// Beyond this many invoices and credit notes of a paddle, its bidder can no longer correct them.
-const OWN_DOCUMENTS_MAX: usize = 20;
-/// A correction copies every line three times, so only the staff corrects an invoice with more lines.
-const OWN_CORRECTION_LINES_MAX: usize = 200;
 
 /// An invoice's recipient and handover.
+#[derive(Clone, PartialEq, Eq)]
 pub(super) struct InvoiceRecipient {
     pub(super) paddle: u32,
     pub(super) billing: Option<Party>,
     pub(super) handover: Handover,
+    pub(super) contact: Contact,
+    pub(super) exemption: Option<Exemption>,
+}
+
+impl InvoiceRecipient {
+    /// The exemption that applies. A supply to another member state is exempt only with the buyer's VAT number.
+    pub(super) fn valid_exemption(&self) -> Option<Exemption> {
+        let has_tax_id = self.billing.as_ref().is_some_and(|it| it.tax_id.is_some());
+        self.exemption
+            .filter(|it| has_tax_id || *it != Exemption::IntraCommunity)
+    }
 }
 
 impl Sale {
@@ -44,30 +51,75 @@ impl Sale {
         if (paddle as usize) + 1 < self.bidders.len() {
             self.turns.insert((context.now(), Turn::Reckon(paddle + 1)));
         }
-        let billing = self.replace_billing(paddle, None);
-        let bidder = self.bidder_mut(paddle);
-        bidder.is_reckoned = true;
-        let to = InvoiceRecipient {
-            paddle,
-            billing,
-            handover: bidder.handover,
-        };
-        let bidder = self.bidder(paddle);
-        let is_won = |number: &u32| {
-            let lot = self.lot(*number);
-            lot.state == LotState::Sold && lot.leader() == Some(paddle)
-        };
-        let won: Vec<u32> = bidder.bid_on.iter().copied().filter(is_won).collect();
+        let to = self.recipient(paddle);
+        self.replace_billing(paddle, None);
+        self.replace_contact(paddle, Contact::default());
+        self.bidder_mut(paddle).is_reckoned = true;
+        let (won, bidder) = (self.uninvoiced_lots(paddle), self.bidder(paddle));
         if !won.is_empty() {
             self.write_invoice(context, to, &won, None);
-        } else if paddle != PROMOTER && bidder.may_bid() {
-            self.notify(
-                context,
-                bidder.user,
-                self.notification(MailKind::NothingWon, None),
-            );
+        } else if paddle != PROMOTER && bidder.may_bid() && bidder.invoices.is_empty() {
+            let mail = self.notification(MailKind::NothingWon, None);
+            self.notify(context, bidder.user, mail);
         }
         self.end_deposit(context, paddle);
+    }
+
+    pub(super) fn recipient(&self, paddle: u32) -> InvoiceRecipient {
+        let bidder = self.bidder(paddle);
+        InvoiceRecipient {
+            paddle,
+            billing: bidder.billing.clone(),
+            handover: bidder.handover,
+            contact: bidder.contact.clone(),
+            exemption: bidder.exemption,
+        }
+    }
+
+    /// The lots that a paddle has won, before its [`Turn::Reckon`].
+    pub(super) fn uninvoiced_lots(&self, paddle: u32) -> Vec<u32> {
+        let is_won = |number: &u32| {
+            let lot = self.lot(*number);
+            lot.state == LotState::Sold && lot.leader() == Some(paddle) && !lot.is_invoiced_early
+        };
+        let bid_on = self.bidder(paddle).bid_on.iter().copied();
+        bid_on.filter(is_won).collect()
+    }
+
+    fn has_only_held_lots(&self) -> bool {
+        // Lots end in order, so the search from the back stops at once.
+        self.stage == SaleStage::Open
+            && !self
+                .lots
+                .iter()
+                .rev()
+                .any(|lot| lot.state == LotState::Open)
+    }
+
+    /// Schedules the invoices for the lots sold so far, if only held lots keep the sale from ending.
+    pub(super) fn plan_early_invoices(&mut self, at: Timestamp) {
+        if self.has_consignment_rules && !self.is_cancelled && self.has_only_held_lots() {
+            self.turns.insert((at, Turn::InvoiceEarly(PROMOTER)));
+        }
+    }
+
+    pub(super) fn invoice_early(&mut self, context: Context, paddle: u32) {
+        if paddle == PROMOTER && !self.has_only_held_lots() {
+            return;
+        }
+        if (paddle as usize) + 1 < self.bidders.len() {
+            self.turns
+                .insert((context.now(), Turn::InvoiceEarly(paddle + 1)));
+        }
+        // The promoter pays its part when the sale ends, so a doubled bid waits for that.
+        let mut won = self.uninvoiced_lots(paddle);
+        won.retain(|number| self.lot(*number).gift() == 0);
+        for number in &won {
+            self.lot_mut(*number).is_invoiced_early = true;
+        }
+        if !won.is_empty() {
+            self.write_invoice(context, self.recipient(paddle), &won, None);
+        }
     }
 
     fn half_ms(&self) -> u64 {
@@ -82,6 +134,26 @@ impl Sale {
         lots: &[u32],
         due_at: Option<Moment>,
     ) -> u32 {
+        let lines = self.lines_for(&to, lots);
+        let due_at = due_at.map_or(context.now() + 2 * self.half_ms(), |at| at.0);
+        let (now, number) = (context.now(), self.file(context, to, lines));
+        let invoice = &mut self.kept_mut(number).invoice;
+        invoice.due = invoice.total;
+        self.set_due(number, due_at, now);
+        self.emit_invoice(context, number);
+        self.notify_buyer(context, number, MailKind::InvoiceIssued);
+        number
+    }
+
+    /// Sets an open invoice's due date, and schedules its first reminder.
+    pub(super) fn set_due(&mut self, number: u32, due_at: Timestamp, now: Timestamp) {
+        let first = (due_at - self.half_ms()).max(now + AGAIN_MS);
+        self.turns.insert((first, Turn::Invoice(number)));
+        self.kept_mut(number).invoice.due_at = Some(due_at.into());
+    }
+
+    pub(super) fn lines_for(&self, to: &InvoiceRecipient, lots: &[u32]) -> Vec<InvoiceLine> {
+        let mut pricing = Pricing::new(&self.terms, to.handover, to.valid_exemption());
         let line = |number: &u32| {
             let lot = self.lot(*number);
             let own = lot.lead.map_or(0, |lead| lead.price) - lot.gift();
@@ -89,30 +161,67 @@ impl Sale {
                 lot: *number,
                 label: lot.about.label.clone(),
                 title: lot.about.title.clone(),
-                cost: bill(&self.terms, &lot.about, own, to.handover).cost,
+                cost: match self.has_consignment_rules {
+                    true => pricing.line(&lot.about, own),
+                    false => released_cost(&self.terms, &lot.about, own, to.handover).0,
+                },
                 promoter: Some(self.money(lot.gift())).filter(|gift| gift.minor > 0),
             }
         };
-        let lines = lots.iter().map(line).collect();
-        let due_at = due_at.map_or(context.now() + 2 * self.half_ms(), |at| at.0);
-        let (now, number) = (context.now(), self.file(context, to, lines));
-        let first = (due_at - self.half_ms()).max(now + AGAIN_MS);
-        self.turns.insert((first, Turn::Invoice(number)));
-        let invoice = &mut self.kept_mut(number).invoice;
-        (invoice.due_at, invoice.due) = (Some(due_at.into()), invoice.total);
-        self.emit_invoice(context, number);
-        self.notify_buyer(context, number, MailKind::InvoiceIssued);
-        number
+        lots.iter().map(line).collect()
+    }
+
+    /// The sellers who owe a tax that these lines show. The issuer supplies the host's own lots.
+    pub(super) fn sellers_for(&self, lines: &[InvoiceLine]) -> Vec<InvoiceSeller> {
+        let mut sellers = BTreeMap::new();
+        for line in lines {
+            let taxes = line
+                .cost
+                .taxes
+                .filter(|it| it.hammer_owed_by == TaxDebtor::Seller);
+            let lot = self.lot(line.lot);
+            let user = lot.consignor.is_none().then(|| self.seller(lot));
+            if taxes.and_then(|it| it.hammer).is_some() && user != Some(self.host) {
+                let seller = sellers.entry((lot.consignor, user));
+                seller
+                    .or_insert_with(|| self.as_supplier(lot))
+                    .lots
+                    .push(line.lot);
+            }
+        }
+        sellers.into_values().collect()
+    }
+
+    fn as_supplier(&self, lot: &Lot) -> InvoiceSeller {
+        let account = self.account_of(lot).map(|number| self.consignor(number));
+        let details = account.map(|it| it.details.clone()).unwrap_or_default();
+        InvoiceSeller {
+            lots: Vec::new(),
+            user: account.map_or(Some(self.seller(lot)), |account| account.user),
+            name: details.name,
+            address: details.address,
+            tax_id: details.tax_id,
+        }
+    }
+
+    /// The start of the printed numbers of the sale's documents.
+    pub(super) fn series(&self) -> String {
+        format!("{:012X}", self.sale_id.as_u128() >> 80)
     }
 
     /// Gives a document the next number.
-    fn file(&mut self, context: Context, to: InvoiceRecipient, lines: Vec<InvoiceLine>) -> u32 {
+    pub(super) fn file(
+        &mut self,
+        context: Context,
+        to: InvoiceRecipient,
+        lines: Vec<InvoiceLine>,
+    ) -> u32 {
         let number = self.invoices.len() as u32 + 1;
         let kept_until = end_of_year(context.now(), self.terms.keep_years);
         let invoice = Invoice {
             sale_id: self.sale_id,
             number,
-            reference: format!("{:012X}-{number:04}", self.sale_id.as_u128() >> 80),
+            reference: format!("{}-{number:04}", self.series()),
             paddle: to.paddle,
             buyer: self.bidder(to.paddle).user,
             issued_at: context.now().into(),
@@ -131,7 +240,11 @@ impl Sale {
             paid_with: None,
             handed_over_at: None,
             is_disputed: false,
+            prepaid: None,
+            refund_due: None,
+            exemption: to.valid_exemption(),
         };
+        let sellers = self.sellers_for(&invoice.lines);
         self.invoices.push(Arc::new(KeptInvoice {
             invoice,
             billing: to.billing,
@@ -139,6 +252,9 @@ impl Sale {
             payment: None,
             is_collecting: false,
             charge: None,
+            contact: to.contact,
+            sellers,
+            prepayments: Prepayments::default(),
         }));
         self.content_bytes += self.kept(number).bytes();
         self.bidder_mut(to.paddle).invoices.push(number);
@@ -148,18 +264,22 @@ impl Sale {
 
     pub(super) fn notify_buyer(&self, context: Context, number: u32, kind: MailKind) {
         let invoice = &self.kept(number).invoice;
-        let news = Mail {
-            invoice: Some(number),
-            ..self.notification(kind, Some(sum(&self.uncredited_lines(number))))
+        let minor = match invoice.state {
+            InvoiceState::Open => invoice.due.minor,
+            _ => sum(&self.uncredited_lines(number)),
         };
-        self.notify(context, invoice.buyer, news);
+        let mail = Mail {
+            invoice: Some(number),
+            ..self.notification(kind, Some(minor))
+        };
+        self.notify(context, invoice.buyer, mail);
     }
 
     /// The lines that are not credited.
     pub(super) fn uncredited_lines(&self, number: u32) -> Vec<InvoiceLine> {
         let invoice = &self.kept(number).invoice;
-        let stands = |line: &&InvoiceLine| invoice.credited.binary_search(&line.lot).is_err();
-        invoice.lines.iter().filter(stands).cloned().collect()
+        let is_valid = |line: &&InvoiceLine| invoice.credited.binary_search(&line.lot).is_err();
+        invoice.lines.iter().filter(is_valid).cloned().collect()
     }
 
     /// Sends the next reminder for an open invoice, or lets it lapse.
@@ -172,11 +292,18 @@ impl Sale {
         else {
             return;
         };
-        let reminders = kept.invoice.reminders;
+        let (reminders, paddle) = (kept.invoice.reminders, kept.invoice.paddle);
+        let is_covered = due_at.0 <= now
+            && kept.invoice.due.minor <= self.usable_deposit(paddle)
+            && self.bidder(paddle).deposit_for.is_none();
         let next = if kept.is_collecting {
             now + AGAIN_MS
         } else if kept.payment == Some(InvoicePayment::Promised) {
             now + PROMISED_MS
+        } else if is_covered {
+            // A hold on a card is charged first, and may fail.
+            self.apply_deposit(context, number);
+            now + self.half_ms() / 2
         } else if reminders < REMINDERS {
             self.kept_mut(number).invoice.reminders += 1;
             self.emit_invoice(context, number);
@@ -184,85 +311,13 @@ impl Sale {
             // Even after the grid was down for days, an invoice does not lapse right after its reminder.
             let planned = due_at.0 + u64::from(reminders) * self.half_ms();
             planned.max(now + self.half_ms() / 2)
+        } else if kept.prepayments.recorded > 0 {
+            // Only the staff can return a recorded payment, so the staff decides.
+            return;
         } else {
             return self.lapse(context, number);
         };
         self.turns.insert((next, Turn::Invoice(number)));
-    }
-
-    fn lapse(&mut self, context: Context, number: u32) {
-        let (lines, paddle) = (
-            self.uncredited_lines(number),
-            self.kept(number).invoice.paddle,
-        );
-        self.bidder_mut(paddle).defaulted += sum(&lines);
-        self.mark(context, paddle, MarkKind::Unpaid, number);
-        self.write_credit_note(context, number, &lines, CreditReason::Unpaid);
-        for line in &lines {
-            self.take_back(context, line, (LotState::Unpaid, LotEvent::Unpaid));
-            self.offer_to_next(context, line.lot);
-        }
-        self.end_deposit(context, paddle);
-    }
-
-    fn addressed_as(&self, number: u32) -> InvoiceRecipient {
-        let kept = self.kept(number);
-        InvoiceRecipient {
-            paddle: kept.invoice.paddle,
-            billing: kept.billing.clone(),
-            handover: kept.invoice.handover,
-        }
-    }
-
-    fn write_credit_note(
-        &mut self,
-        context: Context,
-        of: u32,
-        lines: &[InvoiceLine],
-        reason: CreditReason,
-    ) -> u32 {
-        let kept = self.kept_mut(of);
-        let invoice = &mut kept.invoice;
-        invoice.credited.extend(lines.iter().map(|line| line.lot));
-        invoice.credited.sort_unstable();
-        let was_open = invoice.state == InvoiceState::Open;
-        if invoice.credited.len() == invoice.lines.len() {
-            invoice.state = InvoiceState::Credited;
-        }
-        if was_open {
-            invoice.due.minor -= sum(lines);
-            kept.payment = None;
-            let page = kept.charge.take();
-            self.close_page(context, page);
-        }
-        self.emit_invoice(context, of);
-        let number = self.file(context, self.addressed_as(of), lines.to_vec());
-        let note = &mut self.kept_mut(number).invoice;
-        (note.state, note.corrects, note.reason) =
-            (InvoiceState::CreditNote, Some(of), Some(reason));
-        self.emit_invoice(context, number);
-        if reason != CreditReason::Corrected {
-            self.notify_buyer(context, number, MailKind::InvoiceCredited);
-        }
-        number
-    }
-
-    /// Takes a lot from its buyer, and returns any promotion to the promoter.
-    fn take_back(
-        &mut self,
-        context: Context,
-        line: &InvoiceLine,
-        (state, event): (LotState, LotEvent),
-    ) {
-        let gift = line.promoter.map_or(0, |gift| gift.minor);
-        self.pay_out(
-            context,
-            self.bidder(PROMOTER).user,
-            (Movement::SaleRefunded, gift),
-            &line.label,
-        );
-        self.lot_mut(line.lot).state = state;
-        self.step(context, line.lot, event, None);
     }
 
     /// Looks up an invoice, if the caller is its buyer or staff of the sale.
@@ -274,88 +329,7 @@ impl Sale {
         }
     }
 
-    pub(super) fn correct(
-        &mut self,
-        context: Context,
-        by: Actor,
-        request: CorrectInvoice,
-    ) -> Result<u32, Rejection> {
-        let kept = self.invoice_for(by, request.number)?;
-        request
-            .billing
-            .as_ref()
-            .map(|billing| checks::party("billing", billing))
-            .transpose()?;
-        kept.check_open()?;
-        check_room(context)?;
-        let (before, due_at) = (self.addressed_as(request.number), kept.invoice.due_at);
-        let to = InvoiceRecipient {
-            billing: request.billing.or_else(|| before.billing.clone()),
-            handover: request.handover.unwrap_or(before.handover),
-            paddle: before.paddle,
-        };
-        if (&to.billing, to.handover) == (&before.billing, before.handover) {
-            return Ok(request.number);
-        }
-        // Each correction gets new reminders, so late corrections could postpone the lapse for ever.
-        let is_in_time = due_at.is_some_and(|at| context.now() < at.0);
-        let has_few = self.bidder(to.paddle).invoices.len() < OWN_DOCUMENTS_MAX;
-        let rule = "it is overdue or was corrected often: ask the house";
-        require(self.is_staff(by) || (is_in_time && has_few), "number", rule)?;
-        let is_short = context.feature_level() < LEVEL_BUDGETS
-            || kept.invoice.lines.len() <= OWN_CORRECTION_LINES_MAX;
-        let rule = format!(
-            "it has more than {OWN_CORRECTION_LINES_MAX} lots: ask the auction house to correct it"
-        );
-        require(self.is_staff(by) || is_short, "number", &rule)?;
-        let lines = self.uncredited_lines(request.number);
-        self.write_credit_note(context, request.number, &lines, CreditReason::Corrected);
-        let lots: Vec<u32> = lines.iter().map(|line| line.lot).collect();
-        Ok(self.write_invoice(context, to, &lots, due_at))
-    }
-
-    pub(super) fn credit(
-        &mut self,
-        context: Context,
-        by: Actor,
-        request: &CreditInvoice,
-    ) -> Result<u32, Rejection> {
-        let kept = self.named_invoice(request.number)?;
-        let (paddle, is_paid) = (
-            kept.invoice.paddle,
-            kept.invoice.state == InvoiceState::Paid,
-        );
-        if !is_paid {
-            kept.check_open()?;
-        } else if !by.is_manager {
-            return Err(Rejection::Forbidden(
-                "only managers take back what is paid".to_owned(),
-            ));
-        }
-        check_room(context)?;
-        let mut lines = self.uncredited_lines(request.number);
-        if !request.lots.is_empty() {
-            let lots: BTreeSet<&u32> = request.lots.iter().collect();
-            lines.retain(|line| lots.contains(&line.lot));
-            require(
-                lines.len() == request.lots.len(),
-                "lots",
-                "of this invoice, each once, and not credited yet",
-            )?;
-        }
-        let number =
-            self.write_credit_note(context, request.number, &lines, CreditReason::TakenBack);
-        if is_paid {
-            self.reverse(context, (request.number, number), &lines);
-        }
-        for line in &lines {
-            self.take_back(context, line, (LotState::Withdrawn, LotEvent::Withdrawn));
-        }
-        self.end_deposit(context, paddle);
-        Ok(number)
-    }
-
-    /// Notes once that the payment of an invoice is disputed.
+    /// Records once that the payment of an invoice is disputed.
     pub(super) fn dispute(&mut self, context: Context, number: u32) {
         let invoice = &mut self.kept_mut(number).invoice;
         let paddle = invoice.paddle;
@@ -407,7 +381,7 @@ pub(super) fn sum(lines: &[InvoiceLine]) -> i64 {
 }
 
 /// The end of the year that is `years` after the current one. Legal retention periods run from the end of a year.
-fn end_of_year(now: Timestamp, years: u32) -> Moment {
+pub(super) fn end_of_year(now: Timestamp, years: u32) -> Moment {
     let year = Moment(now).to_string()[..4].parse::<u32>().ok();
     let end = year.and_then(|year| Moment::of_day(&format!("{}-01-01", year + years + 1)));
     end.unwrap_or(Moment(now))

@@ -1,4 +1,4 @@
-//! Sales with lots: from the catalogue to the paid invoice.
+//! Sales with lots: from the catalogue to the sellers' payouts.
 //!
 //! ```text
 //!   draft ─publish─► open ──the last lot ends──► ended ─► a paddle a turn: an invoice, or the deposit goes back
@@ -12,31 +12,40 @@
 //!
 //! Invariants: a paddle's `used` is the sum of its leading, winning and silent bids, and no bid raises it beyond the limit; a
 //! maximum appears only in commands, in this state and in responses to its owner; steps and invoices are numbered without gaps;
-//! an invoice's lines never change; a sale's escrow equals its charged deposits, its pending refunds, and the promoter's part of
-//! unpaid lots.
+//! an invoice's lines never change; a sale's escrow equals its charged deposits, its pending refunds, the prepayments of open
+//! invoices, and the promoter's part of unpaid lots; a consignor's payouts and balance add up to their proceeds.
 //!
 //! Out of scope: storing pictures, and archiving a sale that has ended.
 
+mod accounts;
 mod answers;
 mod bids;
+mod broadcasts;
 mod catalogue;
 mod charges;
 mod checks;
 mod conflicts;
+mod consignors;
+mod corrections;
 mod cost;
+mod credit_notes;
 mod deadlines;
 mod deposits;
 mod host;
 mod invariants;
 mod invoice_payments;
 mod invoices;
+mod lot_edits;
 pub(crate) mod messages;
 mod notifications;
+mod office_answers;
 mod paddles;
 mod promoter;
+mod recorded_payments;
 mod refunds;
 mod search;
 mod second_offers;
+mod settlements;
 mod silent;
 mod singles;
 mod sizes;

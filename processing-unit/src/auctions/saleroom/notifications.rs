@@ -1,4 +1,4 @@
-//! What a sale tells: facts to all, news and marks to people, money to wallets.
+//! A sale's output: change events, notifications, marks, and bookings in wallets.
 
 use sha2::{Digest as _, Sha256};
 
@@ -15,17 +15,17 @@ use crate::messages::{Context, write};
 use crate::payments::wallet::Account;
 use crate::payments::wallet::messages::{Movement, SaleMoney};
 
-/// Steps that a lot keeps; all of them are in SQL.
+/// The number of steps that a lot keeps. SQL has all of them.
 const STEPS_KEPT_MAX: usize = 20;
 
-/// Whether there is room for letters and errands that must not be left out.
+/// Checks that there is room for cross-partition messages and outbox jobs that must not be dropped.
 pub(super) fn check_room(context: Context) -> Result<(), Rejection> {
     let has_room = context.may_request() && context.may_open_job();
     has_room.then_some(()).ok_or(Rejection::Busy {})
 }
 
 impl Sale {
-    /// Counts a step, and tells everybody how the lot stands after it.
+    /// Records a step, and publishes the lot's new state.
     pub(super) fn step(
         &mut self,
         context: Context,
@@ -99,8 +99,10 @@ impl Sale {
         LotListed {
             sale_id: self.sale_id,
             lot: number,
+            consignor: lot.consignor,
             about: NewLot {
                 reserve: None,
+                consignor: None,
                 seller: Some(self.seller(lot)),
                 ..NewLot::clone(&lot.about)
             },
@@ -117,6 +119,7 @@ impl Sale {
             deposit: bidder.deposit,
             handover: bidder.handover,
             agrees_to_promoter: bidder.agrees_to_promoter,
+            exemption: bidder.exemption,
         }
     }
 
@@ -134,7 +137,7 @@ impl Sale {
         self.nudge(context, invoice.paddle);
     }
 
-    /// Has a bidder's open pages look again.
+    /// Makes a bidder's open pages refresh.
     pub(super) fn nudge(&self, context: Context, paddle: u32) {
         if context.may_request() {
             write(
@@ -165,7 +168,7 @@ impl Sale {
         }
     }
 
-    /// Left out where there is no room for it: the same stands on their page.
+    /// Dropped if the queue of messages is full. A notification that binds is therefore sent only after [`check_room`].
     pub(super) fn notify(&self, context: Context, user: UserId, mail: Mail) {
         if context.may_request() {
             write(context, (self.sale_id, user.0), person::Notice::Tell(mail));
@@ -210,7 +213,7 @@ impl Sale {
         }
     }
 
-    /// Moves money into escrow from another account of the house; below zero, the other way.
+    /// Moves money into escrow from another of the operator's accounts; a negative amount moves out of escrow.
     pub(super) fn book(&mut self, context: Context, (account, minor): (Account, i64), note: &str) {
         let (from, to) = match minor {
             0 => return,
@@ -220,6 +223,9 @@ impl Sale {
         self.escrow += minor;
         let movement = match account {
             Account::Cash => Movement::SaleCharged,
+            Account::Bank => Movement::PaymentRecorded,
+            Account::Payable if minor < 0 => Movement::Proceeds,
+            Account::Payable => Movement::ProceedsReversed,
             _ => Movement::SaleEarned,
         };
         let (money, note) = (self.money(minor.abs()), note.to_owned());

@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use super::checks::{self, amount};
 use super::messages::{
-    DepositState, Enrol, LIMIT_MINOR_MAX, LeastReputation, Paddle, PayWith, Rejection, SaleStage,
-    SetLimit,
+    Contact, DepositState, Enrol, LIMIT_MINOR_MAX, LeastReputation, Paddle, PayWith, Rejection,
+    SaleStage, SetLimit,
 };
 use super::notifications::check_room;
 use super::state::{Bidder, Sale};
 use crate::auctions::reputation::messages::ReputationCounts;
+use crate::feature_level::LEVEL_CONSIGNMENT;
 use crate::ids::UserId;
 use crate::messages::Context;
 
@@ -31,6 +32,11 @@ impl Sale {
 
         let Enrol { sent, reputation } = enrol;
         checks::party("billing", &sent.billing)?;
+        let contact = Contact {
+            mail: sent.mail,
+            phone: sent.phone,
+        };
+        checks::contact(&contact)?;
         if self.stage != SaleStage::Open || self.is_cancelled {
             return Err(Rejection::SaleNotOpen {});
         }
@@ -62,7 +68,13 @@ impl Sale {
         }
         let paddle = known.unwrap_or_else(|| self.add_bidder(user));
         self.replace_billing(paddle, Some(sent.billing));
+        let before = self.bidder(paddle).contact.clone();
+        let (mail, phone) = (contact.mail.or(before.mail), contact.phone.or(before.phone));
+        self.replace_contact(paddle, Contact { mail, phone });
         let bidder = self.bidder_mut(paddle);
+        if context.feature_level() >= LEVEL_CONSIGNMENT {
+            bidder.reputation = Some(reputation.index());
+        }
         bidder.handover = sent.handover;
         bidder.agrees_to_promoter = sent.agrees_to_promoter;
         if needs_deposit {

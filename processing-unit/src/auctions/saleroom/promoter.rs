@@ -4,6 +4,7 @@
 //!   seed_hash = SHA-256(seed)                                       published with the sale; the seed when it ends
 //!   h         = SHA-256("spacegrid promoter" ‖ seed ‖ draw as 4 bytes, big-endian)
 //!   a bid is doubled if h[0..8] mod one_in is 0: that at place h[8..16] mod their count, by lot and then paddle
+//!   with weights, each bid takes as many places as its weight
 //! ```
 //!
 //! Neither the host nor the bidders know the seed. An operator with access to the nodes' disks can read it, and could bid to suit
@@ -15,7 +16,7 @@ use grid_core::Timestamp;
 use sha2::{Digest as _, Sha256};
 
 use super::messages::{
-    Change, DepositState, DrawnAmong, LotEvent, LotState, Promoter, PromoterDraw,
+    Change, DepositState, DrawWeight, DrawnAmong, LotEvent, LotState, Promoter, PromoterDraw,
 };
 use super::sizes::draw_bytes;
 use super::state::{PROMOTER, Sale, Turn};
@@ -25,7 +26,7 @@ use crate::messages::Context;
 /// The maximum number of draws in one sale.
 const DRAWS_MAX: usize = 100;
 
-/// The index of the candidate that a draw doubles, if it doubles one.
+/// The place that a draw picks, if it doubles a bid.
 fn lucky(seed: &[u8; 32], draw: u32, one_in: u32, bids: usize) -> Option<usize> {
     let hasher = Sha256::new_with_prefix("spacegrid promoter").chain_update(seed);
     let hash = hasher.chain_update(draw.to_be_bytes()).finalize();
@@ -67,12 +68,34 @@ impl Sale {
         among
     }
 
+    fn weight_of(&self, [number, paddle]: [u32; 2]) -> u8 {
+        let bid = self.lot(number).share(paddle);
+        let reputation = self.bidder(paddle).reputation.unwrap_or(0);
+        let applies = |rule: &&DrawWeight| {
+            rule.reputation_from.is_none_or(|least| reputation >= least)
+                && rule.bid_from.is_none_or(|least| bid >= least.minor)
+                && rule.bid_to.is_none_or(|most| bid <= most.minor)
+        };
+        let rule = self.terms.promoter_weights.iter().find(applies);
+        rule.map_or(1, |rule| rule.weight)
+    }
+
     pub(super) fn draw(&mut self, context: Context, at: Timestamp) {
         let Some(promoter) = self.terms.promoter else {
             return;
         };
         let (number, mut among) = (self.draws.len() as u32 + 1, self.candidates(promoter));
-        let place = lucky(&self.seed, number, promoter.one_in, among.len());
+        let mut weights: Vec<u8> = among.iter().map(|bid| self.weight_of(*bid)).collect();
+        let mut ends = weights.iter().scan(0, |sum, weight| {
+            *sum += usize::from(*weight);
+            Some(*sum)
+        });
+        let places = ends.clone().last().unwrap_or(0);
+        let place = lucky(&self.seed, number, promoter.one_in, places);
+        let place = place.and_then(|place| ends.position(|end| place < end));
+        if place.is_none() || self.terms.promoter_weights.is_empty() {
+            weights = Vec::new();
+        }
         let draw = PromoterDraw {
             sale_id: self.sale_id,
             draw: number,
@@ -86,7 +109,11 @@ impl Sale {
             None => among = Vec::new(),
         }
         self.content_bytes += draw_bytes(among.len());
-        self.draws.push(Arc::new(DrawnAmong { draw, among }));
+        self.draws.push(Arc::new(DrawnAmong {
+            draw,
+            among,
+            weights,
+        }));
         self.plan_draw(at);
     }
 

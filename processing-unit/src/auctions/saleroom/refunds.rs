@@ -1,24 +1,25 @@
-//! Money that goes back at the provider: by the sale's order, by somebody's at the provider's own page, or since a bank takes it.
+//! Refunds and chargebacks at the payment provider.
 //!
-//! What left without the sale's order is booked as `owed`, and the seller keeps their proceeds. A refund that the provider declines is
-//! first set off against that, so that nobody gets their money twice; the rest goes into the payer's wallet. While a bank has not
-//! decided, it waits.
+//! Chargebacks and refunds made in the provider's dashboard are booked as `owed`, and the seller keeps their proceeds. A refund that
+//! the provider declines is first set off against that amount, so that no payer is refunded twice; the rest goes into the payer's
+//! wallet. While a dispute is open, such a refund waits.
 
 use grid_core::Timestamp;
 use uuid::Uuid;
 
-use super::state::{ChargeStage, Refund, RefundStage, Review, Sale, Turn};
+use super::accounts::{ChargeStage, Refund, RefundStage, Review};
+use super::state::{Sale, Turn};
 use crate::messages::Context;
 use crate::payments::payment::{DisputeState, Gone, SentBackState, Task, TaskResult};
 use crate::payments::wallet::Account;
 use crate::payments::wallet::messages::Movement;
 
-/// When a refund is sent again for which the provider had not enough of the house's money, in ms.
+/// The delay before retrying a refund that the operator's balance at the provider did not cover, in ms.
 const NO_FUNDS_PAUSE_MS: u64 = 3_600_000;
-/// How often a provider is asked whether a bank has decided, while a refund waits for that, in ms.
+/// The interval for rechecking a dispute that a refund is waiting for, in ms.
 const DISPUTE_PAUSE_MS: u64 = 86_400_000;
 
-/// What has left a payment for good, without the sale's order.
+/// The amount of a payment lost to chargebacks, and to refunds that the sale did not request.
 fn lost(gone: &Gone) -> i64 {
     let refunds = gone.refunds.iter();
     let elsewhere =
@@ -107,7 +108,7 @@ impl Sale {
         }
     }
 
-    /// Has the provider asked what has gone back of a payment that was made.
+    /// Queries the provider for the refunds and disputes of a completed payment.
     pub(super) fn review(&mut self, context: Context, payment_id: Uuid) {
         let Some(charge) = self
             .charge_mut(payment_id)
@@ -130,7 +131,7 @@ impl Sale {
         );
     }
 
-    /// A provider that cannot say is taken to have lost nothing more.
+    /// If the query failed, no further loss is assumed.
     pub(super) fn on_review_result(
         &mut self,
         context: Context,
@@ -172,7 +173,7 @@ impl Sale {
             .refunds
             .retain(|_, refund| is_undecided || !is_declined(refund));
         let due = if is_undecided { 0 } else { declined };
-        // Below zero where what was set off has come back to the house after all.
+        // Negative if an amount that was set off has returned to the operator after all.
         let set_off = due.min(charge.lost - charge.set_off);
         charge.set_off += set_off;
         let (paddle, invoice) = (charge.paddle, charge.invoice);

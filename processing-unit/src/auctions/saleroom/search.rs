@@ -6,26 +6,28 @@ use std::collections::BTreeMap;
 use super::checks::{LINE_BYTES_MAX, require};
 use super::messages::{
     FOUND_MAX, FindLots, FoundLot, FoundLots, LookFrom, LotGroup, LotOrder, LotState, ROWS_MAX,
-    ROWS_USUAL, Rejection, SaleStage,
+    ROWS_USUAL, Rejection, SaleStage, label_key,
 };
 use super::state::Sale;
-use super::words::{SearchWord, folded};
+use super::words::{SearchWord, folded, label_in};
 use crate::auctions::auction::{self, AuctionSpace, AuctionView, Outcome, Status};
 use crate::ids::AuctionId;
 use crate::moment::Moment;
 use crate::money::Money;
 
-/// Lots and sales that one look reads: whoever changes the state waits for it.
+/// The most lots and sales that one step of a search reads. Commands wait for that step.
 const READS_MAX: usize = 256;
-/// Of what somebody types.
+/// The most words of a query.
 const WORDS_MAX: usize = 8;
 const CATEGORIES_MAX: usize = 100;
 
-/// What a search has found so far.
+/// A search, with its results so far.
 #[derive(Debug)]
 pub struct Search<'a> {
     asked: &'a FindLots,
     words: Vec<SearchWord>,
+    /// The lot number that the query consists of.
+    label: Option<String>,
     place: Vec<SearchWord>,
     total: u32,
     /// By their names in lower case.
@@ -34,10 +36,10 @@ pub struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    /// One that has found nothing yet.
+    /// Starts a search.
     ///
     /// # Errors
-    /// Where more is asked than may be.
+    /// The query exceeds a limit.
     pub fn new(asked: &'a FindLots) -> Result<Self, Rejection> {
         let typed = |field, text: &Option<String>| {
             let text = text.as_deref().unwrap_or_default();
@@ -54,6 +56,7 @@ impl<'a> Search<'a> {
         Ok(Self {
             asked,
             words: typed("q", &asked.q)?,
+            label: asked.q.as_deref().and_then(label_in),
             place: typed("place", &asked.place)?,
             total: 0,
             categories: BTreeMap::new(),
@@ -61,8 +64,13 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// With how many mistakes a lot fits, but for its category.
-    fn fit(&self, words: &str, price: Money, ends_at: Moment) -> Option<u32> {
+    /// The number of typos with which a lot matches all filters except its category. Typos are not tolerated in `more`.
+    fn fit(
+        &self,
+        (label, words, more): (&str, &str, &str),
+        price: Money,
+        ends_at: Moment,
+    ) -> Option<u32> {
         let (request, unit) = (self.asked, 10_i128.pow(price.currency.minor_digits()));
         let (minor, code) = (i128::from(price.minor), price.currency.code());
         let fits = request
@@ -77,7 +85,20 @@ impl<'a> Search<'a> {
                 .is_none_or(|to| minor <= i128::from(to) * unit)
             && request.ends_after.is_none_or(|after| ends_at > after)
             && request.ends_before.is_none_or(|before| ends_at < before);
-        fits.then(|| self.words.iter().map(|word| word.mistakes(words)).sum())?
+        if fits
+            && self
+                .label
+                .as_ref()
+                .is_some_and(|wanted| *wanted == label_key(label))
+        {
+            return Some(0);
+        }
+        let typos = |word: &SearchWord| {
+            word.is_among(more)
+                .then_some(0)
+                .or_else(|| word.mistakes(words))
+        };
+        fits.then(|| self.words.iter().map(typos).sum())?
     }
 
     fn count(&mut self, group: LotGroup) {
@@ -112,7 +133,10 @@ impl<'a> Search<'a> {
         );
         let words = folded(&format!("{} {}", terms.title, terms.category));
         let may_fit = self.place.is_empty() && self.asked.sale_id.is_none();
-        let Some(mistakes) = self.fit(&words, price, ends_at).filter(|_| may_fit) else {
+        let Some(mistakes) = self
+            .fit(("", &words, ""), price, ends_at)
+            .filter(|_| may_fit)
+        else {
             return;
         };
         self.add(FoundLot {
@@ -159,7 +183,11 @@ impl<'a> Search<'a> {
         let price = lot
             .lead
             .map_or(lot.about.start, |lead| sale.money(lead.price));
-        if let Some(mistakes) = self.fit(&lot.words, price, lot.ends_at.into()) {
+        if let Some(mistakes) = self.fit(
+            (&lot.about.label, &lot.words, &lot.more_words),
+            price,
+            lot.ends_at.into(),
+        ) {
             self.add(FoundLot {
                 id: sale.sale_id,
                 lot: Some(number),
@@ -177,7 +205,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Looks at some lots of these sales, leaving out so many of the first; says where to go on.
+    /// Searches a batch of lots of these sales, skipping `seen` of the first. Returns where to continue.
     pub(super) fn look_in<'s>(
         &mut self,
         sales: impl Iterator<Item = &'s Sale>,
@@ -238,7 +266,7 @@ impl<'a> Search<'a> {
         Some(LookFrom::Auctions(Some(after)))
     }
 
-    /// Adds what another look has found.
+    /// Adds another step's results.
     pub fn merge(&mut self, part: FoundLots) {
         self.total += part.total;
         part.categories
@@ -268,7 +296,7 @@ impl<'a> Search<'a> {
         self.lots.truncate(end.min(FOUND_MAX) as usize);
     }
 
-    /// What is to be merged with other looks.
+    /// The results to merge with those of other steps.
     #[must_use]
     pub fn part(mut self) -> FoundLots {
         self.keep_best();

@@ -1,12 +1,16 @@
 //! Second-chance offers: an unpaid lot is offered to the next bidder at the reach of their bid. That amount stays private unless
-//! they accept.
+//! they accept. The staff can also offer a passed lot to its best bidder.
 
-use super::checks;
+use super::checks::{self, amount, invalid, require};
 use super::invoices::InvoiceRecipient;
-use super::messages::{AnswerSecondOffer, LotEvent, LotState, PriceReason, Rejection};
+use super::messages::{
+    AnswerSecondOffer, BID_MINOR_MAX, CorrectionKind, LotEvent, LotState, OfferLot, PriceReason,
+    Rejection,
+};
 use super::notifications::check_room;
 use super::state::{Lead, Offer, Sale, Turn};
 use crate::accounts::person::messages::{Mail, MailKind};
+use crate::feature_level::LEVEL_CONSIGNMENT;
 use crate::ids::UserId;
 use crate::messages::Context;
 
@@ -19,6 +23,13 @@ impl Sale {
     /// Offers a lot to the best bidder who has not had their chance, and has left nothing unpaid in this sale.
     pub(super) fn offer_to_next(&mut self, context: Context, number: u32) {
         let lot = self.lot_mut(number);
+        if lot.offered_price.take().is_some() {
+            // The bidder on a passed lot keeps their bid, so that the staff can make another offer.
+            if let Some((paddle, _)) = lot.offered.take() {
+                self.nudge(context, paddle);
+            }
+            return;
+        }
         if let Some((paddle, _)) = lot.offered.take() {
             lot.offers.remove(&paddle);
             self.nudge(context, paddle);
@@ -37,13 +48,60 @@ impl Sale {
         let Some((&paddle, &offer)) = next.filter(|_| lot.second_offers < SECOND_OFFERS_MAX) else {
             return;
         };
+        self.make_offer(context, (number, paddle), MailKind::SecondOffer, offer.most);
+    }
+
+    pub(super) fn offer_passed_lot(
+        &mut self,
+        context: Context,
+        by: UserId,
+        request: OfferLot,
+    ) -> Result<(), Rejection> {
+        let (number, lot) = (request.lot, self.named_lot(request.lot)?);
+        let Some(lead) = lot.lead.filter(|_| lot.state == LotState::Passed) else {
+            return invalid("lot", "a lot that has a bid and did not reach its reserve");
+        };
+        require(
+            lot.offered.is_none(),
+            "lot",
+            "its bidder has not answered the last offer",
+        )?;
+        let rule = format!("it was offered {SECOND_OFFERS_MAX} times");
+        require(lot.second_offers < SECOND_OFFERS_MAX, "lot", &rule)?;
+        let read = |price| amount("price", (price, self.terms.currency), 1..=BID_MINOR_MAX);
+        let price = request.price.map(read).transpose()?;
+        let price = price.unwrap_or(lead.price - lot.gift());
+        check_room(context)?;
+        self.lot_mut(number).offered_price = Some(price);
+        self.make_offer(
+            context,
+            (number, lead.paddle),
+            MailKind::PassedLotOffer,
+            price,
+        );
+        self.log(
+            context,
+            by,
+            (CorrectionKind::Offer, Some(number)),
+            Vec::new(),
+        );
+        Ok(())
+    }
+
+    fn make_offer(
+        &mut self,
+        context: Context,
+        (number, paddle): (u32, u32),
+        kind: MailKind,
+        price: i64,
+    ) {
         let until = context.now() + u64::from(self.terms.pay_s.min(THINKING_S)) * 1_000;
         self.turns.insert((until, Turn::SecondOffer(number)));
         let lot = self.lot_mut(number);
         (lot.offered, lot.second_offers) = (Some((paddle, until)), lot.second_offers + 1);
         let news = Mail {
-            money: Some(self.money(offer.most)),
-            ..self.lot_notification(MailKind::SecondOffer, number)
+            money: Some(self.money(price)),
+            ..self.lot_notification(kind, number)
         };
         self.notify(context, self.bidder(paddle).user, news);
         self.nudge(context, paddle);
@@ -75,21 +133,21 @@ impl Sale {
             return Ok(());
         };
         checks::party("billing", &billing)?;
-        let lot = self.lot_mut(number);
-        (lot.state, lot.offered) = (LotState::Sold, None);
-        if let Some(offer) = lot.offers.get_mut(&paddle) {
-            offer.gift = 0;
-            lot.lead = Some(Lead {
-                paddle,
-                price: offer.most,
-                why: PriceReason::SecondOffer,
-            });
-        }
+        let is_early =
+            !self.bidder(paddle).is_reckoned && context.feature_level() >= LEVEL_CONSIGNMENT;
+        self.change_ended_lot(number, |lot| {
+            (lot.state, lot.offered) = (LotState::Sold, None);
+            lot.is_invoiced_early |= is_early;
+            if let Some(offer) = lot.offers.get_mut(&paddle) {
+                (offer.most, offer.gift) = (lot.offered_price.take().unwrap_or(offer.most), 0);
+                let (price, why) = (offer.most, PriceReason::SecondOffer);
+                lot.lead = Some(Lead { paddle, price, why });
+            }
+        });
         self.step(context, number, LotEvent::SecondOffer, Some(paddle));
         let to = InvoiceRecipient {
-            paddle,
             billing: Some(billing),
-            handover: self.bidder(paddle).handover,
+            ..self.recipient(paddle)
         };
         self.write_invoice(context, to, &[number], None);
         Ok(())

@@ -51,6 +51,7 @@ impl Sale {
             most,
             step: self.step + 1,
             gift,
+            is_revocable: false,
         };
         let lot = self.lot_mut(number);
         if lot.lead.is_none_or(|lead| lead.price < most + gift) {

@@ -3,8 +3,8 @@
 
 use super::checks::{self, invalid};
 use super::messages::{
-    Closing, InvoiceAuction, LotEvent, LotState, NewLot, Percent, PriceReason, Rejection,
-    SaleTerms, TaxRule,
+    FinePercent, InvoiceAuction, LotEvent, LotState, NewLot, PriceReason, Rejection, SaleTerms,
+    TaxRule, Taxes,
 };
 use super::state::{Lead, Sale};
 use crate::auctions::auction::{self, AuctionSpace, AuctionView, Outcome};
@@ -49,28 +49,13 @@ pub(super) fn sale_of(
         auction.terms.currency,
     );
     let title = title[..title.floor_char_boundary(checks::LINE_BYTES_MAX)].to_owned();
+    let start = Money {
+        minor: amount,
+        currency,
+    };
     let lot = NewLot {
-        label: "1".to_owned(),
-        title: title.clone(),
-        description: None,
-        condition: None,
-        category: None,
-        section: None,
-        pictures: Vec::new(),
-        estimate_low: None,
-        estimate_high: None,
-        start: Money {
-            minor: amount,
-            currency,
-        },
-        reserve: None,
-        seller: None,
-        closing: Closing::Timed,
-        shipping: None,
-        tax: None,
-        tax_rule: None,
-        after: None,
         ends_at: Some(auction.end_time.into()),
+        ..NewLot::new("1".to_owned(), title.clone(), start)
     };
     let terms = SaleTerms {
         title,
@@ -83,7 +68,7 @@ pub(super) fn sale_of(
         extension_s: 0,
         steps: Vec::new(),
         premium: Vec::new(),
-        commission: Percent::default(),
+        commission: FinePercent::default(),
         tax: request.tax,
         tax_rule: TaxRule::Included,
         deposit: None,
@@ -94,6 +79,13 @@ pub(super) fn sale_of(
         issuer: request.issuer,
         promoter: None,
         staff: Vec::new(),
+        fee: None,
+        commission_tiers: Vec::new(),
+        commission_minimum: None,
+        taxes: Taxes::default(),
+        tax_note: None,
+        bank: None,
+        promoter_weights: Vec::new(),
     };
     checks::terms(&terms)?;
     let mut sale = Sale::new(request.auction_id.0, auction.host, terms, [0; 32]);

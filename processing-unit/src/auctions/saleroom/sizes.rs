@@ -1,7 +1,10 @@
 //! The logical size of a sale, for its byte budget.
 
-use super::messages::NewLot;
-use super::state::{KeptInvoice, Sale};
+use std::sync::Arc;
+
+use super::accounts::{Consignor, KeptInvoice, StoredStatement};
+use super::messages::{Contact, NewLot};
+use super::state::Sale;
 use crate::common::weight::{times, weigh};
 use crate::payments::billing::Party;
 
@@ -18,13 +21,39 @@ const CHARGE_BYTES: u64 = 256;
 const INVOICE_BYTES: u64 = 256;
 /// A bid that took part in a draw.
 const DRAWN_BYTES: u64 = 8;
+/// A consignor without their details.
+const CONSIGNOR_BYTES: u64 = 256;
+/// A settlement that waits for a statement.
+const SETTLEMENT_BYTES: u64 = 160;
+/// A recorded payment or payout, with its reference.
+const PAYMENT_BYTES: u64 = 192;
 
 pub(super) fn lot_bytes(about: &NewLot) -> u64 {
     LOT_BYTES + weigh(about)
 }
 
-pub(super) fn billing_bytes(billing: Option<&Party>) -> u64 {
+fn billing_bytes(billing: Option<&Party>) -> u64 {
     billing.map_or(0, weigh)
+}
+
+fn contact_bytes(contact: &Contact) -> u64 {
+    let texts = contact.mail.iter().chain(&contact.phone);
+    texts.map(weigh).sum()
+}
+
+impl Consignor {
+    pub(super) fn bytes(&self) -> u64 {
+        CONSIGNOR_BYTES
+            + weigh(&(&self.code, &self.details))
+            + times(self.unstated.len(), SETTLEMENT_BYTES)
+            + times(self.payouts.len(), PAYMENT_BYTES)
+    }
+}
+
+impl StoredStatement {
+    pub(super) fn bytes(&self) -> u64 {
+        weigh(self)
+    }
 }
 
 pub(super) const fn draw_bytes(bids: usize) -> u64 {
@@ -33,7 +62,14 @@ pub(super) const fn draw_bytes(bids: usize) -> u64 {
 
 impl KeptInvoice {
     pub(super) fn bytes(&self) -> u64 {
-        INVOICE_BYTES + weigh(&self.invoice.lines) + billing_bytes(self.billing.as_ref())
+        INVOICE_BYTES + weigh(&self.invoice.lines) + self.changing_bytes()
+    }
+
+    fn changing_bytes(&self) -> u64 {
+        billing_bytes(self.billing.as_ref())
+            + contact_bytes(&self.contact)
+            + self.sellers.iter().map(weigh).sum::<u64>()
+            + times(self.prepayments.log.len(), PAYMENT_BYTES)
     }
 }
 
@@ -54,10 +90,45 @@ impl Sale {
         let addresses = self
             .bidders
             .iter()
-            .map(|bidder| billing_bytes(bidder.billing.as_ref()));
+            .map(|bidder| billing_bytes(bidder.billing.as_ref()) + contact_bytes(&bidder.contact));
         let invoices = self.invoices.iter().map(|kept| kept.bytes());
         let draws = self.draws.iter().map(|drawn| draw_bytes(drawn.among.len()));
-        lots.chain(addresses).chain(invoices).chain(draws).sum()
+        let consignors = self.consignors.iter().map(|consignor| consignor.bytes());
+        let statements = self.statements.iter().map(|stored| stored.bytes());
+        let all = lots.chain(addresses).chain(invoices).chain(draws);
+        all.chain(consignors).chain(statements).sum()
+    }
+
+    /// Changes the parts of an invoice that count towards the size, except for its lines.
+    pub(super) fn change_invoice<T>(
+        &mut self,
+        number: u32,
+        change: impl FnOnce(&mut KeptInvoice) -> T,
+    ) -> T {
+        let before = self.kept(number).changing_bytes();
+        let result = change(self.kept_mut(number));
+        self.content_bytes = self.content_bytes - before + self.kept(number).changing_bytes();
+        result
+    }
+
+    pub(super) fn change_consignor<T>(
+        &mut self,
+        number: u32,
+        change: impl FnOnce(&mut Consignor) -> T,
+    ) -> T {
+        let consignor = Arc::make_mut(&mut self.consignors[number as usize - 1]);
+        let before = consignor.bytes();
+        let result = change(consignor);
+        self.content_bytes = self.content_bytes - before + consignor.bytes();
+        result
+    }
+
+    /// Replaces a paddle's contact details, and returns the previous ones.
+    pub(super) fn replace_contact(&mut self, paddle: u32, contact: Contact) -> Contact {
+        self.content_bytes += contact_bytes(&contact);
+        let before = std::mem::replace(&mut self.bidder_mut(paddle).contact, contact);
+        self.content_bytes -= contact_bytes(&before);
+        before
     }
 
     /// Replaces a paddle's billing address, and returns the previous one.

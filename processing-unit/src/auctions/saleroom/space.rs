@@ -18,12 +18,14 @@ use super::notifications::check_room;
 use super::search::Search;
 use super::singles;
 use super::state::Sale;
+use super::words::more_of_lot;
 use crate::auctions::auction::AuctionSpace;
 use crate::common::named::Named;
 use crate::common::slots::{Entities, SlotsView, ids_in, restore_slot};
 use crate::domain::Domain;
 use crate::domain::message::Command as _;
 use crate::domain::records::RecordPage;
+use crate::feature_level::LEVEL_CONSIGNMENT;
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, Record};
 use crate::payments::payment::{Task, TaskResult};
@@ -108,7 +110,8 @@ impl SaleroomSpace {
             }
             Command::Create(new) => {
                 checks::terms(&new.terms)?;
-                let sale = Sale::new(sale_id, by.user, *new.terms, new.seed);
+                let mut sale = Sale::new(sale_id, by.user, *new.terms, new.seed);
+                sale.has_consignment_rules = context.feature_level() >= LEVEL_CONSIGNMENT;
                 sale.emit_sale(context);
                 Ok(self.add(sale))
             }
@@ -118,7 +121,12 @@ impl SaleroomSpace {
             command => {
                 self.seen_by(by, sale_id)?;
                 let done = self.change(sale_id, |sale| {
-                    sale.apply_without_conflict(context, by, command)
+                    let was_draft = sale.stage == SaleStage::Draft;
+                    let done = sale.apply_without_conflict(context, by, command)?;
+                    // A draft from before the upgrade has promised nothing yet.
+                    sale.has_consignment_rules |=
+                        was_draft && context.feature_level() >= LEVEL_CONSIGNMENT;
+                    Ok(done)
                 });
                 done.ok_or_else(no_sale)?
             }
@@ -203,6 +211,15 @@ impl SaleroomSpace {
                     sales: sales.collect(),
                 }))
             }
+            QueryKind::Obligations { user } => {
+                let sales = self
+                    .sales_from(Uuid::nil())
+                    .filter(|sale| sale.binds(*user));
+                let titles = sales
+                    .take(SALES_LISTED_MAX)
+                    .map(|sale| sale.terms.title.clone());
+                Ok(Answer::Obligations(titles.collect()))
+            }
             QueryKind::Find { asked, from } => {
                 let mut search = Search::new(asked)?;
                 let next = match *from {
@@ -263,8 +280,10 @@ impl Sale {
             })
         };
         match command {
-            SetSale(set) => self.set_terms(context, *set.terms).map(|()| head(self)),
-            SetLots(set) => self.set_lots(context, set.lots).map(Done::Lots),
+            SetSale(set) => self
+                .set_terms(context, by.user, *set.terms)
+                .map(|()| head(self)),
+            SetLots(set) => self.set_lots(context, by.user, set.lots).map(Done::Lots),
             Publish(_) => self.publish(context).map(|()| head(self)),
             Cancel(_) => self.cancel(context).map(|()| head(self)),
             RunLot(request) => self
@@ -299,6 +318,38 @@ impl Sale {
                 Ok(head(self))
             }
             Note(noted) => self.note(context, noted).map(|it| invoice(self, it)),
+            Command::EditLots(request) => {
+                self.edit_lots(context, by.user, &request).map(Done::Edited)
+            }
+            Command::Postpone(request) => self
+                .postpone(context, by.user, request)
+                .map(|()| head(self)),
+            Command::Offer(request) => self
+                .offer_passed_lot(context, by.user, request)
+                .map(|()| lot(self, request.lot)),
+            Command::RecordPayment(request) => {
+                let number = request.number;
+                self.record_payment(context, by.user, request)
+                    .map(|()| invoice(self, number))
+            }
+            Command::UseDeposit(request) => self
+                .use_deposit(context, by, request.number)
+                .map(|()| invoice(self, request.number)),
+            Command::SetDueDate(request) => self
+                .set_due_date(context, by.user, request)
+                .map(|()| invoice(self, request.number)),
+            Command::SetExemption(request) => self
+                .set_exemption(context, by.user, request)
+                .map(|()| Done::Paddle(self.paddle(request.paddle))),
+            Command::SetConsignors(request) => self
+                .set_consignors(context, by.user, &request)
+                .map(Done::Consignors),
+            Command::IssueStatements(request) => self
+                .issue_statements(context, &request.codes)
+                .map(Done::Statements),
+            Command::MarkSellersPaid(request) => self
+                .mark_sellers_paid(context, by.user, &request)
+                .map(Done::Consignors),
             Command::Create(_) | Command::InvoiceAuction(_) => invalid("sale_id", "it is in use"),
         }
     }
@@ -326,6 +377,14 @@ impl Sale {
         for kept in &self.invoices {
             page.add(|| Record::Invoice(kept.invoice.clone()));
         }
+        for stored in &self.statements {
+            page.add(|| Record::Statement(stored.statement.clone()));
+        }
+        for (consignor, account) in (1..).zip(&self.consignors) {
+            for number in 1..=account.payouts.len() as u32 {
+                page.add(|| Record::Payout(self.payout(consignor, number)));
+            }
+        }
     }
 }
 
@@ -339,6 +398,9 @@ impl Domain for SaleroomSpace {
         for (sale_id, sale) in self.slots.get_mut(slot) {
             let Named(sale) = Arc::make_mut(sale);
             sale.content_bytes = sale.count_content_bytes();
+            for lot in sale.lots.iter_mut().map(Arc::make_mut) {
+                lot.more_words = more_of_lot(&lot.about).into();
+            }
             self.ids.insert(*sale_id);
             self.due.extend(sale.next_turn().map(|at| (at, *sale_id)));
         }

@@ -9,10 +9,13 @@ use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::accounts::{Charge, Consignor, KeptInvoice, StoredStatement};
 use super::messages::{
-    Closing, DepositState, DrawnAmong, Handover, Invoice, InvoicePayment, LIMIT_MINOR_MAX, LotNow,
-    LotState, NewLot, Party, PastStep, PriceReason, Rejection, SaleStage, SaleTerms, Settlement,
+    Closing, Contact, Correction, DepositState, DrawnAmong, Exemption, Handover, LIMIT_MINOR_MAX,
+    LotNow, LotState, NewLot, Party, PastStep, PriceReason, Rejection, SaleStage, SaleTerms,
+    Settlement,
 };
+use crate::accounts::person::messages::MailKind;
 use crate::common::named::is_default;
 use crate::ids::{Actor, UserId};
 use crate::money::Money;
@@ -58,9 +61,51 @@ pub(super) struct Sale {
     /// Former hosts and the senders of accepted staff commands, who get no paddle. Since feature level 17.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) staff_history: BTreeSet<UserId>,
-    /// The running logical size of lots, billing addresses, invoices and draws. A restore recounts it.
+    /// Whether the sale was published at feature level 20 or later. Only such a sale rounds tax once for each rate, counts deposits
+    /// towards invoices, invoices around held lots, and marks late withdrawals of silent bids.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) has_consignment_rules: bool,
+    /// Indexed by number minus one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) consignors: Vec<Arc<Consignor>>,
+    /// The consignors' numbers by their folded codes.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) consignor_codes: BTreeMap<String, u32>,
+    /// Indexed by number minus one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) statements: Vec<Arc<StoredStatement>>,
+    /// The issuers and tax notes before each change, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) past_issuers: Vec<PastIssuer>,
+    /// The latest corrections, oldest first.
+    #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
+    pub(super) corrections: VecDeque<Correction>,
+    /// The running logical size of lots, addresses, invoices, consignors, statements and draws. A restore recounts it.
     #[serde(skip)]
     pub(super) content_bytes: u64,
+}
+
+/// The issuer and the tax note of the invoices up to a number.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct PastIssuer {
+    pub(super) last_invoice: u32,
+    pub(super) issuer: Party,
+    pub(super) tax_note: Option<String>,
+}
+
+/// A group that is notified in batches.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum Recipients {
+    /// The paddles whose bids on this lot can still win.
+    LiveBids(u32),
+    /// All paddles that have a bid on this lot.
+    Bids(u32),
+    Paddles,
+    /// The buyers of open invoices.
+    Debtors,
+    /// The sellers who have an account, except for the host.
+    Sellers,
+    Consignors,
 }
 
 /// A deadline's action. Those due at the same time run in the order of these variants.
@@ -80,6 +125,12 @@ pub(super) enum Turn {
     SecondOffer(u32),
     /// Deletes an invoice's name and address at the end of their retention period.
     Forget(u32),
+    /// Notifies a group, from this position on.
+    Notify(MailKind, Recipients, u32),
+    /// Invoices a paddle's won lots while only held lots are left, then schedules the next paddle.
+    InvoiceEarly(u32),
+    /// Deletes the consignors' details at the end of their retention period.
+    ForgetConsignors,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -87,6 +138,9 @@ pub(super) struct Lot {
     pub(super) about: Arc<NewLot>,
     /// See [`words::folded`](super::words::folded).
     pub(super) words: Arc<str>,
+    /// Derived: see [`words::more_of_lot`](super::words::more_of_lot).
+    #[serde(skip)]
+    pub(super) more_words: Arc<str>,
     pub(super) state: LotState,
     pub(super) step: u64,
     pub(super) ends_at: Timestamp,
@@ -114,6 +168,15 @@ pub(super) struct Lot {
     /// The former host who listed it without naming a seller, and who still gets its proceeds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) default_seller: Option<UserId>,
+    /// The number of the consignor whose code is in `about`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) consignor: Option<u32>,
+    /// The price at which a passed lot is offered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) offered_price: Option<i64>,
+    /// Whether it was invoiced before its buyer's [`Turn::Reckon`].
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) is_invoiced_early: bool,
 }
 
 /// A lot's leading paddle and current price.
@@ -136,6 +199,9 @@ pub(super) struct Offer {
     /// The amount that the promoter adds.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) gift: i64,
+    /// Whether its bidder may withdraw it at any time and without a mark.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) is_revocable: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -165,79 +231,16 @@ pub(super) struct Bidder {
     /// Whether the bidder has sent a command here with the role manager. Since feature level 17.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_manager: bool,
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct KeptInvoice {
-    pub(super) invoice: Invoice,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) contact: Contact,
+    /// The reputation index at the latest registration. Since feature level 20.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) billing: Option<Party>,
+    pub(super) reputation: Option<u8>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) tracking: Option<String>,
+    pub(super) exemption: Option<Exemption>,
+    /// The invoice for which the deposit on a card is being charged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) payment: Option<InvoicePayment>,
-    /// Whether a wallet's reply is pending. The invoice does not change until it arrives.
-    pub(super) is_collecting: bool,
-    /// The latest payment at the provider; for a paid invoice, the one that paid it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) charge: Option<Uuid>,
-}
-
-/// A payment at the provider.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Charge {
-    pub(super) paddle: u32,
-    /// `None` for a deposit.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) invoice: Option<u32>,
-    pub(super) minor: i64,
-    pub(super) stage: ChargeStage,
-    pub(super) opened_at: Timestamp,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) reference: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) url: Option<String>,
-    /// Whether the law requires a second receipt when the lots are handed over.
-    pub(super) receipt_due: bool,
-    /// By ID. Refunds that went into a wallet or were set off are not listed.
-    pub(super) refunds: BTreeMap<Uuid, Refund>,
-    /// The amount lost to chargebacks, or to refunds made in the provider's dashboard.
-    pub(super) lost: i64,
-    /// The part of `lost` that the payer was owed anyway.
-    pub(super) set_off: i64,
-    pub(super) review: Review,
-}
-
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(super) struct Refund {
-    pub(super) minor: i64,
-    pub(super) stage: RefundStage,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum RefundStage {
-    UnderWay,
-    /// The provider declined it, and is being queried for the reason.
-    Declined,
-    Sent,
-}
-
-/// Whether a query to the provider for refunds and disputes is in flight.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Review {
-    None,
-    Asked,
-    /// The payment has changed since the query started, so its result may be stale.
-    AskedAgain,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum ChargeStage {
-    Open,
-    Held,
-    Capturing,
-    Releasing,
-    Paid,
+    pub(super) deposit_for: Option<u32>,
 }
 
 impl Offer {
@@ -318,12 +321,19 @@ impl Bidder {
             is_reckoned: false,
             defaulted: 0,
             is_manager: false,
+            contact: Contact::default(),
+            reputation: None,
+            exemption: None,
+            deposit_for: None,
         }
     }
 
     pub(super) const fn may_bid(&self) -> bool {
-        use DepositState::{Charged, InWallet, NotNeeded, OnCard};
-        matches!(self.deposit, NotNeeded | InWallet | OnCard | Charged)
+        use DepositState::{Applied, Charged, InWallet, NotNeeded, OnCard};
+        matches!(
+            self.deposit,
+            NotNeeded | InWallet | OnCard | Charged | Applied
+        ) && self.defaulted == 0
     }
 }
 
@@ -356,6 +366,12 @@ impl Sale {
             forfeited: 0,
             turns: BTreeSet::new(),
             staff_history: BTreeSet::new(),
+            has_consignment_rules: false,
+            consignors: Vec::new(),
+            consignor_codes: BTreeMap::new(),
+            statements: Vec::new(),
+            past_issuers: Vec::new(),
+            corrections: VecDeque::new(),
             content_bytes: 0,
         }
     }
@@ -407,6 +423,18 @@ impl Sale {
         counted(&self.bidders[1..], paddle, "paddle")
     }
 
+    pub(super) fn named_statement(&self, number: u32) -> Result<&StoredStatement, Rejection> {
+        counted(&self.statements, number, "statement")
+    }
+
+    pub(super) fn named_consignor(&self, number: u32) -> Result<&Consignor, Rejection> {
+        counted(&self.consignors, number, "consignor")
+    }
+
+    pub(super) fn consignor(&self, number: u32) -> &Consignor {
+        &self.consignors[number as usize - 1]
+    }
+
     pub(super) fn lot(&self, number: u32) -> &Lot {
         &self.lots[number as usize - 1]
     }
@@ -449,6 +477,14 @@ impl Sale {
         change(self.lot_mut(number));
         for (paddle, share) in self.lot(number).shares() {
             self.bidder_mut(paddle).used += share;
+        }
+    }
+
+    /// Changes a lot that has ended. After the sale's end, the used limits stay as they are.
+    pub(super) fn change_ended_lot(&mut self, number: u32, change: impl FnOnce(&mut Lot)) {
+        match self.is_over() {
+            true => change(self.lot_mut(number)),
+            false => self.change_lot(number, change),
         }
     }
 

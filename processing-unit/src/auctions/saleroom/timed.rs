@@ -93,6 +93,7 @@ impl Sale {
             most,
             step: self.step + 1,
             gift: 0,
+            is_revocable: false,
         };
         self.change_lot(number, |lot| {
             lot.lead = Some(lead);
@@ -117,9 +118,11 @@ impl Sale {
         let reserve = lot.reserve();
         let reaches = lead.price < reserve && reserve <= most.min(self.room(lead.paddle, lot));
         self.change_lot(number, |lot| {
-            lot.offers
-                .entry(lead.paddle)
-                .and_modify(|offer| offer.most = most);
+            lot.offers.entry(lead.paddle).and_modify(|offer| {
+                // A higher maximum confirms the bid.
+                offer.is_revocable &= most <= offer.most;
+                offer.most = most;
+            });
             if reaches {
                 lot.lead = Some(Lead {
                     price: reserve,
@@ -129,6 +132,18 @@ impl Sale {
             }
         });
         Ok(reaches)
+    }
+
+    /// Raises the price to a reserve that was lowered to within the leader's reach.
+    pub(super) fn bid_up_to_reserve(&mut self, number: u32) {
+        let lot = self.lot(number);
+        let (price, why) = (lot.reserve(), PriceReason::Reserve);
+        if let Some((lead, holder)) = lot.lead.zip(self.holder(lot))
+            && lead.price < price
+            && price <= holder.reach
+        {
+            self.change_lot(number, |lot| lot.lead = Some(Lead { price, why, ..lead }));
+        }
     }
 
     /// Withdraws a paddle's bids. The price is recomputed from the remaining bids, and never rises.

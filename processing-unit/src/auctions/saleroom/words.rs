@@ -1,8 +1,10 @@
-//! Words as searches compare them: in any case, without accents, and with typing mistakes.
+//! Compares search words regardless of case and accents, and with tolerance for typos.
 
-use super::messages::NewLot;
+use std::collections::BTreeSet;
 
-/// Of a description so much is searched, in bytes.
+use super::messages::{NewLot, label_key};
+
+/// The start of a description in which typos are tolerated, in bytes. Finding them in whole descriptions would delay bids.
 const DESCRIPTION_BYTES: usize = 500;
 /// A longer word counts by its beginning, in letters.
 const WORD_LETTERS_MAX: usize = 24;
@@ -29,8 +31,11 @@ const ACCENTS: [(&str, &str); 19] = [
     ("й", "и"),
 ];
 
-/// The words of a text, each once, with spaces between them.
-pub(super) fn folded(text: &str) -> String {
+/// The most letters that are joined with an adjacent number, as in `MS-65`.
+const PREFIX_LETTERS_MAX: usize = 4;
+
+/// A text in lower case, without accents, and with spaces in place of punctuation.
+fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for letter in text.chars().flat_map(char::to_lowercase) {
         let accented = || {
@@ -46,13 +51,19 @@ pub(super) fn folded(text: &str) -> String {
             None => plain.push(' '),
         }
     }
+    plain
+}
+
+/// The distinct words of a text, separated by spaces.
+pub(super) fn folded(text: &str) -> String {
+    let plain = plain(text);
     let mut words: Vec<&str> = plain.split_whitespace().collect();
     words.sort_unstable();
     words.dedup();
     words.join(" ")
 }
 
-/// What a lot is found by.
+/// The words of a lot that are searched with tolerance for typos.
 pub(super) fn of_lot(lot: &NewLot) -> String {
     let description = lot.description.as_deref().unwrap_or_default();
     let description = &description[..description.floor_char_boundary(DESCRIPTION_BYTES)];
@@ -61,7 +72,47 @@ pub(super) fn of_lot(lot: &NewLot) -> String {
     folded(&[&lot.label, &lot.title, category, section, description].join(" "))
 }
 
-/// A word that somebody has typed.
+/// The further words of a lot: the rest of its description, and the other spellings of its label and of codes such as `MS-65`.
+pub(super) fn more_of_lot(lot: &NewLot) -> String {
+    let text = plain(&format!(
+        "{}. {}",
+        lot.title,
+        lot.description.as_deref().unwrap_or_default()
+    ));
+    let tokens: Vec<&str> = text.split_whitespace().collect();
+    let is_digit = |letter: char| letter.is_ascii_digit();
+    let is_short = |word: &str| word.len() <= PREFIX_LETTERS_MAX && !word.contains(is_digit);
+    let mut words = BTreeSet::from([plain(&label_key(&lot.label)).replace(' ', "")]);
+    for (place, token) in tokens.iter().enumerate() {
+        words.insert((*token).to_owned());
+        let parts = token
+            .as_bytes()
+            .chunk_by(|one, next| one.is_ascii_digit() == next.is_ascii_digit());
+        words.extend(parts.map(|part| String::from_utf8_lossy(part).into_owned()));
+        if let Some(next) = tokens.get(place + 1)
+            && ((is_short(token) && next.starts_with(is_digit))
+                || (token.ends_with(is_digit) && is_short(next)))
+        {
+            words.insert(format!("{token}{next}"));
+        }
+    }
+    for word in of_lot(lot).split(' ') {
+        words.remove(word);
+    }
+    Vec::from_iter(words).join(" ")
+}
+
+/// The label that a query such as `lot 250` or `#12a` names, as [`label_key`] has it.
+pub(super) fn label_in(query: &str) -> Option<String> {
+    let query = crate::fold(query);
+    let names = ["lote", "lot", "los", "лот", "#"];
+    let rest = names.iter().find_map(|name| query.strip_prefix(name))?;
+    let rest = rest.trim_start_matches([' ', '.', '#']);
+    let is_label = rest.starts_with(|it: char| it.is_ascii_digit()) && !rest.contains(' ');
+    is_label.then(|| label_key(rest))
+}
+
+/// A word of a query.
 #[derive(Debug)]
 pub(super) struct SearchWord {
     text: String,
@@ -80,16 +131,25 @@ impl SearchWord {
         folded(text).split_whitespace().map(typed).collect()
     }
 
-    /// With how few mistakes it is among folded words, if those are forgiven.
-    pub(super) fn mistakes(&self, words: &str) -> Option<u32> {
-        let is_number = self.letters.iter().any(char::is_ascii_digit);
+    fn is_number(&self) -> bool {
+        self.letters.iter().any(char::is_ascii_digit)
+    }
+
+    /// Whether it is among folded words, without a typo.
+    pub(super) fn is_among(&self, words: &str) -> bool {
+        let is_number = self.is_number();
         // Compounds, and scripts without spaces, have words within words.
         let may_be_within = self.text.len() >= 4 && !is_number;
         let is_it = |word: &str| word == self.text || (!is_number && word.starts_with(&self.text));
-        if words.split(' ').any(is_it) || (may_be_within && words.contains(&self.text)) {
+        words.contains(&self.text) && (may_be_within || words.split(' ').any(is_it))
+    }
+
+    /// The fewest typos with which it is among folded words, if that many are tolerated.
+    pub(super) fn mistakes(&self, words: &str) -> Option<u32> {
+        if self.is_among(words) {
             return Some(0);
         }
-        let forgiven = (self.letters.len() / 4).min(2) * usize::from(!is_number);
+        let forgiven = (self.letters.len() / 4).min(2) * usize::from(!self.is_number());
         let is_long_enough =
             |word: &&str| forgiven > 0 && word.len() + forgiven >= self.letters.len();
         let distances = words.split(' ').filter(is_long_enough);

@@ -33,11 +33,15 @@ pub enum Account {
     Tax,
     /// Debts to the operator, negated: of sellers for lots that were taken back, and of payers for chargebacks.
     Owed,
+    /// The money that auction houses have received by bank transfer or at the counter, less their payouts to sellers; negated.
+    Bank,
+    /// The proceeds that auction houses owe to sellers on their payout lists.
+    Payable,
 }
 
 impl Account {
     /// Every account, for tables.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 12] = [
         Self::Available,
         Self::Held,
         Self::Clearing,
@@ -48,6 +52,8 @@ impl Account {
         Self::Fees,
         Self::Tax,
         Self::Owed,
+        Self::Bank,
+        Self::Payable,
     ];
 
     /// Its name in SQL.
@@ -64,6 +70,8 @@ impl Account {
             Self::Fees => "fees",
             Self::Tax => "tax",
             Self::Owed => "owed",
+            Self::Bank => "bank",
+            Self::Payable => "payable",
         }
     }
 

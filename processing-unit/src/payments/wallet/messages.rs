@@ -295,6 +295,12 @@ pub enum Movement {
     SaleCharged,
     /// Between the operator's accounts: the operator's share of a sale, or its reversal.
     SaleEarned,
+    /// Between the operator's accounts: the staff of a sale recorded a payment or a refund.
+    PaymentRecorded,
+    /// Between the operator's accounts: the staff of a sale paid a seller.
+    SellerPaid,
+    /// Proceeds were set off against the seller's debt for lots that were taken back.
+    DebtSetOff,
 }
 
 /// A change event of a wallet, for the log, SQL and subscribers.
@@ -423,6 +429,9 @@ pub struct WalletView {
     pub movements: u64,
     /// The most recent movements, newest first.
     pub newest: Vec<Entry>,
+    /// The user's debt for lots that were taken back. It is set off against their next proceeds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owed: Option<Money>,
 }
 
 /// A movement as the wallet's owner sees it.
@@ -543,6 +552,10 @@ pub enum SaleMoney {
 
 impl message::Notice for SaleMoney {
     fn since(&self) -> u16 {
-        LEVEL_SALEROOM
+        let is_new = |account| matches!(account, Account::Bank | Account::Payable);
+        match self {
+            Self::Book { from, to, .. } if is_new(*from) || is_new(*to) => crate::LEVEL_CONSIGNMENT,
+            _ => LEVEL_SALEROOM,
+        }
     }
 }

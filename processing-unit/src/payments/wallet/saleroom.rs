@@ -3,7 +3,7 @@
 //! ```text
 //!   HoldDeposit ─► available → held          EndDeposit ─► held → escrow, the rest → available
 //!   Collect     ─► available → escrow        Pay        ─► escrow → available
-//!   Recover     ─► available → escrow, a shortfall: owed → escrow
+//!   Recover     ─► available → escrow, a shortfall: owed → escrow; later proceeds: available → owed
 //! ```
 //!
 //! Each posting has the sale's ID in `with`.
@@ -14,6 +14,7 @@ use super::books::Account::{self, Available, Escrow, Held, Owed};
 use super::messages::{DEPOSITS_MAX, Movement, SaleMoney};
 use super::space::{Booking, WalletSpace};
 use crate::auctions::saleroom::messages::Notice;
+use crate::feature_level::LEVEL_CONSIGNMENT;
 use crate::ids::UserId;
 use crate::messages::{Context, answer};
 use crate::money::Money;
@@ -80,6 +81,9 @@ impl WalletSpace {
                     money,
                     Some(note),
                 );
+                if movement == Movement::Proceeds {
+                    self.set_off_debt(context, message, money);
+                }
             }
             SaleMoney::Recover { money, note } => {
                 let there = self
@@ -91,6 +95,10 @@ impl WalletSpace {
                     let how = (Movement::ProceedsReversed, from, Escrow);
                     self.book_for(context, message, how, money.with(minor), Some(note.clone()));
                 }
+                if there < money.minor && context.feature_level() >= LEVEL_CONSIGNMENT {
+                    let wallet = self.person(user).wallets.entry(money.currency);
+                    wallet.or_default().owed += money.minor - there;
+                }
             }
             SaleMoney::Book {
                 movement,
@@ -101,6 +109,16 @@ impl WalletSpace {
             } => {
                 self.book_for(context, message, (movement, from, to), money, Some(note));
             }
+        }
+    }
+
+    fn set_off_debt(&mut self, context: Context, message: &PartitionMessage, proceeds: Money) {
+        let wallets = &mut self.person(UserId(message.to)).wallets;
+        if let Some(wallet) = wallets.get_mut(&proceeds.currency) {
+            let repaid = wallet.owed.min(proceeds.minor);
+            wallet.owed -= repaid;
+            let how = (Movement::DebtSetOff, Available, Owed);
+            self.book_for(context, message, how, proceeds.with(repaid), None);
         }
     }
 

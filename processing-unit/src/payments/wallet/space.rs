@@ -285,6 +285,10 @@ impl WalletSpace {
             balance: wallet.balance(*currency),
             movements: wallet.movements,
             newest: wallet.entries(*currency),
+            owed: (wallet.owed > 0).then_some(Money {
+                minor: wallet.owed,
+                currency: *currency,
+            }),
         };
         let payments = person().flat_map(|person| &person.payments);
         Answer::Wallets(Wallets {

@@ -11,7 +11,7 @@ use super::exchange::Rate;
 use super::messages::{
     Balance, ENTRIES_LISTED_MAX, Entry, Movement, Payment, PaymentStage, Quoted,
 };
-use crate::common::named::Named;
+use crate::common::named::{Named, is_default};
 use crate::common::slots::{Entities, SlotState};
 use crate::ids::{HoldId, UserId};
 use crate::money::{Currency, Money};
@@ -59,6 +59,9 @@ pub(super) struct Wallet {
     pub(super) movements: u64,
     /// Oldest first.
     pub(super) newest: VecDeque<KeptEntry>,
+    /// Reversed proceeds that the balance did not cover. Since feature level 20.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) owed: i64,
 }
 
 /// A movement, in some seventy bytes.

@@ -152,9 +152,10 @@ fn a_lot_tells_each_follower_what_concerns_them_once() {
 }
 
 #[test]
-fn of_much_news_some_leaves_the_page_and_a_won_lot_always_does() {
+fn outbid_mails_are_limited_per_hour_and_a_won_lot_is_always_mailed() {
     let (mut grid, [ann, ben]) = with_accounts(TestGrid::new());
-    for number in 0..10 {
+    // The first notification of 100 lots is sent, and six more.
+    for number in 0..110 {
         let lot = lot(&mut grid, number, &[ann]);
         bid(&mut grid, lot, &[ann, ben]);
     }
@@ -163,9 +164,9 @@ fn of_much_news_some_leaves_the_page_and_a_won_lot_always_does() {
             notifications(&mut grid, ann).len(),
             kinds(&mut grid, ann).len()
         ),
-        (10, 6)
+        (50, 106)
     );
-    let auction_id = lot(&mut grid, 10, &[ann]);
+    let auction_id = lot(&mut grid, 110, &[ann]);
     bid(&mut grid, auction_id, &[ann]);
     let by = Actor::new(host(), false);
     run(

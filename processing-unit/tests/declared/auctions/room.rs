@@ -1,15 +1,17 @@
 //! A fixture with one sale and a simulated payment provider. It takes commands and queries as JSON.
 
 use grid_core::PartitionId;
-use processing_unit::Moment;
+use processing_unit::accounts::person::MailKind;
 use processing_unit::auctions::auction::Actor;
 use processing_unit::domains::{Task, read_task};
 use processing_unit::payments::payment::{self, TaskResult};
 use processing_unit::payments::wallet::Account;
+use processing_unit::{Moment, UserId};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::accounts::logins::wait;
+use crate::accounts::logins::{SESSION, enter, wait};
+use crate::accounts::profiles::{kinds, mails};
 use crate::test_grid::{TestGrid, euro, money, user};
 
 pub(crate) const SALE: Uuid = Uuid::from_u128(0x5a1e << 112);
@@ -143,11 +145,15 @@ impl Room {
         self.query(HOST, "Invoice", json!({"number": number}))
     }
 
-    pub(crate) fn end(&mut self) {
+    pub(super) fn reach_first_end(&mut self) {
         for before in [1_000, 500, 0] {
             let ms = 2 * HOUR_MS - before - self.grid.now;
             wait(&mut self.grid, ms);
         }
+    }
+
+    pub(crate) fn end(&mut self) {
+        self.reach_first_end();
         assert_eq!(self.query(1, "Head", json!({}))["stage"], "ended");
     }
 
@@ -267,6 +273,44 @@ impl Room {
             [0, 0]
         );
         assert_eq!(self.tasks(), []);
+    }
+
+    /// Registers a bidder who has a confirmed email address, and pays their deposit from their wallet.
+    pub(super) fn with_account(&mut self, who: u128, minor: i64) {
+        enter(&mut self.grid, user(who), SESSION);
+        self.with_wallet(who, minor);
+    }
+
+    /// The emails that wait to be sent to a user.
+    pub(super) fn mails(&mut self, who: u128) -> Vec<MailKind> {
+        kinds(&mut self.grid, user(who))
+    }
+
+    /// The emails that wait to be sent to consignors, with their numbers.
+    pub(super) fn consignor_mails(&mut self) -> Vec<(u32, MailKind)> {
+        let all = mails(&mut self.grid, UserId(SALE)).into_iter();
+        all.filter_map(|(_, mail)| Some((mail.consignor?, mail.kind)))
+            .collect()
+    }
+
+    /// Confirms and applies an edit of one lot.
+    pub(super) fn edit(&mut self, lot: Value) -> Result<Value, &'static str> {
+        let fields = json!({"lots": Value::Array(vec![lot]), "confirm": true});
+        let edited = self.tries(HOST, "EditLots", fields);
+        self.post();
+        edited
+    }
+
+    pub(super) fn lot_now(&mut self, lot: u32) -> Value {
+        self.query(HOST, "Lot", json!({"lot": lot}))["now"].clone()
+    }
+
+    pub(super) fn transfer(&mut self, number: u32, minor: i64) -> Value {
+        self.does(
+            HOST,
+            "RecordPayment",
+            json!({"number": number, "amount": money(minor), "method": "bank_transfer"}),
+        )
     }
 
     pub(super) fn stores(&mut self, text: &str) -> bool {

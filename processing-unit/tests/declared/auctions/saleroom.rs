@@ -6,7 +6,7 @@ use processing_unit::domains;
 use processing_unit::payments::payment::{self, DisputeState, Disputed, Gone, TaskResult};
 use processing_unit::payments::wallet::Account;
 use processing_unit::{Moment, UserId};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, HOUR_MS, MANAGER, Room, SELLER, billing, inner};
 use crate::accounts::logins::{SESSION, enter, wait};
@@ -437,6 +437,61 @@ impl Room {
         };
     }
 
+    /// A command of the office.
+    fn any_office_work(&mut self, dice: &mut Dice) {
+        let count = self.query(HOST, "Invoices", json!({}))["total"].as_u64();
+        let number = count.unwrap_or(0).saturating_sub(dice.roll(5));
+        let due = self.invoice(number as u32)["invoice"]["due"].clone();
+        let (lot, code) = (dice.roll(4) + 1, ["C1", "C2"][dice.roll(2) as usize]);
+        let some = json!(money(1 + dice.roll(9_000) as i64));
+        let payment = |amount: &Value, is_refund| json!({"number": number, "amount": amount, "method": "cash", "is_refund": is_refund});
+        let (command, fields) = match dice.roll(12) {
+            0 if due.is_object() => ("RecordPayment", payment(&due, false)),
+            0 | 1 => ("RecordPayment", payment(&some, false)),
+            2 => ("RecordPayment", payment(&some, true)),
+            3 | 4 => ("UseDeposit", json!({"number": number})),
+            5 => (
+                "Correct",
+                json!({"number": number, "billing": billing(code)}),
+            ),
+            6 => (
+                "SetExemption",
+                json!({"paddle": lot, "exemption": (code == "C1").then_some("export")}),
+            ),
+            7 => (
+                "EditLots",
+                json!({"lots": [{"label": lot.to_string(), "consignor": code}], "confirm": true}),
+            ),
+            8 => ("IssueStatements", json!({"codes": [code]})),
+            9 => (
+                "MarkSellersPaid",
+                json!({"payouts": [{"code": code, "amount": some}]}),
+            ),
+            10 => ("Offer", json!({"lot": lot})),
+            _ => (
+                "RunLot",
+                json!({"lot": lot, "act": (["hold_back", "release"][dice.roll(2) as usize])}),
+            ),
+        };
+        let _ = self.tries(HOST, command, fields);
+    }
+
+    /// Credits the invoices that wait for the staff, and sends back the recorded payments that are due.
+    fn close_the_books(&mut self) {
+        for number in 1..=self.query(HOST, "Invoices", json!({}))["total"]
+            .as_u64()
+            .expect("a count") as u32
+        {
+            if self.invoice(number)["invoice"]["state"] == "open" {
+                self.does(HOST, "Credit", json!({"number": number}));
+            }
+            let amount = self.invoice(number)["invoice"]["refund_due"].clone();
+            if amount.is_object() {
+                self.does(HOST, "RecordPayment", json!({"number": number, "amount": amount, "method": "cash", "is_refund": true}));
+            }
+        }
+    }
+
     fn any_answer(&mut self, dice: &mut Dice, is_final: bool) {
         use TaskResult::{Declined, Held, Lapsed, Left, NoFunds, Paid, Promised, WithBank};
         let mut tasks = self.tasks();
@@ -467,13 +522,25 @@ fn whatever_happens_in_whichever_order_no_money_is_left_behind() {
             json!({"every_s": 600, "one_in": 2, "most": money(20_000), "budget": money(50_000)});
         let lots = ["timed", "silent", "timed", "silent"]
             .map(|closing| json!({"closing": closing, "shipping": money(700)}));
-        let mut room = Room::new(&json!({"promoter": promoter}), &lots);
+        // Every other seed has an office at work, a lot that passes, and a deposit that may cover an invoice.
+        let has_office = seed % 2 == 1;
+        let deposit = money(if seed % 4 == 1 { 19_000 } else { 5_000 });
+        let mut room = Room::new(&json!({"promoter": promoter, "deposit": deposit}), &lots);
+        if has_office {
+            room.edit(json!({"label": "3", "reserve": money(28_000)}))
+                .expect("no bids");
+        }
         (1..=3).for_each(|who| room.grid.pay_in(user(who), 20_000 * who as i64));
         let paid_in = room.booked(Account::Cash);
         for round in 0..12 {
-            (0..if round < 2 { 45 } else { 12 }).for_each(|_| room.anything(&mut dice));
+            for _ in 0..if round < 2 { 45 } else { 12 } {
+                room.anything(&mut dice);
+                if has_office && dice.roll(if round < 2 { 3 } else { 1 }) == 0 {
+                    room.any_office_work(&mut dice);
+                }
+            }
             if round == 1 {
-                room.end();
+                room.reach_first_end();
             }
             room.grid.now = match round {
                 0 => HOUR_MS,
@@ -481,7 +548,10 @@ fn whatever_happens_in_whichever_order_no_money_is_left_behind() {
                 _ => room.grid.now + 2 * DAY_MS,
             };
         }
-        for _ in 0..16 {
+        for round in 0..16 {
+            if round == 12 {
+                room.close_the_books();
+            }
             while !room.tasks().is_empty() {
                 room.any_answer(&mut dice, true);
             }
@@ -490,6 +560,11 @@ fn whatever_happens_in_whichever_order_no_money_is_left_behind() {
         }
         println!("seed {seed}");
         room.check_settled();
+        let backing = -room.booked(Account::Cash) - room.booked(Account::Owed);
+        assert!(
+            room.booked(Account::Available) <= backing,
+            "a recorded payment has reached a wallet"
+        );
         assert_eq!(paid_in - room.booked(Account::Cash), room.cash.into());
         seen.extend(
             room.grid
@@ -499,5 +574,5 @@ fn whatever_happens_in_whichever_order_no_money_is_left_behind() {
                 .map(|(_, posted)| codec::encode(&posted.movement).expect("plain")),
         );
     }
-    assert_eq!(seen.len(), 10, "a top-up, and each movement of sales");
+    assert_eq!(seen.len(), 12, "a top-up, and each movement of sales");
 }

@@ -1,26 +1,17 @@
 //! Finds the files of a lot's pictures, by names as people have them.
 //!
-//! Names are looked for in what the folders list, so that a table, which may be a consignor's, leads to no file outside them.
+//! Names are matched with the folders' listings, so that a table, which may be a consignor's, cannot reach a file outside them.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use unicode_normalization::UnicodeNormalization;
+use sheets::catalogue::pictures::{self, ENDINGS, folded};
 
-/// Those that the grid does not read are among them, so that it says why.
-const ENDINGS: [&str; 11] = [
-    "jpg", "jpeg", "png", "webp", "heic", "heif", "avif", "gif", "tif", "tiff", "bmp",
-];
 /// The most parts of a name that are looked at, from its end.
 const FOLDERS_DEEP_MAX: usize = 8;
 
-/// What is in a folder, by [`folded`] names.
+/// A folder's entries, by [`folded`] names.
 type Listing = BTreeMap<String, PathBuf>;
-
-/// Without what differs between the systems that a name has passed through.
-fn folded(name: &str) -> String {
-    name.trim().nfc().flat_map(char::to_lowercase).collect()
-}
 
 fn list(folder: &Path) -> Listing {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
@@ -63,41 +54,9 @@ impl Folders {
     }
 }
 
-/// `Lot 012a` is `12a`.
-fn number(text: &str) -> String {
-    let text = folded(text);
-    let text = text.strip_prefix("lot").unwrap_or(&text);
-    text.trim_start_matches([' ', '_', '-', '0']).to_owned()
-}
-
-/// The pictures of a folder that are named by these lots, in their order: `12.jpg`, `12_2.jpg`, `12-3.png`, `Lot 012 (4).JPG`. Also
-/// the others.
+/// The pictures of a folder that are named after each of these lots, and the other pictures.
 pub(super) fn by_number(folder: &Path, labels: &[&str]) -> (Vec<Vec<PathBuf>>, Vec<PathBuf>) {
-    let places = labels.iter().map(|label| number(label)).zip(0_usize..);
-    let places: BTreeMap<String, usize> = places.collect();
-    let (mut found, mut others) = (Vec::new(), Vec::new());
-    for (name, path) in list(folder) {
-        let parts = name.rsplit_once('.');
-        let Some((stem, _)) = parts.filter(|(_, ending)| ENDINGS.contains(ending)) else {
-            continue;
-        };
-        let counted = || {
-            let counted = stem.trim_end_matches(')');
-            let (lot, count) = counted.rsplit_once(['_', '-', '.', ' ', '('])?;
-            Some((*places.get(&number(lot))?, count.parse::<u32>().ok()?))
-        };
-        let whole = places.get(&number(stem)).map(|place| (*place, 0));
-        match whole.or_else(counted) {
-            Some(order) => found.push((order, path)),
-            None => others.push(path),
-        }
-    }
-    found.sort();
-    let mut of_lots = vec![Vec::new(); labels.len()];
-    for ((place, _), path) in found {
-        of_lots[place].push(path);
-    }
-    (of_lots, others)
+    pictures::by_number(list(folder), labels)
 }
 
 #[cfg(test)]
@@ -154,5 +113,10 @@ mod tests {
         let expected = [&twelve[..], &rest[..1], &rest[1..2], &[]].map(paths);
         assert_eq!(found, expected);
         assert_eq!(others, paths(&["120.jpg"]));
+
+        let names = ["0_1.png", "1 1.png", "Lot 11.png"];
+        let folder = folder_with(&names);
+        let expected = names.map(|name| vec![folder.path().join(name)]);
+        assert_eq!(by_number(folder.path(), &["0", "1", "11"]).0, expected);
     }
 }

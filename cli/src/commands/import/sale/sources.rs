@@ -1,12 +1,13 @@
-//! Where the pictures of a table's lots are, and what becomes of each.
+//! Finds and uploads the pictures of a table's lots.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use pictures::{FILE_BYTES_MAX, Unfit};
-use processing_unit::auctions::saleroom::{NewLot, PICTURES_MAX};
+use processing_unit::auctions::saleroom::{LotEdit, PICTURES_MAX};
 use serde::Serialize;
+use sheets::catalogue::pictures::{files_in, is_address};
 
 use super::SaleArgs;
 use super::download::Downloader;
@@ -40,34 +41,6 @@ pub(super) struct PictureSources {
     pub(super) left_out: Vec<SkippedPicture>,
 }
 
-fn is_address(name: &str) -> bool {
-    let scheme = name
-        .split_once("://")
-        .map(|(scheme, _)| scheme.to_lowercase());
-    matches!(scheme.as_deref(), Some("http" | "https"))
-}
-
-/// Each name of a cell, with its file. A comma may be part of a name too.
-fn files_in<'a>(cell: &'a str, folders: &mut Folders) -> Vec<(&'a str, Option<PathBuf>)> {
-    let mut files = Vec::new();
-    for part in cell.split([';', '|', '\n']).map(str::trim) {
-        match folders
-            .find(part)
-            .filter(|path| path.to_string_lossy().contains(','))
-        {
-            Some(path) => files.push((part, Some(path))),
-            None => {
-                let names = part
-                    .split(',')
-                    .map(str::trim)
-                    .filter(|name| !name.is_empty());
-                files.extend(names.map(|name| (name, folders.find(name))));
-            }
-        }
-    }
-    files
-}
-
 impl PictureSource {
     fn name(&self) -> String {
         match self {
@@ -91,7 +64,7 @@ impl PictureSource {
 }
 
 impl PictureSources {
-    /// Looks for them; adds to `notes` what people should know.
+    /// Finds the pictures, and adds remarks for the user to `notes`.
     pub(super) fn find(
         (table, lots): (&Path, &[Lot]),
         args: &SaleArgs,
@@ -125,7 +98,7 @@ impl PictureSources {
                     true if args.fetch_pictures => own.push(PictureSource::Address(cell.clone())),
                     true => addresses += 1,
                     false => {
-                        for (name, file) in files_in(cell, &mut folders) {
+                        for (name, file) in files_in(cell, |name| folders.find(name)) {
                             let reason = "there is no such file beside the table or in --pictures";
                             match file {
                                 Some(path) => own.push(PictureSource::File(path)),
@@ -168,12 +141,12 @@ impl PictureSources {
         self.all.len()
     }
 
-    /// Gives them to the house and their ids to the lots. Returns how many the house did not have.
+    /// Uploads the pictures, and sets their IDs in the lots. Returns how many were new.
     pub(super) async fn send(
         &mut self,
         api: &Api,
         output: Output,
-        lots: &mut [NewLot],
+        lots: &mut [LotEdit],
     ) -> anyhow::Result<usize> {
         let is_fetched =
             |(_, source): &(usize, PictureSource)| matches!(source, PictureSource::Address(_));
@@ -200,9 +173,12 @@ impl PictureSources {
             let lot = &mut lots[*place];
             new += usize::from(matches!(sent, UploadOutcome::New(_)));
             match sent {
-                UploadOutcome::New(id) | UploadOutcome::Known(id) if lot.pictures.contains(&id) => {
+                UploadOutcome::New(id) | UploadOutcome::Known(id) => {
+                    let pictures = lot.pictures.get_or_insert_default();
+                    if !pictures.contains(&id) {
+                        pictures.push(id);
+                    }
                 }
-                UploadOutcome::New(id) | UploadOutcome::Known(id) => lot.pictures.push(id),
                 UploadOutcome::Unfit(reason) => self.left_out.push(SkippedPicture {
                     lot: lot.label.clone(),
                     picture: source.name(),

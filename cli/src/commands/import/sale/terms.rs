@@ -1,19 +1,19 @@
-//! The terms of a new sale, from the command line.
+//! The terms of a sale, from the command line.
 
 use clap::Args;
 use jiff::SignedDuration;
-use processing_unit::auctions::saleroom::{Percent, PremiumTier, TaxRule};
+use processing_unit::auctions::saleroom::{FinePercent, PremiumTier, TaxRate, TaxRule};
 use processing_unit::{Currency, Money};
 use serde_json::{Value, json};
+use sheets::catalogue::sale::{moment, percent, tax_rate, tax_rule};
 
 use crate::amount;
 use crate::failure::Failure;
 use crate::import::lots::Hours;
-use crate::import::sale_lots::{moment, percent, tax_rule};
 
-/// The terms of a new sale. Omitted terms take their defaults.
+/// The terms of a sale. Omitted terms take their defaults, or stay as they are.
 #[derive(Debug, Args)]
-#[command(next_help_heading = "Terms of a new sale")]
+#[command(next_help_heading = "Terms of the sale")]
 #[group(requires = "sale", conflicts_with = "sale_id", multiple = true)]
 pub(super) struct TermsArgs {
     /// Name of the invoice issuer
@@ -31,15 +31,39 @@ pub(super) struct TermsArgs {
     /// Buyer's premium. Repeat it for tiers: 20@10000 applies 20 % to the part of a price from 10000 up
     #[arg(long, value_name = "PERCENT[@FROM]")]
     premium: Vec<String>,
-    /// Commission that sellers pay to the auction house
-    #[arg(long, value_name = "PERCENT", value_parser = percent)]
-    commission: Option<Percent>,
+    /// Fixed amount for each lot, added to the buyer's premium
+    #[arg(long, value_name = "AMOUNT")]
+    fee: Option<String>,
+    /// Commission that sellers pay to the auction house. Repeat it for tiers, like --premium
+    #[arg(long, value_name = "PERCENT[@FROM]")]
+    commission: Vec<String>,
+    /// Minimum commission for each sold lot
+    #[arg(long, value_name = "AMOUNT")]
+    commission_minimum: Option<String>,
     /// Tax rate on the commission, and on lots that specify none
     #[arg(long, value_name = "PERCENT", value_parser = percent)]
-    tax: Option<Percent>,
+    tax: Option<FinePercent>,
     /// Tax rule for lots that specify none: premium_only, standard, margin or included [default: premium_only]
     #[arg(long, value_name = "RULE", value_parser = tax_rule)]
     tax_rule: Option<TaxRule>,
+    /// Separate tax on hammer prices, such as 5 or "20 included"
+    #[arg(long, value_name = "RATE", value_parser = tax_rate)]
+    hammer_tax: Option<TaxRate>,
+    /// Separate tax on the premium, the fee and shipping
+    #[arg(long, value_name = "RATE", value_parser = tax_rate)]
+    premium_tax: Option<TaxRate>,
+    /// Separate tax on the commission
+    #[arg(long, value_name = "RATE", value_parser = tax_rate)]
+    commission_tax: Option<TaxRate>,
+    /// Party that remits the tax on hammer prices [default: seller]
+    #[arg(long, value_name = "PARTY", value_parser = ["seller", "house"])]
+    hammer_tax_owed_by: Option<String>,
+    /// IBAN or account number for bank transfers. The issuer is its holder
+    #[arg(long, value_name = "NUMBER", requires = "issuer")]
+    bank_account: Option<String>,
+    /// BIC, sort code or routing number of that account
+    #[arg(long, value_name = "CODE", requires = "bank_account")]
+    bank_code: Option<String>,
     /// Deposit that a bidder pays to get a paddle
     #[arg(long, value_name = "AMOUNT")]
     deposit: Option<String>,
@@ -52,16 +76,16 @@ pub(super) struct TermsArgs {
 }
 
 impl TermsArgs {
-    /// Whether there is what every sale needs.
+    /// Whether the terms that a new sale needs are given.
     pub(super) const fn are_given(&self) -> bool {
         self.issuer.is_some()
     }
 
-    /// As `create_sale` takes them. `pace` is none where the command line does not say it.
+    /// The given terms, as `create_sale` takes them.
     pub(super) fn terms(
         &self,
         (title, currency): (&str, Currency),
-        hours: Hours,
+        hours: Option<Hours>,
         pace: Option<SignedDuration>,
     ) -> Result<Value, Failure> {
         let money = |option: &str, text: &str| match amount::typed(text, currency) {
@@ -75,28 +99,68 @@ impl TermsArgs {
             let seconds = span.map(|span| u32::try_from(span.as_secs())).transpose();
             seconds.map_err(|_| Failure::Usage(format!("{option} is a time such as 30s or 2m")))
         };
-        let tier = |text: &String| {
-            let (share, from) = text.split_once('@').unwrap_or((text, "0"));
-            let share = percent(share).map_err(|why| Failure::Usage(format!("--premium: {why}")));
-            Ok(PremiumTier {
-                from: money("--premium from", from)?,
-                percent: share?,
-            })
+        let tiers = |option: &str, texts: &[String]| {
+            let tier = |text: &String| {
+                let (share, from) = text.split_once('@').unwrap_or((text, "0"));
+                Ok(PremiumTier {
+                    from: money(&format!("{option} from"), from)?,
+                    percent: percent(share)
+                        .map_err(|why| Failure::Usage(format!("{option}: {why}")))?,
+                })
+            };
+            let tiers: Result<Vec<_>, Failure> = texts.iter().map(tier).collect();
+            tiers.map(|tiers| Some(tiers).filter(|tiers| !tiers.is_empty()))
         };
-        let premium: Result<Vec<_>, Failure> = self.premium.iter().map(tier).collect();
+        // A sale has either a flat commission or tiers, so each replaces the other.
+        let (commission, commission_tiers) =
+            match tiers("--commission", &self.commission)?.as_deref() {
+                None => (None, None),
+                Some([flat]) if flat.from.minor == 0 => (Some(flat.percent), Some(Vec::new())),
+                Some(tiers) => (Some(FinePercent::default()), Some(tiers.to_vec())),
+            };
+        let opens_at = hours
+            .map(|hours| hours.start)
+            .filter(|start| *start > jiff::Timestamp::now());
+        let holder = self.bank_account.as_ref().and(self.issuer.as_ref());
         let mut terms = json!({
             "title": title, "currency": currency.code(), "place": self.place,
-            "opens_at": (hours.start > jiff::Timestamp::now()).then(|| moment(hours.start)),
-            "first_end": moment(hours.end), "pace_s": seconds("--pace", pace)?,
-            "extension_s": seconds("--extension", self.extension)?,
-            "premium": premium?, "commission": self.commission, "tax": self.tax,
-            "tax_rule": self.tax_rule, "deposit": optional("--deposit", &self.deposit)?,
-            "limit": optional("--limit", &self.limit)?,
+            "opens_at": opens_at.map(moment), "first_end": hours.map(|hours| moment(hours.end)),
+            "pace_s": seconds("--pace", pace)?, "extension_s": seconds("--extension", self.extension)?,
+            "premium": tiers("--premium", &self.premium)?, "fee": optional("--fee", &self.fee)?,
+            "commission": commission, "commission_tiers": commission_tiers,
+            "commission_minimum": optional("--commission-minimum", &self.commission_minimum)?,
+            "tax": self.tax, "tax_rule": self.tax_rule,
+            "taxes": {
+                "hammer": self.hammer_tax, "premium": self.premium_tax, "commission": self.commission_tax,
+                "hammer_owed_by": self.hammer_tax_owed_by,
+            },
+            "deposit": optional("--deposit", &self.deposit)?, "limit": optional("--limit", &self.limit)?,
             "issuer": {"name": self.issuer, "address": self.issuer_address, "tax_id": self.issuer_tax_id},
+            "bank": {"holder": holder, "number": self.bank_account, "bank_code": self.bank_code},
         });
-        if let Some(fields) = terms.as_object_mut() {
-            fields.retain(|_, value| !value.is_null());
-        }
+        remove_nulls(&mut terms);
         Ok(terms)
+    }
+}
+
+fn remove_nulls(value: &mut Value) {
+    if let Some(fields) = value.as_object_mut() {
+        fields.values_mut().for_each(remove_nulls);
+        fields.retain(|_, value| !value.is_null() && *value != json!({}));
+    }
+}
+
+/// Sets the given terms in a sale's terms. The parts of the issuer and of the taxes that are not given stay.
+pub(super) fn merge(terms: &mut Value, given: &Value) {
+    for (name, value) in given.as_object().into_iter().flatten() {
+        match value
+            .as_object()
+            .filter(|_| name == "issuer" || name == "taxes")
+        {
+            Some(parts) => parts
+                .iter()
+                .for_each(|(part, value)| terms[name][part] = value.clone()),
+            None => terms[name] = value.clone(),
+        }
     }
 }

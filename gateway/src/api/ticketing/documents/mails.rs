@@ -11,12 +11,10 @@ use axum::routing::post;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use grid::Read;
-use jiff::tz::TimeZone;
 use processing_unit::accounts::person::{self, AccountPart, Mail, MailKind, Mute, Subject};
-use processing_unit::auctions::saleroom::{self, InvoiceQuery, OwnSaleQuery, QueryKind};
 use processing_unit::domains::{self, Command};
 use processing_unit::ticketing::{box_office, order};
-use processing_unit::{LEVEL_TERMS, Moment, Money, Named, UserId};
+use processing_unit::{LEVEL_TERMS, Moment, Named, UserId};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tickets::{CALENDAR, Issuer, Language, PAGE, PrintedTicket, TicketSigner};
@@ -25,10 +23,11 @@ use uuid::Uuid;
 use super::files::{self, KnownEvent, Reader};
 use crate::api::accounts::gifts;
 use crate::api::accounts::store;
+use crate::api::auctions::mails::{add_of_sale, page_of_lots};
 use crate::api::ticketing;
 use crate::calls::{self, Operation};
 use crate::connection::http::{Problem, ok};
-use crate::convert;
+use crate::convert::{money_text as money, zoned_text as zoned};
 use crate::failure::Failure;
 use crate::people::{ReturnLink, guest_access, profile};
 use crate::shared::Shared;
@@ -63,6 +62,8 @@ pub(crate) async fn content(
         // An email with a code may go to an unconfirmed address, so it has no links that give access.
         kind if kind.has_code() => return Ok((json!({}), Vec::new())),
         MailKind::GiftOffered => gift_link(shared, user, mail.about.unwrap_or_default()).await?,
+        // A consignor without an account has no pages.
+        _ if mail.consignor.is_some() => json!({"pages": {}}),
         _ => json!({"pages": own_pages(shared, user, mail).await?}),
     };
     facts["title"] = mail.title.clone().into();
@@ -129,56 +130,6 @@ async fn seat_names(
         .collect())
 }
 
-/// Adds an auction invoice's reference and due date, or the deadline of a second-chance offer.
-async fn add_of_sale(
-    shared: &Shared,
-    user: UserId,
-    mail: &Mail,
-    facts: &mut Value,
-) -> Result<(), Failure> {
-    let sale_id = mail.about.unwrap_or_default();
-    let wanted = match (mail.invoice, mail.kind) {
-        (Some(number), _) => QueryKind::Invoice(InvoiceQuery { sale_id, number }),
-        (None, MailKind::SecondOffer) => QueryKind::Own(OwnSaleQuery { sale_id }),
-        _ => return Ok(()),
-    };
-    let by = calls::on_own_behalf(user);
-    let question = saleroom::Query { by, wanted }.into();
-    let asked = calls::answer(&shared.grid, sale_id, question, Read::Linearizable);
-    let until = match asked.await?.0 {
-        domains::Answer::Saleroom(saleroom::Answer::Invoice(page)) => {
-            let invoice = page.invoice;
-            facts["invoice"] = json!({"reference": invoice.reference, "reason": invoice.reason});
-            invoice.due_at
-        }
-        domains::Answer::Saleroom(saleroom::Answer::Own(own)) => {
-            let mut lots = own.lots.iter();
-            let offered = lots.find(|one| Some(one.lot.now.lot) == mail.lot);
-            offered.and_then(|one| one.offered_until)
-        }
-        _ => {
-            return Err(Failure::unexpected(
-                "a bidder's part in a sale was asked for",
-            ));
-        }
-    };
-    let zone = shared.house.time_zone();
-    facts["until"] = until.map(|at| zoned(at, &zone)).into();
-    Ok(())
-}
-
-/// The page for an email about a sale or an auction. These links never log in, because invoices get forwarded.
-fn page_of_lots(id: Uuid, mail: &Mail) -> String {
-    match (mail.kind, mail.invoice, mail.lot) {
-        (MailKind::SecondOffer, ..) => "/bids".to_owned(),
-        (MailKind::ProceedsPaid, ..) => format!("/selling/{id}"),
-        (MailKind::NothingWon, ..) => format!("/catalogue/{id}"),
-        (_, Some(number), _) => format!("/invoice/{id}?number={number}"),
-        (_, None, Some(lot)) => format!("/catalogue/{id}?lot={lot}"),
-        (_, None, None) => format!("/auction/{id}"),
-    }
-}
-
 /// The magic link that is equivalent to a handle's login code, if it has one.
 async fn login_link(shared: &Shared, handle: Uuid) -> Result<Value, Failure> {
     let code = store::handle(&shared.grid, handle).await?.code;
@@ -230,17 +181,6 @@ async fn own_pages(shared: &Shared, user: UserId, mail: &Mail) -> Result<Value, 
         "about": about,
         "stop": stop,
     }))
-}
-
-fn zoned(at: Moment, zone: &TimeZone) -> String {
-    let at_ms = i64::try_from(at.0.as_millis()).unwrap_or(i64::MAX);
-    let at = jiff::Timestamp::from_millisecond(at_ms).unwrap_or_default();
-    at.to_zoned(zone.clone()).to_string()
-}
-
-fn money(money: Money) -> String {
-    let money = convert::money(money.minor, money.currency);
-    format!("{} {}", money.amount, money.currency)
 }
 
 fn event_fields(house: &Issuer, event: &KnownEvent) -> Value {

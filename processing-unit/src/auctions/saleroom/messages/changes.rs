@@ -1,9 +1,11 @@
-//! What streams, SQL and the audit trail are told of sales.
+//! The change events of sales, for streams, SQL and the audit trail.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::consignors::{SellerPayout, Statement};
+use super::corrections::Correction;
 use super::terms::{NewLot, SaleTerms};
 use super::views::{
     Invoice, LotEvent, LotNow, Paddle, PromoterDraw, Promotion, SaleStage, Settlement,
@@ -12,12 +14,12 @@ use crate::domain::message::{self, ChangeKind, RecordKey};
 use crate::ids::UserId;
 use crate::money::Money;
 
-/// By which a sale is watched.
+/// The topic of a sale's subscribers.
 pub const TOPIC: &str = "saleroom";
 
 /// A change event of a sale. None contains a maximum, an unmet reserve or a buyer's name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Change {
     Set(Box<SaleSet>),
     Changed(SaleChanged),
@@ -29,6 +31,9 @@ pub enum Change {
     Invoice(Box<Invoice>),
     Settled(Settlement),
     Own(OwnSaleChanged),
+    Corrected(Correction),
+    Statement(Box<Statement>),
+    Payout(SellerPayout),
 }
 
 /// A sale with all its terms.
@@ -68,8 +73,11 @@ pub struct LotListed {
     pub sale_id: Uuid,
     /// The lot's number in the sale, from 1; not its catalogue label.
     pub lot: u32,
-    /// The catalogue entry, with the seller and without the reserve.
+    /// The catalogue entry, with the seller, and without the reserve and the consignor's code.
     pub about: NewLot,
+    /// The consignor's number in the sale.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consignor: Option<u32>,
 }
 
 /// The bidding status of a lot.
@@ -120,19 +128,22 @@ impl message::ChangeEvent for Change {
             Self::Invoice(change) => ChangeKind::logged("invoice_changed", change.sale_id),
             Self::Settled(change) => ChangeKind::logged("lot_settled", change.sale_id),
             Self::Own(change) => ChangeKind::personal("own_sale_changed", change.user),
+            Self::Corrected(change) => ChangeKind::logged("sale_corrected", change.sale_id),
+            Self::Statement(change) => ChangeKind::logged("statement_issued", change.sale_id),
+            Self::Payout(change) => ChangeKind::logged("seller_paid", change.sale_id),
         }
     }
 }
 
-/// Makes records of a sale: their kind, their part, and the facts that say how one stands.
+/// Declares a sale's records: each one's kind, its part of the key, and the change events that replace it.
 macro_rules! records {
-    ($($Record:ident $kind:literal |$it:ident| $part:expr, { $($fact:pat => $after:expr,)* })*) => {$(
+    ($($Record:ident $kind:literal |$it:ident| $part:expr, { $($event:pat => $after:expr,)* })*) => {$(
         impl message::Record for $Record {
             type Change = Change;
 
             fn after(change: &Change) -> Option<Self> {
                 match change {
-                    $($fact => Some($after),)*
+                    $($event => Some($after),)*
                     _ => None,
                 }
             }
@@ -146,13 +157,15 @@ macro_rules! records {
 }
 
 records! {
-    SaleSet "sale" |sale| "", { Change::Set(fact) => (**fact).clone(), }
-    LotListed "lot" |listed| listed.lot, { Change::Listed(fact) => (**fact).clone(), }
-    LotStatus "lot_now" |stands| stands.now.lot, {
-        Change::Opened(fact) => *fact,
+    SaleSet "sale" |sale| "", { Change::Set(event) => (**event).clone(), }
+    LotListed "lot" |listed| listed.lot, { Change::Listed(event) => (**event).clone(), }
+    LotStatus "lot_now" |status| status.now.lot, {
+        Change::Opened(event) => *event,
         Change::Step(LotStep { sale_id, now, .. }) => Self { sale_id: *sale_id, now: *now },
     }
-    Paddle "paddle" |paddle| paddle.paddle, { Change::Paddle(fact) => *fact, }
-    Invoice "invoice" |invoice| invoice.number, { Change::Invoice(fact) => (**fact).clone(), }
-    Settlement "settlement" |settled| settled.lot, { Change::Settled(fact) => *fact, }
+    Paddle "paddle" |paddle| paddle.paddle, { Change::Paddle(event) => *event, }
+    Invoice "invoice" |invoice| invoice.number, { Change::Invoice(event) => (**event).clone(), }
+    Settlement "settlement" |settled| settled.lot, { Change::Settled(event) => *event, }
+    Statement "statement" |statement| statement.number, { Change::Statement(event) => (**event).clone(), }
+    SellerPayout "payout" |paid| format!("{}/{}", paid.consignor, paid.number), { Change::Payout(event) => *event, }
 }

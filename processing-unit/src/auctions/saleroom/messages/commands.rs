@@ -4,12 +4,19 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::terms::{Handover, NewLot, Party, PayWith, Percent, SaleTerms, usual};
+use super::consignors::{
+    ConsignorNumbers, IssueStatements, MarkSellersPaid, SetConsignors, StatementsIssued,
+};
+use super::corrections::{OfferLot, PostponeSale};
+use super::lot_edits::{EditLots, LotsEdited};
+use super::payments::{RecordPayment, SetDueDate, SetExemption, UseDeposit};
+use super::percent::FinePercent;
+use super::terms::{Handover, NewLot, Party, PayWith, SaleTerms, usual};
 use super::views::{InvoiceState, LotNow, Paddle, SaleHead};
 use crate::auctions::reputation::messages::ReputationCounts;
 use crate::common::named::is_default;
 use crate::domain::message::{self, commands, rejections};
-use crate::feature_level::LEVEL_SALEROOM;
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_SALEROOM};
 use crate::ids::{AuctionId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -35,7 +42,7 @@ pub struct SetSale {
     pub terms: Box<SaleTerms>,
 }
 
-/// Add or change lots. If one lot is invalid, none is applied.
+/// Add lots, or replace all fields of existing ones; `edit_lots` changes single fields. If one lot is invalid, none is applied.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetLots {
@@ -105,6 +112,13 @@ pub struct RegisterToBid {
     /// Whether the promoter may double the bidder's bids on silent lots.
     #[serde(default, skip_serializing_if = "is_default")]
     pub agrees_to_promoter: bool,
+    /// The email address at which the staff can reach the bidder. A caller who has no address yet also gets their
+    /// notifications there, and a code to confirm it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mail: Option<String>,
+    /// The phone number at which the staff can reach the bidder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub phone: Option<String>,
 }
 
 /// A [`RegisterToBid`] with the reputation that the gateway has looked up. It has no schema, because clients must not set that.
@@ -185,7 +199,8 @@ pub struct PayInvoice {
     pub pay_with: PayWith,
 }
 
-/// Replace an open invoice: a credit note cancels it, and a new invoice is issued with the same due date.
+/// Replace an invoice: a credit note cancels it, and a new invoice with the current issuer takes over its due date and its
+/// payments. Only the staff can replace a paid invoice, and its amounts stay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CorrectInvoice {
@@ -233,7 +248,7 @@ pub struct NoteInvoice {
     pub is_disputed: bool,
 }
 
-/// Answer a second-chance offer: buy an unpaid lot at the caller's own bid, or decline so that it goes to the next bidder.
+/// Accept or decline the offer of an unpaid lot at the caller's own bid, or of a passed lot at the auction house's price.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AnswerSecondOffer {
@@ -256,7 +271,7 @@ pub struct InvoiceAuction {
     pub issuer: Party,
     /// The tax rate that the price includes.
     #[serde(default)]
-    pub tax: Percent,
+    pub tax: FinePercent,
     /// The time until the invoice is due, in seconds.
     #[serde(default = "usual::<604_800>")]
     pub pay_s: u32,
@@ -293,14 +308,25 @@ commands! {
         Correct(CorrectInvoice),
         Credit(CreditInvoice),
         Note(NoteInvoice),
- Review(ReviewCharge),
+        Review(ReviewCharge),
         AnswerOffer(AnswerSecondOffer),
         InvoiceAuction(InvoiceAuction),
+        EditLots(EditLots),
+        Postpone(PostponeSale),
+        Offer(OfferLot),
+        RecordPayment(RecordPayment),
+        UseDeposit(UseDeposit),
+        SetDueDate(SetDueDate),
+        SetExemption(SetExemption),
+        SetConsignors(SetConsignors),
+        IssueStatements(IssueStatements),
+        MarkSellersPaid(MarkSellersPaid),
     }
 }
 
 impl Command {
-    /// Whether only the sale's staff may send it. They may also withdraw other bidders' bids and correct their invoices.
+    /// Whether only the sale's staff may send it. They may also withdraw other bidders' bids, correct their invoices and use
+    /// their deposits.
     pub(crate) const fn is_for_staff(&self) -> bool {
         use Command::{Cancel, Credit, Note, Publish, RunLot, SetLimit, SetLots, SetSale};
 
@@ -314,6 +340,15 @@ impl Command {
                 | SetLimit(_)
                 | Credit(_)
                 | Note(_)
+                | Self::EditLots(_)
+                | Self::Postpone(_)
+                | Self::Offer(_)
+                | Self::RecordPayment(_)
+                | Self::SetDueDate(_)
+                | Self::SetExemption(_)
+                | Self::SetConsignors(_)
+                | Self::IssueStatements(_)
+                | Self::MarkSellersPaid(_)
         )
     }
 }
@@ -336,6 +371,16 @@ impl message::Command for Command {
             | Self::Credit(CreditInvoice { sale_id, .. })
             | Self::Review(ReviewCharge { sale_id, .. })
             | Self::Note(NoteInvoice { sale_id, .. })
+            | Self::EditLots(EditLots { sale_id, .. })
+            | Self::Postpone(PostponeSale { sale_id, .. })
+            | Self::Offer(OfferLot { sale_id, .. })
+            | Self::RecordPayment(RecordPayment { sale_id, .. })
+            | Self::UseDeposit(UseDeposit { sale_id, .. })
+            | Self::SetDueDate(SetDueDate { sale_id, .. })
+            | Self::SetExemption(SetExemption { sale_id, .. })
+            | Self::SetConsignors(SetConsignors { sale_id, .. })
+            | Self::IssueStatements(IssueStatements { sale_id, .. })
+            | Self::MarkSellersPaid(MarkSellersPaid { sale_id, .. })
             | Self::AnswerOffer(AnswerSecondOffer { sale_id, .. }) => *sale_id,
             Self::Enrol(enrol) => enrol.sent.sale_id,
             Self::InvoiceAuction(request) => request.auction_id.0,
@@ -343,16 +388,44 @@ impl message::Command for Command {
     }
 
     fn since(&self) -> u16 {
-        LEVEL_SALEROOM
+        let is_newer = match self {
+            Self::Create(Create { terms, .. }) | Self::SetSale(SetSale { terms, .. }) => {
+                terms.needs_consignment_level()
+            }
+            Self::SetLots(set) => set.lots.iter().any(NewLot::needs_consignment_level),
+            Self::Enrol(Enrol { sent, .. }) => sent.mail.is_some() || sent.phone.is_some(),
+            Self::InvoiceAuction(request) => request.tax.has_third_decimal(),
+            Self::Publish(_)
+            | Self::Cancel(_)
+            | Self::RunLot(_)
+            | Self::SetLimit(_)
+            | Self::Bid(_)
+            | Self::WithdrawBid(_)
+            | Self::Watch(_)
+            | Self::Pay(_)
+            | Self::Correct(_)
+            | Self::Credit(_)
+            | Self::Note(_)
+            | Self::Review(_)
+            | Self::AnswerOffer(_) => false,
+            _ => true,
+        };
+        match is_newer {
+            true => LEVEL_CONSIGNMENT,
+            false => LEVEL_SALEROOM,
+        }
     }
 
     fn adds(&self) -> bool {
         match self {
             Self::Watch(watch) => !watch.stop,
+            Self::EditLots(edit) => !edit.dry_run,
             Self::Create(_)
             | Self::SetLots(_)
             | Self::Enrol(_)
             | Self::Bid(_)
+            | Self::SetConsignors(_)
+            | Self::SetExemption(_)
             | Self::Correct(_) => true,
             Self::SetSale(_)
             | Self::InvoiceAuction(_)
@@ -365,6 +438,13 @@ impl message::Command for Command {
             | Self::Credit(_)
             | Self::Note(_)
             | Self::Review(_)
+            | Self::Postpone(_)
+            | Self::Offer(_)
+            | Self::RecordPayment(_)
+            | Self::UseDeposit(_)
+            | Self::SetDueDate(_)
+            | Self::IssueStatements(_)
+            | Self::MarkSellersPaid(_)
             | Self::AnswerOffer(_) => false,
         }
     }
@@ -372,7 +452,7 @@ impl message::Command for Command {
 
 /// The reply to a [`Command`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Done {
     Sale(Box<SaleHead>),
     Lots(LotsSet),
@@ -380,6 +460,9 @@ pub enum Done {
     Paddle(Paddle),
     Bid(LotBidTaken),
     Invoice(InvoiceStatus),
+    Edited(LotsEdited),
+    Consignors(ConsignorNumbers),
+    Statements(StatementsIssued),
 }
 
 /// The result of adding or changing lots.
@@ -473,4 +556,10 @@ rejections! {
     /// The invoice is already paid or credited.
     #[error("the invoice is not open")]
     InvoiceNotOpen {} => "invoice_not_open",
+    /// An edit would change lots that have bids.
+    #[error("lots with bids would change: check the edit with dry_run, then repeat it with confirm")]
+    ConfirmationNeeded {
+        /// The labels of those lots.
+        labels: Vec<String>,
+    } => "confirmation_needed",
 }

@@ -2,16 +2,30 @@
 
 mod changes;
 mod commands;
+mod consignors;
+mod corrections;
+mod invoice_pages;
+mod lot_edits;
 mod notices;
+mod payments;
+mod percent;
 mod queries;
 mod search;
+mod tax;
 mod terms;
 mod views;
 
 pub use changes::*;
 pub use commands::*;
+pub use consignors::*;
+pub use corrections::*;
+pub use invoice_pages::*;
+pub use lot_edits::*;
 pub use notices::*;
+pub use payments::*;
+pub use percent::*;
 pub use queries::*;
 pub use search::*;
+pub use tax::*;
 pub use terms::*;
 pub use views::*;

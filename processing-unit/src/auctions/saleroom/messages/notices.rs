@@ -1,4 +1,4 @@
-//! What a sale is written. What it writes to wallets is [`SaleMoney`](crate::payments::wallet::SaleMoney).
+//! The cross-partition messages to a sale. Its messages to wallets are [`SaleMoney`](crate::payments::wallet::SaleMoney).
 
 use serde::{Deserialize, Serialize};
 
@@ -6,25 +6,25 @@ use crate::domain::message;
 use crate::feature_level::LEVEL_SALEROOM;
 use crate::money::Money;
 
-/// A letter.
+/// A cross-partition message about a sale.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Notice {
-    /// A wallet says whether it holds the deposit.
+    /// A wallet reports whether it holds the deposit.
     DepositHeld {
-        /// Whether there was enough.
+        /// Whether the balance was sufficient.
         is_there: bool,
     },
-    /// A wallet says whether it has paid an invoice.
+    /// A wallet reports whether it has paid an invoice.
     Collected {
-        /// Which.
+        /// The invoice's number.
         number: u32,
-        /// What it has paid, if there was enough.
+        /// The amount paid, if the balance was sufficient.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         money: Option<Money>,
-        /// Whether it holds the deposit no more.
+        /// Whether the wallet has released the deposit.
         used_deposit: bool,
     },
-    /// A sale has a person's slot tell them to look.
+    /// Makes a user's slot emit `own_sale_changed`.
     Changed {},
 }
 

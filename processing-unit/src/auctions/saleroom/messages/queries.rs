@@ -4,6 +4,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::consignors::{
+    ConsignorLine, ConsignorsQuery, SaleConsignors, StatementPage, StatementQuery,
+};
+use super::corrections::{CorrectionsQuery, SaleCorrections};
+use super::invoice_pages::{Contact, InvoicePage, InvoiceQuery, InvoicesQuery, SaleInvoices};
 use super::search::{FindLots, FoundLots, LookFrom, LotGroup};
 use super::terms::{Closing, Handover, NewLot, Party};
 use super::views::{
@@ -32,6 +37,9 @@ queries! {
     Paddles(PaddlesQuery),
     Invoices(InvoicesQuery),
     Account(SaleAccountQuery),
+    Consignors(ConsignorsQuery),
+    Statement(StatementQuery),
+    Corrections(CorrectionsQuery),
     ;
     /// The public view of a published sale.
     Head { sale_id: Uuid },
@@ -41,6 +49,12 @@ queries! {
     OwnSales {},
     /// One partition's part of a search.
     Find { asked: Box<FindLots>, from: LookFrom },
+    /// For staff: the host, the staff, the authors of corrections, and the sellers.
+    People { sale_id: Uuid },
+    /// One consignor, for emails.
+    Consignor { sale_id: Uuid, number: u32 },
+    /// One partition's sales in which a user has a binding bid, an open invoice or a debt.
+    Obligations { user: UserId },
 }
 
 /// A query with its caller.
@@ -74,8 +88,16 @@ impl QueryKind {
             | Self::Paddles(PaddlesQuery { sale_id, .. })
             | Self::Invoices(InvoicesQuery { sale_id, .. })
             | Self::Account(SaleAccountQuery { sale_id, .. })
+            | Self::Consignors(ConsignorsQuery { sale_id, .. })
+            | Self::Statement(StatementQuery { sale_id, .. })
+            | Self::Corrections(CorrectionsQuery { sale_id })
+            | Self::Consignor { sale_id, .. }
+            | Self::People { sale_id }
             | Self::Head { sale_id } => Some(*sale_id),
-            Self::Sales { .. } | Self::OwnSales {} | Self::Find { .. } => None,
+            Self::Sales { .. }
+            | Self::OwnSales {}
+            | Self::Find { .. }
+            | Self::Obligations { .. } => None,
         }
     }
 }
@@ -92,7 +114,7 @@ impl message::Query for Query {
 
 /// An answer to a [`Query`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Answer {
     Head(Box<SaleHead>),
     Catalogue(Box<Catalogue>),
@@ -108,6 +130,13 @@ pub enum Answer {
     OwnSales(OwnSales),
     /// The lots found, and the position at which an unfinished search continues.
     Found(FoundLots, Option<LookFrom>),
+    Consignors(SaleConsignors),
+    Consignor(Box<ConsignorLine>),
+    Statement(Box<StatementPage>),
+    Corrections(SaleCorrections),
+    People(Vec<UserId>),
+    /// The titles of the sales.
+    Obligations(Vec<String>),
     Refused(super::commands::Rejection),
 }
 
@@ -293,6 +322,9 @@ pub struct OwnSale {
     /// How many of the lots the user is selling; `sale_account` lists them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub selling: u32,
+    /// The contact details from the registration.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub contact: Contact,
 }
 
 /// A lot that the user watches or has bid on.
@@ -309,9 +341,15 @@ pub struct OwnLot {
     /// The amount that the promoter has added to the bid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub promoter: Option<Money>,
-    /// The deadline of a second-chance offer to buy the lot at this bid, because its buyer did not pay.
+    /// The deadline of an offer to buy the lot, because its buyer did not pay or it did not reach its reserve.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub offered_until: Option<Moment>,
+    /// The hammer price of that offer, if it is not the user's own bid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub offered_price: Option<Money>,
+    /// Whether the user may withdraw the bid until the lot ends, without a mark: its description changed, or the bid was revived.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub may_withdraw_freely: bool,
 }
 
 /// The sales in which a user takes part.
@@ -319,60 +357,6 @@ pub struct OwnLot {
 pub struct OwnSales {
     /// At most 100 sales, latest end first.
     pub sales: Vec<OwnSale>,
-}
-
-/// Get an invoice or a credit note, as its buyer or the sale's staff.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(rename = "AskInvoice")]
-pub struct InvoiceQuery {
-    /// The ID of the sale.
-    pub sale_id: Uuid,
-    /// The number of the invoice or credit note.
-    pub number: u32,
-}
-
-/// An invoice with all details needed to print it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct InvoicePage {
-    /// The invoice's lines, totals and status.
-    pub invoice: Invoice,
-    /// The sale's title.
-    pub sale_title: String,
-    /// The location of the lots.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub place: Option<String>,
-    /// Whether the invoice is for a single auction, whose host arranges the handover.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub is_single: bool,
-    /// The issuer's name and address.
-    pub issuer: Party,
-    /// The buyer's name and address. Absent after `kept_until`, and for a single auction until the buyer provides them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub billing: Option<Party>,
-    /// The carrier's tracking number.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub tracking: Option<String>,
-    /// The status of the buyer's last payment attempt, while the invoice is open.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub payment: Option<InvoicePayment>,
-    /// For the buyer: the provider's payment page.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub url: Option<String>,
-}
-
-/// The status of a payment attempt.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum InvoicePayment {
-    /// The wallet or the provider is processing it.
-    UnderWay,
-    /// The buyer's bank has yet to confirm it. The invoice does not lapse meanwhile.
-    Promised,
-    /// The wallet's balance was too low.
-    TooLittle,
-    /// The provider declined it, or the buyer did not pay.
-    Declined,
 }
 
 /// List the promoter's draws.
@@ -404,6 +388,9 @@ pub struct DrawnAmong {
     /// If a bid was doubled: the lot and paddle of each candidate, ascending.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub among: Vec<[u32; 2]>,
+    /// The weight of each candidate, if the sale has `promoter_weights`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub weights: Vec<u8>,
 }
 
 /// List a sale's paddles, as its staff.
@@ -440,27 +427,12 @@ pub struct PaddleLine {
     /// Whether the bidder is a manager, or was one when they registered or bid. A manager may have read reserves before registering.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_manager: bool,
-}
-
-/// List a sale's invoices and credit notes, as its staff.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(rename = "AskInvoices")]
-pub struct InvoicesQuery {
-    /// The ID of the sale.
-    pub sale_id: Uuid,
-    /// Return up to 500 invoices and credit notes after this number.
+    /// The contact details from the registration.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub after: u32,
-}
-
-/// A page of invoices.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct SaleInvoices {
-    /// The total number of invoices and credit notes.
-    pub total: u32,
-    /// Ascending: at most 500, and at most about 8 MiB. Continue `after` the last one's number.
-    pub invoices: Vec<InvoicePage>,
+    pub contact: Contact,
+    /// The bidder's reputation index when they last registered, from 0 to 100.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reputation: Option<u8>,
 }
 
 /// Get the proceeds of a sale's lots. Staff see all lots, and sellers their own.
@@ -473,6 +445,9 @@ pub struct SaleAccountQuery {
     /// For staff: return only this seller's lots.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seller: Option<UserId>,
+    /// For staff: return only the lots of the consignor with this number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consignor: Option<u32>,
     /// The number of lots to skip. A page has 500.
     #[serde(default, skip_serializing_if = "is_default")]
     pub skip: u32,
@@ -491,7 +466,7 @@ pub struct SaleAccount {
     pub unpaid: Money,
     /// The commission that sellers paid to the auction house, including its tax.
     pub commission: Money,
-    /// The amount credited to sellers' wallets.
+    /// The sellers' proceeds from the paid lots.
     pub proceeds: Money,
     /// For staff: the auction house's earnings from these lots.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -504,6 +479,9 @@ pub struct SaleAccount {
     pub forfeited: Option<Money>,
     /// The lots on this page, in catalogue order.
     pub lots: Vec<SoldLot>,
+    /// For one seller: the numbers of their statements.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub statements: Vec<u32>,
 }
 
 /// A lot with its proceeds.
@@ -511,7 +489,7 @@ pub struct SaleAccount {
 pub struct SoldLot {
     /// The lot's summary.
     pub lot: LotLine,
-    /// The seller's user ID.
+    /// The seller's user ID. A consignor without an account has an ID that is valid only in this sale's account.
     pub seller: UserId,
     /// The lowest price at which the lot is sold.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -519,6 +497,9 @@ pub struct SoldLot {
     /// How the money was split. Present once the lot is paid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settlement: Option<Settlement>,
+    /// The consignor's code.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consignor: Option<String>,
 }
 
 /// List auction sales, either those that have ended or those that have not.

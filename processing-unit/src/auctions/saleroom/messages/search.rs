@@ -10,7 +10,7 @@ use crate::ids::AuctionId;
 use crate::moment::Moment;
 use crate::money::Money;
 
-/// So far a search is paged; who needs more narrows it.
+/// The most results that a search can be paged through.
 pub const FOUND_MAX: u32 = 1_000;
 
 /// A section or a category.
@@ -26,8 +26,8 @@ pub struct LotGroup {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FindLots {
-    /// Words, or their prefixes, to find in the title, category, section or description. One typo is tolerated in four letters, two
-    /// in eight.
+    /// Words, or their prefixes, to find in the label, title, category, section or description; or a lot number, such as
+    /// `lot 250`. One typo is tolerated in four letters and two in eight, except after the first 500 bytes of a description.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub q: Option<String>,
     /// Return only lots of this category; case-insensitive.
@@ -81,10 +81,10 @@ pub enum LotOrder {
     Dearest,
 }
 
-/// Where a partition goes on looking.
+/// The position at which a partition continues a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LookFrom {
-    /// At this sale or the next, after so many of its lots.
+    /// At this sale or the next, skipping this many of its lots.
     Sale(Uuid, u32),
     /// Among single auctions, after this one.
     Auctions(Option<AuctionId>),

@@ -1,25 +1,28 @@
-//! What a host says of a sale and of its lots.
+//! The terms of a sale, and the catalogue entries of its lots.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::percent::FinePercent;
+use super::tax::Taxes;
 use crate::common::named::is_default;
 pub use crate::common::validation::PICTURES_MAX;
 use crate::ids::UserId;
 use crate::moment::Moment;
 use crate::money::{Currency, Money, code};
-pub use crate::payments::billing::{Party, Percent};
+pub use crate::payments::billing::Party;
 
 /// The most lots of a sale.
 pub const LOTS_MAX: usize = 5_000;
-/// The most that one command sets.
+/// The most lots or consignors in one command.
 pub const LOTS_AT_A_TIME_MAX: usize = 100;
 /// The highest bid, maximum or price, in minor units.
 pub const BID_MINOR_MAX: i64 = 10_000_000_000_000;
-/// The limit of a paddle that has none, in minor units: an invoice with premium and tax stays an amount.
+/// The limit of a paddle that has none, in minor units. It keeps an invoice with premium and tax within the largest amount.
 pub const LIMIT_MINOR_MAX: i64 = 100_000_000_000_000;
 
-/// The terms of a sale. After it is published, only `title`, `description`, `place` and `staff` can change.
+/// The terms of a sale. After it is published, only `title`, `description`, `place`, `staff`, `issuer`, `bank` and `tax_note`
+/// can change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SaleTerms {
@@ -55,10 +58,10 @@ pub struct SaleTerms {
     pub premium: Vec<PremiumTier>,
     /// The share of the hammer price that sellers pay to the auction house; at most 50 %.
     #[serde(default)]
-    pub commission: Percent,
+    pub commission: FinePercent,
     /// The tax rate for the commission, and for lots without a rate of their own.
     #[serde(default)]
-    pub tax: Percent,
+    pub tax: FinePercent,
     /// The tax rule for lots without a rule of their own.
     #[serde(default)]
     pub tax_rule: TaxRule,
@@ -85,6 +88,72 @@ pub struct SaleTerms {
     /// The users who run the sale, besides its host and the managers. Visible only to users who run the sale.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub staff: Vec<UserId>,
+    /// A fixed amount for each lot, which is added to the buyer's premium.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fee: Option<Money>,
+    /// A commission that depends on the hammer price. It replaces `commission`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub commission_tiers: Vec<PremiumTier>,
+    /// The minimum commission for each sold lot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commission_minimum: Option<Money>,
+    /// Separate tax rates for the hammer price, the premium and the commission.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub taxes: Taxes,
+    /// A note on every invoice, such as the legal basis of a zero rate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tax_note: Option<String>,
+    /// The account for bank transfers, which open invoices show.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bank: Option<BankAccount>,
+    /// The weights of bids in the promoter's draws. The first matching rule applies; other bids have the weight 1.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub promoter_weights: Vec<DrawWeight>,
+}
+
+impl SaleTerms {
+    /// Whether the terms use a feature of `LEVEL_CONSIGNMENT`.
+    pub(crate) fn needs_consignment_level(&self) -> bool {
+        let tiers = self.premium.iter().map(|tier| tier.percent);
+        let mut percentages = tiers.chain([self.commission, self.tax]);
+        percentages.any(FinePercent::has_third_decimal)
+            || self.fee.or(self.commission_minimum).is_some()
+            || !self.commission_tiers.is_empty()
+            || !is_default(&self.taxes)
+            || self.tax_note.is_some()
+            || self.bank.is_some()
+            || !self.promoter_weights.is_empty()
+    }
+}
+
+/// A bank account.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BankAccount {
+    /// The account holder's name.
+    pub holder: String,
+    /// The IBAN, whose check digits are verified, or a national account number.
+    pub number: String,
+    /// The BIC, sort code or routing number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bank_code: Option<String>,
+}
+
+/// The weight in the promoter's draws of the bids that meet all given conditions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DrawWeight {
+    /// The bidder's reputation index was at least this when they registered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reputation_from: Option<u8>,
+    /// The bid is at least this amount.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bid_from: Option<Money>,
+    /// The bid is at most this amount.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bid_to: Option<Money>,
+    /// From 1 to 100. A bid with the weight 3 is three times as likely to be doubled as a bid with the weight 1.
+    pub weight: u8,
 }
 
 pub(crate) const fn usual<const VALUE: u32>() -> u32 {
@@ -101,14 +170,14 @@ pub struct BidStep {
     pub step: Money,
 }
 
-/// The buyer's premium on the part of a hammer price between `from` and the next tier.
+/// The buyer's premium or the commission on the part of a hammer price between `from` and the next tier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PremiumTier {
     /// The lower bound of the tier; zero for the first tier.
     pub from: Money,
-    /// The premium on the part of the price within this tier.
-    pub percent: Percent,
+    /// The percentage of the part of the price within this tier.
+    pub percent: FinePercent,
 }
 
 /// The parts of a lot's cost that are taxed.
@@ -163,7 +232,7 @@ pub enum Closing {
     Silent,
 }
 
-/// A lot's catalogue entry. After the first bid, only its texts, estimates and pictures can change.
+/// A lot's catalogue entry. After the first bid, its costs and its start are fixed, and its reserve can only be lowered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewLot {
@@ -208,16 +277,88 @@ pub struct NewLot {
     pub shipping: Option<Money>,
     /// The lot's tax rate. Defaults to the sale's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub tax: Option<Percent>,
+    pub tax: Option<FinePercent>,
     /// The lot's tax rule. Defaults to the sale's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tax_rule: Option<TaxRule>,
     /// For a new lot: the label of the lot that it follows, in the catalogue and in closing order. By default it comes last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
-    /// For a new lot: an end time other than the one that its position gives it.
+    /// An end time other than the one that the lot's position gives it. After the first bid, the end can only be moved later.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ends_at: Option<Moment>,
+    /// The auction house's code for the consignor, who is paid from the payout list. A new code adds a consignor. Visible only
+    /// to the staff and the seller.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consignor: Option<String>,
+    /// The lot's buyer's premium. Defaults to the sale's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub premium: Option<Vec<PremiumTier>>,
+    /// The lot's fixed fee. Defaults to the sale's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fee: Option<Money>,
+    /// The lot's separate tax rates. Each defaults to the sale's.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub taxes: Taxes,
+}
+
+impl NewLot {
+    /// A timed lot with only the required fields.
+    #[must_use]
+    pub fn new(label: String, title: String, start: Money) -> Self {
+        Self {
+            label,
+            title,
+            start,
+            description: None,
+            condition: None,
+            category: None,
+            section: None,
+            pictures: Vec::new(),
+            estimate_low: None,
+            estimate_high: None,
+            reserve: None,
+            seller: None,
+            closing: Closing::Timed,
+            shipping: None,
+            tax: None,
+            tax_rule: None,
+            after: None,
+            ends_at: None,
+            consignor: None,
+            premium: None,
+            fee: None,
+            taxes: Taxes::default(),
+        }
+    }
+
+    /// Whether the lot has terms that a sale published below `LEVEL_CONSIGNMENT` does not apply.
+    pub(crate) fn has_separate_terms(&self) -> bool {
+        self.premium.is_some() || self.fee.is_some() || !is_default(&self.taxes)
+    }
+
+    /// Whether the entry uses a feature of `LEVEL_CONSIGNMENT`.
+    pub(crate) fn needs_consignment_level(&self) -> bool {
+        self.has_separate_terms()
+            || self.consignor.is_some()
+            || self.tax.is_some_and(FinePercent::has_third_decimal)
+    }
+}
+
+/// The form in which lot labels are compared: `012a`, `12 A` and `12A` are the same lot.
+#[must_use]
+pub fn label_key(label: &str) -> String {
+    let folded = crate::fold(label);
+    let mut letters = folded.chars().filter(|it| !it.is_whitespace()).peekable();
+    let mut key = String::with_capacity(folded.len());
+    while let Some(letter) = letters.next() {
+        // The zero of `1.05` is no leading one.
+        let is_in_number = key.ends_with(|last: char| last.is_ascii_digit() || last == '.');
+        if letter != '0' || is_in_number || !letters.peek().is_some_and(char::is_ascii_digit) {
+            key.push(letter);
+        }
+    }
+    key
 }
 
 /// How a buyer gets their lots.

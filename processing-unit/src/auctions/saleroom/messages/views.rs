@@ -1,10 +1,13 @@
-//! How sales, lots, paddles and invoices stand. Nothing here is secret from the staff and SQL: no maximum, name or address.
+//! The status of sales, lots, paddles and invoices. These types go to SQL, so they contain no maximum bid, name or address.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::terms::{Handover, PayWith, Percent, SaleTerms, TaxRule};
+use super::payments::PaidWith;
+use super::percent::FinePercent;
+use super::tax::{Exemption, LotTaxes, TaxRate};
+use super::terms::{Handover, SaleTerms, TaxRule};
 use crate::common::named::is_default;
 use crate::ids::UserId;
 use crate::moment::Moment;
@@ -164,18 +167,21 @@ pub enum LotEvent {
 pub struct LotCost {
     /// The buyer's own bid.
     pub hammer: Money,
-    /// The buyer's premium, which goes to the auction house.
+    /// The buyer's premium, including a fixed fee. It goes to the auction house.
     pub premium: Money,
     /// The cost of shipping; zero for pickup.
     pub shipping: Money,
-    /// The tax as an invoice shows it: added on top, or contained in the other amounts under the rule `included`.
+    /// The tax that an invoice shows, whether it is added to the other amounts or included in them.
     pub tax: Money,
     /// The parts of the cost that are taxed.
     pub tax_rule: TaxRule,
-    /// The tax rate.
-    pub tax_percent: Percent,
+    /// The tax rate on the premium.
+    pub tax_percent: FinePercent,
     /// The amount that the buyer pays.
     pub total: Money,
+    /// Each part's rate and tax. Absent in sales that were published below feature level 20.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taxes: Option<LotTaxes>,
 }
 
 /// The status of a deposit.
@@ -200,6 +206,8 @@ pub enum DepositState {
     Returned,
     /// The auction house keeps all or part of the deposit for an unpaid invoice.
     Forfeited,
+    /// The deposit was counted towards an invoice, and any rest was returned.
+    Applied,
 }
 
 /// A registration for a sale.
@@ -214,12 +222,15 @@ pub struct Paddle {
     /// The maximum sum of the lots that the bidder leads or has won.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<Money>,
-    /// The deposit's status. The bidder can bid while it is `not_needed`, `in_wallet`, `on_card` or `charged`.
+    /// The deposit's status. The bidder can bid while it is `not_needed`, `in_wallet`, `on_card`, `charged` or `applied`.
     pub deposit: DepositState,
     /// Whether won lots are picked up or shipped.
     pub handover: Handover,
     /// Whether the promoter may double the bidder's bids.
     pub agrees_to_promoter: bool,
+    /// The reason why the bidder pays no tax.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exemption: Option<Exemption>,
 }
 
 /// The status of an invoice.
@@ -276,7 +287,7 @@ pub struct Invoice {
     pub total: Money,
     /// The invoice's status.
     pub state: InvoiceState,
-    /// The amount due while the invoice is open: the sum of the lines that are not credited.
+    /// The amount due while the invoice is open: the sum of the lines that are not credited, less `prepaid`.
     pub due: Money,
     /// The numbers of the lots that credit notes have cancelled.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -295,13 +306,22 @@ pub struct Invoice {
     pub paid_at: Option<Moment>,
     /// How the invoice was paid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub paid_with: Option<PayWith>,
+    pub paid_with: Option<PaidWith>,
     /// When the lots were picked up or sent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub handed_over_at: Option<Moment>,
     /// Whether the buyer or their bank disputes the payment.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_disputed: bool,
+    /// The part that recorded payments and the deposit have paid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub prepaid: Option<Money>,
+    /// The amount of recorded payments that the auction house has yet to send back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refund_due: Option<Money>,
+    /// The reason why the buyer pays no tax.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exemption: Option<Exemption>,
 }
 
 /// A lot on an invoice.
@@ -335,19 +355,31 @@ pub struct Settlement {
     pub hammer: Money,
     /// The tax on the hammer price, which the buyer paid on top and the seller owes.
     pub hammer_tax: Money,
-    /// The commission that the seller pays to the auction house.
+    /// The commission that the seller pays to the auction house, without its tax.
     pub commission: Money,
     /// The tax on the commission.
     pub commission_tax: Money,
-    /// The amount credited to the seller's wallet.
+    /// The amount that the seller gets.
     pub proceeds: Money,
     /// The auction house's earnings: premium, shipping and commission, excluding tax.
     pub fees: Money,
-    /// The tax on `fees`.
+    /// The tax that the auction house owes: that on `fees`, and `house_hammer_tax`.
     pub tax: Money,
     /// Whether a credit note has reversed the whole settlement.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_reversed: bool,
+    /// The number of the consignor on whose statement the lot appears.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consignor: Option<u32>,
+    /// Whether the proceeds are paid from the payout list, and not into the seller's wallet.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_payable: bool,
+    /// The tax on the hammer price, if the auction house owes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub house_hammer_tax: Option<Money>,
+    /// The rate of `commission_tax`. If absent, it is the sale's `tax`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commission_rate: Option<TaxRate>,
 }
 
 /// One of the promoter's draws.

@@ -12,12 +12,12 @@ const DAYS: [&str; 10] = [
 const TIMES_OF_DAY: [&str; 5] = ["%H:%M", "%H:%M:%S", "%I:%M %p", "%I:%M:%S %p", "%I %p"];
 
 /// A time zone's name, such as `Europe/Berlin`.
-pub(crate) fn zone(name: &str) -> Result<TimeZone, String> {
+pub fn zone(name: &str) -> Result<TimeZone, String> {
     TimeZone::get(name).map_err(|_| "no time zone is called so; one is Europe/Berlin".to_owned())
 }
 
 /// The moment that a text means. `zone` is for texts that do not say theirs.
-pub(crate) fn read(text: &str, zone: Option<&TimeZone>) -> Result<Timestamp, String> {
+pub fn read(text: &str, zone: Option<&TimeZone>) -> Result<Timestamp, String> {
     if let Ok(at) = text.parse::<Timestamp>() {
         return Ok(at);
     }
@@ -37,7 +37,7 @@ pub(crate) fn read(text: &str, zone: Option<&TimeZone>) -> Result<Timestamp, Str
 }
 
 /// The day that a text means, whatever time of day stands behind it.
-pub(crate) fn day(text: &str) -> Result<Date, String> {
+pub fn day(text: &str) -> Result<Date, String> {
     match text.parse::<Date>() {
         Ok(day) => Ok(day),
         Err(_) => local(text)

@@ -1,0 +1,127 @@
+//! Sends a file's edits to a sale, or previews them.
+
+use std::path::Path;
+
+use processing_unit::auctions::saleroom::{ConsignorEdit, LotChange, LotEdit, LotsEdited};
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use crate::api::Api;
+use crate::commands::auctions::sale_client::{batches, naming_the_entry};
+use crate::commands::import::{MISTAKES_SHOWN_MAX, refuse};
+use crate::failure::Failure;
+use crate::import::Mistake;
+use crate::import::lots::Lot;
+
+/// The change to each lot of a file, in its order.
+pub(super) struct Changes(pub(super) Vec<LotChange>);
+
+pub(super) async fn set_consignors(
+    api: &Api,
+    sale_id: Uuid,
+    consignors: &[ConsignorEdit],
+) -> anyhow::Result<()> {
+    for batch in batches(consignors)? {
+        let body = json!({"sale_id": sale_id, "consignors": batch});
+        let set = api
+            .post::<Value>("/v1/saleroom/set-consignors", &body, None)
+            .await;
+        set.map_err(|error| {
+            naming_the_entry(error, "consignor", |place| Some(&batch.get(place)?.code))
+        })?;
+    }
+    Ok(())
+}
+
+impl Changes {
+    async fn send(api: &Api, mut body: Value, lots: &[LotEdit]) -> anyhow::Result<Self> {
+        let mut changes = Vec::with_capacity(lots.len());
+        for batch in batches(lots)? {
+            body["lots"] = json!(batch);
+            let edited = api
+                .post::<LotsEdited>("/v1/saleroom/edit-lots", &body, None)
+                .await;
+            let edited = edited.map_err(|error| {
+                naming_the_entry(error, "lot", |place| Some(&batch.get(place)?.label))
+            });
+            changes.extend(edited?.lots);
+        }
+        Ok(Self(changes))
+    }
+
+    pub(super) async fn preview(
+        api: &Api,
+        sale_id: Uuid,
+        lots: &[LotEdit],
+    ) -> anyhow::Result<Self> {
+        // A new lot may follow one from an earlier batch, which a dry run does not add.
+        let unplaced = lots.iter().map(|lot| LotEdit {
+            after: None,
+            ..lot.clone()
+        });
+        Self::send(
+            api,
+            json!({"sale_id": sale_id, "dry_run": true}),
+            &unplaced.collect::<Vec<_>>(),
+        )
+        .await
+    }
+
+    pub(super) async fn apply(
+        api: &Api,
+        sale_id: Uuid,
+        lots: &[LotEdit],
+        confirm: bool,
+    ) -> anyhow::Result<Self> {
+        Self::send(api, json!({"sale_id": sale_id, "confirm": confirm}), lots).await
+    }
+
+    pub(super) fn changed(&self) -> impl Iterator<Item = &LotChange> {
+        self.0.iter().filter(|change| !change.fields.is_empty())
+    }
+
+    /// Rejects the whole file if a lot is invalid, or if lots with bids would change without confirmation.
+    pub(super) fn check(
+        &self,
+        (path, lots): (&Path, &[Lot]),
+        is_confirmed: bool,
+    ) -> Result<(), Failure> {
+        let errors = self.0.iter().zip(lots);
+        let errors = errors
+            .filter_map(|(change, lot)| Some(Mistake::of_line(lot.line, change.error.as_ref()?)));
+        let mistakes: Vec<_> = errors.collect();
+        if !mistakes.is_empty() {
+            return Err(refuse(path, &mistakes));
+        }
+        let bound: Vec<_> = self.changed().filter(|change| change.has_bids).collect();
+        if is_confirmed || bound.is_empty() {
+            return Ok(());
+        }
+        let listed = bound
+            .iter()
+            .take(MISTAKES_SHOWN_MAX)
+            .map(|change| format!("\n  {}", describe(change)));
+        Err(Failure::BadInput(format!(
+            "{} of the lots that would change have bids; nothing was imported. Check that no lot number has moved, then repeat \
+             the command with --confirm{}",
+            bound.len(),
+            listed.collect::<String>()
+        )))
+    }
+}
+
+/// A change to an existing lot, in one line.
+pub(super) fn describe(change: &LotChange) -> String {
+    let fields: Vec<&str> = change.fields.iter().map(|field| field.as_str()).collect();
+    let title = change
+        .previous_title
+        .as_ref()
+        .map(|title| format!(" (until now: {title})"));
+    let bids = if change.has_bids { "; it has bids" } else { "" };
+    format!(
+        "lot {}{}: {}{bids}",
+        change.label,
+        title.unwrap_or_default(),
+        fields.join(", ")
+    )
+}

@@ -1,0 +1,493 @@
+//! Reads the lots of a table, with this program's headings or those of other auction software.
+//!
+//! The columns come in any order. A lot may take several rows, such as one for each picture.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use processing_unit::Currency;
+use processing_unit::auctions::auction::Estimate;
+use processing_unit::auctions::saleroom::label_key;
+
+use crate::amount::{self, DecimalSign, Habit, NotAnAmount, Reading};
+use crate::columns::Field;
+use crate::plain_text::{one_line, opening, plain_text, whole};
+use crate::table::{Row, Table};
+use crate::{Mistake, date, unless};
+
+/// The fields of a table of lots, with the headings of LiveAuctioneers, HiBid and Auction Flex.
+pub const FIELDS: &[Field] = &[
+    field("lot", &["lotnum", "lotnumber", "lotno", "lotnr"]),
+    field("title", &["lottitle", "lead", "name", "itemname"]),
+    field("category", &["lotcategory", "department"]),
+    field("description", &["lotdescription", "desc"]),
+    field("condition", &["conditionreport"]),
+    field("estimate", &["estimaterange"]),
+    field(
+        "estimate_low",
+        &["lowestimate", "lowest", "estlow", "estmin", "minestimate"],
+    ),
+    field(
+        "estimate_high",
+        &[
+            "highestimate",
+            "highest",
+            "esthigh",
+            "estmax",
+            "maxestimate",
+        ],
+    ),
+    field(
+        "starting_price",
+        &[
+            "startprice",
+            "startingbid",
+            "startbid",
+            "openingbid",
+            "minimumbid",
+        ],
+    ),
+    field("reserve", &["reserveprice", "totalreserve"]),
+    field("currency", &["currencycode"]),
+    field("start_time", &["opens", "startsat", "opensat"]),
+    field("end_time", &["closes", "endsat", "closesat", "closingtime"]),
+    field(
+        PICTURES,
+        &["images", "imagefile", "imageurl", "photo", "picture"],
+    ),
+];
+/// The fields that may have several columns.
+pub const REPEATED: &[&str] = &[PICTURES];
+const PICTURES: &str = "image";
+const AMOUNTS: [&str; 4] = ["starting_price", "reserve", "estimate_low", "estimate_high"];
+/// The cells that stand for no value.
+const NOTHING: [&str; 10] = [
+    "-",
+    "–",
+    "—",
+    "n/a",
+    "na",
+    "none",
+    "nil",
+    "null",
+    "nan",
+    "no reserve",
+];
+
+/// The currency of files that name none.
+pub fn euro() -> Currency {
+    Currency::from_code("EUR").expect("euros are known")
+}
+
+pub(super) const fn field(name: &'static str, also: &'static [&'static str]) -> Field {
+    Field { name, also }
+}
+
+/// The options for values that a file does not state.
+#[derive(Clone, Debug, Default)]
+pub struct Defaults {
+    /// The currency of lots that name none.
+    pub currency: Option<Currency>,
+    /// The starting price of lots that have none.
+    pub starting_price: Option<String>,
+    /// The decimal sign of all amounts.
+    pub decimal: Option<DecimalSign>,
+    /// The zone of times that name none.
+    pub zone: Option<TimeZone>,
+    /// Whether the lots go into a sale, where an existing lot needs only its number.
+    pub is_for_sale: bool,
+}
+
+/// A lot as the file has it. Amounts are in minor units.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Lot {
+    /// The line on which it begins, from 1.
+    pub line: u64,
+    /// The lot number.
+    pub number: String,
+    /// The title, or the start of the description in a catalogue without titles.
+    pub name: String,
+    /// Empty if the file has none.
+    pub category: String,
+    /// Empty if the file has none.
+    pub description: String,
+    /// The condition report.
+    pub condition: Option<String>,
+    /// The currency of all its amounts.
+    pub currency: Currency,
+    /// The file's starting price, or else the default. Only for a sale can it be missing.
+    pub starting_price: Option<i64>,
+    /// The reserve, unless it is zero.
+    pub reserve: Option<i64>,
+    /// The low estimate, unless it is zero.
+    pub estimate_low: Option<i64>,
+    /// The high estimate, unless it is zero.
+    pub estimate_high: Option<i64>,
+    /// The cost of shipping.
+    pub shipping: Option<i64>,
+    /// The fixed fee.
+    pub fee: Option<i64>,
+    /// The cells that name pictures.
+    pub images: Vec<String>,
+    /// When bidding starts.
+    pub start: Option<Timestamp>,
+    /// When bidding ends.
+    pub end: Option<Timestamp>,
+    /// The text of each field's cell, unless that is empty.
+    pub(super) cells: BTreeMap<&'static str, String>,
+}
+
+impl Lot {
+    /// The estimate. If the file has only one of its bounds, that is both.
+    #[must_use]
+    pub fn estimate(&self) -> Option<Estimate> {
+        let (low, high) = (self.estimate_low, self.estimate_high);
+        low.or(high)
+            .zip(high.or(low))
+            .map(|(low, high)| Estimate { low, high })
+    }
+}
+
+/// Whether a cell says that there is no value, such as `-` or `n/a`.
+pub(super) fn is_nothing(cell: &str) -> bool {
+    NOTHING.contains(&cell.to_lowercase().as_str())
+}
+
+pub(super) fn missing_column(table: &Table, name: &str) -> Mistake {
+    let reason = format!("this column is missing: say which it is with --map {name}=COLUMN");
+    Mistake::at(table.line, name, reason)
+}
+
+/// The field that gives lots their names: the title, or the description in a catalogue that has no other candidate.
+fn naming(table: &Table) -> &'static str {
+    match !table.has("title") && table.has("description") && table.layout.unused.is_empty() {
+        true => "description",
+        false => "title",
+    }
+}
+
+/// Reads a table, or returns all its mistakes. Adds remarks for the user to `notes`.
+pub fn read(
+    table: &Table,
+    defaults: &Defaults,
+    notes: &mut Vec<String>,
+) -> Result<Vec<Lot>, Vec<Mistake>> {
+    let naming = naming(table);
+    if naming != "title" && !defaults.is_for_sale {
+        notes.push("there are no titles: lots are called by their descriptions".to_owned());
+    }
+    let mut mistakes: Vec<Mistake> = Vec::new();
+    for name in ["lot", naming, "starting_price"] {
+        let has_default = name == "starting_price" && defaults.starting_price.is_some();
+        let is_optional = defaults.is_for_sale && name != "lot";
+        if table.layout.places(name).is_empty() && !has_default && !is_optional {
+            mistakes.push(missing_column(table, name));
+        }
+    }
+    if !mistakes.is_empty() {
+        return Err(mistakes);
+    }
+    let entries = entries(table, &mut mistakes);
+    let mut reader = Reader::new(table, defaults, naming);
+    let readings = entries.iter().flat_map(|entry| reader.amounts(entry));
+    let readings: Vec<Reading> = readings.collect();
+    reader.habit = match defaults.decimal {
+        Some(sign) => Habit::Known(sign),
+        None => amount::habit(&readings, table.usual_decimal),
+    };
+    let mut lots = Vec::with_capacity(entries.len());
+    for entry in &entries {
+        lots.extend(reader.lot(entry, &mut mistakes));
+    }
+    if lots.is_empty() && mistakes.is_empty() {
+        mistakes.push(Mistake::at(table.line, "", "there are no lots below it"));
+    }
+    mistakes.sort_by_key(|mistake| mistake.line);
+    unless(lots, mistakes)
+}
+
+/// A lot's cells, from one row or more.
+#[derive(Debug)]
+struct Entry {
+    line: u64,
+    values: BTreeMap<&'static str, String>,
+    images: Vec<String>,
+}
+
+impl Entry {
+    fn new(row: &Row, table: &Table) -> Self {
+        let cells = |name| {
+            let places = table.layout.places(name).iter();
+            places.filter_map(|place| row.cells.get(*place).filter(|cell| !cell.is_empty()))
+        };
+        let single = table.layout.known().filter(|(name, _)| *name != PICTURES);
+        Self {
+            line: row.line,
+            values: single
+                .filter_map(|(name, _)| Some((name, cells(name).next()?.clone())))
+                .collect(),
+            images: cells(PICTURES).flat_map(|cell| addresses(cell)).collect(),
+        }
+    }
+
+    fn get(&self, name: &str) -> Option<&str> {
+        self.values.get(name).map(String::as_str)
+    }
+
+    /// An amount, unless the cell says that there is none.
+    fn amount(&self, name: &str) -> Option<&str> {
+        let amount = self.get(name).filter(|text| !is_nothing(text));
+        match name.starts_with("estimate") {
+            true => amount.map(amount::estimated),
+            false => amount,
+        }
+    }
+
+    /// Merges another row of the same lot, or returns the field in which it differs.
+    fn add(&mut self, more: &Entry) -> Result<(), &'static str> {
+        let differs = |name: &&str| {
+            *name != "lot" && more.get(name).is_some() && more.get(name) != self.get(name)
+        };
+        let names = FIELDS.iter().map(|field| field.name);
+        if let Some(name) = names.chain(more.values.keys().copied()).find(differs) {
+            return Err(name);
+        }
+        for image in &more.images {
+            if !self.images.contains(image) {
+                self.images.push(image.clone());
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether a row has only words and pictures that go with the lot above it.
+    fn goes_on(&self) -> bool {
+        let words = ["description", "condition"];
+        let is_empty = self.values.is_empty() && self.images.is_empty();
+        !is_empty && self.values.keys().all(|name| words.contains(name))
+    }
+
+    fn append(&mut self, more: Entry) {
+        for (name, value) in more.values {
+            let text = self.values.entry(name).or_default();
+            if !text.is_empty() {
+                text.push('\n');
+            }
+            text.push_str(&value);
+        }
+        self.images.extend(more.images);
+    }
+}
+
+/// The lots of a table, each with all its rows.
+fn entries(table: &Table, mistakes: &mut Vec<Mistake>) -> Vec<Entry> {
+    let mut entries: Vec<Entry> = Vec::new();
+    let mut places: BTreeMap<String, usize> = BTreeMap::new();
+    for row in &table.rows {
+        let entry = Entry::new(row, table);
+        let Some(number) = entry.get("lot").map(str::to_owned) else {
+            match entries.last_mut() {
+                Some(last) if entry.goes_on() => last.append(entry),
+                _ => entries.push(entry),
+            }
+            continue;
+        };
+        match places.get(&label_key(whole(&number))) {
+            Some(place) => {
+                let first = &mut entries[*place];
+                if let Err(name) = first.add(&entry) {
+                    let first_line = first.line;
+                    let reason =
+                        format!("lot {number} is on line {first_line} too, with another {name}");
+                    mistakes.push(Mistake::at(entry.line, "lot", reason));
+                    // Its other mistakes are reported too.
+                    entries.push(entry);
+                }
+            }
+            None => {
+                places.insert(label_key(whole(&number)), entries.len());
+                entries.push(entry);
+            }
+        }
+    }
+    entries
+}
+
+/// The addresses in a cell: one, or several in brackets or with something between them.
+fn addresses(cell: &str) -> Vec<String> {
+    if let Ok(all) = serde_json::from_str::<Vec<String>>(cell) {
+        return all;
+    }
+    if cell.matches("://").count() < 2 {
+        return vec![cell.to_owned()];
+    }
+    let apart = cell.replace(",http", " http");
+    apart
+        .split(|c: char| c.is_whitespace() || c == '|' || c == ';')
+        .map(|address| address.trim_matches(',').to_owned())
+        .filter(|address| !address.is_empty())
+        .collect()
+}
+
+/// Reads a file's lots, with the currency and the decimal sign of its amounts.
+struct Reader<'a> {
+    defaults: &'a Defaults,
+    /// See [`naming`].
+    naming: &'static str,
+    currency: Currency,
+    /// The currencies that the headings of amounts name.
+    signs: Vec<&'a str>,
+    habit: Habit,
+}
+
+impl<'a> Reader<'a> {
+    fn new(table: &'a Table, defaults: &'a Defaults, naming: &'static str) -> Self {
+        let headings = AMOUNTS.iter().filter_map(|name| table.layout.heading(name));
+        let signs: Vec<&str> = headings.flat_map(amount::signs_in).collect();
+        let headed = signs.iter().find_map(|sign| amount::currency(sign));
+        Self {
+            defaults,
+            naming,
+            currency: defaults.currency.or(headed).unwrap_or_else(euro),
+            signs,
+            habit: Habit::Usual(table.usual_decimal),
+        }
+    }
+
+    fn currency(&self, entry: &Entry) -> Option<Currency> {
+        let named = entry.get("currency").map(amount::currency);
+        named.unwrap_or(Some(self.currency))
+    }
+
+    /// The readable amounts, from which the decimal sign is inferred.
+    fn amounts(&self, entry: &Entry) -> Vec<Reading> {
+        let Some(currency) = self.currency(entry) else {
+            return Vec::new();
+        };
+        let texts = AMOUNTS.iter().filter_map(|name| entry.amount(name));
+        texts
+            .filter_map(|text| amount::read(text, currency).ok())
+            .collect()
+    }
+
+    /// An amount of a cell, in minor units.
+    fn minor(&self, text: &str, currency: Currency) -> Result<i64, String> {
+        if let Some(sign) = self
+            .signs
+            .iter()
+            .find(|sign| !amount::stands_for(sign, currency))
+        {
+            return Err(format!(
+                "the heading says {sign}, and the lot is in {currency}"
+            ));
+        }
+        let minor = amount::read(text, currency).and_then(|read| read.minor(self.habit, currency));
+        minor.map_err(|error| match error {
+            NotAnAmount::TwoWays(..) => {
+                format!("{text} {error}, or say --decimal point or --decimal comma")
+            }
+            NotAnAmount::Sign { ref sign, .. } if !amount::signs_in(sign).is_empty() => {
+                format!("{text}: {error}; see --currency")
+            }
+            _ => format!("{text}: {error}"),
+        })
+    }
+
+    fn lot(&self, entry: &Entry, mistakes: &mut Vec<Mistake>) -> Option<Lot> {
+        let before = mistakes.len();
+        let mut wrong =
+            |place: &str, reason: String| mistakes.push(Mistake::at(entry.line, place, reason));
+        for name in ["lot", self.naming] {
+            if entry.get(name).is_none() && (name == "lot" || !self.defaults.is_for_sale) {
+                wrong(name, "must not be empty".to_owned());
+            }
+        }
+        let starting_price = entry.amount("starting_price");
+        let starting_price = starting_price.or(self.defaults.starting_price.as_deref());
+        if starting_price.is_none() && !self.defaults.is_for_sale {
+            let reason = "must not be empty; --starting-price gives one to lots without";
+            wrong("starting_price", reason.to_owned());
+        }
+        let Some(currency) = self.currency(entry) else {
+            let code = entry.get("currency").unwrap_or_default();
+            wrong(
+                "currency",
+                format!("{code} is no currency this build knows"),
+            );
+            return None;
+        };
+        let mut minor = |place: &str, text: Option<&str>| {
+            let read = text.map(|text| self.minor(text, currency)).transpose();
+            read.unwrap_or_else(|reason| {
+                wrong(place, reason);
+                None
+            })
+        };
+        let starting_price = minor("starting_price", starting_price);
+        let is_free = |text: &str| text.eq_ignore_ascii_case("free");
+        let shipping = entry.amount("shipping");
+        let shipping = minor(
+            "shipping",
+            shipping.map(|text| if is_free(text) { "0" } else { text }),
+        );
+        let fee = minor("fee", entry.amount("fee"));
+        // Programs write 0 where there is no reserve and no estimate.
+        let mut other = |name: &str| minor(name, entry.amount(name)).filter(|minor| *minor > 0);
+        let reserve = other("reserve");
+        let (mut low, mut high) = (other("estimate_low"), other("estimate_high"));
+        if let Some(range) = entry.amount("estimate") {
+            let (least, most) = range.split_once(['-', '–']).unwrap_or((range, range));
+            // As in the other columns, 0 stands for none.
+            low = minor("estimate", Some(least)).filter(|minor| *minor > 0);
+            high = minor("estimate", Some(most)).filter(|minor| *minor > 0);
+        }
+        if low > high && high.is_some() {
+            wrong("estimate_high", "is below estimate_low".to_owned());
+        }
+        if reserve.is_some() && reserve < starting_price {
+            wrong("reserve", "is below starting_price".to_owned());
+        }
+        let mut time = |name: &str| {
+            let read = entry
+                .get(name)
+                .map(|text| date::read(text, self.defaults.zone.as_ref()));
+            read.transpose().unwrap_or_else(|reason| {
+                wrong(name, reason);
+                None
+            })
+        };
+        let (start, end) = (time("start_time"), time("end_time"));
+        let number = whole(entry.get("lot").unwrap_or_default());
+        if number.parse::<jiff::civil::DateTime>().is_ok() {
+            let reason = "the spreadsheet has made a date of it: format the column as text";
+            wrong("lot", reason.to_owned());
+        }
+        if mistakes.len() > before {
+            return None;
+        }
+        let text = |name: &str| plain_text(entry.get(name).unwrap_or_default());
+        Some(Lot {
+            line: entry.line,
+            number: number.to_owned(),
+            name: match self.naming {
+                "title" => one_line(entry.get("title").unwrap_or_default()),
+                other => opening(entry.get(other).unwrap_or_default()),
+            },
+            category: text("category"),
+            description: text("description"),
+            condition: entry.get("condition").map(plain_text),
+            currency,
+            starting_price,
+            reserve,
+            estimate_low: low,
+            estimate_high: high,
+            fee,
+            shipping,
+            images: entry.images.clone(),
+            start,
+            end,
+            cells: entry.values.clone(),
+        })
+    }
+}

@@ -1,0 +1,619 @@
+//! Turns the lots of a table into edits of one sale.
+//!
+//! An import never destroys: an absent column or an empty cell keeps a lot's value, and only a cell such as `-` removes it.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use jiff::Timestamp;
+use processing_unit::auctions::saleroom::{
+    BankAccount, Closing, ConsignorDetails, ConsignorEdit, FinePercent, LOTS_MAX, LotEdit,
+    LotField, NewLot, PremiumTier, TaxRate, TaxRule, check_lot, label_key,
+};
+use processing_unit::{Moment, Money, UserId, fold, fold_code};
+use uuid::Uuid;
+
+use super::lots::{self, Lot, field, is_nothing, missing_column};
+use crate::columns::Field;
+use crate::plain_text::{one_line, plain_text};
+use crate::table::Table;
+use crate::{Mistake, amount, unless};
+
+const MORE_FIELDS: &[Field] = &[
+    field("section", &["session", "chapter"]),
+    field("seller", &[]),
+    field(
+        "consignor",
+        &[
+            "consigner",
+            "consignorcode",
+            "consignorid",
+            "consignorno",
+            "consignornumber",
+            "sellercode",
+            "vendor",
+            "vendorcode",
+            "vendorno",
+            "source",
+            "einlieferer",
+        ],
+    ),
+    field(
+        "consignor_name",
+        &["consignername", "sellername", "vendorname"],
+    ),
+    field("consignor_address", &["selleraddress", "vendoraddress"]),
+    field(
+        "consignor_mail",
+        &["consignoremail", "selleremail", "vendoremail"],
+    ),
+    field("consignor_iban", &["iban", "selleriban", "vendoriban"]),
+    field(
+        "commission",
+        &["sellerscommission", "vendorscommission", "commissionrate"],
+    ),
+    field("premium", &["buyerspremium", "buyerpremium"]),
+    field("fee", &["lotfee", "buyersfee"]),
+    field("shipping", &["shippingcost", "shippingprice", "postage"]),
+    field("tax", &["taxrate", "vat", "vatrate"]),
+    field("tax_rule", &["taxscheme", "vatscheme"]),
+    field("hammer_tax", &["vatonhammer", "hammervat"]),
+    field("premium_tax", &["vatonpremium", "premiumvat"]),
+    field("commission_tax", &["vatoncommission", "commissionvat"]),
+    field("closing", &["biddingtype"]),
+];
+
+/// The fields of a sale's table.
+pub static FIELDS: LazyLock<Vec<Field>> = LazyLock::new(|| [lots::FIELDS, MORE_FIELDS].concat());
+
+/// Parts of headings, in our five languages, that suggest an effect on who pays or gets how much.
+const MONEY_STEMS: [&str; 36] = [
+    "reserv",
+    "price",
+    "bid",
+    "consign",
+    "seller",
+    "vendor",
+    "owner",
+    "commis",
+    "premium",
+    "shipping",
+    "postage",
+    "limit",
+    "quantit",
+    "preis",
+    "ausruf",
+    "aufgeld",
+    "provision",
+    "einliefer",
+    "steuer",
+    "prix",
+    "vendeur",
+    "frais",
+    "precio",
+    "vendedor",
+    "comision",
+    "impuesto",
+    "цена",
+    "резерв",
+    "комисс",
+    "продав",
+    "комитент",
+    "налог",
+    "taxa",
+    "taxe",
+    "deposit",
+    "increment",
+];
+/// Such headings that are too short to be searched for within words.
+const MONEY_WORDS: [&str; 12] = [
+    "tax", "vat", "gst", "fee", "fees", "qty", "mwst", "ust", "tva", "iva", "ндс", "bp",
+];
+
+/// The headings of the unused columns that may affect money. Nothing must be published until the user maps or excludes them.
+#[must_use]
+pub fn money_columns(table: &Table) -> Vec<String> {
+    let affects_money = |heading: &&String| {
+        let place = table
+            .layout
+            .headings
+            .iter()
+            .position(|known| known == *heading);
+        let cells = || {
+            table
+                .rows
+                .iter()
+                .filter_map(|row| place.map(|place| row.cell(place)))
+        };
+        let name = fold(heading);
+        let mut words = name.split(|letter: char| !letter.is_alphanumeric());
+        let is_quantity = name.contains("quantit") || name.contains("qty");
+        let is_neutral = |cell: &str| {
+            cell.is_empty() || is_nothing(cell) || cell == if is_quantity { "1" } else { "0" }
+        };
+        let is_amount = |cell: &str| {
+            let has_unit = cell.ends_with('%') || !amount::signs_in(cell).is_empty();
+            has_unit && cell.len() <= 20 && cell.contains(|it: char| it.is_ascii_digit())
+        };
+        let is_named_so = table.layout.misspelt.contains(heading)
+            || MONEY_STEMS.iter().any(|stem| name.contains(stem))
+            || words.any(|word| MONEY_WORDS.contains(&word));
+        !cells().all(is_neutral)
+            && (is_named_so || cells().all(|cell| is_neutral(cell) || is_amount(cell)))
+    };
+    table
+        .layout
+        .unused
+        .iter()
+        .filter(affects_money)
+        .cloned()
+        .collect()
+}
+
+/// A time as sales have it.
+#[must_use]
+pub fn moment(time: Timestamp) -> Moment {
+    Moment::from_millis(u64::try_from(time.as_millisecond()).unwrap_or(0))
+}
+
+/// Reads `19`, `7,7` and `8.875 %`.
+pub fn percent(text: &str) -> Result<FinePercent, String> {
+    let number = text.trim_end_matches('%').trim().replace(',', ".");
+    // A workbook's number with three decimals gets a fourth.
+    let number = match number.split_once('.') {
+        Some((_, decimals)) if decimals.len() > 3 => {
+            number.trim_end_matches('0').trim_end_matches('.')
+        }
+        _ => &number,
+    };
+    FinePercent::read(number).ok_or_else(|| format!("{text} is no percentage such as 19 or 7.7"))
+}
+
+/// Like [`percent`], but rejects a fraction: spreadsheets store 20 % as 0.2, and some exports write that.
+fn percent_cell(text: &str) -> Result<FinePercent, String> {
+    match percent(text)? {
+        FinePercent(1..1_000) if !text.contains('%') => Err(format!(
+            "{text} may be a fraction or a percentage: write it with %, such as 20%"
+        )),
+        percent => Ok(percent),
+    }
+}
+
+/// Reads `20`, `20 % added`, `19 % included` and `incl. 19%`.
+pub fn tax_rate(text: &str) -> Result<TaxRate, String> {
+    let lower = text.to_lowercase();
+    let words = lower
+        .split(|letter: char| !letter.is_alphabetic())
+        .filter(|word| !word.is_empty());
+    let is_included = match words.collect::<Vec<_>>()[..] {
+        [] | ["added" | "plus" | "excl" | "zzgl"] => false,
+        ["included" | "incl" | "inclusive" | "inkl"] => true,
+        _ => return Err(format!("{text} is no tax rate such as 20% or 20% included")),
+    };
+    let percent = percent_cell(
+        lower.trim_matches(|it: char| !it.is_ascii_digit() && it != '%' && it != '-'),
+    )?;
+    Ok(TaxRate {
+        percent,
+        is_included,
+    })
+}
+
+/// Reads the name of a rule, however it is spaced.
+pub fn tax_rule(text: &str) -> Result<TaxRule, String> {
+    match text.to_lowercase().replace([' ', '-'], "_").as_str() {
+        "premium_only" => Ok(TaxRule::PremiumOnly),
+        "standard" => Ok(TaxRule::Standard),
+        "margin" | "margin_scheme" => Ok(TaxRule::Margin),
+        "included" => Ok(TaxRule::Included),
+        _ => Err(format!(
+            "{text} is none of premium_only, standard, margin and included"
+        )),
+    }
+}
+
+fn closing(text: &str) -> Result<Closing, String> {
+    match text.to_lowercase().as_str() {
+        "timed" => Ok(Closing::Timed),
+        "silent" => Ok(Closing::Silent),
+        _ => Err(format!(
+            "{text} is neither timed nor silent; for times say --map end_time=COLUMN"
+        )),
+    }
+}
+
+impl Lot {
+    /// A cell that has a value.
+    fn value(&self, name: &str) -> Option<&str> {
+        self.cells
+            .get(name)
+            .map(String::as_str)
+            .filter(|cell| !is_nothing(cell))
+    }
+
+    fn parsed<T>(
+        &self,
+        name: &str,
+        read: fn(&str) -> Result<T, String>,
+        mistakes: &mut Vec<Mistake>,
+    ) -> Option<T> {
+        let noted = |reason| mistakes.push(Mistake::at(self.line, name, reason));
+        read(self.value(name)?).map_err(noted).ok()
+    }
+
+    const fn money(&self, minor: i64) -> Money {
+        Money {
+            minor,
+            currency: self.currency,
+        }
+    }
+
+    fn flat_rate(&self, name: &str, mistakes: &mut Vec<Mistake>) -> Option<Vec<PremiumTier>> {
+        let (from, percent) = (self.money(0), self.parsed(name, percent_cell, mistakes)?);
+        Some(vec![PremiumTier { from, percent }])
+    }
+
+    fn user(&self) -> Option<UserId> {
+        Uuid::try_parse(self.value("seller")?).ok().map(UserId)
+    }
+
+    /// Other software has the consignor's code or name in the column `seller`.
+    fn consignor(&self) -> Option<String> {
+        let seller = self.value("seller").filter(|_| self.user().is_none());
+        let code = self.value("consignor").or(seller);
+        let name = self
+            .value("consignor_name")
+            .filter(|_| self.user().is_none());
+        code.or(name).map(one_line)
+    }
+
+    fn edit(&self, is_new: bool, mistakes: &mut Vec<Mistake>) -> LotEdit {
+        let money = |minor: Option<i64>| minor.map(|minor| self.money(minor));
+        let text = |name| {
+            self.value(name)
+                .map(plain_text)
+                .filter(|text| !text.is_empty())
+        };
+        // Values that the file only implies are for new lots.
+        let has = |name| is_new || self.value(name).is_some();
+        let estimate = self.estimate().filter(|_| is_new);
+        let mut edit = LotEdit {
+            label: self.number.clone(),
+            title: Some(self.name.clone()).filter(|name| has("title") && !name.is_empty()),
+            start: money(self.starting_price.filter(|_| has("starting_price"))),
+            closing: self.parsed("closing", closing, mistakes),
+            description: text("description"),
+            condition: text("condition"),
+            category: text("category"),
+            section: self.value("section").map(one_line),
+            estimate_low: money(self.estimate_low.or(estimate.map(|it| it.low))),
+            estimate_high: money(self.estimate_high.or(estimate.map(|it| it.high))),
+            reserve: money(self.reserve),
+            seller: self.user(),
+            consignor: self.consignor(),
+            shipping: money(self.shipping),
+            premium: self.flat_rate("premium", mistakes),
+            fee: money(self.fee),
+            tax: self.parsed("tax", percent_cell, mistakes),
+            tax_rule: self.parsed("tax_rule", tax_rule, mistakes),
+            hammer_tax: self.parsed("hammer_tax", tax_rate, mistakes),
+            premium_tax: self.parsed("premium_tax", tax_rate, mistakes),
+            commission_tax: self.parsed("commission_tax", tax_rate, mistakes),
+            ends_at: self.end.map(moment),
+            ..LotEdit::default()
+        };
+        let is_removed = |field: &&LotField| {
+            let cell = self.cells.get(field.as_str());
+            let is_zero_reserve = **field == LotField::Reserve && self.reserve.is_none();
+            !is_new
+                && field.is_optional()
+                && cell.is_some_and(|cell| is_nothing(cell) || is_zero_reserve)
+        };
+        edit.clear = LotField::ALL.iter().filter(is_removed).copied().collect();
+        edit
+    }
+
+    fn consignor_details(&self, mistakes: &mut Vec<Mistake>) -> ConsignorDetails {
+        let name = self.value("consignor_name").map(one_line);
+        let holder = name
+            .clone()
+            .or_else(|| self.consignor())
+            .unwrap_or_default();
+        let bank = |number| BankAccount {
+            holder,
+            number,
+            bank_code: None,
+        };
+        ConsignorDetails {
+            name,
+            address: self.value("consignor_address").map(plain_text),
+            mail: self.value("consignor_mail").map(one_line),
+            bank: self.value("consignor_iban").map(one_line).map(bank),
+            commission: self.flat_rate("commission", mistakes),
+            ..ConsignorDetails::default()
+        }
+    }
+}
+
+/// The requests for a table.
+#[derive(Debug, Default)]
+pub struct SaleEdits {
+    /// One for each lot, in the order of the file, and without pictures.
+    pub lots: Vec<LotEdit>,
+    /// The consignors of whom the file has details.
+    pub consignors: Vec<ConsignorEdit>,
+}
+
+/// A new lot as its edit would create it.
+#[must_use]
+pub fn new_lot(edit: &LotEdit) -> Option<NewLot> {
+    let lot = NewLot::new(edit.label.clone(), edit.title.clone()?, edit.start?);
+    Some(edit.applied_to(lot))
+}
+
+/// Takes a consignor's details from a further row, or returns the field in which the rows contradict each other.
+fn merge(known: &mut ConsignorDetails, more: ConsignorDetails) -> Result<(), &'static str> {
+    fn take<T: PartialEq>(
+        name: &'static str,
+        known: &mut Option<T>,
+        more: Option<T>,
+    ) -> Result<(), &'static str> {
+        match (known.as_ref(), more) {
+            (Some(known), Some(more)) if *known != more => return Err(name),
+            (None, more) => *known = more,
+            _ => {}
+        }
+        Ok(())
+    }
+    take("consignor_name", &mut known.name, more.name)?;
+    take("consignor_address", &mut known.address, more.address)?;
+    take("consignor_mail", &mut known.mail, more.mail)?;
+    take("commission", &mut known.commission, more.commission)?;
+    let numbers = known.bank.as_ref().zip(more.bank.as_ref());
+    let is_same =
+        numbers.is_some_and(|(one, other)| fold_code(&one.number) == fold_code(&other.number));
+    take(
+        "consignor_iban",
+        &mut known.bank,
+        more.bank.filter(|_| !is_same),
+    )
+}
+
+fn consignors(lots: &[Lot], mistakes: &mut Vec<Mistake>) -> Vec<ConsignorEdit> {
+    let (mut all, mut places) = (Vec::<ConsignorEdit>::new(), BTreeMap::new());
+    for lot in lots {
+        let details = lot.consignor_details(mistakes);
+        if details == ConsignorDetails::default() {
+            continue;
+        }
+        let Some(code) = lot
+            .consignor()
+            .or_else(|| lot.user().map(|user| user.to_string()))
+        else {
+            let reason = "the row has a consignor's details or commission, but no consignor";
+            mistakes.push(Mistake::at(lot.line, "consignor", reason));
+            continue;
+        };
+        let place = *places.entry(fold_code(&code)).or_insert(all.len());
+        match all
+            .get_mut(place)
+            .map(|known| merge(&mut known.details, details.clone()))
+        {
+            None => all.push(ConsignorEdit {
+                code,
+                details,
+                clear: Vec::new(),
+            }),
+            Some(Ok(())) => {}
+            Some(Err(name)) => {
+                let reason = format!("an earlier row has another one for the consignor {code}");
+                mistakes.push(Mistake::at(lot.line, name, reason));
+            }
+        }
+    }
+    all
+}
+
+/// The mistakes of a lot that the sale does not have yet.
+fn check_new(table: &Table, lot: &Lot, edit: &LotEdit, mistakes: &mut Vec<Mistake>) {
+    for (name, is_missing) in [
+        ("title", edit.title.is_none()),
+        ("starting_price", edit.start.is_none()),
+    ] {
+        let column = missing_column(table, name);
+        match (is_missing, table.layout.heading(name)) {
+            (true, None) if !mistakes.contains(&column) => mistakes.push(column),
+            (true, Some(_)) if name == "title" => {
+                mistakes.push(Mistake::at(lot.line, name, "must not be empty"))
+            }
+            (true, Some(_)) => {
+                let reason = "must not be empty; --starting-price gives one to lots without";
+                mistakes.push(Mistake::at(lot.line, name, reason));
+            }
+            _ => {}
+        }
+    }
+    if let Some(Err(rejection)) = new_lot(edit).map(|new| check_lot(&new, lot.currency)) {
+        mistakes.push(Mistake::of_line(lot.line, rejection.to_string()));
+    }
+}
+
+/// The edits that bring a table into a sale, or all its mistakes. `known` has the labels of the sale's lots, in catalogue order.
+pub fn edits(table: &Table, lots: &[Lot], known: &[String]) -> Result<SaleEdits, Vec<Mistake>> {
+    let mut mistakes = Vec::new();
+    if let Some(lot) = lots.get(LOTS_MAX) {
+        let reason = format!("a sale has at most {LOTS_MAX} lots: make another from here on");
+        return Err(vec![Mistake::of_line(lot.line, reason)]);
+    }
+    let places: BTreeMap<String, usize> = known
+        .iter()
+        .map(|label| label_key(label))
+        .zip(1..)
+        .collect();
+    let (mut edits, mut above) = (Vec::with_capacity(lots.len()), None);
+    for lot in lots {
+        let (first, own) = (lots[0].currency, lot.currency);
+        if own != first {
+            let reason = format!("{own}, and the first lot is in {first}: a sale has one currency");
+            mistakes.push(Mistake::at(lot.line, "currency", reason));
+        }
+        let place = places.get(&label_key(&lot.number));
+        let mut edit = lot.edit(place.is_none(), &mut mistakes);
+        // A lot ends together with the one that it is put after, so those behind the sale's last lot name none.
+        let is_inside = place.map_or(above.is_some(), |place| *place < known.len());
+        let before = std::mem::replace(&mut above, is_inside.then(|| lot.number.clone()));
+        if place.is_none() {
+            edit.after = before;
+            check_new(table, lot, &edit, &mut mistakes);
+        }
+        edits.push(edit);
+    }
+    let consignors = consignors(lots, &mut mistakes);
+    mistakes.sort_by_key(|mistake| mistake.line);
+    unless(
+        SaleEdits {
+            lots: edits,
+            consignors,
+        },
+        mistakes,
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::columns::Columns;
+    use crate::table::{self, Format};
+
+    fn table_of(text: &str) -> Table {
+        let columns = Columns::new(&FIELDS, lots::REPEATED, &[], &[]).expect("known fields");
+        table::read(text.as_bytes(), Format::default(), &columns).expect("a table")
+    }
+
+    fn read(text: &str, known: &[&str]) -> Result<SaleEdits, Vec<Mistake>> {
+        let (table, known) = (
+            table_of(text),
+            Vec::from_iter(known.iter().map(|it| (*it).to_owned())),
+        );
+        let defaults = lots::Defaults {
+            is_for_sale: true,
+            ..lots::Defaults::default()
+        };
+        edits(
+            &table,
+            &lots::read(&table, &defaults, &mut Vec::new())?,
+            &known,
+        )
+    }
+
+    fn euros(amount: &str) -> Value {
+        json!({"amount": amount, "currency": "EUR"})
+    }
+
+    fn places(text: &str) -> Vec<(u64, String)> {
+        let mistakes = read(text, &[]).expect_err("wrong");
+        mistakes
+            .into_iter()
+            .map(|one| (one.line, one.place))
+            .collect()
+    }
+
+    #[test]
+    fn the_columns_of_a_sale_are_read_as_people_write_them() {
+        let text = "Lot;Title;Start Price;Condition;Section;Shipping;VAT;Tax rule;Closing;VAT on premium\n\
+                    12a;Jug;1.250,00;Chipped;Day 1;12,50 €;8,875 %;Margin scheme;Silent;incl. 19%\n\
+                    13;Map;5;;;free;;;;\n14;Bed;5;;;n/a;;;;\n";
+        let lots = read(text, &[]).expect("right").lots;
+        let expected = json!({
+            "label": "12a", "title": "Jug", "start": euros("1250.00"), "condition": "Chipped",
+            "section": "Day 1", "shipping": euros("12.50"), "tax": "8.875", "tax_rule": "margin",
+            "closing": "silent", "premium_tax": {"percent": "19", "is_included": true},
+        });
+        assert_eq!(json!(lots[0]), expected);
+        assert_eq!(json!(lots[1].shipping), euros("0.00"));
+        assert_eq!(lots[2].shipping, None);
+    }
+
+    #[test]
+    fn an_existing_lot_gets_only_the_cells_that_have_a_value() {
+        let text = "lot,description,reserve,estimate_low\n007,Chipped,,\n8a,,-,50\n9,,0,\n";
+        let expected = json!([
+            {"label": "007", "description": "Chipped"},
+            {"label": "8a", "estimate_low": euros("50.00"), "clear": ["reserve"]},
+            {"label": "9", "clear": ["reserve"]},
+        ]);
+        assert_eq!(
+            json!(read(text, &["7", "8 A", "9"]).expect("right").lots),
+            expected
+        );
+    }
+
+    #[test]
+    fn new_lots_stand_where_the_file_has_them() {
+        let text = "lot,title,starting_price\n1,A,5\n1a,B,5\n1b,C,5\n2,D,5\n3,E,5\n";
+        let lots = read(text, &["01", "02"]).expect("right").lots;
+        let after: Vec<_> = lots.iter().map(|lot| lot.after.as_deref()).collect();
+        assert_eq!(after, [None, Some("1"), Some("1a"), None, None]);
+    }
+
+    #[test]
+    fn consignors_are_collected_from_their_rows() {
+        let head = "lot,title,starting_price,Consigner,Consignor name,Commission\n";
+        let edits = read(
+            &format!("{head}1,A,5,C1,Eva Roth,12%\n2,B,5,c1,,\n3,C,5,C2,,\n"),
+            &[],
+        )
+        .expect("right");
+        let details =
+            json!({"name": "Eva Roth", "commission": [{"from": euros("0.00"), "percent": "12"}]});
+        assert_eq!(
+            json!(edits.consignors),
+            json!([{"code": "C1", "details": details}])
+        );
+        assert_eq!(edits.lots[2].consignor.as_deref(), Some("C2"));
+        let wrong = format!("{head}1,A,5,C1,Eva,12\n2,B,5,C1,Eva,15\n3,C,5,,,10\n");
+        assert_eq!(
+            places(&wrong),
+            [(3, "commission".to_owned()), (4, "consignor".to_owned())]
+        );
+    }
+
+    #[test]
+    fn every_mistake_is_named_with_its_line() {
+        let text = "lot,title,starting_price,currency,tax,closing\n\
+                    1,Jug,5,EUR,119,\n2,Map,5,USD,,tomorrow\n3,Bed,0,EUR,,\n4,,5,EUR,0.2,\n";
+        let expected = [
+            (2, "tax"),
+            (3, "currency"),
+            (3, "closing"),
+            (4, ""),
+            (5, "tax"),
+            (5, "title"),
+        ];
+        assert_eq!(
+            places(text),
+            expected.map(|(line, place)| (line, place.to_owned()))
+        );
+        assert_eq!(
+            places("lot,title\n1,A\n2,B\n"),
+            [(1, "starting_price".to_owned())]
+        );
+        assert_eq!(
+            places("lot,title,starting_price\n01,A,5\n1,B,5\n"),
+            [(3, "lot".to_owned())]
+        );
+    }
+
+    #[test]
+    fn unused_columns_that_may_affect_money_are_found_by_heading_and_by_content() {
+        let text =
+            "lot,title,Owner,Shelf,Zuschlag,Qty,Private note,MwSt.\n1,A,Eva,3,25 %,1,old,19\n";
+        assert_eq!(
+            money_columns(&table_of(text)),
+            ["Owner", "Zuschlag", "MwSt."]
+        );
+        assert_eq!(money_columns(&table_of("lot,title,Qty\n1,A,6\n")), ["Qty"]);
+    }
+}

@@ -1,0 +1,443 @@
+//! Consignors: their details, their statements and their payouts.
+//!
+//! ```text
+//!   a lot is paid ─► its proceeds are `payable`, and unstated ─► a statement ─► the balance ─► a payout to `bank`
+//!   a lot is taken back ─► a reversal on the next statement, which is set off against other proceeds
+//! ```
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use grid_core::Timestamp;
+use uuid::Uuid;
+
+use super::accounts::{Consignor, StoredStatement};
+use super::checks::{self, CODE_BYTES_MAX, amount, require};
+use super::invoices::end_of_year;
+use super::messages::{
+    Change, ConsignorDetails, ConsignorNumbers, CorrectionKind, LOTS_AT_A_TIME_MAX, LOTS_MAX,
+    MarkSellersPaid, NewLot, RecordedPayment, Rejection, SaleStage, SellerPayout, SetConsignors,
+    Settlement, Statement, StatementLine, StatementsIssued,
+};
+use super::notifications::check_room;
+use super::state::{Lot, Sale, Turn};
+use crate::accounts::person::messages::{Mail, MailKind};
+use crate::feature_level::LEVEL_CONSIGNMENT;
+use crate::fold_code;
+use crate::ids::UserId;
+use crate::messages::Context;
+use crate::payments::wallet::Account;
+use crate::payments::wallet::messages::{Movement, SaleMoney};
+
+/// The most consignors that the staff can add to one sale. Sellers with an account are added beyond it.
+const CONSIGNORS_MAX: usize = LOTS_MAX;
+/// Beyond this many payouts to one consignor, only the whole balance can be paid.
+const PAYOUTS_MAX: usize = 100;
+/// The work of one line of a statement, in steps.
+const LINE_STEPS: u64 = 100;
+
+fn user_of(code: &str) -> Option<UserId> {
+    Uuid::try_parse(code.trim()).ok().map(UserId)
+}
+
+fn code_key(code: &str) -> String {
+    user_of(code).map_or_else(|| fold_code(code), |user| user.to_string())
+}
+
+/// A settlement's effect on its seller's account.
+const fn signed(settlement: &Settlement) -> i64 {
+    match settlement.is_reversed {
+        true => -settlement.proceeds.minor,
+        false => settlement.proceeds.minor,
+    }
+}
+
+/// The sum of the settlements that are paid from the payout list.
+pub(super) fn payable(settlements: &[Settlement]) -> i64 {
+    settlements
+        .iter()
+        .filter(|it| it.is_payable)
+        .map(signed)
+        .sum()
+}
+
+impl Consignor {
+    /// The amount to pay now. A reversal counts at once, and proceeds count once they are on a statement.
+    pub(super) fn due(&self) -> i64 {
+        self.balance + payable(&self.unstated).min(0)
+    }
+}
+
+fn at_a_time(field: &str, count: usize) -> Result<(), Rejection> {
+    let rule = format!("from 1 to {LOTS_AT_A_TIME_MAX} at a time");
+    require((1..=LOTS_AT_A_TIME_MAX).contains(&count), field, &rule)
+}
+
+impl Sale {
+    pub(super) fn consignor_by_code(&self, code: &str) -> Option<u32> {
+        self.consignor_codes.get(&code_key(code)).copied()
+    }
+
+    /// A code as its consignor has it.
+    pub(super) fn spelt_code(&self, code: String) -> String {
+        let known = self.consignor_by_code(&code);
+        known.map_or(code, |number| self.consignor(number).code.clone())
+    }
+
+    /// The account that gets a lot's proceeds, if there is one yet.
+    pub(super) fn account_of(&self, lot: &Lot) -> Option<u32> {
+        let of_seller = || {
+            self.consignor_codes
+                .get(&self.seller(lot).to_string())
+                .copied()
+        };
+        lot.consignor.or_else(of_seller)
+    }
+
+    /// The seller as reports name them. A consignor without an account has an ID that is derived from the sale's, so that a
+    /// client which groups lots by `seller` does not count their lots as the host's.
+    pub(super) fn reported_seller(&self, lot: &Lot) -> UserId {
+        match (lot.about.seller, lot.consignor) {
+            (None, Some(number)) => self
+                .consignor(number)
+                .user
+                .unwrap_or(UserId(Uuid::from_u128(
+                    self.sale_id.as_u128() ^ u128::from(number),
+                ))),
+            _ => self.seller(lot),
+        }
+    }
+
+    /// The consignor without an account for whom `reported_seller` gives this ID.
+    pub(super) fn consignor_by_id(&self, id: UserId) -> Option<u32> {
+        let number = u32::try_from(id.0.as_u128() ^ self.sale_id.as_u128()).ok()?;
+        let consignor = self.named_consignor(number).ok()?;
+        consignor.user.is_none().then_some(number)
+    }
+
+    fn insert_consignor(&mut self, code: &str) -> u32 {
+        if let Some(number) = self.consignor_by_code(code) {
+            return number;
+        }
+        let consignor = Consignor {
+            code: code.to_owned(),
+            user: user_of(code),
+            ..Consignor::default()
+        };
+        self.content_bytes += consignor.bytes();
+        self.consignors.push(Arc::new(consignor));
+        self.consignor_codes
+            .insert(code_key(code), self.consignors.len() as u32);
+        self.consignors.len() as u32
+    }
+
+    /// The consignor with a code, who is added if they are new.
+    pub(super) fn add_consignor(&mut self, context: Context, code: &str) -> u32 {
+        if self.is_over() {
+            self.plan_forgetting(context.now());
+        }
+        self.insert_consignor(code)
+    }
+
+    /// Moves a lot from one consignor's count to that of the consignor with a code, and returns the latter.
+    pub(super) fn count_lot(&mut self, code: Option<&str>, before: Option<u32>) -> Option<u32> {
+        if let Some(number) = before {
+            self.change_consignor(number, |consignor| consignor.lots -= 1);
+        }
+        let number = self.insert_consignor(code?);
+        self.change_consignor(number, |consignor| consignor.lots += 1);
+        Some(number)
+    }
+
+    fn check_room_for_codes<'a>(
+        &self,
+        codes: impl Iterator<Item = &'a String>,
+    ) -> Result<(), Rejection> {
+        let new = codes
+            .map(|code| code_key(code))
+            .filter(|key| !self.consignor_codes.contains_key(key));
+        match new.collect::<BTreeSet<_>>().len() {
+            new @ 1.. if self.consignors.len() + new > CONSIGNORS_MAX => {
+                Err(Rejection::SaleFull {})
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks that there is room for these lots' consignors, and for the notifications of their corrections.
+    pub(super) fn check_room_for_lots(
+        &self,
+        context: Context,
+        lots: &[NewLot],
+    ) -> Result<(), Rejection> {
+        if context.feature_level() >= LEVEL_CONSIGNMENT && self.stage != SaleStage::Draft {
+            check_room(context)?;
+        }
+        self.check_room_for_codes(lots.iter().filter_map(|lot| lot.consignor.as_ref()))
+    }
+
+    pub(super) fn set_consignors(
+        &mut self,
+        context: Context,
+        by: UserId,
+        request: &SetConsignors,
+    ) -> Result<ConsignorNumbers, Rejection> {
+        at_a_time("consignors", request.consignors.len())?;
+        let (mut edited, mut keys) = (Vec::new(), BTreeSet::new());
+        for (place, edit) in request.consignors.iter().enumerate() {
+            let known = self
+                .consignor_by_code(&edit.code)
+                .map(|number| self.consignor(number));
+            let details =
+                edit.applied_to(known.map_or(&ConsignorDetails::default(), |it| &it.details));
+            let checked = || {
+                checks::text("code", Some(&edit.code), CODE_BYTES_MAX)?;
+                checks::consignor(&details, self.terms.currency)
+            };
+            let checked = checked().and(require(
+                keys.insert(code_key(&edit.code)),
+                "code",
+                "each only once",
+            ));
+            checked.map_err(|rejection| {
+                Rejection::Invalid(format!("consignors[{place}].{rejection}"))
+            })?;
+            edited.push((&edit.code, details));
+        }
+        self.check_room_for_codes(edited.iter().map(|(code, _)| *code))?;
+        check_room(context)?;
+        let mut consignors = Vec::new();
+        for (code, details) in edited {
+            let is_known = self.consignor_by_code(code).is_some();
+            let number = self.add_consignor(context, code);
+            let before = &self.consignor(number).details;
+            let is_corrected = (&before.commission, before.commission_minimum, &before.bank)
+                != (
+                    &details.commission,
+                    details.commission_minimum,
+                    &details.bank,
+                );
+            self.change_consignor(number, |consignor| consignor.details = details);
+            if is_corrected && is_known && self.stage != SaleStage::Draft {
+                self.notify_consignor(
+                    context,
+                    number,
+                    self.notification(MailKind::ConsignmentChanged, None),
+                );
+                self.log(
+                    context,
+                    by,
+                    (CorrectionKind::Consignor, Some(number)),
+                    Vec::new(),
+                );
+            }
+            consignors.push(number);
+        }
+        Ok(ConsignorNumbers { consignors })
+    }
+
+    fn named_code(&self, code: &str) -> Result<u32, Rejection> {
+        self.consignor_by_code(code)
+            .ok_or_else(|| Rejection::NotFound("consignor".to_owned()))
+    }
+
+    pub(super) fn issue_statements(
+        &mut self,
+        context: Context,
+        codes: &[String],
+    ) -> Result<StatementsIssued, Rejection> {
+        at_a_time("codes", codes.len())?;
+        let numbers: Result<Vec<u32>, _> = codes.iter().map(|code| self.named_code(code)).collect();
+        let numbers = numbers?;
+        check_room(context)?;
+        let issued = numbers
+            .into_iter()
+            .filter_map(|number| self.issue_statement(context, number));
+        Ok(StatementsIssued {
+            statements: issued.collect(),
+        })
+    }
+
+    fn issue_statement(&mut self, context: Context, consignor: u32) -> Option<u32> {
+        let settlements =
+            self.change_consignor(consignor, |account| std::mem::take(&mut account.unstated));
+        if settlements.is_empty() {
+            return None;
+        }
+        context.spend(settlements.len() as u64 * LINE_STEPS);
+        let (number, account) = (self.statements.len() as u32 + 1, self.consignor(consignor));
+        let (proceeds, payable): (i64, _) =
+            (settlements.iter().map(signed).sum(), payable(&settlements));
+        let line = |settlement: Settlement| {
+            let about = &self.lot(settlement.lot).about;
+            let (label, title) = (about.label.clone(), about.title.clone());
+            StatementLine {
+                label,
+                title,
+                settlement,
+            }
+        };
+        let statement = Statement {
+            sale_id: self.sale_id,
+            number,
+            reference: format!("{}-S{number:04}", self.series()),
+            consignor,
+            issued_at: context.now().into(),
+            lines: settlements.into_iter().map(line).collect(),
+            proceeds: self.money(proceeds),
+            in_wallet: self.money(proceeds - payable),
+            brought_forward: self.money(account.balance),
+            balance: self.money(account.balance + payable),
+        };
+        context.emit(Change::Statement(Box::new(statement.clone())));
+        let stored = StoredStatement {
+            statement,
+            issuer: self.terms.issuer.clone(),
+            details: ConsignorDetails {
+                mail: None,
+                ..account.details.clone()
+            },
+        };
+        self.content_bytes += stored.bytes();
+        self.statements.push(Arc::new(stored));
+        self.change_consignor(consignor, |account| {
+            account.balance += payable;
+            account.statements.push(number);
+        });
+        let mail = Mail {
+            statement: Some(number),
+            ..self.notification(MailKind::StatementIssued, Some(proceeds))
+        };
+        self.notify_consignor(context, consignor, mail);
+        Some(number)
+    }
+
+    pub(super) fn mark_sellers_paid(
+        &mut self,
+        context: Context,
+        by: UserId,
+        request: &MarkSellersPaid,
+    ) -> Result<ConsignorNumbers, Rejection> {
+        at_a_time("payouts", request.payouts.len())?;
+        checks::text("reference", request.reference.as_ref(), CODE_BYTES_MAX)?;
+        let mut consignors = Vec::new();
+        for (place, payout) in request.payouts.iter().enumerate() {
+            let (number, field) = (
+                self.named_code(&payout.code)?,
+                format!("payouts[{place}].amount"),
+            );
+            let account = self.consignor(number);
+            require(
+                !consignors.contains(&number),
+                &field,
+                "each consignor only once",
+            )?;
+            require(
+                account.balance > 0,
+                &field,
+                "this consignor has no unpaid statement",
+            )?;
+            let least = if account.payouts.len() < PAYOUTS_MAX {
+                1
+            } else {
+                account.balance
+            };
+            amount(
+                &field,
+                (payout.amount, self.terms.currency),
+                least..=account.balance,
+            )?;
+            consignors.push(number);
+        }
+        check_room(context)?;
+        for (&consignor, payout) in consignors.iter().zip(&request.payouts) {
+            let (at, amount, method) = (context.now().into(), payout.amount, request.method);
+            let number = self.change_consignor(consignor, |account| {
+                let reference = request.reference.clone();
+                account.balance -= amount.minor;
+                account.payouts.push(RecordedPayment {
+                    at,
+                    by,
+                    amount,
+                    method,
+                    reference,
+                });
+                account.payouts.len() as u32
+            });
+            context.emit(Change::Payout(self.payout(consignor, number)));
+            let booking = SaleMoney::Book {
+                movement: Movement::SellerPaid,
+                money: amount,
+                from: Account::Payable,
+                to: Account::Bank,
+                note: format!("consignor {consignor}"),
+            };
+            self.send_to_wallet(context, UserId(self.sale_id), booking);
+            self.notify_consignor(
+                context,
+                consignor,
+                self.notification(MailKind::SellerPaid, Some(amount.minor)),
+            );
+        }
+        Ok(ConsignorNumbers { consignors })
+    }
+
+    pub(super) fn payout(&self, consignor: u32, number: u32) -> SellerPayout {
+        let RecordedPayment {
+            at,
+            by,
+            amount,
+            method,
+            ..
+        } = self.consignor(consignor).payouts[number as usize - 1];
+        let sale_id = self.sale_id;
+        SellerPayout {
+            sale_id,
+            consignor,
+            number,
+            at,
+            by,
+            amount,
+            method,
+        }
+    }
+
+    pub(super) fn plan_forgetting(&mut self, now: Timestamp) {
+        let until = end_of_year(now, self.terms.keep_years);
+        self.turns.insert((until.0, Turn::ForgetConsignors));
+    }
+
+    /// Erases the consignors' details, unless an account is still open or a statement is too recent.
+    pub(super) fn forget_consignors(&mut self, now: Timestamp) {
+        let latest = self
+            .statements
+            .last()
+            .map(|stored| stored.statement.issued_at.0);
+        let is_recent = latest.is_some_and(|at| now < end_of_year(at, self.terms.keep_years).0);
+        let is_open =
+            |account: &Arc<Consignor>| account.balance != 0 || payable(&account.unstated) != 0;
+        if is_recent || self.consignors.iter().any(is_open) {
+            self.turns
+                .insert((end_of_year(now, 0).0, Turn::ForgetConsignors));
+        } else {
+            self.erase_consignors();
+        }
+    }
+
+    pub(super) fn erase_consignors(&mut self) {
+        for number in 1..=self.consignors.len() as u32 {
+            self.change_consignor(number, |account| {
+                account.details = ConsignorDetails::default();
+                account
+                    .payouts
+                    .iter_mut()
+                    .for_each(|payout| payout.reference = None);
+            });
+        }
+        for stored in &mut self.statements {
+            self.content_bytes -= stored.bytes();
+            Arc::make_mut(stored).details = ConsignorDetails::default();
+            self.content_bytes += stored.bytes();
+        }
+    }
+}

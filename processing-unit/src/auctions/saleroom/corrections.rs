@@ -1,0 +1,332 @@
+//! Corrections to a published sale: their rules, their consequences for bids, their log and their notifications.
+
+use std::sync::Arc;
+
+use grid_core::Timestamp;
+
+use super::checks::{invalid, require};
+use super::messages::{
+    Change, Correction, CorrectionKind, LotEvent, LotField, NewLot, Party, PostponeSale, Rejection,
+    SaleStage, SaleTerms,
+};
+use super::notifications::check_room;
+use super::state::{Lot, PastIssuer, Recipients, Sale, Turn};
+use crate::accounts::person::messages::{Mail, MailKind};
+use crate::ids::UserId;
+use crate::messages::Context;
+
+/// The number of corrections that a sale keeps. SQL has all of them.
+const CORRECTIONS_KEPT_MAX: usize = 200;
+/// The most changes of the issuer between invoices.
+const PAST_ISSUERS_MAX: usize = 20;
+/// How far ahead an end or a due date can be moved, in ms.
+pub(super) const MOVE_MS_MAX: u64 = 366 * 86_400_000;
+/// The work of moving one lot, in steps.
+const MOVED_LOT_STEPS: u64 = 200;
+
+/// A lot's seller and the number of its consignor.
+pub(super) type Owner = (UserId, Option<u32>);
+
+impl Sale {
+    pub(super) fn log(
+        &mut self,
+        context: Context,
+        by: UserId,
+        (kind, number): (CorrectionKind, Option<u32>),
+        fields: Vec<LotField>,
+    ) {
+        let (sale_id, at) = (self.sale_id, context.now().into());
+        let correction = Correction {
+            sale_id,
+            at,
+            by,
+            kind,
+            number,
+            fields,
+        };
+        if self.corrections.len() >= CORRECTIONS_KEPT_MAX {
+            self.corrections.pop_front();
+        }
+        self.corrections.push_back(correction.clone());
+        context.emit(Change::Corrected(correction));
+    }
+
+    /// Checks a new catalogue entry for an existing lot.
+    pub(super) fn check_correction(
+        &self,
+        now: Timestamp,
+        known: &Lot,
+        new: &NewLot,
+    ) -> Result<(), Rejection> {
+        use LotField::{
+            Category, Condition, Consignor, Description, EndsAt, EstimateHigh, EstimateLow,
+            Pictures, Reserve, Section, Seller, Title,
+        };
+
+        let is_bound = known.bids > 0 || !known.is_unfinished();
+        for field in LotField::differences(&known.about, new) {
+            let name = field.as_str();
+            match field {
+                Seller | Consignor => self.check_new_seller(name, known, new)?,
+                EndsAt => self.check_new_end(now, known, new)?,
+                _ if self.is_over() => {
+                    return invalid(
+                        name,
+                        "after the sale's end, only a lot's seller and consignor can change",
+                    );
+                }
+                Title | Description | Condition | Category | Section | Pictures | EstimateLow
+                | EstimateHigh => {}
+                _ if !is_bound => {}
+                Reserve => {
+                    let is_lower = new.reserve.map_or(0, |reserve| reserve.minor) < known.reserve();
+                    require(
+                        is_lower,
+                        name,
+                        "after the lot's first bid it can only be lowered",
+                    )?;
+                    let rule =
+                        "the lot has ended: offer_lot offers a passed lot to its best bidder";
+                    require(known.is_unfinished(), name, rule)?;
+                }
+                _ => {
+                    return invalid(
+                        name,
+                        "it cannot change after the lot's first bid or its end",
+                    );
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn check_new_seller(&self, field: &str, known: &Lot, new: &NewLot) -> Result<(), Rejection> {
+        let paddle = new.seller.and_then(|seller| self.paddles.get(&seller));
+        let has_bid = paddle.is_some_and(|paddle| known.offers.contains_key(paddle));
+        require(
+            !has_bid,
+            field,
+            "this user has a bid on the lot: withdraw that first",
+        )?;
+        let is_in_wallet = known
+            .settlement
+            .is_some_and(|it| !it.is_reversed && !it.is_payable);
+        require(
+            !is_in_wallet,
+            field,
+            "the lot's proceeds are already in its seller's wallet",
+        )
+    }
+
+    fn check_new_end(&self, now: Timestamp, known: &Lot, new: &NewLot) -> Result<(), Rejection> {
+        let Some(at) = new.ends_at.map(|at| at.0).filter(|at| *at != known.ends_at) else {
+            return Ok(());
+        };
+        require(known.is_unfinished(), "ends_at", "the lot has ended")?;
+        let opens = self.terms.opens_at.map_or(now, |at| at.0.max(now));
+        require(
+            at > opens,
+            "ends_at",
+            "in the future, and after the sale opens",
+        )?;
+        let rule = "after the lot's first bid it can only be moved later, by at most a year";
+        let is_later = known.ends_at < at && at <= known.ends_at + MOVE_MS_MAX;
+        require(known.bids == 0 || is_later, "ends_at", rule)
+    }
+
+    /// Applies the consequences of a lot's new catalogue entry, and returns the fields that changed.
+    pub(super) fn follow_correction(
+        &mut self,
+        context: Context,
+        number: u32,
+        before: &NewLot,
+        owner_before: Owner,
+    ) -> Vec<LotField> {
+        let (now, about) = (context.now(), Arc::clone(&self.lot(number).about));
+        let fields = LotField::differences(before, &about);
+        let has = |any: &[LotField]| any.iter().any(|field| fields.contains(field));
+        let has_bids = self.lot(number).leader().is_some();
+        let moved_to = about
+            .ends_at
+            .map(|at| at.0)
+            .filter(|_| has(&[LotField::EndsAt]));
+        let moved_to = moved_to.filter(|at| *at != self.lot(number).ends_at);
+        if let Some(at) = moved_to {
+            self.plan_end(number, at, now);
+            self.broadcast(context, MailKind::LotEndMoved, Recipients::Bids(number));
+        }
+        if has_bids && has(&[LotField::Reserve]) {
+            self.meet_lowered_reserve(context, number, before);
+        }
+        let lost_picture = before
+            .pictures
+            .iter()
+            .any(|it| !about.pictures.contains(it));
+        if has_bids
+            && (lost_picture || has(&[LotField::Title, LotField::Description, LotField::Condition]))
+        {
+            self.release_bidders(context, number);
+        }
+        let owner = (self.seller(self.lot(number)), self.lot(number).consignor);
+        if owner != owner_before {
+            self.settle_again(context, number);
+            self.notify_owner(context, number, owner_before);
+        }
+        if owner != owner_before || moved_to.is_some() || has(&[LotField::Reserve, LotField::Start])
+        {
+            self.notify_owner(context, number, owner);
+        }
+        fields
+    }
+
+    fn meet_lowered_reserve(&mut self, context: Context, number: u32, before: &NewLot) {
+        let price = |sale: &Self| sale.lot(number).lead.map_or(0, |lead| lead.price);
+        let was_met = before
+            .reserve
+            .is_none_or(|reserve| reserve.minor <= price(self));
+        if !self.lot(number).is_silent() {
+            self.bid_up_to_reserve(number);
+        }
+        if !was_met && self.lot(number).reserve() <= price(self) {
+            self.extend(context, number);
+            if let Some(leader) = self.lot(number).leader() {
+                let mail = self.lot_notification(MailKind::ReserveMet, number);
+                self.notify(context, self.bidder(leader).user, mail);
+            }
+        }
+    }
+
+    /// Lets the bidders of a lot whose description has changed withdraw, and gives them time for it.
+    fn release_bidders(&mut self, context: Context, number: u32) {
+        if self.lot(number).is_unfinished() {
+            let offers = &mut self.lot_mut(number).offers;
+            context.spend(offers.len() as u64);
+            offers
+                .values_mut()
+                .for_each(|offer| offer.is_revocable = true);
+            self.extend(context, number);
+        }
+        self.broadcast(context, MailKind::LotChanged, Recipients::LiveBids(number));
+    }
+
+    fn notify_owner(&self, context: Context, number: u32, (seller, consignor): Owner) {
+        let mail = Mail {
+            money: None,
+            ..self.lot_notification(MailKind::ConsignmentChanged, number)
+        };
+        match consignor {
+            Some(consignor) => self.notify_consignor(context, consignor, mail),
+            None if seller != self.host => self.notify(context, seller, mail),
+            None => {}
+        }
+    }
+
+    /// Logs a change of the issuer or the bank account, before the terms are replaced. Issued invoices keep their issuer.
+    pub(super) fn correct_terms(
+        &mut self,
+        context: Context,
+        by: UserId,
+        new: &SaleTerms,
+    ) -> Result<(), Rejection> {
+        let before = Arc::clone(&self.terms);
+        if self.stage == SaleStage::Draft {
+            return Ok(());
+        }
+        if (&new.issuer, &new.tax_note) != (&before.issuer, &before.tax_note) {
+            let last_invoice = self.invoices.len() as u32;
+            if self.past_issuers.last().map_or(0, |past| past.last_invoice) < last_invoice {
+                let rule =
+                    format!("it has changed {PAST_ISSUERS_MAX} times since the first invoice");
+                require(self.past_issuers.len() < PAST_ISSUERS_MAX, "issuer", &rule)?;
+                let (issuer, tax_note) = (before.issuer.clone(), before.tax_note.clone());
+                self.past_issuers.push(PastIssuer {
+                    last_invoice,
+                    issuer,
+                    tax_note,
+                });
+            }
+            self.log(context, by, (CorrectionKind::Issuer, None), Vec::new());
+        }
+        if new.bank != before.bank {
+            self.broadcast(context, MailKind::BankAccountChanged, Recipients::Debtors);
+            self.log(context, by, (CorrectionKind::Bank, None), Vec::new());
+        }
+        Ok(())
+    }
+
+    /// The issuer and the tax note that an invoice was issued with.
+    pub(super) fn issuer_of(&self, invoice: u32) -> (&Party, &Option<String>) {
+        let past = self
+            .past_issuers
+            .iter()
+            .find(|past| invoice <= past.last_invoice);
+        past.map_or((&self.terms.issuer, &self.terms.tax_note), |past| {
+            (&past.issuer, &past.tax_note)
+        })
+    }
+
+    pub(super) fn postpone(
+        &mut self,
+        context: Context,
+        by: UserId,
+        request: PostponeSale,
+    ) -> Result<(), Rejection> {
+        if self.stage != SaleStage::Open || self.is_cancelled {
+            return Err(Rejection::SaleNotOpen {});
+        }
+        let (now, to) = (context.now(), request.next_end.0);
+        let unfinished = (1..).zip(&self.lots).filter(|(_, lot)| lot.is_unfinished());
+        let ends: Vec<(u32, Timestamp)> = unfinished
+            .map(|(number, lot)| (number, lot.ends_at))
+            .collect();
+        // The end of a held lot may have passed.
+        let ahead = ends.iter().map(|(_, at)| *at).filter(|at| *at > now);
+        let next = ahead.min().unwrap_or(now);
+        let rule = "later than the next lot's current end, and at most a year from now";
+        require(next < to && to <= now + MOVE_MS_MAX, "next_end", rule)?;
+        check_room(context)?;
+        context.spend(ends.len() as u64 * MOVED_LOT_STEPS);
+        let shift_ms = to.millis_since(next);
+        self.turns
+            .retain(|(_, turn)| !matches!(turn, Turn::Soon(..) | Turn::InvoiceEarly(_)));
+        let terms = Arc::make_mut(&mut self.terms);
+        if terms.first_end.0 > now {
+            terms.first_end = (terms.first_end.0 + shift_ms).into();
+        }
+        if let Some(opens_at) = terms.opens_at.as_mut().filter(|at| at.0 > now) {
+            *opens_at = (opens_at.0 + shift_ms).into();
+            let opens_at = opens_at.0;
+            self.turns.retain(|(_, turn)| *turn != Turn::Draw);
+            self.plan_draw(opens_at);
+        }
+        for (number, ends_at) in ends {
+            self.plan_end(number, ends_at + shift_ms, now);
+            if let Some(own) = self.lot(number).about.ends_at {
+                self.set_own_end(number, own.0 + shift_ms);
+                context.emit(Change::Listed(Box::new(self.as_listed(number))));
+            }
+            self.step(context, number, LotEvent::Changed, None);
+        }
+        self.plan_early_invoices(to);
+        for to in [
+            Recipients::Paddles,
+            Recipients::Sellers,
+            Recipients::Consignors,
+        ] {
+            self.broadcast(context, MailKind::SalePostponed, to);
+        }
+        self.log(
+            context,
+            by,
+            (CorrectionKind::Postponement, None),
+            Vec::new(),
+        );
+        self.emit_sale(context);
+        Ok(())
+    }
+
+    /// Replaces an end that the catalogue entry already has, so the entry's size stays.
+    fn set_own_end(&mut self, number: u32, ends_at: Timestamp) {
+        Arc::make_mut(&mut self.lot_mut(number).about).ends_at = Some(ends_at.into());
+    }
+}

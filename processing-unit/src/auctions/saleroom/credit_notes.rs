@@ -1,0 +1,353 @@
+//! Credit notes, which are the only way to change an invoice: it lapses, is replaced, or has lots taken back.
+
+use std::collections::BTreeSet;
+
+use super::checks::{self, require};
+use super::deposits::NOTE;
+use super::invoices::{InvoiceRecipient, sum};
+use super::messages::{
+    CorrectInvoice, CorrectionKind, CreditInvoice, CreditReason, Exemption, InvoiceLine,
+    InvoiceState, LotEvent, LotState, PaidWith, Rejection, SetExemption,
+};
+use super::notifications::check_room;
+use super::state::{PROMOTER, Sale};
+use crate::accounts::person::messages::MailKind;
+use crate::auctions::reputation::messages::MarkKind;
+use crate::feature_level::{LEVEL_BUDGETS, LEVEL_CONSIGNMENT};
+use crate::ids::{Actor, UserId};
+use crate::messages::Context;
+use crate::payments::wallet::Account;
+use crate::payments::wallet::messages::Movement;
+
+/// Beyond this many invoices and credit notes of a paddle, its bidder can no longer correct them.
+const OWN_DOCUMENTS_MAX: usize = 20;
+/// A correction copies every line three times, so only the staff corrects an invoice with more lines.
+const OWN_CORRECTION_LINES_MAX: usize = 200;
+
+impl Sale {
+    pub(super) fn lapse(&mut self, context: Context, number: u32) {
+        let (lines, paddle) = (
+            self.uncredited_lines(number),
+            self.kept(number).invoice.paddle,
+        );
+        let kept = self.kept_mut(number);
+        let forfeited = std::mem::take(&mut kept.prepayments.deposit);
+        kept.invoice.prepaid = None;
+        self.forfeited += forfeited;
+        self.book(context, (Account::Fees, -forfeited), NOTE);
+        self.bidder_mut(paddle).defaulted += sum(&lines);
+        self.mark(context, paddle, MarkKind::Unpaid, number);
+        self.write_credit_note(context, number, &lines, CreditReason::Unpaid);
+        for line in &lines {
+            self.take_back(context, line, (LotState::Unpaid, LotEvent::Unpaid));
+            self.offer_to_next(context, line.lot);
+        }
+        self.end_deposit(context, paddle);
+    }
+
+    fn addressed_as(&self, number: u32) -> InvoiceRecipient {
+        let kept = self.kept(number);
+        InvoiceRecipient {
+            paddle: kept.invoice.paddle,
+            billing: kept.billing.clone(),
+            handover: kept.invoice.handover,
+            contact: kept.contact.clone(),
+            exemption: kept.invoice.exemption,
+        }
+    }
+
+    fn write_credit_note(
+        &mut self,
+        context: Context,
+        of: u32,
+        lines: &[InvoiceLine],
+        reason: CreditReason,
+    ) -> u32 {
+        let kept = self.kept_mut(of);
+        let invoice = &mut kept.invoice;
+        invoice.credited.extend(lines.iter().map(|line| line.lot));
+        invoice.credited.sort_unstable();
+        let was_open = invoice.state == InvoiceState::Open;
+        if invoice.credited.len() == invoice.lines.len() {
+            invoice.state = InvoiceState::Credited;
+        }
+        if was_open {
+            invoice.due.minor = (invoice.due.minor - sum(lines)).max(0);
+            kept.payment = None;
+            let page = kept.charge.take();
+            self.close_page(context, page);
+        }
+        self.emit_invoice(context, of);
+        let number = self.file(context, self.addressed_as(of), lines.to_vec());
+        let note = &mut self.kept_mut(number).invoice;
+        (note.state, note.corrects, note.reason) =
+            (InvoiceState::CreditNote, Some(of), Some(reason));
+        self.emit_invoice(context, number);
+        if reason != CreditReason::Corrected {
+            self.notify_buyer(context, number, MailKind::InvoiceCredited);
+        }
+        number
+    }
+
+    /// Takes a lot from its buyer, and returns any promotion to the promoter.
+    fn take_back(
+        &mut self,
+        context: Context,
+        line: &InvoiceLine,
+        (state, event): (LotState, LotEvent),
+    ) {
+        let gift = line.promoter.map_or(0, |gift| gift.minor);
+        let promoter = self.bidder(PROMOTER).user;
+        self.pay_out(
+            context,
+            promoter,
+            (Movement::SaleRefunded, gift),
+            &line.label,
+        );
+        self.change_ended_lot(line.lot, |lot| lot.state = state);
+        self.step(context, line.lot, event, None);
+    }
+
+    pub(super) fn correct(
+        &mut self,
+        context: Context,
+        by: Actor,
+        request: CorrectInvoice,
+    ) -> Result<u32, Rejection> {
+        let (number, kept) = (request.number, self.invoice_for(by, request.number)?);
+        if let Some(billing) = &request.billing {
+            checks::party("billing", billing)?;
+        }
+        let is_office = self.is_staff(by) && context.feature_level() >= LEVEL_CONSIGNMENT;
+        let is_paid = is_office && kept.invoice.state == InvoiceState::Paid;
+        if !is_paid {
+            kept.check_open()?;
+        }
+        check_room(context)?;
+        let before = self.addressed_as(number);
+        let mut to = InvoiceRecipient {
+            billing: request.billing.or_else(|| before.billing.clone()),
+            handover: request.handover.unwrap_or(before.handover),
+            ..before.clone()
+        };
+        let is_outdated = self.issuer_of(number) != self.issuer_of(u32::MAX)
+            || kept.sellers != self.sellers_for(&kept.invoice.lines);
+        if to == before && !(is_office && is_outdated) {
+            return Ok(number);
+        }
+        let replacement = if is_paid {
+            let rule = "a paid invoice keeps its amounts, so it cannot change";
+            require(to.handover == before.handover, "handover", rule)?;
+            let rule =
+                "the invoice is exempt from tax because of the buyer's VAT number, so it needs one";
+            require(
+                to.valid_exemption() == before.exemption,
+                "billing.tax_id",
+                rule,
+            )?;
+            self.replace_paid(context, number, to)
+        } else {
+            self.check_own_correction(context, by, number)?;
+            to.exemption = self.bidder(to.paddle).exemption;
+            self.replace_open(context, number, to)
+        };
+        if is_office {
+            self.log(
+                context,
+                by.user,
+                (CorrectionKind::Invoice, Some(number)),
+                Vec::new(),
+            );
+        }
+        Ok(replacement)
+    }
+
+    fn check_own_correction(
+        &self,
+        context: Context,
+        by: Actor,
+        number: u32,
+    ) -> Result<(), Rejection> {
+        let invoice = &self.kept(number).invoice;
+        // Each correction gets new reminders, so late corrections could postpone the lapse for ever.
+        let is_in_time = invoice.due_at.is_some_and(|at| context.now() < at.0);
+        let has_few = self.bidder(invoice.paddle).invoices.len() < OWN_DOCUMENTS_MAX;
+        let rule = "it is overdue or was corrected often: ask the house";
+        require(self.is_staff(by) || (is_in_time && has_few), "number", rule)?;
+        let is_short = context.feature_level() < LEVEL_BUDGETS
+            || invoice.lines.len() <= OWN_CORRECTION_LINES_MAX;
+        let rule = format!(
+            "it has more than {OWN_CORRECTION_LINES_MAX} lots: ask the auction house to correct it"
+        );
+        require(self.is_staff(by) || is_short, "number", &rule)
+    }
+
+    /// Cancels all of an invoice, and moves its prepayments to the invoice that `issue` files in its place.
+    fn replace(
+        &mut self,
+        context: Context,
+        number: u32,
+        issue: impl FnOnce(&mut Self, Context, Vec<InvoiceLine>) -> u32,
+    ) -> u32 {
+        let lines = self.uncredited_lines(number);
+        let prepayments = self.change_invoice(number, |kept| {
+            (kept.invoice.prepaid, kept.invoice.refund_due) = (None, None);
+            std::mem::take(&mut kept.prepayments)
+        });
+        self.write_credit_note(context, number, &lines, CreditReason::Corrected);
+        let new = issue(self, context, lines);
+        self.change_invoice(new, |kept| kept.prepayments = prepayments);
+        self.show_prepayments(new);
+        new
+    }
+
+    fn replace_open(&mut self, context: Context, number: u32, to: InvoiceRecipient) -> u32 {
+        let (paddle, due_at) = (to.paddle, self.kept(number).invoice.due_at);
+        let new = self.replace(context, number, |sale, context, lines| {
+            let lots: Vec<u32> = lines.iter().map(|line| line.lot).collect();
+            sale.write_invoice(context, to, &lots, due_at)
+        });
+        if self.bidder(paddle).deposit_for == Some(number) {
+            self.bidder_mut(paddle).deposit_for = Some(new);
+        }
+        self.follow_lower_total(context, new);
+        new
+    }
+
+    /// Replaces a paid invoice with one that has the same lines and payments. No money moves.
+    fn replace_paid(&mut self, context: Context, number: u32, to: InvoiceRecipient) -> u32 {
+        let old = self.kept(number).clone();
+        let new = self.replace(context, number, |sale, context, lines| {
+            sale.file(context, to, lines)
+        });
+        self.kept_mut(number).charge = None;
+        if let Some(charge) = old
+            .charge
+            .and_then(|payment_id| self.charge_mut(payment_id))
+        {
+            charge.invoice = Some(new);
+        }
+        let kept = self.kept_mut(new);
+        (kept.charge, kept.tracking) = (old.charge, old.tracking);
+        let (invoice, old) = (&mut kept.invoice, old.invoice);
+        (
+            invoice.state,
+            invoice.due_at,
+            invoice.paid_at,
+            invoice.paid_with,
+        ) = (old.state, old.due_at, old.paid_at, old.paid_with);
+        (invoice.handed_over_at, invoice.is_disputed) = (old.handed_over_at, old.is_disputed);
+        self.emit_invoice(context, new);
+        for line in self.uncredited_lines(new) {
+            self.move_settlement(context, line.lot, new);
+        }
+        self.notify_buyer(context, new, MailKind::InvoiceCorrected);
+        new
+    }
+
+    pub(super) fn set_exemption(
+        &mut self,
+        context: Context,
+        by: UserId,
+        request: SetExemption,
+    ) -> Result<(), Rejection> {
+        let (paddle, bidder) = (request.paddle, self.named_bidder(request.paddle)?);
+        let rule = "this sale was published before buyers could be exempt";
+        require(self.has_consignment_rules, "exemption", rule)?;
+        let is_open = |number: &u32| self.kept(*number).invoice.state == InvoiceState::Open;
+        let open: Vec<u32> = bidder.invoices.iter().copied().filter(is_open).collect();
+        open.iter()
+            .try_for_each(|number| self.kept(*number).check_open())?;
+        let rule = "the bidder has no open invoice, and a paid invoice keeps its amounts";
+        require(!bidder.is_reckoned || !open.is_empty(), "paddle", rule)?;
+        if request.exemption == Some(Exemption::IntraCommunity) {
+            let mut billings = open
+                .iter()
+                .flat_map(|number| &self.kept(*number).billing)
+                .chain(&bidder.billing);
+            let has_tax_ids = self.terms.issuer.tax_id.is_some()
+                && billings.all(|billing| billing.tax_id.is_some());
+            require(
+                has_tax_ids,
+                "exemption",
+                "it needs the VAT numbers of the buyer and of the issuer",
+            )?;
+        }
+        if bidder.exemption == request.exemption {
+            return Ok(());
+        }
+        check_room(context)?;
+        self.bidder_mut(paddle).exemption = request.exemption;
+        self.emit_paddle(context, paddle);
+        for number in open {
+            let exemption = request.exemption;
+            self.replace_open(
+                context,
+                number,
+                InvoiceRecipient {
+                    exemption,
+                    ..self.addressed_as(number)
+                },
+            );
+        }
+        self.log(
+            context,
+            by,
+            (CorrectionKind::Exemption, Some(paddle)),
+            Vec::new(),
+        );
+        Ok(())
+    }
+
+    pub(super) fn credit(
+        &mut self,
+        context: Context,
+        by: Actor,
+        request: &CreditInvoice,
+    ) -> Result<u32, Rejection> {
+        let kept = self.named_invoice(request.number)?;
+        let (paddle, is_paid) = (
+            kept.invoice.paddle,
+            kept.invoice.state == InvoiceState::Paid,
+        );
+        if !is_paid {
+            kept.check_open()?;
+        } else if !by.is_manager {
+            return Err(Rejection::Forbidden(
+                "only managers take back what is paid".to_owned(),
+            ));
+        }
+        check_room(context)?;
+        let mut lines = self.uncredited_lines(request.number);
+        if !request.lots.is_empty() {
+            let lots: BTreeSet<&u32> = request.lots.iter().collect();
+            lines.retain(|line| lots.contains(&line.lot));
+            let rule = "of this invoice, each once, and not credited yet";
+            require(lines.len() == request.lots.len(), "lots", rule)?;
+        }
+        let number =
+            self.write_credit_note(context, request.number, &lines, CreditReason::TakenBack);
+        match is_paid {
+            true => self.reverse(context, (request.number, number), &lines),
+            false => self.follow_lower_total(context, request.number),
+        }
+        for line in &lines {
+            self.take_back(context, line, (LotState::Withdrawn, LotEvent::Withdrawn));
+        }
+        self.end_deposit(context, paddle);
+        Ok(number)
+    }
+
+    /// Compares an unpaid invoice's prepayments with its remaining lines, which they may now cover or exceed.
+    fn follow_lower_total(&mut self, context: Context, number: u32) {
+        let prepayments = &self.kept(number).prepayments;
+        let paid_with = match prepayments.recorded {
+            0 => PaidWith::Deposit,
+            _ => PaidWith::Recorded,
+        };
+        if prepayments.sum() + prepayments.refund_due > 0 {
+            self.return_excess(context, number);
+            self.update_due(context, number, paid_with);
+        }
+    }
+}

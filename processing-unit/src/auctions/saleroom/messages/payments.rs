@@ -1,0 +1,112 @@
+//! Commands and views for money that reaches the auction house without the payment provider.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::tax::Exemption;
+use crate::common::named::is_default;
+use crate::ids::UserId;
+use crate::moment::Moment;
+use crate::money::Money;
+
+/// A way to pay that the staff records by hand.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum PaymentMethod {
+    /// A bank transfer.
+    #[default]
+    BankTransfer,
+    /// Cash at the counter.
+    Cash,
+    /// A cheque.
+    Cheque,
+    /// The auction house's own card terminal.
+    CardTerminal,
+}
+
+/// The payment that completed an invoice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum PaidWith {
+    /// The buyer's wallet.
+    Wallet,
+    /// A card or another method on the payment provider's page.
+    Provider,
+    /// The buyer's deposit.
+    Deposit,
+    /// A payment that the staff recorded. The invoice's page has its method.
+    Recorded,
+}
+
+/// Record money that the auction house has received for an invoice, or has sent back.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RecordPayment {
+    /// The ID of the sale.
+    pub sale_id: Uuid,
+    /// The invoice's number in the sale.
+    pub number: u32,
+    /// All or part of the amount due.
+    pub amount: Money,
+    /// How the money was paid.
+    pub method: PaymentMethod,
+    /// The bank's reference or the receipt's number. Visible only to the buyer and the staff.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reference: Option<String>,
+    /// Whether the money went back to the buyer: the invoice's `refund_due`, or recorded payments of an open invoice. This
+    /// also corrects a payment that was recorded by mistake.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_refund: bool,
+}
+
+/// A payment or payout that the staff recorded.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RecordedPayment {
+    /// When it was recorded.
+    pub at: Moment,
+    /// The staff member who recorded it.
+    pub by: UserId,
+    /// The amount; negative for a refund.
+    pub amount: Money,
+    /// How the money was paid.
+    pub method: PaymentMethod,
+    /// The bank's reference or the receipt's number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reference: Option<String>,
+}
+
+/// Count the buyer's deposit towards an open invoice. The rest of the deposit is returned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct UseDeposit {
+    /// The ID of the sale.
+    pub sale_id: Uuid,
+    /// The invoice's number in the sale.
+    pub number: u32,
+}
+
+/// Give the buyer more time to pay an open invoice. The reminders start again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetDueDate {
+    /// The ID of the sale.
+    pub sale_id: Uuid,
+    /// The invoice's number in the sale.
+    pub number: u32,
+    /// The new due date: later than the current one, and at most a year from now.
+    pub due_at: Moment,
+}
+
+/// Exempt a bidder from tax, or end the exemption. Their open invoices are replaced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetExemption {
+    /// The ID of the sale.
+    pub sale_id: Uuid,
+    /// The paddle's number.
+    pub paddle: u32,
+    /// The reason for the exemption. Omit it to tax the bidder again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exemption: Option<Exemption>,
+}

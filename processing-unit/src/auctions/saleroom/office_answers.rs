@@ -1,0 +1,119 @@
+//! Answers the queries about consignors, statements and obligations.
+
+use std::collections::BTreeMap;
+
+use super::messages::{
+    ConsignorDetails, ConsignorLine, InvoiceState, LotState, ROWS_MAX, Rejection, SaleConsignors,
+    StatementPage,
+};
+use super::state::Sale;
+use crate::ids::{Actor, UserId};
+
+/// The results of one consignor's lots.
+#[derive(Clone, Copy, Default)]
+struct Results {
+    lots: u32,
+    sold: u32,
+    hammer: i64,
+    unpaid: i64,
+}
+
+impl Sale {
+    fn results_by_consignor(&self) -> BTreeMap<u32, Results> {
+        let mut all = BTreeMap::<u32, Results>::new();
+        for lot in &self.lots {
+            let Some(results) = self
+                .account_of(lot)
+                .map(|number| all.entry(number).or_default())
+            else {
+                continue;
+            };
+            results.lots += 1;
+            if let Some(lead) = lot.lead.filter(|_| lot.state == LotState::Sold) {
+                results.sold += 1;
+                results.hammer += lead.price;
+                results.unpaid += if lot.settlement.is_none() {
+                    lead.price
+                } else {
+                    0
+                };
+            }
+        }
+        all
+    }
+
+    /// At most `limit` consignors after a number.
+    pub(super) fn consignors_after(&self, after: u32, limit: u32) -> SaleConsignors {
+        let results = self.results_by_consignor();
+        let page = (1..).zip(&self.consignors).skip(after as usize);
+        let lines = page
+            .take(limit.min(ROWS_MAX) as usize)
+            .map(|(number, account)| {
+                let results = results.get(&number).copied().unwrap_or_default();
+                ConsignorLine {
+                    number,
+                    code: account.code.clone(),
+                    user: account.user,
+                    details: account.details.clone(),
+                    lots: results.lots,
+                    sold: results.sold,
+                    hammer: self.money(results.hammer),
+                    unpaid: self.money(results.unpaid),
+                    unstated: account.unstated.len() as u32,
+                    due: self.money(account.due()),
+                    statements: account.statements.clone(),
+                    payouts: account.payouts.clone(),
+                }
+            });
+        SaleConsignors {
+            total: self.consignors.len() as u32,
+            consignors: lines.collect(),
+        }
+    }
+
+    pub(super) fn statement_page(
+        &self,
+        by: Actor,
+        number: u32,
+    ) -> Result<StatementPage, Rejection> {
+        let stored = self.named_statement(number)?;
+        let account = self.consignor(stored.statement.consignor);
+        if account.user != Some(by.user) && !self.is_staff(by) {
+            return Err(Rejection::NotFound("statement".to_owned()));
+        }
+        // Details that were missing when it was issued can be added later. Those that it was issued with stay.
+        let (then, now) = (stored.details.clone(), account.details.clone());
+        Ok(StatementPage {
+            statement: stored.statement.clone(),
+            sale_title: self.terms.title.clone(),
+            sale_end: self.last_end.into(),
+            issuer: stored.issuer.clone(),
+            code: account.code.clone(),
+            user: account.user,
+            details: ConsignorDetails {
+                name: then.name.or(now.name),
+                address: then.address.or(now.address),
+                tax_id: then.tax_id.or(now.tax_id),
+                bank: then.bank.or(now.bank),
+                ..ConsignorDetails::default()
+            },
+        })
+    }
+
+    /// Whether a user has a bid that can still win, a lot to pay for, or a debt as a seller.
+    pub(super) fn binds(&self, user: UserId) -> bool {
+        let account = self.consignor_by_code(&user.to_string());
+        let has_debt = account.is_some_and(|number| self.consignor(number).due() < 0);
+        let is_bound = |paddle: &u32| {
+            let bidder = self.bidder(*paddle);
+            let is_open = |number: &u32| self.kept(*number).invoice.state == InvoiceState::Open;
+            let is_live = |number: &u32| {
+                self.lot(*number).is_unfinished() && self.lot(*number).share(*paddle) > 0
+            };
+            let has_bids =
+                || bidder.bid_on.iter().any(is_live) || !self.uninvoiced_lots(*paddle).is_empty();
+            bidder.invoices.iter().any(is_open) || (!bidder.is_reckoned && has_bids())
+        };
+        has_debt || self.paddles.get(&user).is_some_and(is_bound)
+    }
+}
