@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use spacegrid_client::{Client, Error, Gateways};
 use uuid::Uuid;
@@ -58,47 +59,75 @@ pub(crate) struct Sale<'a> {
     api: &'a Api,
     pub(crate) id: Uuid,
     lots: u32,
+    /// Returns the consignor's code for a lot number.
+    consignor_of: fn(u32) -> Option<&'static str>,
 }
 
 impl<'a> Sale<'a> {
-    /// Creates and publishes the sale.
+    /// Creates and publishes a sale of the host's own lots, without premium or tax.
     pub(crate) async fn open(
         api: &'a Api,
         extension_s: i64,
         deposit_minor: Option<u64>,
+    ) -> anyhow::Result<Self> {
+        let terms = json!({"extension_s": extension_s, "deposit": deposit_minor.map(euros)});
+        Self::open_with(api, terms, |_| None).await
+    }
+
+    /// Creates and publishes a sale. `terms` gets the title, currency, first end, increments and issuer added.
+    pub(crate) async fn open_with(
+        api: &'a Api,
+        mut terms: Value,
+        consignor_of: fn(u32) -> Option<&'static str>,
     ) -> anyhow::Result<Self> {
         #[derive(Deserialize)]
         struct Created {
             sale_id: Uuid,
         }
         let end = Timestamp::now().checked_add(SignedDuration::from_hours(OPEN_HOURS))?;
-        let terms = json!({"terms": {
-            "title": "A sale of grid load", "currency": "EUR", "first_end": format!("{end:.3}"), "extension_s": extension_s,
-            "steps": [{"from": euros(0), "step": euros(STEP_MINOR)}], "deposit": deposit_minor.map(euros), "issuer": party(),
-        }});
+        terms["title"] = json!("A sale of grid load");
+        terms["currency"] = json!("EUR");
+        terms["first_end"] = json!(format!("{end:.3}"));
+        terms["steps"] = json!([{"from": euros(0), "step": euros(STEP_MINOR)}]);
+        terms["issuer"] = party();
+        let terms = json!({"terms": terms});
         let created: Created = api.post("/v1/saleroom/create", &terms, None).await?;
         let mut sale = Self {
             api,
             id: created.sale_id,
             lots: 0,
+            consignor_of,
         };
         sale.add(&[end]).await?;
-        sale.order("publish", json!({})).await?;
+        sale.command("saleroom/publish", json!({})).await?;
         Ok(sale)
     }
 
-    async fn order(&self, name: &str, mut order: Value) -> anyhow::Result<()> {
-        order["sale_id"] = json!(self.id);
-        let path = format!("/v1/saleroom/{name}");
-        self.api.post::<Value>(&path, &order, None).await.map(drop)
+    /// Sends a command as the host. `route` is the path after `/v1/`.
+    pub(crate) async fn command(&self, route: &str, mut fields: Value) -> anyhow::Result<()> {
+        fields["sale_id"] = json!(self.id);
+        let path = format!("/v1/{route}");
+        self.api.post::<Value>(&path, &fields, None).await.map(drop)
+    }
+
+    /// Sends a query as the host. `name` is the path after `/v1/saleroom/`.
+    pub(crate) async fn query<T: DeserializeOwned>(&self, name: &str) -> anyhow::Result<T> {
+        let path = format!("/v1/saleroom/{name}?sale_id={}", self.id);
+        self.api.get(&path).await
     }
 
     /// Adds one lot for each end time. Returns the number of the first.
     pub(crate) async fn add(&mut self, ends: &[Timestamp]) -> anyhow::Result<u32> {
         let first = self.lots + 1;
-        let lot = |(number, end): (u32, &Timestamp)| json!({"label": number.to_string(), "title": format!("Lot {number}"), "start": euros(STEP_MINOR), "ends_at": format!("{end:.3}")});
+        let lot = |(number, end): (u32, &Timestamp)| {
+            json!({
+                "label": number.to_string(), "title": format!("Lot {number}"), "start": euros(STEP_MINOR),
+                "ends_at": format!("{end:.3}"), "consignor": (self.consignor_of)(number),
+            })
+        };
         let lots: Vec<Value> = (first..).zip(ends).map(lot).collect();
-        self.order("set-lots", json!({"lots": lots})).await?;
+        self.command("saleroom/set-lots", json!({"lots": lots}))
+            .await?;
         self.lots += u32::try_from(ends.len())?;
         Ok(first)
     }
@@ -125,7 +154,7 @@ impl<'a> Sale<'a> {
 
     /// Withdraws a lot. The sale ends with its last lot.
     pub(crate) async fn withdraw(&self, lot: u32) -> anyhow::Result<()> {
-        self.order("run-lot", json!({"lot": lot, "act": "withdraw"}))
+        self.command("saleroom/run-lot", json!({"lot": lot, "act": "withdraw"}))
             .await
     }
 

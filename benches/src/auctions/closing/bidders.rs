@@ -1,4 +1,4 @@
-//! People who leave a deposit, bid until they are told to stop, and pay for what they have won.
+//! Bidders who leave a deposit, bid until the floor closes, and pay their invoices.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -14,14 +14,14 @@ use crate::api::{Api, Money};
 use crate::auctions::lots::{Bidder, STEP_MINOR, Sale, euros};
 use crate::sequence::Sequence;
 
-/// What each begins with, in cents.
+/// A bidder's initial wallet balance, in cents.
 pub(super) const WALLET_MINOR: u64 = 10_000_000;
 pub(super) const DEPOSIT_MINOR: u64 = 5_000;
-/// Between two bids of one of them, at most, in ms.
+/// The longest pause between a bidder's bids, in ms.
 const THINKING_MS_MAX: u64 = 400;
-/// By how many steps a maximum may be above what is bid just then.
+/// By how many increments a maximum may exceed the current bid.
 const MAXIMUM_STEPS_MAX: u64 = 8;
-/// How long money may take to be where it belongs.
+/// How long a transfer, a deposit or a payment may take.
 const MONEY_WAIT: Duration = Duration::from_secs(60);
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
 
@@ -30,11 +30,11 @@ const LOOK_PAUSE: Duration = Duration::from_millis(100);
 struct OpenLot {
     lot: u32,
     until: Instant,
-    /// The highest amount that anybody has sent, in cents.
+    /// The highest amount sent so far, in cents.
     highest: u64,
 }
 
-/// What all of them bid for; nothing once they are to stop.
+/// The lots that the bidders choose from; `None` once the bidding is over.
 #[derive(Debug)]
 pub(super) struct Floor(Mutex<Option<Vec<OpenLot>>>);
 
@@ -76,7 +76,46 @@ impl Floor {
     }
 }
 
-/// One of them.
+/// The way in which a buyer pays.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Method {
+    Wallet,
+    /// A recorded transfer of the total.
+    Transfer,
+    /// A recorded transfer of the total less the deposit, which then counts automatically.
+    TransferLessDeposit,
+    /// `use_deposit`, and the wallet for the rest.
+    DepositAndWallet,
+}
+
+impl Method {
+    pub(super) const ALL: [Self; 4] = [
+        Self::Wallet,
+        Self::Transfer,
+        Self::TransferLessDeposit,
+        Self::DepositAndWallet,
+    ];
+
+    /// The part of an invoice's total that leaves the buyer's wallet, including the deposit.
+    pub(super) fn wallet_share(self, total: u64) -> u64 {
+        match self {
+            Self::Wallet | Self::DepositAndWallet => total,
+            Self::Transfer => 0,
+            Self::TransferLessDeposit => total.min(DEPOSIT_MINOR),
+        }
+    }
+}
+
+/// A bidder's invoices and wallet after paying, in cents.
+#[derive(Debug)]
+pub(super) struct Paid {
+    /// The total of each paid invoice, and the payment that completed the invoice.
+    pub(super) invoices: Vec<(i64, String)>,
+    pub(super) available: i64,
+    pub(super) held: i64,
+}
+
+/// A bidder, with the replies to their bids.
 pub(super) struct Person {
     bidder: Bidder,
     random: Sequence,
@@ -100,9 +139,11 @@ struct OwnPaddle {
 struct OwnInvoice {
     number: u32,
     state: String,
+    total: Money,
+    paid_with: Option<String>,
 }
 
-/// What somebody has available and held, in cents.
+/// The caller's available and held balances, in cents.
 async fn wallet(api: &Api) -> anyhow::Result<(i64, i64)> {
     #[derive(Deserialize)]
     struct Wallets {
@@ -124,7 +165,7 @@ async fn wallet(api: &Api) -> anyhow::Result<(i64, i64)> {
     }
 }
 
-/// Looks until it is so; says whether it came to be.
+/// Polls until the condition holds. Returns `false` after [`MONEY_WAIT`].
 async fn comes_true(mut look: impl AsyncFnMut() -> anyhow::Result<bool>) -> anyhow::Result<bool> {
     let until = Instant::now() + MONEY_WAIT;
     while Instant::now() < until {
@@ -137,7 +178,7 @@ async fn comes_true(mut look: impl AsyncFnMut() -> anyhow::Result<bool>) -> anyh
 }
 
 impl Person {
-    /// Gets money from the wallet of whoever acts, and leaves the deposit.
+    /// Funds the user's wallet from the host's, and registers with a deposit.
     pub(super) async fn arrive(api: &Api, sale: &Sale<'_>, user: Uuid) -> anyhow::Result<Self> {
         let transfer = json!({"to": user, "money": euros(WALLET_MINOR)});
         let _: Value = api.post("/v1/wallets/transfer", &transfer, None).await?;
@@ -162,6 +203,33 @@ impl Person {
         self.bidder.paddle
     }
 
+    /// Consecutive paddles pay in different ways.
+    pub(super) fn method(&self) -> Method {
+        Method::ALL[self.paddle() as usize % Method::ALL.len()]
+    }
+
+    /// Places a bid and records the reply. Returns whether the bidder leads, or `None` if the bid is rejected.
+    pub(super) async fn place_bid(
+        &mut self,
+        lot: u32,
+        minor: u64,
+        is_maximum: bool,
+    ) -> anyhow::Result<Option<bool>> {
+        let Some(now) = self.bidder.bid(lot, minor, is_maximum).await? else {
+            self.refused += 1;
+            return Ok(None);
+        };
+        let (step, paddle) = (now.step, self.paddle());
+        self.accepted.push(Accepted {
+            step,
+            lot,
+            paddle,
+            minor,
+            is_maximum,
+        });
+        Ok(Some(now.leader == Some(paddle)))
+    }
+
     async fn own(&mut self) -> anyhow::Result<BidderAccount> {
         let query = json!({"sale_id": self.bidder.sale_id});
         Ok(self.bidder.client.call("my_sale", &query).await?)
@@ -169,7 +237,7 @@ impl Person {
 
     /// Bids until the floor closes. The client repeats a bid under its key until it has an answer.
     pub(super) async fn bid(&mut self, floor: &Floor) -> anyhow::Result<()> {
-        // A leader's new maximum is no step, so nobody could tell when it came.
+        // A leader's new maximum is no step, so the model could not place it among the bids.
         let mut may_lead = BTreeSet::new();
         while floor.wanted().is_some() {
             tokio::time::sleep(Duration::from_millis(self.random.below(THINKING_MS_MAX))).await;
@@ -180,40 +248,60 @@ impl Person {
             if is_maximum {
                 minor += self.random.below(MAXIMUM_STEPS_MAX) * STEP_MINOR;
             }
-            let Some(now) = self.bidder.bid(lot, minor, is_maximum).await? else {
-                self.refused += 1;
-                continue;
-            };
-            let (step, paddle) = (now.step, self.paddle());
-            self.accepted.push(Accepted {
-                step,
-                lot,
-                paddle,
-                minor,
-                is_maximum,
-            });
-            match now.leader == Some(paddle) {
-                true => may_lead.insert(lot),
-                false => may_lead.remove(&lot),
+            match self.place_bid(lot, minor, is_maximum).await? {
+                Some(true) => may_lead.insert(lot),
+                Some(false) => may_lead.remove(&lot),
+                None => continue,
             };
         }
         Ok(())
     }
 
-    /// Pays their invoice, if they get one. Returns what their wallet has and holds once the deposit is back, or time is up.
-    pub(super) async fn pay(&mut self, own: &Api) -> anyhow::Result<(i64, i64)> {
+    async fn pay_invoice(&mut self, sale: &Sale<'_>, invoice: &OwnInvoice) -> anyhow::Result<()> {
+        let total = invoice.total.minor()?.cast_unsigned();
+        let (transferred, calls): (u64, &[&str]) = match self.method() {
+            Method::Wallet => (0, &["pay_invoice"]),
+            Method::Transfer => (total, &[]),
+            _ if total <= DEPOSIT_MINOR => (0, &["use_deposit"]),
+            Method::TransferLessDeposit => (total - DEPOSIT_MINOR, &[]),
+            Method::DepositAndWallet => (0, &["use_deposit", "pay_invoice"]),
+        };
+        if transferred > 0 {
+            let payment = json!({"number": invoice.number, "amount": euros(transferred), "method": "bank_transfer"});
+            sale.command("invoices/record-payment", payment).await?;
+        }
+        let fields = json!({"sale_id": sale.id, "number": invoice.number});
+        for call in calls {
+            let _: Value = self.bidder.client.call(call, &fields).await?;
+        }
+        Ok(())
+    }
+
+    /// Pays the bidder's invoice, if there is one, and waits until the deposit is returned or applied, at most [`MONEY_WAIT`].
+    pub(super) async fn pay(&mut self, sale: &Sale<'_>, own: &Api) -> anyhow::Result<Paid> {
         let mut is_paying = false;
         comes_true(async || {
             let BidderAccount { paddle, invoices } = self.own().await?;
             let open = invoices.iter().find(|invoice| invoice.state == "open");
-            if let Some(OwnInvoice { number, .. }) = open.filter(|_| !is_paying) {
+            if let Some(invoice) = open.filter(|_| !is_paying) {
                 is_paying = true;
-                let order = json!({"sale_id": self.bidder.sale_id, "number": number});
-                let _: Value = self.bidder.client.call("pay_invoice", &order).await?;
+                self.pay_invoice(sale, invoice).await?;
             }
-            Ok(open.is_none() && paddle.deposit == "returned" && wallet(own).await?.1 == 0)
+            let is_released = matches!(paddle.deposit.as_str(), "returned" | "applied");
+            Ok(open.is_none() && is_released && wallet(own).await?.1 == 0)
         })
         .await?;
-        wallet(own).await
+        let mut invoices = Vec::new();
+        for invoice in self.own().await?.invoices {
+            if let Some(paid_with) = invoice.paid_with {
+                invoices.push((invoice.total.minor()?, paid_with));
+            }
+        }
+        let (available, held) = wallet(own).await?;
+        Ok(Paid {
+            invoices,
+            available,
+            held,
+        })
     }
 }

@@ -2,25 +2,29 @@
 //!
 //! ```text
 //!   one lot closes undisturbed ──► for each kill: add a lot ──► its last second ──► kill -9 ──► the grid recovers
-//!   afterwards:  all lots close ──► invoices are paid ──► compare bidders' replies, `grid replay` and wallets;  `grid verify`
+//!   afterwards:  all lots close ──► invoices are paid ──► consignors are paid ──► compare bidders' replies, `grid replay`,
+//!                invoices, wallets and payouts;  `grid verify`
 //! ```
 //!
 //! A lot whose closing was delayed stays open while the next lots are added. It keeps getting bids, and may see later kills too.
 
+mod accounts;
 mod bidders;
 mod model;
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
 use futures_util::future::try_join_all;
 use jiff::Timestamp;
 use serde::Serialize;
+use serde_json::json;
 use tokio::process::Command;
 use uuid::Uuid;
 
 use crate::api::{Api, random_uuid};
-use crate::auctions::lots::{LAST_LOT, Sale};
+use crate::auctions::lots::{LAST_LOT, Sale, euros};
 use crate::beside::GRID;
 use crate::context::Context;
 use crate::harness::fault::{kill_until_back, leader_of};
@@ -28,7 +32,8 @@ use crate::output::{Output, grouped};
 use crate::payments::top_up;
 use crate::rolling::{BACK_WAIT, await_whole};
 use crate::sequence::Sequence;
-use bidders::{DEPOSIT_MINOR, Floor, Person, WALLET_MINOR};
+use accounts::Expected;
+use bidders::{DEPOSIT_MINOR, Floor, Method, Paid, Person, WALLET_MINOR};
 use model::{EXTENSION_MS, GOES_ON_MS, Step, judge};
 
 /// From adding a lot to its planned end.
@@ -38,10 +43,12 @@ const BIDDING_ON: Duration = Duration::from_millis(GOES_ON_MS as u64 + 3_000);
 /// How long the lots may take to end after the last kill.
 const END_WAIT: Duration = Duration::from_secs(180);
 const LOOK_PAUSE: Duration = Duration::from_millis(250);
-/// What is wrong is told so often.
+/// The winning bid on an uncontested lot, in cents. It exceeds the deposit.
+const UNCONTESTED_MINOR: u64 = 12_345;
+/// The most violations that are reported.
 const EXAMPLES_MAX: usize = 10;
 
-/// What to do.
+/// The parameters of a run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ClosingPlan {
     pub(crate) kills: u32,
@@ -50,7 +57,7 @@ pub(crate) struct ClosingPlan {
     pub(crate) is_hurried: bool,
 }
 
-/// What was seen.
+/// The result of a run.
 #[derive(Debug, Serialize)]
 pub(crate) struct Closed {
     pub(crate) ok: bool,
@@ -63,6 +70,9 @@ pub(crate) struct Closed {
     lost_bids: usize,
     lots_sold: usize,
     late_ends: u32,
+    /// The number of paid invoices, by the payment that completed them.
+    invoices_paid: BTreeMap<String, usize>,
+    consignors_paid: usize,
     deposits_held: usize,
     /// Whether `grid verify` passed.
     verified: bool,
@@ -91,6 +101,42 @@ async fn await_ends(sale: &Sale<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Sells an uncontested lot to one bidder of each payment method, so that even a short run uses all methods.
+async fn sell_uncontested(sale: &mut Sale<'_>, people: &mut [Person]) -> anyhow::Result<()> {
+    for method in Method::ALL {
+        if let Some(person) = people.iter_mut().find(|person| person.method() == method) {
+            let lot = sale.add(&[Timestamp::now() + LOT_TIME]).await?;
+            person.place_bid(lot, UNCONTESTED_MINOR, false).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Compares a bidder's invoice and wallet with the calculation, and returns the differences.
+fn check_bidder(person: &Person, paid: &Paid, expected: &Expected) -> Vec<String> {
+    let (paddle, mut wrong) = (person.paddle(), Vec::new());
+    let total = expected.totals.get(&paddle).copied();
+    let totals: Vec<_> = paid
+        .invoices
+        .iter()
+        .map(|(total, _)| total.cast_unsigned())
+        .collect();
+    if totals != total.as_slice() {
+        wrong.push(format!(
+            "paddle {paddle} paid invoices of {totals:?} cents instead of {:?}",
+            total.as_slice()
+        ));
+    }
+    let left = WALLET_MINOR - person.method().wallet_share(total.unwrap_or(0));
+    let has = paid.available + paid.held;
+    if has != left.cast_signed() {
+        wrong.push(format!(
+            "paddle {paddle} has {has} cents, and should have {left}"
+        ));
+    }
+    wrong
+}
+
 /// Returns each kill's lot, and its time in ms since 1970.
 async fn strike(
     (context, api): (&Context, &Api),
@@ -100,7 +146,6 @@ async fn strike(
 ) -> anyhow::Result<Vec<(u32, i64)>> {
     let partitions = context.grid_file()?.partitions;
     let mut random = Sequence::new(sale.id.as_u128() as u64);
-    await_whole(api, BACK_WAIT).await?;
     add_lot(sale, floor, Duration::ZERO).await?;
     await_ends(sale).await?;
     let bar = context.output.bar(plan.kills.into(), "kills");
@@ -123,7 +168,7 @@ async fn strike(
     Ok(kills)
 }
 
-/// Runs `grid` on the same grid. Returns whether it succeeded, and what it printed.
+/// Runs `grid` on the same grid. Returns whether the command succeeded, and its output.
 async fn grid(context: &Context, words: &[&str]) -> anyhow::Result<(bool, String)> {
     let mut command = Command::new(GRID.find()?);
     let done = command.args(context.arguments()).args(words).output().await;
@@ -149,7 +194,7 @@ async fn steps_of(context: &Context, sale_id: Uuid) -> anyhow::Result<Vec<Step>>
     Ok(steps.map(serde_json::from_str).collect::<Result<_, _>>()?)
 }
 
-/// Plays it, and checks.
+/// Runs the sale, and checks its steps and its money.
 pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<Closed> {
     let api = &context.api()?;
     top_up(
@@ -158,12 +203,18 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
         "pay",
     )
     .await?;
-    let mut sale = Sale::open(api, EXTENSION_MS / 1_000, Some(DEPOSIT_MINOR)).await?;
+    let mut terms = accounts::terms();
+    terms["extension_s"] = json!(EXTENSION_MS / 1_000);
+    terms["deposit"] = euros(DEPOSIT_MINOR);
+    let mut sale = Sale::open_with(api, terms, |lot| Some(accounts::consignor_of(lot))).await?;
+    accounts::add_consignors(&sale).await?;
     let users = (0..plan.bidders).map(|_| random_uuid());
     let users = users.collect::<anyhow::Result<Vec<Uuid>>>()?;
     let mut people =
         try_join_all(users.iter().map(|user| Person::arrive(api, &sale, *user))).await?;
 
+    await_whole(api, BACK_WAIT).await?;
+    sell_uncontested(&mut sale, &mut people).await?;
     let floor = Floor::new();
     let bidding = try_join_all(people.iter_mut().map(|person| person.bid(&floor)));
     let (kills, _) = tokio::try_join!(strike((context, api), plan, &mut sale, &floor), bidding)?;
@@ -171,9 +222,11 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
         sale.withdraw(lot).await?;
     }
     let paying = people.iter_mut().zip(&users);
-    let wallets =
-        try_join_all(paying.map(async |(person, user)| person.pay(&api.as_user(*user)).await))
-            .await?;
+    let paid = try_join_all(
+        paying.map(async |(person, user)| person.pay(&sale, &api.as_user(*user)).await),
+    )
+    .await?;
+    let consignors_paid = accounts::pay_consignors(&sale).await?;
 
     let steps = steps_of(context, sale.id).await?;
     let accepted: Vec<_> = people
@@ -182,20 +235,15 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
         .collect();
     let times: Vec<i64> = kills.iter().map(|(_, at)| *at).collect();
     let mut judged = judge(&steps, &accepted, &times);
-    for (person, (available, held)) in people.iter().zip(&wallets) {
-        let won = judged
-            .sold
-            .values()
-            .filter(|(paddle, _)| *paddle == person.paddle());
-        let left =
-            WALLET_MINOR.cast_signed() - won.map(|(_, price)| price.cast_signed()).sum::<i64>();
-        if available + held != left {
-            let (paddle, has) = (person.paddle(), available + held);
-            judged.wrong.push(format!(
-                "paddle {paddle} has {has} cents, and should have {left}"
-            ));
+    let expected = Expected::new(&judged.sold);
+    let mut invoices_paid = BTreeMap::new();
+    for (person, paid) in people.iter().zip(&paid) {
+        judged.wrong.extend(check_bidder(person, paid, &expected));
+        for (_, paid_with) in &paid.invoices {
+            *invoices_paid.entry(paid_with.clone()).or_default() += 1;
         }
     }
+    judged.wrong.extend(expected.differences(&sale).await?);
     let (verified, verdict) = grid(context, &["verify"]).await?;
     judged.wrong.truncate(EXAMPLES_MAX);
     if !verified {
@@ -208,7 +256,7 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
         then.map_or(0, |step| step.data.now.ends_at - at)
     };
     let before_end: Vec<i64> = kills.iter().map(before_end).collect();
-    let deposits_held = wallets.iter().filter(|(_, held)| *held != 0).count();
+    let deposits_held = paid.iter().filter(|paid| paid.held != 0).count();
     Ok(Closed {
         ok: judged.wrong.is_empty() && judged.lost_bids + deposits_held == 0,
         sale_id: sale.id,
@@ -222,6 +270,8 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
         lost_bids: judged.lost_bids,
         lots_sold: judged.sold.len(),
         late_ends: judged.late_ends,
+        invoices_paid,
+        consignors_paid,
         deposits_held,
         verified,
         wrong: judged.wrong,
@@ -232,10 +282,15 @@ impl Closed {
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(self, || {
             let wrong = self.wrong.iter().map(|what| format!("WRONG {what}\n"));
+            let paid = self
+                .invoices_paid
+                .iter()
+                .map(|(with, count)| format!("{count} {with}"));
             format!(
                 "sale {}: its leader was killed {} times, {} of them in the last second of a lot\n\
                  {} bids accepted, {} of them lost; {} refused\n\
                  {} lots sold; {} ends came late, and went on\n\
+                 invoices paid: {}; {} consignors paid\n\
                  {} deposits are still held; `grid verify` {}\n{}{}",
                 self.sale_id,
                 self.kills_before_end_ms.len(),
@@ -245,6 +300,8 @@ impl Closed {
                 grouped(self.refused_bids),
                 self.lots_sold,
                 self.late_ends,
+                paid.collect::<Vec<_>>().join(", "),
+                self.consignors_paid,
                 self.deposits_held,
                 if self.verified { "passes" } else { "FAILS" },
                 wrong.collect::<String>(),

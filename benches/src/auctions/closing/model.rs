@@ -20,10 +20,10 @@ pub(super) const GOES_ON_MS: i64 = 30_000;
 /// ... at most so often.
 const LATE_MAX: u32 = 10;
 
-/// A bid of which its bidder was told that it was taken.
+/// A bid that the gateway confirmed to its bidder.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Accepted {
-    /// As the answer said.
+    /// The step number in the reply.
     pub(super) step: u64,
     pub(super) lot: u32,
     pub(super) paddle: u32,
@@ -76,10 +76,10 @@ impl Lot {
     }
 }
 
-/// What the steps come to.
+/// The result of checking a sale's steps.
 #[derive(Debug, Default)]
 pub(super) struct Verdict {
-    /// By lot: who has it, and for how many cents.
+    /// By lot: the buyer's paddle, and the price in cents.
     pub(super) sold: BTreeMap<u32, (u32, u64)>,
     pub(super) late_ends: u32,
     pub(super) lost_bids: usize,
@@ -193,7 +193,7 @@ mod tests {
     use super::*;
     use crate::auctions::lots::euros;
 
-    /// When, what, whose bid, leader and price, and the end.
+    /// A step's time, event, paddle, leader and price, and end.
     type Line = (i64, &'static str, Option<u32>, Option<(u32, u64)>, i64);
 
     const LINES: [Line; 5] = [

@@ -15,7 +15,7 @@ const SELLER: u128 = 11;
 const ANN: u128 = 101;
 /// Wins the third, and does not pay yet.
 const BEN: u128 = 102;
-/// Nobody but Ann may learn it.
+/// Ann's maximum, which must stay secret.
 const MAXIMUM: &str = "777.77";
 
 fn euros(amount: &str) -> Value {
@@ -302,6 +302,8 @@ async fn sales_are_watched_outlive_their_leader_and_add_up_in_the_books() {
         Some(1)
     );
     assert!(closed["accepted_bids"].as_u64() > Some(0), "{closed:#}");
+    assert!(closed["consignors_paid"].as_u64() > Some(0), "{closed:#}");
+    println!("{closed:#}");
 
     if grid.has_database() {
         let sale_id = sold_and_paid(&grid).await;

@@ -1,6 +1,7 @@
-//! A sale of the sample lots from the first deposit to the last payment, by people who know nothing but the gateway's answers.
+//! A sale of the sample lots from the first deposit to the last payment, by random bidders who see only the gateway's replies.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime};
 
 use futures_util::{StreamExt as _, stream};
@@ -10,20 +11,23 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::script::{self, BUYERS};
 use crate::support::{Grid, person, sample, text, wait_for};
 
 /// In cents: a maximum that no limit has room for, so that it is never spent.
 pub(super) const TELLTALE: i64 = 987_654_321;
+/// The lots on one page of a query. The whole sale must fit on it.
+const PAGE_LOTS: usize = 500;
 const AT_A_TIME: usize = 8;
 const ACTS_A_LOT: usize = 12;
 const SELLERS: u128 = 7;
-const DEPOSIT: i64 = 20_000;
+pub(super) const DEPOSIT: i64 = 20_000;
 
 pub(super) fn host() -> Uuid {
     person(1)
 }
 
-fn seller(number: u128) -> Uuid {
+pub(super) fn seller(number: u128) -> Uuid {
     person(100 + number % SELLERS)
 }
 
@@ -31,16 +35,20 @@ fn bidder(number: usize) -> Uuid {
     person(1_000 + number as u128)
 }
 
-fn euros(cents: i64) -> Value {
+pub(super) fn euros(cents: i64) -> Value {
     json!({"amount": format!("{}.{:02}", cents / 100, cents % 100), "currency": "EUR"})
 }
 
-fn cents(amount: &str) -> i64 {
+pub(super) fn cents(amount: &str) -> i64 {
     amount.replace('.', "").parse().expect("two decimals")
 }
 
-fn from_now(seconds: u64) -> Moment {
-    let then = SystemTime::now() + Duration::from_secs(seconds);
+pub(super) fn tier(from: i64, percent: &str) -> Value {
+    json!({"from": euros(from), "percent": percent})
+}
+
+pub(super) fn from_now(time: Duration) -> Moment {
+    let then = SystemTime::now() + time;
     let since = then.duration_since(SystemTime::UNIX_EPOCH);
     Moment(Timestamp::from_millis(
         since.expect("after 1970").as_millis() as u64,
@@ -61,6 +69,21 @@ async fn for_all<T>(all: impl IntoIterator<Item = T>, each: impl AsyncFn(T)) {
     all.for_each_concurrent(AT_A_TIME, |one| each(one)).await;
 }
 
+/// A lot's separate rates. Nine variants, so that each meets every tax rule.
+fn taxes(at: usize) -> Value {
+    let rate = |percent, is_included| json!({"percent": percent, "is_included": is_included});
+    match at % 9 {
+        1 => json!({"hammer_owed_by": "seller"}),
+        3 => json!({"premium": rate("19", true), "margin_goods": "antiques"}),
+        4 => json!({"hammer": rate("5.5", true), "commission": rate("20", true)}),
+        6 => {
+            json!({"hammer": rate("8.875", false), "premium": rate("8.875", false), "hammer_owed_by": "seller"})
+        }
+        7 => json!({"commission": rate("8.875", false)}),
+        _ => json!({}),
+    }
+}
+
 fn catalogue(count: usize) -> Vec<Value> {
     let mut table = csv::Reader::from_path(sample("lots.csv")).expect("the sample");
     let columns = table.headers().expect("names").clone();
@@ -73,7 +96,10 @@ fn catalogue(count: usize) -> Vec<Value> {
         json!({
             "label": field("lot"), "title": field("title"), "category": field("category"),
             "start": money("starting_price"), "reserve": money("reserve"),
-            "seller": (at % 11 > 0).then(|| seller(at as u128)),
+            "seller": (at % 11 > 0 && at % 3 != 2).then(|| seller(at as u128)),
+            "consignor": (at % 3 == 2).then(|| format!("C{}", at % 4)),
+            "premium": (at % 8 == 5).then(|| [tier(0, "17.125")]), "fee": (at % 6 == 1).then(|| euros(at as i64 - 1)),
+            "taxes": taxes(at),
             "closing": if at % 5 == 0 { "silent" } else { "timed" },
             "shipping": (at % 3 > 0).then(|| euros(695 + 333 * (at as i64 % 7))),
             "tax_rule": rule, "tax": (at % 7 == 0).then_some("7.7"),
@@ -85,11 +111,11 @@ fn catalogue(count: usize) -> Vec<Value> {
 pub(super) struct Crowd<'a> {
     grid: &'a Grid,
     pub(super) sale_id: String,
-    /// As it was told when the sale was published.
+    /// From the reply to the publication.
     pub(super) seed_hash: String,
     lots: Vec<Value>,
     bidders: usize,
-    /// Of each lot: the last ask that anybody was told, and who has bid.
+    /// For each lot: the ask in the latest reply, and its bidders.
     known: RefCell<Vec<(i64, Vec<usize>)>>,
     paddles: RefCell<Vec<Value>>,
     dice: Cell<u64>,
@@ -97,8 +123,8 @@ pub(super) struct Crowd<'a> {
 
 impl<'a> Crowd<'a> {
     pub(super) fn new(grid: &'a Grid, lots: usize) -> Self {
-        let lots = catalogue(lots);
-        let bidders = lots.len() * 2 / 5;
+        let bidders = lots * 2 / 5;
+        let lots = catalogue(lots.min(PAGE_LOTS - script::lots().len()));
         let start = |lot: &Value| (cents(text(&lot["start"]["amount"])), Vec::new());
         Self {
             grid,
@@ -115,7 +141,16 @@ impl<'a> Crowd<'a> {
     pub(super) fn people(&self) -> Vec<Uuid> {
         let sellers = (0..SELLERS).map(seller);
         let bidders = (0..self.bidders).map(bidder);
-        [host()].into_iter().chain(sellers).chain(bidders).collect()
+        BUYERS
+            .into_iter()
+            .chain([host()])
+            .chain(sellers)
+            .chain(bidders)
+            .collect()
+    }
+
+    pub(super) fn lot_count(&self) -> usize {
+        self.lots.len()
     }
 
     fn below(&self, bound: usize) -> usize {
@@ -124,8 +159,8 @@ impl<'a> Crowd<'a> {
         (next >> 33) as usize % bound
     }
 
-    /// What is refused is part of the story: the model has to refuse it too.
-    async fn tries(&self, who: Uuid, call: &str, mut fields: Value) -> Option<Value> {
+    /// Returns `None` for a rejected command, which the model must reject too.
+    pub(super) async fn tries(&self, who: Uuid, call: &str, mut fields: Value) -> Option<Value> {
         fields["sale_id"] = json!(self.sale_id);
         let path = format!("/v1/{call}");
         let (status, answer) = self.grid.call(0, Method::POST, &path, who, fields).await;
@@ -133,14 +168,18 @@ impl<'a> Crowd<'a> {
         (status < 300).then_some(answer)
     }
 
-    async fn does(&self, who: Uuid, call: &str, mut fields: Value) -> Value {
+    pub(super) async fn does(&self, who: Uuid, call: &str, mut fields: Value) -> Value {
         fields["sale_id"] = json!(self.sale_id);
         self.grid.post(&format!("/v1/{call}"), who, fields).await
     }
 
     pub(super) async fn query(&self, what: &str, more: &str) -> Value {
+        self.query_as(host(), what, more).await
+    }
+
+    pub(super) async fn query_as(&self, user: Uuid, what: &str, more: &str) -> Value {
         let path = format!("/v1/saleroom/{what}?sale_id={}{more}", self.sale_id);
-        self.grid.get(&path, host()).await
+        self.grid.get(&path, user).await
     }
 
     pub(super) async fn pay_in(&self) {
@@ -148,7 +187,14 @@ impl<'a> Crowd<'a> {
             let cents = [DEPOSIT - 1, 300_000, 150_000, 9_000_000, 9_000_000][at % 5];
             (bidder(at), cents)
         });
-        let all: Vec<_> = bidders.chain([(host(), 9_000_000)]).collect();
+        let all: Vec<_> = bidders
+            .chain(
+                BUYERS
+                    .into_iter()
+                    .chain([host()])
+                    .map(|user| (user, 9_000_000)),
+            )
+            .collect();
         for_all(all.clone(), async |(who, cents)| {
             let money = json!({"money": euros(cents)});
             self.grid.post("/v1/wallets/top-up", who, money).await;
@@ -165,11 +211,17 @@ impl<'a> Crowd<'a> {
 
     /// The lots are to end in two hours, so that bidders may withdraw, and a slow machine has the same story as a fast one.
     pub(super) async fn publish(&mut self) {
-        let tier = |from, percent| json!({"from": euros(from), "percent": percent});
         let terms = json!({
-            "title": "Winter sale", "currency": "EUR", "first_end": from_now(7_200), "pace_s": 1, "extension_s": 2,
-            "issuer": {"name": "Hall & Sons", "address": "York"}, "deposit": euros(DEPOSIT), "limit": euros(400_000),
-            "premium": [tier(0, "26.5"), tier(50_000, "21"), tier(200_000, "12.25")], "commission": "12.5", "tax": "19",
+            "title": "Winter sale", "currency": "EUR", "first_end": from_now(Duration::from_secs(7_200)), "pace_s": 1, "extension_s": 2,
+            "issuer": {"name": "Hall & Sons", "address": "York", "tax_id": "DE136695976"}, "deposit": euros(DEPOSIT), "limit": euros(400_000),
+            "premium": [tier(0, "26.5"), tier(50_000, "21"), tier(200_000, "12.25")], "fee": euros(150),
+            "commission_tiers": [tier(0, "12.5"), tier(100_000, "10")], "commission_minimum": euros(800),
+            "tax": "19", "tax_rule": "standard",
+            "taxes": {"hammer": {"percent": "7.125"}, "premium": {"percent": "20"}, "hammer_owed_by": "house"},
+            "promoter_weights": [
+                {"reputation_from": 51, "weight": 9}, {"bid_to": euros(25_000), "weight": 3},
+                {"reputation_from": 50, "bid_from": euros(60_000), "weight": 5},
+            ],
             "promoter": {"every_s": 1, "one_in": 2, "most": euros(150_000), "budget": euros(600_000)},
         });
         let terms = json!({"terms": terms});
@@ -182,12 +234,12 @@ impl<'a> Crowd<'a> {
         self.seed_hash = text(&sale["promotion"]["seed_hash"]).to_owned();
     }
 
-    async fn set_lots(&self, lots: &[Value]) {
+    pub(super) async fn set_lots(&self, lots: &[Value]) {
         let lots = json!({"lots": lots});
         self.does(host(), "saleroom/set-lots", lots).await;
     }
 
-    /// Gives those whose deposits have failed.
+    /// Returns the bidders whose deposits have failed.
     async fn register(&self, who: &[usize], at_provider: fn(usize) -> bool) -> Vec<usize> {
         for_all(who, async |&at| {
             let sent = json!({
@@ -235,6 +287,25 @@ impl<'a> Crowd<'a> {
         }
     }
 
+    /// Lowers or removes the reserve of a lot that has had a bid, or changes its condition report.
+    async fn correct(&self, at: usize) {
+        if self.known.borrow()[at].1.is_empty() {
+            return;
+        }
+        let lot = &self.lots[at];
+        let mut edit = match lot["reserve"]["amount"]
+            .as_str()
+            .filter(|_| self.below(2) == 0)
+        {
+            Some(_) if at.is_multiple_of(3) => json!({"clear": ["reserve"]}),
+            Some(reserve) => json!({"reserve": euros(cents(reserve) * 9 / 10)}),
+            None => json!({"condition": format!("Report {}", self.below(1 << 30))}),
+        };
+        edit["label"] = lot["label"].clone();
+        let fields = json!({"lots": [edit], "confirm": true});
+        self.tries(host(), "saleroom/edit-lots", fields).await;
+    }
+
     async fn act(&self, lots: usize) {
         let at = self.below(lots);
         let before = self.known.borrow()[at].1.clone();
@@ -252,6 +323,7 @@ impl<'a> Crowd<'a> {
                 (host(), "set-limit", fields)
             }
             (24, _) => (host(), "run-lot", json!({"lot": at + 1, "act": "withdraw"})),
+            (25..33, _) => return self.correct(at).await,
             _ => return self.bid(at).await,
         };
         self.tries(who, &format!("saleroom/{call}"), fields).await;
@@ -265,33 +337,57 @@ impl<'a> Crowd<'a> {
         for_all(acts.clone(), async |_| self.act(first).await).await;
         let mut added = self.lots[first..].to_vec();
         // No card holds a deposit for so long: those who try again are charged.
-        added[0]["ends_at"] = json!(from_now(5 * 86_400));
+        added[0]["ends_at"] = json!(from_now(Duration::from_secs(5 * 86_400)));
         self.set_lots(&added).await;
         self.register(&failed[failed.len() / 4..], |_| true).await;
         for_all(acts, async |_| self.act(all).await).await;
         wait_for("the promoter has doubled a bid", async || {
             let draws = self.query("draws", "").await;
             let mut draws = list(&draws["draws"]).iter();
-            draws.find(|it| it["among"].is_array()).map(|_| ())
+            let is_weighted = |weights: &Vec<Value>| weights.iter().any(|weight| weight != 1);
+            draws
+                .any(|it| it["weights"].as_array().is_some_and(is_weighted))
+                .then_some(())
         })
         .await;
     }
 
-    /// The house gives one lot after the other an end that is near, and the bidding goes on.
-    pub(super) async fn close(&self) {
-        for_all(1..=self.lots.len(), async |lot| {
-            let run = async |fields| self.tries(host(), "saleroom/run-lot", fields).await;
-            if run(json!({"lot": lot, "act": "hold_back"})).await.is_some() {
-                wait_for("the lot is released", async || {
-                    run(json!({"lot": lot, "act": "release", "ends_at": from_now(2)})).await
-                })
-                .await;
-            }
-            self.bid(lot - 1 - self.below(lot.min(200))).await;
+    /// Returns whether the lot was open.
+    pub(super) async fn hold_back(&self, lot: usize) -> bool {
+        let fields = json!({"lot": lot, "act": "hold_back"});
+        self.tries(host(), "saleroom/run-lot", fields)
+            .await
+            .is_some()
+    }
+
+    pub(super) async fn release(&self, lot: usize, ends_in: Duration) {
+        wait_for("the lot is released", async || {
+            let fields = json!({"lot": lot, "act": "release", "ends_at": from_now(ends_in)});
+            self.tries(host(), "saleroom/run-lot", fields).await
         })
         .await;
-        let mut left = json!(self.lots.len());
-        while left != 0 {
+    }
+
+    /// Gives the lots up to `last` a near end, one after the other, while the bidding goes on. The scripted lots go first.
+    pub(super) async fn close(&self, last: usize) {
+        let count = self.lots.len();
+        for_all((count + 1..=last).chain(1..=count), async |lot| {
+            if self.hold_back(lot).await {
+                self.release(lot, Duration::from_secs(2)).await;
+            }
+            if lot <= count {
+                self.bid(lot - 1 - self.below(lot.min(200))).await;
+                if lot.is_multiple_of(4) {
+                    self.correct(self.below(lot)).await;
+                }
+            }
+        })
+        .await;
+    }
+
+    pub(super) async fn await_unfinished(&self, count: usize) {
+        let mut left = Value::Null;
+        while left != count {
             left = wait_for("another lot ends", async || {
                 let now = self.query("catalogue", "&limit=1").await["sale"]["unfinished"].take();
                 (now != left).then_some(now)
@@ -315,11 +411,28 @@ impl<'a> Crowd<'a> {
         .await
     }
 
+    /// Records a payment, or a refund if `cents` is negative. Returns whether the sale accepted it.
+    pub(super) async fn record(&self, number: &Value, cents: i64) -> bool {
+        let fields = json!({"number": number, "amount": euros(cents.abs()), "method": "bank_transfer", "is_refund": cents < 0});
+        self.tries(host(), "invoices/record-payment", fields)
+            .await
+            .is_some()
+    }
+
+    /// Credits a lot of a paid invoice, as a manager.
+    pub(super) fn take_back_last_lot(&self, paid: &Value) {
+        let last = list(&paid["lines"]).last().expect("a line");
+        let fields =
+            json!({"sale_id": self.sale_id, "number": paid["number"], "lots": [last["lot"]]});
+        let arguments = ["call", "credit_invoice", "--with", &fields.to_string()];
+        tokio::task::block_in_place(|| self.grid.run(&arguments)).done();
+    }
+
     async fn pay(&self, invoice: &Value) {
         let buyer = text(&invoice["buyer"]).parse().expect("an id");
         let (mut number, lines) = (invoice["number"].clone(), list(&invoice["lines"]));
         let turn = number.as_u64().expect("a number");
-        match turn % 7 {
+        match turn % 10 {
             1 => {
                 let is_sent = invoice["handover"] == "shipping";
                 let other = if is_sent { "pickup" } else { "shipping" };
@@ -330,7 +443,17 @@ impl<'a> Crowd<'a> {
                 let fields = json!({"number": number, "lots": [lines[0]["lot"]]});
                 self.does(host(), "invoices/credit", fields).await;
             }
+            4 => {
+                self.tries(buyer, "invoices/use-deposit", json!({"number": number}))
+                    .await;
+                return;
+            }
             6 => return,
+            7 | 8 => {
+                let total = cents(text(&invoice["total"]["amount"]));
+                self.record(&number, total / (turn as i64 % 10 - 6)).await;
+                return;
+            }
             _ => {}
         }
         let with = if turn % 3 == 0 { "provider" } else { "wallet" };
@@ -338,19 +461,34 @@ impl<'a> Crowd<'a> {
         self.tries(buyer, "invoices/pay", fields).await;
     }
 
-    /// The last command is the only `Watch`.
+    /// Pays the invoices of the crowd, and takes two paid lots back.
     pub(super) async fn pay_all(&self) {
-        let written = self.invoices_at_rest().await;
-        for_all(&written, async |invoice| self.pay(invoice).await).await;
-        let invoices = self.invoices_at_rest().await;
+        let of_crowd = async || {
+            let mut invoices = self.invoices_at_rest().await;
+            invoices.retain(|it| BUYERS.iter().all(|buyer| it["buyer"] != json!(buyer)));
+            invoices
+        };
+        // The model books the sale's messages to a wallet when they are sent, so a buyer pays one invoice at a time.
+        let mut unpaid = of_crowd().await;
+        let mut invoices = Vec::new();
+        while !unpaid.is_empty() {
+            let mut buyers = BTreeSet::new();
+            let round: Vec<_>;
+            (round, unpaid) = unpaid
+                .into_iter()
+                .partition(|it| buyers.insert(it["paddle"].as_u64()));
+            for_all(&round, async |invoice| self.pay(invoice).await).await;
+            invoices = of_crowd().await;
+        }
         for with in ["wallet", "provider"] {
             if let Some(paid) = invoices.iter().find(|it| it["paid_with"] == with) {
-                let last = list(&paid["lines"]).last().expect("a line");
-                let fields = json!({"sale_id": self.sale_id, "number": paid["number"], "lots": [last["lot"]]});
-                let arguments = ["call", "credit_invoice", "--with", &fields.to_string()];
-                tokio::task::block_in_place(|| self.grid.run(&arguments)).done();
+                self.take_back_last_lot(paid);
             }
         }
+    }
+
+    /// Sends the only `Watch`, which marks the end of the sale's commands in the log.
+    pub(super) async fn finish(&self) {
         let lot = json!({"lot": 1});
         self.tries(bidder(0), "saleroom/watch", lot).await;
     }

@@ -1,7 +1,7 @@
-//! What went into the partitions, out of the archive of their logs: a line of JSON an entry.
+//! Reads the partitions' inputs from the archive of their logs, as one line of JSON for each entry.
 //!
-//! Of a letter only the envelope is written: its kind, from whom and to whom. A provider's result names its errand by a number, so the
-//! entries are also applied here, for nothing but to say whose payment that is, and to see when nothing is under way any more.
+//! Of a cross-partition message, only the kind, the sender and the recipient are written. A provider's result names its outbox job by
+//! number, so the entries are also applied here, only to find that job's payment and to detect when no work is pending.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -165,7 +165,7 @@ impl Inputs {
         log.apply(index, bytes);
     }
 
-    /// Whether it has the sale up to that command, with every letter and payment that followed from it.
+    /// Whether the inputs include the command `last`, and every cross-partition message and payment that followed.
     pub(super) fn is_complete_with(&self, last: &str) -> bool {
         let is_quiet = |from: &Log| {
             let post = from.state.post();

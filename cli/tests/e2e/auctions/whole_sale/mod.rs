@@ -1,10 +1,12 @@
 //! Runs a whole sale on a real grid, and compares the result with a Python model (`model/`) that replays the log's inputs.
 //!
-//! `TEST_SALE_LOTS` sets the number of sample lots; there are two bidders for every five lots.
+//! `TEST_SALE_LOTS` sets the number of sample lots; there are two bidders for every five lots. `script` adds lots and
+//! buyers of its own, and the sale has at most 500 lots.
 
 mod crowd;
 mod draws;
 mod inputs;
+mod script;
 
 use std::path::Path;
 use std::process::Command;
@@ -16,6 +18,7 @@ use crate::support::{Grid, text, wait_for};
 use crowd::{Crowd, TELLTALE, column, list};
 use draws::Stranger;
 use inputs::Inputs;
+use script::Script;
 
 const LOTS_USUAL: usize = 50;
 const PARTITIONS: u32 = 4;
@@ -23,8 +26,8 @@ const MODEL: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
     "/tests/e2e/auctions/whole_sale/model/reckon.py"
 );
-/// What the model must have met in a sale of any size.
-const CASES: [&str; 10] = [
+/// The cases that the model must have met in a sale of any size.
+const CASES: &[&str] = &[
     "bids over a limit",
     "bids withdrawn",
     "bids doubled",
@@ -35,9 +38,42 @@ const CASES: [&str; 10] = [
     "credit notes",
     "invoices paid by wallet",
     "lots sold",
+    "weighted draws",
+    "bids that bind",
+    "bids withdrawn freely after a revival",
+    "bids withdrawn freely after a correction",
+    "prices raised to a lowered reserve",
+    "invoices while only held lots are left",
+    "lots with their own premium and fee",
+    "lots with two tax rates",
+    "taxes changed by rounding once",
+    "hammer taxes owed by the house",
+    "hammer taxes owed by the seller",
+    "invoices exempt as export",
+    "invoices exempt as intra_community",
+    "partial payments",
+    "overpayments rejected",
+    "recorded payments taken back",
+    "refunds recorded after a credit note",
+    "invoices paid by recorded",
+    "invoices paid by deposit",
+    "deposits applied on request",
+    "deposits applied after a recorded payment",
+    "holds on cards charged",
+    "paid invoices renamed",
+    "commissions by a consignor's tiers",
+    "minimum commissions",
+    "commissions capped at the hammer price",
+    "account holders on the payout list",
+    "statements",
+    "statements with a balance brought forward",
+    "reversals before a statement",
+    "reversals after a statement",
+    "payouts",
+    "payouts rejected",
 ];
 
-/// The rows of each kind, as somebody tells them.
+/// The rows of each kind, from the gateway or from SQL.
 type RowsByKind = Vec<(&'static str, Vec<Value>)>;
 
 fn reckon(folder: &Path, lines: &[String]) -> Value {
@@ -80,10 +116,21 @@ async fn rows_from_gateway(grid: &Grid, crowd: &Crowd<'_>) -> RowsByKind {
         let page = crowd
             .query("draws", &format!("&after={}", draws.len()))
             .await;
-        match column(&page["draws"], "/draw") {
-            more if more.is_empty() => break,
-            more => draws.extend(more),
+        if list(&page["draws"]).is_empty() {
+            break;
         }
+        for row in list(&page["draws"]) {
+            let mut draw = row["draw"].clone();
+            draw["weights"] = row["weights"].clone();
+            draws.push(draw);
+        }
+    }
+    let consignors = crowd.query("consignors", "").await["consignors"].take();
+    let numbers = column(&consignors, "/statements");
+    let mut statements = Vec::new();
+    for number in 1..=numbers.iter().map(|it| list(it).len()).sum() {
+        let mut page = crowd.query("statement", &format!("&number={number}")).await;
+        statements.push(page["statement"].take());
     }
     let mut wallets = Vec::new();
     for user in crowd.people() {
@@ -100,6 +147,8 @@ async fn rows_from_gateway(grid: &Grid, crowd: &Crowd<'_>) -> RowsByKind {
         ("uses", list(&paddles["paddles"]).to_vec()),
         ("invoices", column(&invoices["invoices"], "/invoice")),
         ("settlements", column(&account["lots"], "/settlement")),
+        ("consignors", list(&consignors).to_vec()),
+        ("statements", statements),
         ("draws", draws),
         ("wallets", wallets),
     ]
@@ -119,6 +168,23 @@ async fn rows_from_sql(sql: &mut PgConnection) -> RowsByKind {
     let house = "SELECT json_build_object('account', account, 'cents', sum(change))::text
         FROM postings, LATERAL (VALUES (to_account, amount), (from_account, -amount)) AS side (account, change)
         WHERE account NOT IN ('available', 'held') GROUP BY account HAVING sum(change) <> 0 ORDER BY account";
+    let in_cents = |columns: &str| {
+        let columns = columns
+            .split(' ')
+            .map(|it| format!("({it} * 100)::bigint AS {it}"));
+        columns.collect::<Vec<_>>().join(", ")
+    };
+    let report = |select: String| format!("SELECT to_json(report)::text FROM ({select}) report");
+    let books =
+        in_cents("due paid proceeds fees tax escrow prepaid refund_due recorded payable off");
+    let books = format!("SELECT {books} FROM report_sale_books");
+    let accounts = in_cents("hammer commission commission_tax proceeds paid_out payable");
+    let accounts = format!(
+        "SELECT consignor, lots, sold, {accounts} FROM report_consignor_accounts ORDER BY 1"
+    );
+    // Summed, because a run can span two months.
+    let taxes = "SELECT tax_rule, (tax_percent * 1000)::integer AS thousandths, sum(lots) AS lots,
+        (sum(net) * 100)::bigint AS net, (sum(tax) * 100)::bigint AS tax FROM report_tax_by_rate GROUP BY 1, 2 ORDER BY 1, 2";
     let mut told = Vec::new();
     for (kind, query) in [
         ("lots", records("data -> 'now'", "lot_now")),
@@ -127,6 +193,10 @@ async fn rows_from_sql(sql: &mut PgConnection) -> RowsByKind {
         ("settlements", records("data", "settlement")),
         ("wallets", wallets.to_owned()),
         ("house", house.to_owned()),
+        ("statements", records("data", "statement")),
+        ("sale_books", report(books)),
+        ("consignor_accounts", report(accounts)),
+        ("tax_by_rate", report(taxes.to_owned())),
     ] {
         let rows = texts(sql, query).await;
         let rows = rows.iter().map(|row| row.parse().expect("JSON"));
@@ -219,9 +289,15 @@ async fn a_model_in_python_computes_a_whole_sale_from_the_logs_inputs() {
     let gateway = grid.gateway(0);
     let stranger = Stranger { folder, gateway };
     stranger.comes_too_early(&crowd.sale_id).await;
+    let script = Script { crowd: &crowd };
+    script.register().await;
     crowd.bid_for_all().await;
-    crowd.close().await;
+    script.bid().await;
+    script.close().await;
     crowd.pay_all().await;
+    script.pay().await;
+    script.pay_sellers().await;
+    crowd.finish().await;
 
     let file = std::fs::read_to_string(data.join("grid.json")).expect("written");
     let file: Value = file.parse().expect("JSON");
@@ -262,6 +338,7 @@ async fn a_model_in_python_computes_a_whole_sale_from_the_logs_inputs() {
     let draws = list(&model["draws"]).len();
     stranger.checks_all(&crowd, draws).await;
     crate::ticketing::best_available::is_what_a_model_chooses(&grid);
-    tokio::task::block_in_place(|| grid.run(&["verify"])).done();
+    let verdict = tokio::task::block_in_place(|| grid.run(&["verify"])).done();
+    assert_eq!(verdict["money"]["adds_up"], true, "{verdict:#}");
     grid.stop().await;
 }

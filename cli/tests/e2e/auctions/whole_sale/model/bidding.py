@@ -27,6 +27,8 @@ class Paddle:
     deposit: str = "not_needed"
     handover: str = "pickup"
     agrees: bool = False
+    reputation: int = 50
+    exemption: str | None = None
     # Every lot that it ever bid for: its use is counted from these.
     lots: dict[int, Lot] = field(default_factory=dict)
 
@@ -34,7 +36,7 @@ class Paddle:
         return sum(lot.binds(self.number) for lot in self.lots.values() if lot is not but)
 
     def may_bid(self) -> bool:
-        return self.deposit in ("not_needed", "in_wallet", "on_card", "charged")
+        return self.deposit in ("not_needed", "in_wallet", "on_card", "charged", "applied")
 
     def room(self, lot: Lot) -> int:
         return max(0, (NO_LIMIT if self.limit is None else self.limit) - self.used(lot)) if self.may_bid() else 0
@@ -48,6 +50,8 @@ class Bid:
     # The leader's maximum; of the others, how far they went.
     most: int
     added: int = 0
+    # Why the bid may be withdrawn freely: "revival" or "correction".
+    freed_by: str | None = None
 
 
 @dataclass
@@ -127,6 +131,8 @@ class Room:
         self.budget = 0
         self.draws: list[dict[str, Any]] = []
         self.seen: Counter[str] = Counter()
+        # Whether a lot has just ended, or a held lot was to end.
+        self.has_closed_lot = False
 
     def has_ended(self) -> bool:
         return self.opened_at is not None and not any(lot.is_unfinished() for lot in self.lots)
@@ -156,6 +162,26 @@ class Room:
             if ends_at or lot.ends_at <= self.now:
                 lot.ends_at = ms(ends_at) if ends_at else self.end_of_an_added_lot()
             lot.state, self.last_end = "open", max(self.last_end, lot.ends_at)
+
+    def edit(self, sent: dict[str, Any]) -> None:
+        lot = next(lot for lot in self.lots if lot.about["label"] == sent["label"])
+        if "condition" in sent:
+            for bid in lot.bids.values():
+                bid.freed_by = "correction"
+            if lot.bids and lot.is_unfinished():
+                self.extend(lot)
+        elif lot.is_unfinished() and lot.reserve is not None:
+            self.lower_reserve(lot, cents_or_none(sent, "reserve"))
+
+    def lower_reserve(self, lot: Lot, reserve: int | None) -> None:
+        was_met, lot.reserve = lot.price >= (lot.reserve or 0), reserve
+        if not lot.leader or lot.is_silent or was_met:
+            return
+        if reserve is not None and lot.price < reserve <= lot.reach(lot.leader):
+            lot.price, lot.why = reserve, "reserve"
+            self.seen["prices raised to a lowered reserve"] += 1
+        if lot.price >= (reserve or 0):
+            self.extend(lot)
 
     def step(self, price: int) -> int:
         if "steps" in self.terms:
@@ -210,6 +236,8 @@ class Room:
         if maximum < lot.price:
             return False
         self.seen["maximums changed"] += 1
+        if maximum > leader.most:
+            leader.freed_by = None
         leader.most = maximum
         if lot.reserve is None or not lot.price < lot.reserve <= lot.reach(leader):
             return False
@@ -240,8 +268,13 @@ class Room:
     def withdraw_bid(self, paddle: Paddle, lot: Lot, by_staff: bool) -> None:
         is_in_time = by_staff or lot.is_silent or self.now + HOUR_MS <= lot.ends_at
         is_open = lot.state == "open" or (by_staff and lot.is_unfinished())
-        if not is_open or not is_in_time or paddle.number not in lot.bids:
+        if not is_open or paddle.number not in lot.bids:
             return
+        if not is_in_time:
+            freed_by = lot.bids[paddle.number].freed_by
+            self.seen[f"bids withdrawn freely after a {freed_by}" if freed_by else "bids that bind"] += 1
+            if not freed_by:
+                return
         self.seen["bids withdrawn"] += 1
         gone = lot.bids.pop(paddle.number)
         if lot.is_silent:
@@ -256,12 +289,21 @@ class Room:
             lot.bids = {number: bid for number, bid in lot.bids.items() if bid.most >= max(bid.amount, lot.start)}
             lot.leader = lot.best()
             lot.price, lot.why = self.priced(lot, lot.leader, lot.leader.most) if lot.leader else (0, None)
+            if lot.leader:
+                lot.leader.freed_by = "revival"
         self.extend(lot)
 
     def next_draw(self) -> int | None:
         if self.opened_at is None or "promoter" not in self.terms or len(self.draws) == DRAWS_MAX:
             return None
         return self.opened_at + (len(self.draws) + 1) * int(self.terms["promoter"]["every_s"]) * 1000
+
+    def weight(self, bid: Bid) -> int:
+        for rule in self.terms.get("promoter_weights", []):
+            low, high = cents_or_none(rule, "bid_from") or 0, cents_or_none(rule, "bid_to") or NO_LIMIT
+            if bid.paddle.reputation >= rule.get("reputation_from", 0) and low <= bid.most <= high:
+                return int(rule["weight"])
+        return 1
 
     def draw(self) -> None:
         promoter, number = self.terms["promoter"], len(self.draws) + 1
@@ -270,21 +312,25 @@ class Room:
         bids = ((lot, lot.bids[paddle]) for lot in lots for paddle in sorted(lot.bids))
         among = [(lot, bid) for lot, bid in bids if bid.paddle.agrees and not bid.added and bid.most <= most]
         h = sha256(b"spacegrid promoter" + self.seed + number.to_bytes(4, "big")).digest()
-        doubled = None
+        doubled, weights = None, None
         if among and int.from_bytes(h[:8], "big") % promoter["one_in"] == 0:
-            lot, bid = among[int.from_bytes(h[8:16], "big") % len(among)]
+            weights = [self.weight(bid) for _, bid in among]
+            places = [candidate for candidate, weight in zip(among, weights) for _ in range(weight)]
+            self.seen["weighted draws"] += len(places) > len(among)
+            lot, bid = places[int.from_bytes(h[8:16], "big") % len(places)]
             bid.added = bid.most
             lot.put(bid)
             lot.rank_silent()
             doubled = [lot.number, bid.paddle.number]
             self.seen["bids doubled"] += 1
-        self.draws.append({"draw": number, "bids": len(among), "doubled": doubled})
+        self.draws.append({"draw": number, "bids": len(among), "doubled": doubled, "weights": weights})
 
     def pass_time(self, now: int) -> None:
         """Ends and draws that are due have their turns, the earliest first."""
         before, self.now = self.now, now
         if self.opened_at is None:
             return
+        self.has_closed_lot = any(lot.state == "held_back" and before < lot.ends_at <= now for lot in self.lots)
         due = [lot for lot in self.lots if lot.state == "open" and lot.ends_at - LOOKS_MS[0] <= now]
         for lot in sorted(due, key=lambda lot: lot.ends_at):
             look = min(lot.ends_at - early for early in LOOKS_MS if lot.ends_at - early > before)
@@ -295,6 +341,7 @@ class Room:
                 self.draw_until(lot.ends_at - 1)
                 lot.state = "sold" if lot.leader and lot.price >= (lot.reserve or 0) else "passed"
                 self.seen[f"lots {lot.state}"] += 1
+                self.has_closed_lot = True
         self.draw_until(now)
 
     def draw_until(self, until: int) -> None:

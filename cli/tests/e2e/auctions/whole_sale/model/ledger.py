@@ -52,8 +52,9 @@ class Ledger:
 
         self.ask_wallet(("HoldDeposit", "DepositHeld"), sale, person, there, back)
 
-    def open_payment(self, owner: str, then: Callable[[str], None]) -> None:
+    def open_payment(self, owner: str, then: Callable[[str], None]) -> Payment:
         self.payments[owner].append(Payment(then))
+        return self.payments[owner][-1]
 
     def hear_provider(self, owner: str, place: int, result: str) -> None:
         payment = self.payments[owner][place]

@@ -1,6 +1,6 @@
 """Computes all of one sale in euros from the inputs of the partitions' logs: python3 reckon.py ENTRIES.jsonl
 
-It was written from docs/guides/saleroom.md and docs/guides/invoices.md, and shares nothing with the grid.
+It was written from docs/guides/saleroom.md, invoices.md and sellers.md, and shares nothing with the grid.
 A line is an entry, as
 ../inputs.rs writes it. What it prints has the fields that gateways tell, with null for one that they leave out.
 """
@@ -16,6 +16,7 @@ from bidding import Room
 from figures import cents, cents_or_none, euros
 from ledger import HOUSE, Ledger
 from office import Office
+from reports import consignor_account, sale_books, tax_by_rate
 
 # The others decide nothing: what they do to a wallet is booked when the sale says it.
 LETTERS_THAT_DECIDE = ("HoldDeposit", "DepositHeld", "Collect", "Collected")
@@ -40,6 +41,7 @@ class World:
     def apply(self, entry: dict[str, Any]) -> None:
         if self.office and entry["partition"] == self.partition_of_sale and not self.office.is_closed:
             self.office.room.pass_time(entry["at"])
+            self.office.invoice_if_only_held_lots_are_left()
             self.office.close_if_ended()
         for arrival in entry["arrivals"]:
             if "result" in arrival:
@@ -73,16 +75,38 @@ def carry_out(office: Office, by: dict[str, Any], name: str, sent: dict[str, Any
         if paddle:
             room.withdraw_bid(paddle, room.lots[sent["lot"] - 1], is_staff)
     elif name == "Enrol":
-        office.register(by["user"], sent["sent"])
+        office.register(by["user"], sent["sent"], sent["reputation"])
     elif name == "Pay":
         office.pay(office.invoices[sent["number"] - 1], sent["pay_with"])
     elif name == "Correct":
-        office.correct(office.invoices[sent["number"] - 1], sent["handover"])
+        invoice = office.invoices[sent["number"] - 1]
+        if is_staff or invoice.state == "open":
+            office.correct(invoice, sent.get("handover", invoice.handover))
+    elif name == "UseDeposit":
+        office.use_deposit(office.invoices[sent["number"] - 1], "on request")
     elif name in ("Watch", "Review") or not is_staff:
         return
     elif name == "SetLots":
         for about in sent["lots"]:
             room.add(about)
+            if "consignor" in about:
+                office.sellers.find_or_add(about["consignor"])
+    elif name == "EditLots":
+        for edit in sent["lots"] if sent.get("confirm") else []:
+            room.edit(edit)
+    elif name == "SetConsignors":
+        for edit in sent["consignors"]:
+            office.sellers.find_or_add(edit["code"]).details.update(edit["details"])
+    elif name == "SetExemption":
+        office.set_exemption(room.paddles[sent["paddle"] - 1], sent.get("exemption"))
+    elif name == "RecordPayment":
+        record = office.record_refund if sent.get("is_refund") else office.record_payment
+        record(office.invoices[sent["number"] - 1], cents(sent["amount"]))
+    elif name == "IssueStatements":
+        for code in sent["codes"]:
+            office.sellers.issue_statement(office.sellers.find_or_add(code))
+    elif name == "MarkSellersPaid":
+        office.sellers.pay_out(sent["payouts"])
     elif name == "Publish":
         office.publish()
     elif name == "RunLot":
@@ -96,7 +120,7 @@ def carry_out(office: Office, by: dict[str, Any], name: str, sent: dict[str, Any
 
 
 def told(office: Office) -> dict[str, Any]:
-    balances = office.ledger.balances
+    balances, sellers = office.ledger.balances, office.sellers
     people = sorted({owner for (owner, _), amount in balances.items() if amount and owner != HOUSE})
     return {
         "lots": [lot.told() for lot in office.room.lots],
@@ -107,7 +131,12 @@ def told(office: Office) -> dict[str, Any]:
         "uses": [{"used": euros(used)} for used in office.uses],
         "draws": office.room.draws,
         "invoices": [office.told(invoice) for invoice in office.invoices],
-        "settlements": [office.settlements[lot] for lot in sorted(office.settlements)],
+        "settlements": [sellers.settlements[lot].row(office.sale_id) for lot in sorted(sellers.settlements)],
+        "consignors": [sellers.row(it) for it in sellers.consignors.values()],
+        "statements": sellers.statements,
+        "sale_books": [sale_books(office)],
+        "consignor_accounts": [consignor_account(sellers, it) for it in sellers.consignors.values()],
+        "tax_by_rate": tax_by_rate(office),
         "wallets": [
             {"user": it, "available": euros(balances[it, "available"]), "held": euros(balances[it, "held"])}
             for it in people
