@@ -34,7 +34,9 @@ export class Field {
 
   /** @param {string} text @returns {never} */
   refuse(text) {
-    this.input.closest("details")?.setAttribute("open", "");
+    for (let part = this.input.closest("details"); part; part = part.parentElement?.closest("details") ?? null) {
+      part.open = true;
+    }
     throw new Mistake(this.input, `${this.label}: ${text}`);
   }
 
@@ -71,11 +73,11 @@ export function moneyField(name, label, value, unit, options = {}) {
   return field;
 }
 
-/** @param {string} name @param {string} label @param {string | null | undefined} value @param {Options & {max?: number}} options @returns {Field<string>} */
-export function percentField(name, label, value, { max = 100, ...options } = {}) {
+/** @param {string} name @param {string} label @param {string | null | undefined} value @param {Options & {max?: number, digits?: number}} options @returns {Field<string>} */
+export function percentField(name, label, value, { max = 100, digits = 2, ...options } = {}) {
   /** @type {Field<string>} */
   const field = new Field(name, label, decimalInput(value), options, (text) => {
-    const share = typed(text.replace("%", ""), 2);
+    const share = typed(text.replace("%", ""), digits);
     return share !== null && Number(share) <= max ? share : field.refuse(t("Please enter a number from {least} to {most}.", { least: 0, most: max }));
   });
   return field;

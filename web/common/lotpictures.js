@@ -9,7 +9,7 @@ const FILE_MB_MAX = 25;
 const UPLOAD_MS_MAX = 180_000;
 
 /** Returns the picture's id. @param {File} file @returns {Promise<string>} */
-async function upload(file) {
+export async function uploadPicture(file) {
   if (file.size > FILE_MB_MAX * 1_000_000) {
     throw new Said(t("Pictures can be up to {size} MB.", { size: FILE_MB_MAX }));
   }
@@ -56,7 +56,7 @@ export class LotPictures {
       }
       say(this.message, "info", t("Uploading {name}…", { name: file.name }));
       try {
-        const id = await upload(file);
+        const id = await uploadPicture(file);
         this.ids = this.isOne ? [id] : [...new Set([...this.ids, id])];
         this.draw();
       } catch (error) {

@@ -11,18 +11,19 @@ import { answerOf, at, make } from "./page.js";
  * @param {(HTMLElement | null)[]} [question.parts] fields
  * @param {string} question.yes
  * @param {() => Promise<unknown>} question.deed
+ * @param {boolean} [question.isWide] for a long form
  */
-export async function askFirst({ title, text, parts = [], yes, deed }) {
+export async function askFirst({ title, text, parts = [], yes, deed, isWide = false }) {
   if (document.querySelector("dialog.question")) {
     return false;
   }
-  const dialog = make("dialog", { class: "question account", "aria-labelledby": "question-title" });
+  const dialog = make("dialog", { class: isWide ? "question account question-wide" : "question account", "aria-labelledby": "question-title" });
   const message = make("p", { class: "message", role: "alert", hidden: true });
   const no = make("button", { type: "button", click: () => dialog.close() }, t("Not now"));
   const form = make(
     "form",
     { class: "stack", novalidate: true },
-    make("h2", { id: "question-title", tabindex: -1, autofocus: true }, title),
+    make("h2", { id: "question-title", tabindex: -1, autofocus: true, dir: "auto" }, title),
     text ? make("p", { class: "hint" }, text) : null,
     ...parts,
     message,

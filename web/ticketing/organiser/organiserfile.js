@@ -10,19 +10,10 @@ import { Mistake } from "./forms.js";
 import { t } from "./language.js";
 import { tick } from "./organiserrows.js";
 import { codeOf, failureText, grid, make, Said, say, show } from "./page.js";
+import { base64Of } from "./upload.js";
 
 const FILE_MB_MAX = 12;
 const READING_MS_MAX = 120_000;
-
-/** @param {File} file @returns {Promise<string>} */
-function base64Of(file) {
-  return new Promise((done, fail) => {
-    const reader = new FileReader();
-    reader.onload = () => done(/** @type {string} */ (reader.result).replace(/^.*,/, ""));
-    reader.onerror = () => fail(new Said(t("Unreadable file")));
-    reader.readAsDataURL(file);
-  });
-}
 
 export class HallFile {
   /** @param {() => Unit} unit @param {() => void} onRead */
