@@ -2,21 +2,26 @@
 /** @import { OwnSale } from "./calls.js" */
 import { invoiceAddress, sellingAddress } from "./addresses.js";
 import { percentField } from "./fields.js";
+import { issuerFields, paymentPeriodField } from "./issuerfields.js";
 import { t } from "./language.js";
 import { at, codeOf, failureText, grid, say, show, watchOwn } from "./page.js";
 import { askFirst } from "./question.js";
 import { rereading } from "./rereading.js";
-import { issuerPart } from "./saleform.js";
 
 /** @param {string} auctionId */
 function askInvoice(auctionId) {
-  const [issuer, tax] = [issuerPart({}), percentField("tax", t("Tax that the price contains, %"), undefined)];
+  const [issuer, period, tax] = [issuerFields(undefined), paymentPeriodField(), percentField("tax", t("Tax included in the price, %"), undefined, { digits: 3 })];
+  const deed = async () => {
+    const request = { auction_id: auctionId, issuer: issuer.party.read(), pay_s: period.read(), tax: tax.read() };
+    Number(request.tax) > 0 && issuer.requireTaxId();
+    await grid.call("invoice_auction", request);
+  };
   return askFirst({
     title: t("Send an invoice"),
-    text: t("The winner gets an invoice over the price, and is reminded of it. What they pay goes into your wallet. This can be done once."),
-    parts: [issuer.element, tax.element],
+    text: t("The winner gets an invoice for the hammer price, and payment reminders. The payment goes into your wallet. You can only send one invoice."),
+    parts: [issuer.element, period.element, tax.element],
     yes: t("Send an invoice"),
-    deed: async () => grid.call("invoice_auction", { auction_id: auctionId, ...issuer.read(), tax: tax.read() }),
+    deed,
   });
 }
 
@@ -24,7 +29,7 @@ function askInvoice(auctionId) {
 function draw(auctionId, isHost, own) {
   const invoice = own?.invoices.findLast(({ state }) => state !== "credit_note");
   at("to-invoice").href = invoice ? invoiceAddress(auctionId, invoice.number) : sellingAddress(auctionId);
-  at("to-invoice").textContent = !invoice ? t("The invoice is sent: see how it stands") : invoice.state === "open" ? t("See and pay the invoice") : t("To the invoice");
+  at("to-invoice").textContent = !invoice ? t("Invoice sent: view its status") : invoice.state === "open" ? t("See and pay the invoice") : t("To the invoice");
   show(at("to-invoice"), isHost ? own !== null : invoice !== undefined);
   show(at("send-invoice"), isHost && own === null);
   show(at("invoice-part"), isHost || invoice !== undefined);

@@ -2,16 +2,16 @@
 /** @import { Balance, Invoice, InvoicePage, InvoicePayment, OwnSale, Posted } from "./calls.js" */
 import { askAddress } from "./about.js";
 import { catalogueAddress, invoiceAddress, sellingAddress } from "./addresses.js";
-import { BillingFields, HandoverChoice } from "./billing.js";
+import { INVOICE_STATES } from "./documents.js";
 import { refill } from "./elements.js";
 import { attempt } from "./forms.js";
-import { handoverText, INVOICE_STATES, sheetParts } from "./invoicesheet.js";
+import { askCorrection } from "./invoicecorrection.js";
+import { handoverText, sheetParts } from "./invoicedocument.js";
 import { t } from "./language.js";
 import { isBelow, less, show as money, sum } from "./money.js";
 import { ask, sayProblem, startOwnPage, withRole } from "./ownpage.js";
 import { at, codeOf, grid, idInAddress, Said, say, setTitle, show, watchOwn } from "./page.js";
 import { payAt } from "./paying.js";
-import { askFirst } from "./question.js";
 import { rereading } from "./rereading.js";
 import { row } from "./standings.js";
 import { day, when } from "./times.js";
@@ -19,12 +19,12 @@ import { day, when } from "./times.js";
 const READ_PAUSE_MS = 200;
 /** @type {Record<InvoicePayment, ["info" | "error", string]>} */
 const PAYMENTS = {
-  under_way: ["info", t("A payment has begun. Once it has arrived, this page says so by itself.")],
-  promised: ["info", t("Your bank is sending the money, which may take days. There is nothing more to do.")],
-  too_little: ["error", t("There is not enough money in the wallet.")],
-  declined: ["error", t("The payment was declined, or not made in time. Nothing was taken.")],
+  under_way: ["info", t("Your payment is in progress. This page updates when it arrives.")],
+  promised: ["info", t("Your bank is processing the payment, which may take a few days. No further action is needed.")],
+  too_little: ["error", t("Your wallet balance is too low.")],
+  declined: ["error", t("The payment was declined or has expired. You have not been charged.")],
 };
-const NOT_THEIRS = new Said(t("You have no such invoice. Are you logged in as its buyer?"));
+const NOT_THEIRS = new Said(t("This invoice was not found. Are you logged in as its buyer?"));
 
 const saleId = idInAddress();
 /** Payment providers lead back without one. */
@@ -32,7 +32,7 @@ let number = Number(new URLSearchParams(location.search).get("number"));
 /** @type {{page: InvoicePage, own: OwnSale, corrected: Invoice | null} | null} */
 let known = null;
 let sheetShownAs = "";
-/** By currency; null until the wallet is heard of. @type {Map<string, Balance> | null} */
+/** By currency; null until the wallet's snapshot arrives. @type {Map<string, Balance> | null} */
 let balances = null;
 /** Whether the visitor waits to be taken to the payment page. */
 let isLeaving = false;
@@ -50,9 +50,9 @@ function showWallet({ due }, own) {
   const usable = sum([available, ...(deposit ? [deposit] : [])]) ?? available;
   const isShort = balances !== null && isBelow(usable, due);
   const words = [
-    t("Your wallet has {money}.", { money: money(available) }),
-    deposit ? t("Your deposit of {money} counts too.", { money: money(deposit) }) : "",
-    isShort ? t("That is {money} too little.", { money: money(less(due, usable)) }) : "",
+    t("Wallet balance: {money}.", { money: money(available) }),
+    deposit ? t("Your deposit of {money} counts towards the payment.", { money: money(deposit) }) : "",
+    isShort ? t("You are {money} short.", { money: money(less(due, usable)) }) : "",
   ];
   at("pay-balance-text").textContent = balances === null ? "" : words.filter(Boolean).join(" ");
   at("pay-wallet").textContent = t("Pay {money} now from your wallet", { money: money(due) });
@@ -66,31 +66,34 @@ function sayOnce(element, kind, text) {
 }
 
 /** @param {InvoicePage} page @param {OwnSale} own */
-function showPaying({ invoice, payment }, own) {
+function showPaying({ invoice, payment, deposit, bank }, own) {
   const due = { money: money(invoice.due) };
   at("pay-due").textContent = t("To pay: {money}", due);
   const time = { time: when(invoice.due_at ?? invoice.issued_at) };
-  const until = isOverdue(invoice) ? t("It was due {time}. Please pay now.", time) : t("Please pay by {time}.", time);
-  at("pay-until").textContent = `${until} ${t("Who does not pay loses the lots and any deposit, and it counts against their reputation.")}`;
-  at("pay-provider").textContent = t("Pay {money} by card or bank", due);
-  const [kind, text] = isLeaving ? /** @type {const} */ (["info", t("You are taken to the payment page…")]) : payment ? PAYMENTS[payment] : /** @type {const} */ (["info", ""]);
+  const until = isOverdue(invoice) ? t("Payment was due {time}. Please pay now.", time) : t("Please pay by {time}.", time);
+  at("pay-until").textContent = `${until} ${t("If you do not pay, you lose the lots and any deposit, and get a negative mark.")}`;
+  at("pay-provider").textContent = t("Pay {money} online", due);
+  const [kind, text] = isLeaving ? /** @type {const} */ (["info", t("Taking you to the payment page…")]) : payment ? PAYMENTS[payment] : /** @type {const} */ (["info", ""]);
   sayOnce(at("pay-stand"), kind, text);
   show(at("pay-until"), payment !== "promised");
   show(at("pay-ways"), payment !== "promised");
+  at("pay-deposit").textContent = deposit ? t("Apply my deposit of {money}", { money: money(deposit) }) : "";
+  show(at("pay-deposit-part"), Boolean(deposit) && payment !== "promised");
+  show(at("pay-transfer"), Boolean(bank) && payment !== "promised");
   showWallet(invoice, own);
 }
 
 /** @param {Invoice} invoice */
 const isOverdue = ({ due_at: dueAt }) => dueAt !== undefined && Date.parse(dueAt) <= grid.serverNow();
 
-/** What has become of one that is not to be paid. @param {InvoicePage} page */
+/** The status text of an invoice that is not open. @param {InvoicePage} page */
 function standText(page) {
   const { state, handed_over_at: handed, is_disputed: isDisputed } = page.invoice;
   if (state !== "paid") {
-    return state === "credited" ? t("Credit notes have taken back all of this invoice. Nothing is to be paid for it.") : "";
+    return state === "credited" ? t("This invoice was cancelled by credit note. Nothing is due.") : "";
   }
   const words = [
-    handed ? t("The lots were handed over or sent on {day}.", { day: day(handed) }) : `${t("The payment has arrived.")} ${handoverText(page)}`,
+    handed ? t("The lots were collected or shipped on {day}.", { day: day(handed) }) : `${t("Payment received.")} ${handoverText(page)}`,
     page.tracking ? `${t("Tracking number")}: ${page.tracking}` : "",
   ];
   return [isDisputed ? t("The payment is disputed.") : "", ...words].filter(Boolean).join(" ");
@@ -111,12 +114,12 @@ function draw() {
   show(at("pay-part"), isOpen && isBuyer);
   isOpen && isBuyer && showPaying(page, own);
   const isNameless = isOpen && isBuyer && !page.billing;
-  sayOnce(at("invoice-stand"), invoice.state === "paid" && !invoice.is_disputed ? "good" : "info", isNameless ? t("This invoice names nobody. If you need your name on it, change the address before you pay.") : standText(page));
+  sayOnce(at("invoice-stand"), invoice.state === "paid" && !invoice.is_disputed ? "good" : "info", isNameless ? t("This invoice has no billing address. If you need one, correct the invoice before you pay.") : standText(page));
   if (sheetShownAs !== JSON.stringify(page)) {
     sheetShownAs = JSON.stringify(page);
     at("sheet").replaceChildren(...sheetParts(page, corrected));
   }
-  show(at("correct"), isOpen && !(isBuyer && isOverdue(invoice)));
+  show(at("correct"), isBuyer ? isOpen && !isOverdue(invoice) : isOpen || invoice.state === "paid");
   at("invoice-sale").href = isBuyer ? catalogueAddress(saleId) : withRole(sellingAddress(saleId));
   const others = (isBuyer ? own.invoices : corrected ? [corrected] : []).filter((other) => other.number !== number);
   refill(at("papers"), others.map((other) => row(withRole(invoiceAddress(saleId, other.number)), INVOICE_STATES[other.state], other.reference, `${day(other.issued_at)} · ${money(other.total)}`)));
@@ -176,30 +179,27 @@ function pay(way) {
   });
 }
 
+function useDeposit() {
+  // The read is outside the attempt, which would otherwise swallow a click on the new balance's button.
+  void attempt(at("pay-said"), () => grid.call("use_deposit", { sale_id: saleId, number })).then(look);
+}
+
 async function correct() {
-  const [billing, handover] = [new BillingFields("correct"), new HandoverChoice("correct")];
-  billing.fill(known?.page.billing);
-  handover.value = known?.page.invoice.handover ?? "pickup";
-  await askFirst({
-    title: t("Change address or shipping"),
-    text: t("An invoice is never changed: a credit note takes this one back, and a new one comes, due at the same time. Shipping may change the sum."),
-    parts: known?.page.is_single ? [billing.element] : [billing.element, handover.element],
-    yes: t("Write a new invoice"),
-    deed: async () => {
-      const written = await grid.post("/v1/invoices/correct", { sale_id: saleId, number, billing: billing.read(), handover: handover.value });
-      turnTo(written.number);
-      await look();
-    },
-  });
+  const send = async (/** @type {string} */ path, /** @type {object} */ body) => {
+    turnTo((await grid.post(path, body)).number);
+    await look();
+  };
+  known && (await askCorrection(known.page, send));
 }
 
 startOwnPage(async () => {
   at("pay-wallet").addEventListener("click", () => pay("wallet"));
   at("pay-provider").addEventListener("click", () => pay("provider"));
+  at("pay-deposit").addEventListener("click", useDeposit);
   at("print").addEventListener("click", () => print());
   at("correct").addEventListener("click", correct);
   at("invoice-ask").href = askAddress({ kind: "other", id: saleId });
-  // They may have paid in their bank's app, and nobody tells the staff.
+  // The buyer may have paid in their bank's app, and the staff get no change events.
   document.addEventListener("visibilitychange", () => document.hidden || void look());
   watchOwn({
     onSnapshot: ({ wallets }) => {

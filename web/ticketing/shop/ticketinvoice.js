@@ -3,7 +3,7 @@
 /** @import { Spacegrid } from "./spacegrid.js" */
 import { BillingFields } from "./billing.js";
 import { percentText } from "./costs.js";
-import { pair, partyPart } from "./invoicesheet.js";
+import { pair, partyPart } from "./documents.js";
 import { t } from "./language.js";
 import { less, show as money } from "./money.js";
 import { answerOf, grid, make } from "./page.js";
