@@ -1,33 +1,33 @@
-/** A long list of a sale's office: read 500 at a time, searched, and changed where it stands, so that nothing open closes. */
-import { make, show } from "./elements.js";
+/** A table of the office, with search, filters and pages. Cells are updated in place, so that the focus stays. */
+/**
+ * @typedef {Node | string | null | undefined | false} Content
+ * @typedef {[text: string, action: () => void] | false | undefined} Action
+ */
+/**
+ * @template Row
+ * @typedef {{name: string, cell: (row: Row) => Content[], isNumber?: boolean}} Column
+ */
+import { answerOf, at, make, show } from "./elements.js";
 import { locale, t } from "./language.js";
 
-/** What the grid tells at a time. */
-export const PAGE_ROWS = 500;
-const SHOWN_ROWS = 50;
-/** A shorter list is read at a glance. */
-const SEARCHED_FROM_ROWS = 9;
+const PAGE_ROWS = 100;
 
-/** What can be done with a row, folded away. @param {string} name the row's @param {([text: string, deed: () => void] | false | undefined)[]} all */
-export function deeds(name, all) {
-  const buttons = all.flatMap((one) => (one ? [make("button", { type: "button", "aria-haspopup": "dialog", click: one[1] }, one[0])] : []));
-  const summary = make("summary", {}, t("Manage"), make("span", { class: "unseen" }, ` ${name}`));
-  return buttons.length > 0 ? make("details", { class: "office-deeds" }, summary, make("div", { class: "row wrap" }, ...buttons)) : make("div", { hidden: true });
-}
+/** A cell's second line. @param {string | null | undefined | false} text */
+export const aside = (text) => (text ? make("small", { dir: "auto" }, text) : null);
 
-/** Replaces the parts that differ; a finger or the focus may be on another. @param {Element} item @param {HTMLElement[]} parts */
-function renew(item, parts) {
-  parts.forEach((part, place) => {
-    const old = item.children[place];
-    part.toggleAttribute("open", old?.hasAttribute("open") ?? false);
-    if (!old) {
-      item.append(part);
-    } else if (!old.isEqualNode(part)) {
-      const hadFocus = old.contains(document.activeElement);
-      old.replaceWith(part);
-      hadFocus && /** @type {HTMLElement | null} */ (part.querySelector("summary, a"))?.focus();
-    }
-  });
+/** @param {string} id @param {string} text @param {() => void} click */
+export const toolButton = (id, text, click) => make("button", { id, type: "button", click }, text);
+
+/** @param {string} title @param {Action[]} actions */
+async function showMenu(title, actions) {
+  const offered = actions.flatMap((action) => (action ? [action] : []));
+  const buttons = offered.map(([text], position) => make("button", { value: position }, text));
+  const form = make("form", { method: "dialog", class: "stack" }, make("h2", { id: "menu-title", dir: "auto" }, title), ...buttons, make("button", { class: "quiet", value: "" }, t("Close")));
+  const dialog = make("dialog", { class: "office-menu", "aria-labelledby": "menu-title" }, form);
+  at("main").append(dialog);
+  const answer = await answerOf(dialog);
+  dialog.remove();
+  answer !== "" && offered[Number(answer)][1]();
 }
 
 /** @template Row */
@@ -35,74 +35,139 @@ export class Listing {
   /**
    * @param {object} kind
    * @param {string} kind.id
-   * @param {string} kind.none what is said where there are no rows
+   * @param {string} kind.none the text for an empty list
+   * @param {() => Column<Row>[]} kind.columns the first one names the row
    * @param {(row: Row) => number} kind.keyOf
-   * @param {(row: Row) => string} kind.wordsOf by which it is found
-   * @param {(row: Row) => HTMLElement[]} kind.partsOf always as many; their listeners may outlive the row, and must look it up
-   * @param {() => void} kind.onTurn another page is wanted
+   * @param {(row: Row) => string} kind.nameOf
+   * @param {(row: Row) => unknown[]} kind.wordsOf what the search looks at
+   * @param {(row: Row) => Action[]} [kind.actionsOf]
+   * @param {[text: string, matches: (row: Row) => boolean, order?: (one: Row, other: Row) => number][]} [kind.filters]
+   * @param {HTMLElement[]} [kind.tools] shown above the table
    */
   constructor(kind) {
     this.kind = kind;
     /** @type {Row[]} */
     this.rows = [];
-    /** @type {Map<number, {item: HTMLElement, shownAs: string}>} */
+    /** The table rows on this page, by key. @type {Map<number, HTMLTableRowElement>} */
     this.items = new Map();
-    this.shownMax = SHOWN_ROWS;
-    const more = () => {
-      const first = this.shownMax;
-      this.shownMax += SHOWN_ROWS;
+    this.page = 0;
+    this.filter = 0;
+    /** @type {NonNullable<typeof kind.filters>} */
+    this.filters = kind.filters ? [[t("All"), () => true], ...kind.filters] : [];
+    const turnTo = (/** @type {number} */ page, filter = this.filter) => {
+      Object.assign(this, { page, filter });
       this.draw();
-      /** @type {HTMLElement | null | undefined} */ (this.list.children[first]?.querySelector("a, summary"))?.focus();
     };
-    this.search = make("input", { id: `${kind.id}-search`, type: "search", autocomplete: "off", input: () => this.draw() });
-    this.page = make("select", { id: `${kind.id}-page`, change: kind.onTurn });
-    const labelled = (/** @type {string} */ text, /** @type {HTMLElement} */ field) => make("div", { hidden: true }, make("label", { for: field.id }, text), field);
-    this.searchPart = labelled(t("Find by number or name"), this.search);
-    this.pagePart = labelled(t("Part of the list"), this.page);
-    this.list = make("ul", { id: kind.id, class: "office-list" });
+    this.search = make("input", { id: `${kind.id}-search`, type: "search", autocomplete: "off", placeholder: t("Find by number or name"), input: () => turnTo(0) });
+    this.chips = this.filters.map(([text], position) => make("button", { type: "button", click: () => turnTo(0, position) }, text, " ", make("b")));
+    /** @type {HTMLSelectElement} */
+    this.pages = make("select", { id: `${kind.id}-page`, change: () => turnTo(Number(this.pages.value)) });
+    const labelled = (/** @type {string} */ text, /** @type {HTMLElement} */ field) => make("div", {}, make("label", { for: field.id, class: "unseen" }, text), field);
+    this.pagesPart = labelled(t("Rows shown"), this.pages);
+    this.bar = make("div", { class: "office-bar" }, labelled(t("Find by number or name"), this.search), this.pagesPart, make("div", { class: "office-chips" }, ...this.chips));
+    this.head = make("tr");
+    this.body = make("tbody", { id: kind.id });
+    this.table = make("table", { class: "office-table" }, make("thead", {}, this.head), this.body);
     this.none = make("p", { class: "empty", role: "status" });
-    this.more = make("button", { type: "button", hidden: true, click: more }, t("Show more"));
-    this.element = make("div", {}, make("div", { class: "filters" }, this.searchPart, this.pagePart), this.list, this.none, this.more);
+    const next = () => {
+      turnTo(this.page + 1);
+      this.pages.focus();
+    };
+    this.next = make("button", { type: "button", hidden: true, click: next }, t("Next page"));
+    this.element = make("div", { class: "office-listing" }, ...(kind.tools ?? []), this.bar, this.table, this.none, this.next);
   }
 
-  /** So many rows come before the page that is wanted. */
-  get skip() {
-    return Number(this.page.value);
+  /** @param {Row} row */
+  isShown(row) {
+    return this.items.has(this.kind.keyOf(row));
   }
 
-  /** The row as it is now. @param {Row} row */
-  fresh(row) {
-    return this.rows.find((one) => this.kind.keyOf(one) === this.kind.keyOf(row)) ?? row;
-  }
-
-  /** @param {Row[]} rows @param {number} total of all pages */
-  take(rows, total) {
+  /** @param {Row[]} rows */
+  take(rows) {
     this.rows = rows;
-    for (let from = 0; from < total; from += PAGE_ROWS) {
-      const option = this.page.options[from / PAGE_ROWS] ?? this.page.appendChild(make("option", { value: from }));
-      option.textContent = [from + 1, Math.min(from + PAGE_ROWS, total)].map((end) => end.toLocaleString(locale)).join("–");
-    }
-    show(this.pagePart, total > PAGE_ROWS);
-    show(this.searchPart, total >= SEARCHED_FROM_ROWS);
     this.draw();
   }
 
-  draw() {
-    const { keyOf, wordsOf, partsOf, none } = this.kind;
-    const wanted = this.search.value.trim().toLocaleLowerCase(locale);
-    const found = this.rows.filter((row) => wordsOf(row).toLocaleLowerCase(locale).includes(wanted));
-    const before = this.items;
-    this.items = new Map();
-    for (const row of found.slice(0, this.shownMax)) {
-      const [known, shownAs] = [before.get(keyOf(row)), JSON.stringify(row)];
-      const item = known?.item ?? make("li", { class: "card" });
-      known?.shownAs === shownAs || renew(item, partsOf(row));
-      this.items.set(keyOf(row), { item, shownAs });
-    }
-    before.forEach(({ item }, key) => this.items.has(key) || item.remove());
-    [...this.items.values()].forEach(({ item }, place) => this.list.children[place] === item || this.list.insertBefore(item, this.list.children[place] ?? null));
-    const text = found.length > 0 ? "" : this.rows.length > 0 ? t("There are none.") : none;
-    this.none.textContent === text || (this.none.textContent = text);
-    show(this.more, found.length > this.shownMax);
+  /** The rows that match the search and the filter. Also updates the filters' counts. */
+  matching() {
+    const words = this.search.value.toLocaleLowerCase(locale).split(/\s+/).filter(Boolean);
+    const hasWords = (/** @type {Row} */ row) => {
+      const text = this.kind.wordsOf(row).join(" ").toLocaleLowerCase(locale);
+      return words.every((word) => text.includes(word));
+    };
+    const found = words.length > 0 ? this.rows.filter(hasWords) : this.rows;
+    const groups = this.filters.map(([, matches]) => found.filter(matches));
+    this.chips.forEach((chip, position) => {
+      const [count, place] = [groups[position].length.toLocaleString(locale), chip.children[0]];
+      place.textContent === count || (place.textContent = count);
+      chip.ariaPressed = String(position === this.filter);
+      show(chip, groups[position].length > 0 || position === this.filter || position === 0);
+    });
+    const order = this.filters[this.filter]?.[2];
+    return order ? groups[this.filter].sort(order) : (groups[this.filter] ?? found);
   }
+
+  /** @param {number} count */
+  drawPages(count) {
+    const pages = Math.ceil(count / PAGE_ROWS);
+    this.page = Math.max(0, Math.min(this.page, pages - 1));
+    this.pages.length = Math.min(this.pages.length, pages);
+    for (let page = 0; page < pages; page += 1) {
+      const option = this.pages.options[page] ?? this.pages.appendChild(make("option", { value: page }));
+      const text = [page * PAGE_ROWS + 1, Math.min((page + 1) * PAGE_ROWS, count)].map((end) => end.toLocaleString(locale)).join("–");
+      option.textContent === text || (option.textContent = text);
+    }
+    this.pages.value === String(this.page) || (this.pages.value = String(this.page));
+    show(this.pagesPart, pages > 1);
+    show(this.next, this.page < pages - 1);
+  }
+
+  /** @param {Row} row @param {Column<Row>[]} columns */
+  cellsOf(row, columns) {
+    const { actionsOf, nameOf, keyOf } = this.kind;
+    const cells = columns.map(({ name, cell, isNumber }, position) => {
+      const content = cell(row).flatMap((part) => (part ? [part] : []));
+      return position === 0 ? make("th", { scope: "row" }, ...content) : make("td", { "data-name": name, class: isNumber ? "office-number" : "" }, ...content);
+    });
+    const click = () => {
+      const latest = this.rows.find((one) => keyOf(one) === keyOf(row)) ?? row;
+      void showMenu(nameOf(latest), actionsOf?.(latest) ?? []);
+    };
+    const button = actionsOf?.(row).some(Boolean) ? make("button", { type: "button", "aria-haspopup": "dialog", click }, t("Manage"), make("span", { class: "unseen" }, ` ${nameOf(row)}`)) : null;
+    return [...cells, make("td", { class: "office-actions" }, button)];
+  }
+
+  draw() {
+    const [columns, found, before] = [this.kind.columns(), this.matching(), this.items];
+    this.drawPages(found.length);
+    update(this.head, [...columns.map(({ name, isNumber }) => make("th", { scope: "col", class: isNumber ? "office-number" : "" }, name)), make("td")]);
+    this.items = new Map();
+    for (const row of found.slice(this.page * PAGE_ROWS, (this.page + 1) * PAGE_ROWS)) {
+      const item = before.get(this.kind.keyOf(row)) ?? make("tr");
+      update(item, this.cellsOf(row, columns));
+      this.items.set(this.kind.keyOf(row), item);
+    }
+    before.forEach((item, key) => this.items.has(key) || item.remove());
+    [...this.items.values()].forEach((item, position) => this.body.children[position] === item || this.body.insertBefore(item, this.body.children[position] ?? null));
+    const text = found.length > 0 ? "" : this.rows.length > 0 ? t("There are none.") : this.kind.none;
+    this.none.textContent === text || (this.none.textContent = text);
+    show(this.bar, this.rows.length > 0);
+    show(this.table, found.length > 0);
+  }
+}
+
+/** Replaces the cells that differ. @param {Element} item @param {HTMLElement[]} cells */
+function update(item, cells) {
+  if (item.children.length !== cells.length) {
+    item.replaceChildren(...cells);
+    return;
+  }
+  cells.forEach((cell, position) => {
+    const old = item.children[position];
+    if (!old.isEqualNode(cell)) {
+      const hadFocus = old.contains(document.activeElement);
+      old.replaceWith(cell);
+      hadFocus && /** @type {HTMLElement | null} */ (cell.querySelector("button, a"))?.focus();
+    }
+  });
 }

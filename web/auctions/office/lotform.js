@@ -1,91 +1,136 @@
-/** The form of a lot, for a new one and to change one. */
+/** The form that adds or edits a lot. It sends only the edited fields. */
 /**
- * @import { Catalogue, LotPage, NewLot, SaleHead } from "./calls.js"
+ * @import { LotPage, LotsEdited, NewLot } from "./calls.js"
  * @import { Unit } from "./fields.js"
+ * @import { Office } from "./office.js"
  */
-import { beside, choiceField, folded, moneyField, percentField, textField } from "./fields.js";
+import { beside, choiceField, folded, moneyField, textField, timeField } from "./fields.js";
+import { Mistake } from "./forms.js";
 import { t } from "./language.js";
+import { lotFieldName } from "./lotfields.js";
 import { LotPictures } from "./lotpictures.js";
 import { isUnfinished } from "./lots.js";
 import { isBelow } from "./money.js";
-import { ask } from "./ownpage.js";
-import { grid } from "./page.js";
-import { isNumber } from "./paying.js";
+import { send } from "./officecalls.js";
+import { tick } from "./organiserrows.js";
+import { codeOf, make, show } from "./page.js";
+import { findUser, userName } from "./people.js";
 import { askFirst } from "./question.js";
-import { DESCRIPTION_LETTERS_MAX, TAX_RULES } from "./saleform.js";
+import { asEdit, checkVatNumber, CODE_LETTERS_MAX, DESCRIPTION_LETTERS_MAX, rateField, TAX_RULES, taxesFields, tiersField, trackChanges } from "./salefields.js";
 
 const LABEL_LETTERS_MAX = 20;
 const CONDITION_LETTERS_MAX = 2_000;
-const CATALOGUE_PAGE_LOTS = 500;
 
-/** A label that is there would change its lot, not add one. @param {string} saleId @param {string} label */
-async function isTaken(saleId, label) {
-  for (let skip = 0; ; skip += CATALOGUE_PAGE_LOTS) {
-    /** @type {Catalogue} */
-    const { lots, total } = await ask("/v1/saleroom/catalogue", { sale_id: saleId, skip, limit: CATALOGUE_PAGE_LOTS });
-    const isHere = lots.some((lot) => lot.label === label);
-    if (isHere || skip + CATALOGUE_PAGE_LOTS >= total) {
-      return isHere;
-    }
-  }
-}
-
-/** What changes at any time. @param {Partial<NewLot>} lot @param {() => Unit} unit */
-function wordsPart(lot, unit) {
+/** @param {Partial<NewLot>} lot @param {() => Unit} unit */
+function descriptionPart(lot, unit) {
   const title = textField("title", t("Title"), lot.title);
   const description = textField("description", t("Description"), lot.description, { max: DESCRIPTION_LETTERS_MAX, rows: 3 });
-  const condition = textField("condition", t("Condition"), lot.condition, { max: CONDITION_LETTERS_MAX, rows: 2 });
-  const [category, section] = [textField("category", t("Category"), lot.category), textField("section", t("Section of the catalogue"), lot.section)];
+  const condition = textField("condition", t("Condition report"), lot.condition, { max: CONDITION_LETTERS_MAX, rows: 2 });
+  const [category, section] = [textField("category", t("Category"), lot.category), textField("section", t("Catalogue section"), lot.section)];
   const [low, high] = [moneyField("low", t("Low estimate"), lot.estimate_low, unit), moneyField("high", t("High estimate"), lot.estimate_high, unit)];
-  const read = () => {
-    const words = { title: title.needed(), description: description.read(), condition: condition.read(), category: category.read(), section: section.read() };
+  const check = () => {
+    title.needed();
     const [least, most] = [low.read(), high.read()];
     least && most && isBelow(most, least) && high.refuse(t("This must not be below the low estimate."));
-    return { ...words, estimate_low: least, estimate_high: most };
   };
-  return { parts: [title.element, description.element, condition.element, beside(category, section), beside(low, high)], read };
+  const fields = { title, description, condition, category, section, estimate_low: low, estimate_high: high };
+  return { parts: [title.element, description.element, condition.element, beside(category, section), beside(low, high)], fields, check };
 }
 
-/** What stays after the first bid. @param {Partial<NewLot>} lot @param {() => Unit} unit @param {boolean} isFixed */
-function rulesPart(lot, unit, isFixed) {
-  const start = moneyField("start", t("Starting price"), lot.start, unit, { isFixed });
-  const reserve = moneyField("reserve", t("Reserve"), lot.reserve, unit, { isFixed });
-  const seller = textField("seller", t("The seller's number"), lot.seller, { isFixed, hint: t("Their wallet shows it. Without one the host gets what the lot brings.") });
-  const shipping = moneyField("shipping", t("Shipping"), lot.shipping, unit, { isFixed, hint: t("Leave it empty if the lot must be picked up.") });
-  const closing = choiceField("closing", t("How it is bid for"), lot.closing, { timed: t("Timed lot"), silent: t("Silent lot") }, { isFixed });
-  const tax = percentField("tax", t("Tax, %"), lot.tax, { isFixed, hint: t("Leave it empty for the sale's rate.") });
-  const rule = choiceField("tax-rule", t("How tax is charged"), lot.tax_rule, TAX_RULES, { isFixed, none: t("As in the sale") });
-  const read = () => {
-    const [least, floor, whose] = [start.needed(), reserve.read(), seller.read()];
-    floor && isBelow(floor, least) && reserve.refuse(t("This must not be below the starting price."));
-    whose && !isNumber(whose) && seller.refuse(t("Please copy the whole number."));
-    return { start: least, reserve: floor, seller: whose, shipping: shipping.read(), closing: closing.read(), tax: tax.read(), tax_rule: rule.read() };
+/** @param {Partial<NewLot>} lot @param {() => Unit} unit @param {LotPage["now"] | undefined} now */
+function biddingPart(lot, unit, now) {
+  const [hasClosed, hasBids] = [now !== undefined && !isUnfinished(now), Boolean(now?.bids)];
+  const isFixed = hasBids || hasClosed;
+  const start = moneyField("start", t("Starting bid"), lot.start, unit, { isFixed });
+  const reserve = moneyField("reserve", t("Reserve"), lot.reserve, unit, { isFixed: hasClosed || (hasBids && !lot.reserve) });
+  const closing = choiceField("closing", t("Type of bidding"), lot.closing, { timed: t("Timed lot"), silent: t("Silent lot") }, { isFixed });
+  const end = timeField("ends-at", t("Closing time"), now?.ends_at, { isFixed: hasClosed, hint: now ? undefined : t("Leave empty to close in catalogue order.") });
+  const shipping = moneyField("shipping", t("Shipping"), lot.shipping, unit, { isFixed, hint: t("Leave empty for collection only.") });
+  const hint = t("Leave empty to use the sale's.");
+  const premium = tiersField("premium", t("Buyer's premium, %"), lot.premium, unit, { isFixed, hint });
+  const fee = moneyField("fee", t("Buyer's fixed fee per lot"), lot.fee, unit, { isFixed, hint });
+  const tax = rateField("tax", t("General tax rate, %"), lot.tax, { isFixed });
+  const rule = choiceField("tax-rule", t("Tax treatment"), lot.tax_rule, TAX_RULES, { isFixed, none: t("As in the sale") });
+  const taxes = taxesFields(lot.taxes, { isLot: true, isFixed });
+  const check = () => {
+    const [least, floor] = [start.needed(), reserve.read()];
+    floor && isBelow(floor, least) && reserve.refuse(t("This must not be below the starting bid."));
+    now && end.needed();
   };
-  return { parts: [beside(start, reserve), folded(t("Seller, shipping and tax"), seller.element, shipping.element, closing.element, tax.element, rule.element)], read };
+  const taxFields = { hammer_tax: taxes.hammer, premium_tax: taxes.premium, commission_tax: taxes.commission, hammer_owed_by: taxes.owedBy, margin_goods: taxes.goods };
+  const more = [folded(t("Closing and shipping"), closing.element, end.element, shipping.element), folded(t("Premium and tax of this lot"), premium.element, fee.element, beside(tax, rule), ...taxes.parts)];
+  return { prices: beside(start, reserve), more, fields: { start, reserve, closing, ends_at: end, shipping, premium, fee, tax, tax_rule: rule, ...taxFields }, check };
 }
 
-/** @param {SaleHead} sale @param {Unit} unit @param {LotPage} [known] the lot to change */
-export function askLot({ sale_id, lots, stage }, unit, known) {
+/** @param {Partial<NewLot>} lot @param {Office} office */
+function sellerPart(lot, office) {
+  const consignor = textField("consignor", t("Consignor code"), lot.consignor, { max: CODE_LETTERS_MAX, hint: t("A new code adds a seller, who is paid from the payout list.") });
+  const codes = office.consignors().filter(({ user }) => !user).map(({ code, details }) => make("option", { value: code }, details.name ?? code));
+  consignor.input.setAttribute("list", "consignor-codes");
+  consignor.element.append(make("datalist", { id: "consignor-codes" }, ...codes));
+  const hint = lot.seller ? userName(lot.seller) : t("Email address or user ID of a seller who is paid into their wallet.");
+  const seller = textField("seller", t("Seller's user account"), lot.seller, { hint });
+  return { parts: [consignor.element, seller.element], fields: { consignor, seller } };
+}
+
+/** The box that confirms an edit of a lot with bids. It appears once the gateway asks for it, and any further edit unticks it. @param {HTMLElement[]} parts */
+function confirmationPart(parts) {
+  const { input, element: box } = tick(t("Change this lot although it has bids"), false, { id: "field-confirm" });
+  const changed = make("p");
+  const element = make("div", { class: "office-warning", hidden: true }, changed, make("p", {}, t("If the description changes, bidders are notified and may withdraw. A lower reserve can make the leading bid win.")), box);
+  parts.forEach((part) => part.addEventListener("input", () => (input.checked = false)));
+  /** @param {string[]} fields @returns {never} */
+  const demand = (fields) => {
+    changed.textContent = t("Changes: {fields}", { fields: fields.map(lotFieldName).join(", ") });
+    show(element, true);
+    throw new Mistake(input, t("Please confirm the changes to lots with bids."));
+  };
+  return { element, input, demand };
+}
+
+/** @param {Office} office @param {LotPage} [known] the lot to edit */
+export function askLot(office, known) {
+  const { sale_id, lots, stage } = office.sale();
   /** @type {Partial<NewLot>} */
   const lot = known?.about ?? {};
-  const isFixed = known !== undefined && (known.now.bids > 0 || !isUnfinished(known.now));
-  const label = textField("label", t("Lot number"), lot.label ?? String(lots + 1), { max: LABEL_LETTERS_MAX, isFixed: known !== undefined });
-  const [words, rules, pictures] = [wordsPart(lot, () => unit), rulesPart(lot, () => unit, isFixed), new LotPictures(lot.pictures ?? [])];
+  const isOver = stage === "ended" || stage === "cancelled";
+  const label = textField("label", t("Lot number"), lot.label ?? String(lots + 1), { max: LABEL_LETTERS_MAX });
+  const after = textField("after", t("Insert after lot"), "", { max: LABEL_LETTERS_MAX });
+  const [description, bidding, seller] = [descriptionPart(lot, office.unit), biddingPart(lot, office.unit, known?.now), sellerPart(lot, office)];
+  const pictures = new LotPictures(lot.pictures ?? []);
+  const fields = Object.entries({ ...description.fields, ...bidding.fields, ...seller.fields });
+  const changes = trackChanges({ ...Object.fromEntries(fields.map(([name, field]) => [name, () => field.read()])), pictures: () => pictures.ids });
+  const parts = isOver ? seller.parts : [...(known ? [] : [beside(label, after)]), ...description.parts, bidding.prices, ...seller.parts, ...bidding.more, pictures.element];
+  const confirmation = confirmationPart(parts);
   const deed = async () => {
-    const wanted = { ...lot, label: lot.label ?? label.needed(), ...words.read(), ...(isFixed ? {} : rules.read()), pictures: await pictures.read() };
-    !known && (await isTaken(sale_id, wanted.label)) && label.refuse(t("Another lot has this number."));
-    await grid.post("/v1/saleroom/set-lots", { sale_id, lots: [wanted] });
+    description.check();
+    bidding.check();
+    await pictures.read();
+    const { set, clear } = asEdit(changes());
+    checkVatNumber(office.sale(), set);
+    const user = typeof set.seller === "string" ? await findUser(sale_id, set.seller) : undefined;
+    const request = { sale_id, lots: [{ ...set, seller: user, clear, label: lot.label ?? label.needed(), after: after.read() }] };
+    if (!known) {
+      /** @type {LotsEdited} */
+      const { lots: [preview] } = await send("/v1/saleroom/edit-lots", { ...request, dry_run: true });
+      preview.is_new || label.refuse(t("Another lot has this number."));
+      preview.error?.startsWith("after:") && after.refuse(t("No lot has this number."));
+    }
+    await send("/v1/saleroom/edit-lots", { ...request, confirm: confirmation.input.checked }).catch((error) => {
+      throw codeOf(error) === "confirmation_needed" ? confirmation.demand(Object.keys(set)) : error;
+    });
   };
   const notes = [
-    t("Amounts are in {currency}.", { currency: unit.currency }),
-    isFixed ? t("After a lot's first bid or its end only words, estimates and pictures change.") : "",
-    stage === "open" ? t("Bidders see it at once.") : "",
+    t("Amounts are in {currency}.", { currency: office.unit().currency }),
+    known?.now.bids ? t("After the first bid, the charges are fixed, the reserve can only be lowered, and the closing time can only be later.") : "",
+    stage === "open" ? t("Bidders see changes immediately.") : "",
   ];
   return askFirst({
-    title: known ? t("Change lot {label}", { label: known.about.label }) : t("Add a lot"),
-    text: notes.filter(Boolean).join(" "),
-    parts: [label.element, ...words.parts, ...rules.parts, pictures.element],
+    title: known ? t("Edit lot {label}", { label: known.about.label }) : t("Add lot"),
+    text: isOver ? t("The sale has ended, so only the seller can be corrected.") : notes.filter(Boolean).join(" "),
+    parts: [...parts, confirmation.element],
     yes: t("Save"),
     deed,
+    isWide: !isOver,
   });
 }

@@ -1,53 +1,90 @@
-/** A seller's account of a sale, live. For the sale's staff it is the office, where they run it. */
+/** A sale's live overview. Sellers see their own lots; the staff see all lots, and run the sale from here. */
 /**
- * @import { LotNow, Money, SaleAccount, SaleHead, SaleInvoices, SalePaddles } from "./calls.js"
+ * @import { ConsignorLine, Correction, InvoicePage, LotNow, Money, PaddleLine, SaleAccount, SaleHead, SoldLot } from "./calls.js"
  * @import { Unit } from "./fields.js"
  * @import { SaleEvents, Subscription } from "./spacegrid.js"
- * @typedef {object} Office what the lists need of the page
+ * @typedef {object} Office what the lists and forms need of the page
  * @property {string} saleId
  * @property {() => SaleHead} sale
  * @property {() => Unit} unit
  * @property {() => boolean} isStaff
- * @property {() => void} look
- * @property {(question: () => Promise<boolean>) => void} run asks, and shows what came of it
+ * @property {(number: number) => SoldLot | undefined} lot
+ * @property {() => ConsignorLine[]} consignors
+ * @property {(lot: SoldLot) => string} sellerOf
+ * @property {() => Promise<void>} readSellers
+ * @property {(question: () => Promise<boolean>) => void} run opens a dialog, and shows its result
  */
 import { catalogueAddress } from "./addresses.js";
 import { isNothing } from "./costs.js";
+import { refill } from "./elements.js";
 import { t } from "./language.js";
 import { askLot } from "./lotform.js";
-import { digitsOf, less, show as money } from "./money.js";
-import { PAGE_ROWS } from "./listing.js";
+import { askImport } from "./lotimport.js";
+import { isUnfinished } from "./lots.js";
+import { digitsOf, less, show as money, sum } from "./money.js";
+import { send } from "./officecalls.js";
 import { invoiceListing } from "./officeinvoices.js";
+import { correctionListing } from "./officelog.js";
 import { lotListing } from "./officelots.js";
 import { paddleListing } from "./officepaddles.js";
+import { sellerListing, sellerName } from "./officesellers.js";
 import { ask, offerToManage, sayProblem, startOwnPage, withRole } from "./ownpage.js";
-import { at, codeOf, failureText, grid, idInAddress, Said, say, sayForNow, setTitle, show, watchOwn } from "./page.js";
+import { at, codeOf, failureText, grid, idInAddress, make, Said, say, sayForNow, setTitle, show, watchOwn } from "./page.js";
+import { PagedRows } from "./pagedrows.js";
+import { readNames, userName } from "./people.js";
 import { askFirst } from "./question.js";
 import { rereading } from "./rereading.js";
-import { askTerms } from "./saleform.js";
+import { askPostpone, askTerms } from "./saleform.js";
 import { lastEndText, SALE_STAGES } from "./salestages.js";
+import { showStatements, statementAddress } from "./statements.js";
 
-/** Lots may end every second, and an account is dear to ask for. */
+/** The pause between refreshes that change events cause. Lots may close every second, and a page of them is expensive. */
 const READ_PAUSE_MS = 1_000;
-/** Nobody tells the staff of paddles and payments. */
-const LOOK_PERIOD_MS = 10_000;
-/** Steps that come within it are shown together. */
-const TOGETHER_MS = 100;
+/** Registrations and payments have no subscription for the staff, so they are polled. */
+const POLL_PERIOD_MS = 10_000;
+/** Bids that arrive within this time are drawn together. */
+const DRAW_DELAY_MS = 200;
+const ALL_LOTS = 0;
+const TABS = /** @type {const} */ (["lots", "paddles", "invoices", "sellers", "corrections"]);
 
 const saleId = idInAddress();
-/** Comes with the first reading; before that nothing is offered. @type {SaleAccount} */
+/** The sale and its sums, from the latest page of lots. No action is offered before the first page. @type {SaleAccount} */
 let account;
-/** The latest that was heard of each lot. @type {Map<number, LotNow>} */
-const heard = new Map();
+/** The latest state that the subscription reported, by lot number. @type {Map<number, LotNow>} */
+const reported = new Map();
+/** The lots with their latest state, by number and in catalogue order. @type {Map<number, SoldLot>} */
+let lots = new Map();
+/** @type {Map<string, ConsignorLine>} */
+let consignorsByCode = new Map();
 /** @type {Subscription | null} */
-let watch = null;
-let drawing = 0;
-/** @type {"lots" | "paddles" | "invoices"} */
-let tab = "lots";
+let subscription = null;
+/** The numbers of the lots to read again, or `ALL_LOTS`. @type {Set<number>} */
+const changedLots = new Set();
+/** The sale's step at the first page that was read. A subscription that starts at another step has missed changes. @type {number | undefined} */
+let stepBeforeReading;
+let drawTimer = 0;
+let needsNames = true;
+/** @type {typeof TABS[number]} */
+let tab = TABS.find((name) => location.hash === `#${name}`) ?? "lots";
+
+/** @template Row @param {string} path @param {string} field of the reply @returns {PagedRows<Row>} */
+const numbered = (path, field) => new PagedRows((after) => ask(path, { sale_id: saleId, after }).then((page) => ({ rows: page[field], total: page.total })));
+const data = {
+  lots: new PagedRows(async (skip) => {
+    account = await ask("/v1/saleroom/account", { sale_id: saleId, skip });
+    return { rows: account.lots, total: account.total };
+  }),
+  paddles: /** @type {PagedRows<PaddleLine>} */ (numbered("/v1/saleroom/paddles", "paddles")),
+  invoices: /** @type {PagedRows<InvoicePage>} */ (numbered("/v1/saleroom/invoices", "invoices")),
+  sellers: /** @type {PagedRows<ConsignorLine>} */ (numbered("/v1/saleroom/consignors", "consignors")),
+};
 
 /** @param {unknown} error */
-const failed = (error) => sayProblem(["not_found", "forbidden", "bad_request"].includes(codeOf(error)) ? new Said(t("You neither run such a sale nor sell in it.")) : error);
-const look = rereading(read, failed, READ_PAUSE_MS);
+const failed = (error) => sayProblem(["not_found", "forbidden", "bad_request"].includes(codeOf(error)) ? new Said(t("You are neither staff nor a seller of this sale.")) : error);
+/** The error of the latest refresh, if it failed. @type {unknown} */
+let failure = null;
+const refresh = rereading(read, (error) => failed((failure = error)));
+const refreshSoon = rereading(refresh, failed, READ_PAUSE_MS);
 
 /** @type {Office} */
 const office = {
@@ -55,115 +92,184 @@ const office = {
   sale: () => account.sale,
   unit: () => ({ currency: account.hammer.currency, digits: digitsOf(account.hammer.amount) }),
   isStaff: () => account.fees !== undefined,
-  look: () => void look(),
+  lot: (number) => lots.get(number),
+  consignors: () => data.sellers.rows,
+  sellerOf: ({ consignor, seller }) => {
+    const line = consignorsByCode.get(consignor ?? seller);
+    return line ? sellerName(line) : (consignor ?? userName(seller));
+  },
+  readSellers: async () => {
+    data.sellers.expire(() => true);
+    await refresh();
+    if (failure) {
+      throw new Said(failureText(failure));
+    }
+  },
   run: (question) => void run(question).catch((error) => sayForNow(at("office-said"), "error", failureText(error))),
 };
-const lists = { lots: lotListing(office), paddles: paddleListing(office), invoices: invoiceListing(office) };
-const TABS = /** @type {const} */ (["lots", "paddles", "invoices"]);
+const sellers = sellerListing(office);
+const lists = { lots: lotListing(office), paddles: paddleListing(office), invoices: invoiceListing(office), sellers: sellers.listing, corrections: correctionListing(office) };
+
+/** Marks the rows on the screen as stale, and one more page of each list. */
+function expireShown() {
+  data.lots.expireNextPage();
+  tab === "lots" && data.lots.expire((row) => lists.lots.isShown(row));
+  tab === "paddles" && data.paddles.expire((row) => lists.paddles.isShown(row));
+  tab === "invoices" && data.invoices.expire((row) => lists.invoices.isShown(row));
+  tab === "sellers" && data.sellers.expire((row) => lists.sellers.isShown(row));
+  tab !== "lots" && tab !== "corrections" && data[tab].expireNextPage();
+}
 
 /** @param {() => Promise<boolean>} question */
 async function run(question) {
   say(at("office-said"), "info", "");
-  if (await question()) {
-    await look();
+  const isDone = await question();
+  expireShown();
+  if (isDone) {
+    needsNames = true;
+    data.sellers.expire(() => true);
+    // A draft has no subscription that would report its changed lots.
+    subscription || data.lots.expire(() => true);
+    await refresh();
     sayForNow(at("office-said"), "good", t("Done."));
   }
 }
 
-function showLots() {
-  const rows = account.lots.map((row) => {
-    const now = heard.get(row.lot.now.lot);
-    return { ...row, lot: now && now.step > row.lot.now.step ? { ...row.lot, now } : row.lot, stage: account.sale.stage };
-  });
-  lists.lots.take(rows, account.total);
+/** @param {"bids" | "hammer" | "unpaid" | "commission" | "hammer-tax" | "proceeds" | "fees" | "tax" | "forfeited"} name @param {Money | null | undefined | false} amount */
+function showSum(name, amount) {
+  const place = at(`account-${name}`);
+  place.textContent = amount ? money(amount) : "";
+  show(place.parentElement ?? place, Boolean(amount));
 }
 
 function showSums() {
-  const { hammer, unpaid, commission, proceeds } = account;
-  const taken = (/** @type {Money} */ some) => `${isNothing(some) ? "" : "−"}${money(some)}`;
-  const hammerTax = less(proceeds, less(less(hammer, unpaid), commission));
-  at("account-hammer").textContent = money(hammer);
-  at("account-unpaid").textContent = taken(unpaid);
-  at("account-hammer-tax").textContent = money(hammerTax);
-  show(at("account-hammer-tax-part"), !isNothing(hammerTax));
-  at("account-commission").textContent = taken(commission);
-  at("account-proceeds").textContent = money(proceeds);
-  for (const part of /** @type {const} */ (["fees", "tax", "forfeited"])) {
-    at(`account-${part}`).textContent = account[part] ? money(account[part]) : "";
+  const { hammer, unpaid, commission, proceeds, fees, tax, forfeited, sale } = account;
+  const nonzero = (/** @type {Money | null | undefined} */ amount) => amount && !isNothing(amount) && amount;
+  const selling = [...lots.values()].flatMap(({ lot: { now } }) => (isUnfinished(now) && now.price && now.reserve_met !== false ? [now.price] : []));
+  const isSettling = sale.stage !== "open" || !isNothing(proceeds);
+  showSum("bids", sale.stage === "open" && (sum(selling) ?? less(hammer, hammer)));
+  showSum("hammer", hammer);
+  showSum("unpaid", isSettling && unpaid);
+  showSum("commission", isSettling && commission);
+  showSum("hammer-tax", nonzero(less(proceeds, less(less(hammer, unpaid), commission))));
+  showSum("proceeds", isSettling && proceeds);
+  showSum("fees", isSettling && fees);
+  showSum("tax", isSettling && tax);
+  showSum("forfeited", nonzero(forfeited));
+  show(at("office-sums"), sale.stage !== "draft");
+}
+
+function showLots() {
+  lots = new Map();
+  for (const row of data.lots.rows) {
+    const now = reported.get(row.lot.now.lot);
+    lots.set(row.lot.now.lot, now && now.step > row.lot.now.step ? { ...row, lot: { ...row.lot, now } } : row);
   }
-  at("sums-title").textContent = office.isStaff() ? t("What the lots have brought") : t("What your lots have brought");
-  show(at("house-part"), office.isStaff() && account.sale.stage !== "open");
-  show(at("office-sums"), account.sale.stage !== "draft");
+  tab === "lots" && lists.lots.take([...lots.values()]);
+  showSums();
 }
 
 function showHead() {
-  const { sale, total } = account;
+  const { sale, total, statements = [] } = account;
   const [[kind, stage], isStaff, isDraft] = [SALE_STAGES[sale.stage], office.isStaff(), sale.stage === "draft"];
   at("office-title").textContent = sale.terms.title;
   setTitle(sale.terms.title);
   at("office-stage").className = `badge ${kind}`;
   at("office-stage").textContent = stage;
   at("office-about").textContent = [t("{count} lots", { count: total }), lastEndText(sale)].filter(Boolean).join(" · ");
+  at("to-catalogue").textContent = isDraft ? t("Preview catalogue") : t("View catalogue");
   show(at("publish"), isDraft && sale.unfinished > 0);
-  [at("add-lot"), at("change-terms"), at("cancel-sale")].forEach((button) => show(button, isStaff && (isDraft || sale.stage === "open")));
-  show(at("to-catalogue"), !isDraft);
-  show(at("office-tabs"), isStaff && !isDraft);
-  at("listed-title").classList.toggle("unseen", isStaff && !isDraft);
+  show(at("postpone"), isStaff && sale.stage === "open");
+  show(at("change-terms"), isStaff);
+  [at("import-lots"), at("add-lot"), at("cancel-sale")].forEach((button) => show(button, isStaff && (isDraft || sale.stage === "open")));
+  show(at("office-tabs"), isStaff);
+  [at("tab-paddles"), at("tab-invoices"), at("tab-corrections")].forEach((button) => show(button, !isDraft));
+  refill(at("own-statements"), statements.map((number) => make("a", { class: "button", href: statementAddress(saleId, number) }, t("Statement {number}", { number }))));
+  show(at("own-statements"), statements.length > 0);
+  at("listed-title").classList.toggle("unseen", isStaff);
   [at("office-stage"), at("office-deeds"), at("office-listed")].forEach((part) => show(part, true));
+  isStaff || choose("lots");
 }
 
 /** @param {SaleEvents["lot_step"]} step */
-function hear({ event, now }) {
-  heard.set(now.lot, now);
-  drawing ||= setTimeout(() => {
-    drawing = 0;
+function takeStep({ event, now }) {
+  reported.set(now.lot, now);
+  drawTimer ||= setTimeout(() => {
+    drawTimer = 0;
     showLots();
-  }, TOGETHER_MS);
-  const mayBeOwn = account.lots.length < account.total || account.lots.some(({ lot }) => lot.now.lot === now.lot);
-  if (event === "added" || event === "changed" || (mayBeOwn && event !== "bid")) {
-    void look();
+  }, DRAW_DELAY_MS);
+  // A new lot shifts the pages, and for a seller so does a lot that changes hands.
+  const mayShift = event === "added" || (event === "changed" && !office.isStaff());
+  if (mayShift || (lots.has(now.lot) && event !== "bid")) {
+    changedLots.add(mayShift ? ALL_LOTS : now.lot);
+    void refreshSoon();
   }
 }
 
-function startWatching() {
+function subscribe() {
   return grid.watchSale(saleId, {
-    onSnapshot: ({ step }) => step !== account.sale.step && void look(),
-    onEvent: (type, data) => (type === "lot_step" ? hear(/** @type {SaleEvents["lot_step"]} */ (data)) : void look()),
-    // The next reading tries again.
-    onError: () => (watch = null),
+    onSnapshot: ({ step }) => {
+      if (step !== stepBeforeReading) {
+        changedLots.add(ALL_LOTS);
+        void refreshSoon();
+      }
+    },
+    onEvent: (type, change) => {
+      if (type === "lot_step") {
+        takeStep(/** @type {SaleEvents["lot_step"]} */ (change));
+      } else {
+        data.lots.expireNextPage();
+        void refreshSoon();
+      }
+    },
+    // The next refresh subscribes again.
+    onError: () => (subscription = null),
   });
 }
 
-async function read() {
-  account = await ask("/v1/saleroom/account", { sale_id: saleId, skip: lists.lots.skip });
-  showHead();
-  showSums();
-  showLots();
-  if (account.sale.stage !== "draft") {
-    watch ??= startWatching();
+async function readForStaff() {
+  await data.sellers.refresh();
+  consignorsByCode = new Map(data.sellers.rows.map((line) => [line.user ?? line.code, line]));
+  if (needsNames || tab === "corrections") {
+    // Without names, the lists show shortened user IDs.
+    needsNames = await readNames(saleId).then(() => false, () => true);
   }
   if (tab === "paddles") {
-    /** @type {SalePaddles} */
-    const { paddles, total } = await ask("/v1/saleroom/paddles", { sale_id: saleId, after: lists.paddles.skip });
-    lists.paddles.take(paddles, total);
-  } else if (tab === "invoices") {
-    /** @type {SaleInvoices} */
-    const { invoices, total } = await ask("/v1/saleroom/invoices", { sale_id: saleId, after: lists.invoices.skip });
-    // Long invoices come in shorter pages than the list shows.
-    while (invoices.length < Math.min(PAGE_ROWS, total - lists.invoices.skip)) {
-      /** @type {SaleInvoices} */
-      const more = await ask("/v1/saleroom/invoices", { sale_id: saleId, after: lists.invoices.skip + invoices.length });
-      if (more.invoices.length === 0) {
-        break;
-      }
-      invoices.push(...more.invoices.slice(0, PAGE_ROWS - invoices.length));
+    // After the sale, only its invoices keep the buyers' names and contacts.
+    if (account.sale.stage !== "open") {
+      data.invoices.expireNextPage();
+      await data.invoices.refresh();
     }
-    lists.invoices.take(invoices, total);
+    const invoices = new Map(data.invoices.rows.map((page) => [page.invoice.paddle, page]));
+    const named = (/** @type {PaddleLine} */ line) => ({ ...line, billing: line.billing ?? invoices.get(line.paddle.paddle)?.billing, contact: line.contact ?? invoices.get(line.paddle.paddle)?.contact });
+    await data.paddles.refresh(() => lists.paddles.take(data.paddles.rows.map(named)));
+  } else if (tab === "invoices") {
+    await data.invoices.refresh(() => lists.invoices.take(data.invoices.rows));
+  } else if (tab === "sellers") {
+    sellers.take(data.sellers.rows);
+  } else if (tab === "corrections") {
+    /** @type {{corrections: Correction[]}} */
+    const { corrections } = await ask("/v1/saleroom/corrections", { sale_id: saleId });
+    lists.corrections.take(corrections.map((entry, position) => ({ ...entry, position })));
   }
-  sayProblem();
 }
 
-/** @param {keyof typeof lists} chosen */
+async function read() {
+  changedLots.size > 0 && data.lots.expire(({ lot }) => changedLots.has(ALL_LOTS) || changedLots.has(lot.now.lot));
+  changedLots.clear();
+  await data.lots.refresh(() => {
+    stepBeforeReading ??= account.sale.step;
+    showHead();
+  });
+  if (account.sale.stage !== "draft") {
+    subscription ??= subscribe();
+  }
+  office.isStaff() && (await readForStaff());
+  showLots();
+  sayProblem((failure = null));
+}
+
+/** @param {typeof TABS[number]} chosen */
 function choose(chosen) {
   tab = chosen;
   for (const name of TABS) {
@@ -175,12 +281,12 @@ function choose(chosen) {
 
 function askPublish() {
   const { promoter } = account.sale.terms;
-  const budget = promoter ? t("The host's wallet holds {money} for the promoter from then on.", { money: money(promoter.budget) }) : "";
+  const budget = promoter ? t("The promoter's budget of {money} is then held in the host's wallet.", { money: money(promoter.budget) }) : "";
   return askFirst({
     title: account.sale.terms.title,
-    text: `${t("Everybody can see the sale then. Of its terms only title, description and place can still change.")} ${budget}`,
-    yes: t("Publish the sale"),
-    deed: () => grid.post("/v1/saleroom/publish", { sale_id: saleId }),
+    text: `${t("The catalogue becomes public. The sale's premium, commission, tax rates and bidding rules are then fixed.")} ${budget}`,
+    yes: t("Publish sale"),
+    deed: () => send("/v1/saleroom/publish", { sale_id: saleId }),
   });
 }
 
@@ -188,33 +294,50 @@ async function askCancel() {
   const isDraft = account.sale.stage === "draft";
   const isDone = await askFirst({
     title: account.sale.terms.title,
-    text: isDraft ? t("The draft is thrown away with all its lots. This cannot be undone.") : t("All lots that have not ended are withdrawn. Those that are sold stay so, and get their invoices. This cannot be undone."),
-    yes: t("Cancel the sale"),
-    deed: () => grid.post("/v1/saleroom/cancel", { sale_id: saleId }),
+    text: isDraft ? t("The draft is deleted with all its lots and sellers. This cannot be undone.") : t("All open lots are withdrawn. Sold lots stay sold and are invoiced. This cannot be undone."),
+    yes: t("Cancel sale"),
+    deed: () => send("/v1/saleroom/cancel", { sale_id: saleId }),
   });
   isDone && isDraft && location.replace(withRole("/selling"));
   return isDone && !isDraft;
 }
 
-startOwnPage(async () => {
+/** The end of the lot that closes next. */
+function nextEnd() {
+  const ends = [...lots.values()].flatMap(({ lot: { now } }) => (isUnfinished(now) && Date.parse(now.ends_at) > grid.serverNow() ? [now.ends_at] : []));
+  return ends.sort((one, other) => Date.parse(one) - Date.parse(other))[0];
+}
+
+function poll() {
+  expireShown();
+  return refresh();
+}
+
+async function startOffice() {
   at("office-back").href = withRole("/selling");
   at("to-catalogue").href = catalogueAddress(saleId);
   at("publish").addEventListener("click", () => office.run(askPublish));
   at("cancel-sale").addEventListener("click", () => office.run(askCancel));
-  at("add-lot").addEventListener("click", () => office.run(() => askLot(account.sale, office.unit())));
-  at("change-terms").addEventListener("click", () => office.run(() => askTerms(account.sale)));
+  at("import-lots").addEventListener("click", () => office.run(() => askImport(office)));
+  at("add-lot").addEventListener("click", () => office.run(() => askLot(office)));
+  at("change-terms").addEventListener("click", () => office.run(() => askTerms(account.sale, office.unit())));
+  at("postpone").addEventListener("click", () => office.run(() => askPostpone(saleId, nextEnd())));
   for (const name of TABS) {
     at("office-listed").append(lists[name].element);
     at(`tab-${name}`).addEventListener("click", () => {
+      history.replaceState(null, "", `#${name}`);
       choose(name);
-      void look();
+      void poll();
     });
   }
   choose(tab);
-  await look();
-  watchOwn({ onEvent: (type) => type === "wallet_posted" && void look() });
-  setInterval(() => document.hidden || void look(), LOOK_PERIOD_MS);
+  await refresh();
+  watchOwn({ onEvent: (type) => type === "wallet_posted" && void poll() });
+  setInterval(() => document.hidden || void poll(), POLL_PERIOD_MS);
   if (account?.fees === undefined) {
     await offerToManage();
   }
-});
+}
+
+const statement = new URLSearchParams(location.search).get("statement");
+startOwnPage(() => (statement === null ? startOffice() : showStatements(saleId, statement)));

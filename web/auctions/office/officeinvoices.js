@@ -1,111 +1,168 @@
-/** A sale's invoices for its staff: handing lots over, disputes, and credit notes. */
+/** A sale's invoices, for its staff: payments, due dates, corrections, handover, disputes and credit notes. */
 /**
- * @import { InvoicePage } from "./calls.js"
+ * @import { InvoicePage, Money } from "./calls.js"
+ * @import { Action } from "./listing.js"
  * @import { Office } from "./office.js"
  */
 import { invoiceAddress } from "./addresses.js";
-import { textField } from "./fields.js";
+import { isNothing } from "./costs.js";
+import { INVOICE_STATES, PAYMENT_METHODS } from "./documents.js";
+import { choiceField, moneyField, textField, timeField } from "./fields.js";
 import { Mistake } from "./forms.js";
-import { INVOICE_STATES } from "./invoicesheet.js";
+import { askCorrection } from "./invoicecorrection.js";
 import { t } from "./language.js";
-import { deeds, Listing } from "./listing.js";
+import { aside, Listing } from "./listing.js";
 import { badgeOf } from "./lots.js";
-import { show as money } from "./money.js";
+import { isBelow, less, show as money, sum } from "./money.js";
+import { send } from "./officecalls.js";
 import { isManager, withRole } from "./ownpage.js";
 import { grid, make } from "./page.js";
 import { askFirst } from "./question.js";
+import { CODE_LETTERS_MAX } from "./salefields.js";
 import { day } from "./times.js";
 
 /** @param {InvoicePage} page */
 const buyerOf = ({ invoice, billing }) => [t("Paddle {number}", { number: invoice.paddle }), billing?.name].filter(Boolean).join(" · ");
+/** @param {InvoicePage} page */
+const nameOf = (page) => `${page.invoice.reference} · ${buyerOf(page)}`;
+/** @param {InvoicePage} page @param {string} path @param {object} fields */
+const sendFor = ({ invoice: { sale_id, number } }, path, fields = {}) => send(path, { sale_id, number, ...fields });
+/** @param {InvoicePage} page */
+const isOverdue = ({ invoice }) => invoice.state === "open" && Date.parse(invoice.due_at ?? "") < grid.serverNow();
 
-/** @param {InvoicePage} page @param {object} noted */
-const note = ({ invoice: { sale_id, number } }, noted) => grid.post("/v1/invoices/note", { sale_id, number, ...noted });
+/** The most that can be recorded as refunded, if anything. @param {InvoicePage} page */
+function refundable({ invoice: { state, prepaid, refund_due: owed }, from_deposit: deposit }) {
+  const recorded = state === "open" && prepaid ? (deposit ? less(prepaid, deposit) : prepaid) : undefined;
+  const most = sum([owed, recorded].flatMap((part) => (part ? [part] : [])));
+  return most && !isNothing(most) ? most : undefined;
+}
+
+/** @param {Office} office @param {InvoicePage} page @param {Money} most @param {boolean} isRefund */
+function askPayment(office, page, most, isRefund) {
+  const amount = moneyField("amount", t("Amount in {currency}", { currency: most.currency }), isRefund ? (page.invoice.refund_due ?? most) : most, office.unit);
+  const method = choiceField("method", t("Payment method"), "bank_transfer", PAYMENT_METHODS);
+  const reference = textField("reference", t("Bank reference or receipt number"), "", { max: CODE_LETTERS_MAX });
+  const deed = async () => {
+    (isNothing(amount.needed()) || isBelow(most, amount.needed())) && amount.refuse(t("Please enter an amount of up to {money}.", { money: money(most) }));
+    await sendFor(page, "/v1/invoices/record-payment", { amount: amount.needed(), method: method.needed(), reference: reference.read(), is_refund: isRefund });
+  };
+  const payment = t("Record money that you have received, in full or in part. Once the invoice is paid in full, the payment can only be reversed by a credit note.");
+  const refund = t("Record money that you have returned to the buyer, or undo a payment that was recorded by mistake. This does not move any money.");
+  return askFirst({ title: nameOf(page), text: isRefund ? refund : payment, parts: [amount.element, method.element, reference.element], yes: isRefund ? t("Record a refund") : t("Record a payment"), deed });
+}
+
+/** @param {InvoicePage} page @param {Money} deposit */
+function askDeposit(page, deposit) {
+  const text = t("The deposit of {money} counts towards this invoice. Any excess is returned.", { money: money(deposit) });
+  return askFirst({ title: nameOf(page), text, yes: t("Apply the deposit"), deed: () => sendFor(page, "/v1/invoices/use-deposit") });
+}
+
+/** @param {InvoicePage} page */
+function askDueDate(page) {
+  const due = timeField("due-at", t("Due date"), page.invoice.due_at);
+  const text = t("The buyer is notified, and the reminders start again.");
+  return askFirst({ title: nameOf(page), text, parts: [due.element], yes: t("Extend the due date"), deed: async () => sendFor(page, "/v1/invoices/set-due-date", { due_at: due.needed() }) });
+}
 
 /** @param {InvoicePage} page */
 function askHandover(page) {
-  const tracking = textField("tracking", t("Tracking number"), page.tracking, { hint: t("Only if the lots are sent. The buyer sees it.") });
+  const tracking = textField("tracking", t("Tracking number"), page.tracking, { hint: t("Only for shipped lots. The buyer can see it.") });
   return askFirst({
-    title: buyerOf(page),
-    text: t("The invoice then says that its lots were picked up or sent. This cannot be undone."),
+    title: nameOf(page),
+    text: t("The invoice will show that its lots were collected or shipped. This cannot be undone."),
     parts: [tracking.element],
-    yes: page.invoice.handed_over_at ? t("Save") : t("Mark as handed over"),
-    deed: () => note(page, { is_handed_over: true, tracking: tracking.read() }),
+    yes: page.invoice.handed_over_at ? t("Save") : t("Mark as collected or shipped"),
+    deed: () => sendFor(page, "/v1/invoices/note", { is_handed_over: true, tracking: tracking.read() }),
   });
 }
 
 /** @param {InvoicePage} page */
 function askDispute(page) {
-  const text = t("Note this if the buyer or their bank disputes the payment. It counts against the buyer's reputation, and cannot be undone here.");
-  return askFirst({ title: buyerOf(page), text, yes: t("Note a dispute"), deed: () => note(page, { is_disputed: true }) });
+  const text = t("Use this if the buyer or their bank disputes the payment. The buyer gets a negative mark, which you cannot remove.");
+  return askFirst({ title: nameOf(page), text, yes: t("Record a dispute"), deed: () => sendFor(page, "/v1/invoices/note", { is_disputed: true }) });
 }
 
 /** @param {InvoicePage} page */
 function askCredit(page) {
-  const { sale_id, number, lines, credited = [], state } = page.invoice;
-  const standing = lines.filter(({ lot }) => !credited.includes(lot));
-  const boxes = standing.map(({ lot }) => make("input", { type: "checkbox", value: lot, checked: standing.length === 1 }));
-  const choices = standing.map(({ label, title, cost }, place) => make("label", { class: "choice" }, boxes[place], `${t("Lot {label}", { label })} · ${title} · ${money(cost.total)}`));
+  const { lines, credited = [], state } = page.invoice;
+  const remaining = lines.filter(({ lot }) => !credited.includes(lot));
+  const boxes = remaining.map(({ lot }) => make("input", { type: "checkbox", value: lot, checked: remaining.length === 1 }));
+  const choices = remaining.map(({ label, title, cost }, position) => make("label", { class: "choice" }, boxes[position], `${t("Lot {label}", { label })} · ${title} · ${money(cost.total)}`));
   const deed = async () => {
     const lots = boxes.filter((box) => box.checked).map((box) => Number(box.value));
-    // To the grid no lots are all of them.
+    // An empty list would credit all lots.
     if (lots.length === 0) {
       throw new Mistake(boxes[0], t("Please choose at least one lot."));
     }
-    await grid.post("/v1/invoices/credit", { sale_id, number, lots });
+    await sendFor(page, "/v1/invoices/credit", { lots });
   };
-  const paid = t("The money for these lots goes back to the buyer, and leaves their sellers' wallets. This cannot be undone.");
+  const paid = t("The sellers' proceeds are reversed. Online payments are refunded automatically; payments that you recorded, you refund yourself. This cannot be undone.");
   return askFirst({
-    title: buyerOf(page),
-    text: state === "paid" ? paid : t("The buyer neither gets these lots nor pays for them. This cannot be undone."),
-    parts: [make("fieldset", {}, make("legend", {}, t("Lots to take back")), ...choices)],
-    yes: state === "paid" ? t("Write a credit note and refund") : t("Write a credit note"),
+    title: nameOf(page),
+    text: state === "paid" ? paid : t("The sale of these lots is cancelled, and the buyer does not pay for them. This cannot be undone."),
+    parts: [make("fieldset", {}, make("legend", {}, t("Lots to cancel")), ...choices)],
+    yes: t("Issue a credit note"),
     deed,
   });
 }
 
 /** @param {InvoicePage} page */
-function about({ invoice, tracking }) {
-  const { state, due, due_at: dueAt, total, lines, handed_over_at: handed } = invoice;
-  const way = invoice.handover === "shipping" ? t("To be sent") : t("To be picked up");
-  const notes = [
-    t("{count} lots", { count: lines.length }),
-    state === "open" && dueAt ? t("Due {time}", { time: day(dueAt) }) : "",
-    handed ? `${t("Handed over")}: ${day(handed)}` : state === "paid" ? way : "",
-    tracking,
+function statusOf(page) {
+  const { state, is_disputed: isDisputed, refund_due: refundDue, prepaid } = page.invoice;
+  return [
+    badgeOf(isOverdue(page) ? ["bad", t("Overdue")] : state === "open" && prepaid ? ["bad", t("Partly paid")] : INVOICE_STATES[state]),
+    isDisputed && badgeOf(["bad", t("Disputed")]),
+    refundDue && badgeOf(["bad", t("Refund due: {money}", { money: money(refundDue) })]),
   ];
-  const disputed = invoice.is_disputed ? badgeOf(["bad", t("Disputed")]) : null;
-  const sum = make("p", { class: "lot-price" }, badgeOf(INVOICE_STATES[state]), disputed, make("strong", {}, money(state === "open" ? due : total)));
-  return make("div", {}, sum, make("p", { class: "hint" }, notes.filter(Boolean).join(" · ")));
+}
+
+/** @param {InvoicePage} page */
+function handoverOf({ invoice: { state, handover, handed_over_at: handed }, tracking }) {
+  const planned = handover === "shipping" ? t("To be shipped") : t("To be collected");
+  return [handed ? day(handed) : (state === "paid" || state === "open") && planned, aside(tracking)];
 }
 
 /** @param {Office} office */
 export function invoiceListing(office) {
-  /** @param {InvoicePage} page */
-  function deedsOf(page) {
-    const { state, reference, is_disputed: isDisputed, handed_over_at: handed } = page.invoice;
-    const asking = (/** @type {typeof askCredit} */ question) => () => office.run(() => question(listing.fresh(page)));
-    return deeds(reference, [
-      state === "paid" && [handed ? t("Tracking number") : t("Mark as handed over"), asking(askHandover)],
-      state === "paid" && !isDisputed && [t("Note a dispute"), asking(askDispute)],
-      (state === "open" || (state === "paid" && isManager())) && [t("Write a credit note"), asking(askCredit)],
-    ]);
+  /** @param {InvoicePage} page @returns {Action[]} */
+  function actionsOf(page) {
+    const [{ invoice, deposit }, most] = [page, refundable(page)];
+    const [isOpen, isPaid] = [invoice.state === "open", invoice.state === "paid"];
+    const action = (/** @type {string} */ text, /** @type {() => Promise<boolean>} */ question) => /** @type {Action} */ ([text, () => office.run(question)]);
+    return [
+      isOpen && action(t("Record a payment"), () => askPayment(office, page, invoice.due, false)),
+      most && action(t("Record a refund"), () => askPayment(office, page, most, true)),
+      isOpen && (deposit ?? undefined) && action(t("Apply the deposit"), () => askDeposit(page, deposit ?? invoice.due)),
+      isOpen && action(t("Extend the due date"), () => askDueDate(page)),
+      isPaid && action(invoice.handed_over_at ? t("Tracking number") : t("Mark as collected or shipped"), () => askHandover(page)),
+      (isOpen || isPaid) && action(t("Correct the invoice"), () => askCorrection(page, send)),
+      isPaid && !invoice.is_disputed && action(t("Record a dispute"), () => askDispute(page)),
+      (isOpen || (isPaid && isManager())) && action(t("Issue a credit note"), () => askCredit(page)),
+    ];
   }
 
-  /** @param {InvoicePage} page */
-  function heading(page) {
-    const { sale_id, number, reference } = page.invoice;
-    return make("div", {}, make("h3", {}, make("a", { href: withRole(invoiceAddress(sale_id, number)) }, reference)), make("p", {}, buyerOf(page)));
-  }
-
-  /** @type {Listing<InvoicePage>} */
-  const listing = new Listing({
+  return new Listing({
     id: "office-invoices",
-    none: t("Invoices are written when the sale has ended."),
-    keyOf: (page) => page.invoice.number,
-    wordsOf: (page) => `${page.invoice.reference} ${buyerOf(page)}`,
-    partsOf: (page) => [heading(page), about(page), deedsOf(page)],
-    onTurn: office.look,
+    none: t("Invoices are issued when the sale has ended."),
+    keyOf: (/** @type {InvoicePage} */ page) => page.invoice.number,
+    nameOf,
+    wordsOf: (page) => [nameOf(page), page.contact?.mail, page.invoice.due.amount, page.invoice.total.amount],
+    columns: () => [
+      { name: t("Invoice"), cell: ({ invoice }) => [make("a", { href: withRole(invoiceAddress(invoice.sale_id, invoice.number)) }, make("b", {}, invoice.reference)), aside(t("{count} lots", { count: invoice.lines.length }))] },
+      { name: t("Buyer"), cell: (page) => [make("bdi", {}, buyerOf(page)), aside([page.contact?.mail, page.contact?.phone].filter(Boolean).join(" · "))] },
+      { name: t("Status"), cell: statusOf },
+      { name: t("Invoice total"), isNumber: true, cell: ({ invoice }) => [`${invoice.state === "credit_note" ? "−" : ""}${money(invoice.total)}`] },
+      { name: t("Balance due"), isNumber: true, cell: ({ invoice }) => [invoice.state === "open" && make("b", {}, money(invoice.due))] },
+      { name: t("Due date"), isNumber: true, cell: ({ invoice }) => [invoice.state === "open" && invoice.due_at && day(invoice.due_at)] },
+      { name: t("Collection or shipping"), cell: handoverOf },
+    ],
+    actionsOf,
+    filters: [
+      [t("Awaiting payment"), ({ invoice }) => invoice.state === "open"],
+      [t("Overdue"), isOverdue],
+      [t("Paid"), ({ invoice }) => invoice.state === "paid"],
+      [t("Ready for release"), ({ invoice }) => invoice.state === "paid" && !invoice.handed_over_at],
+      [t("Refund due"), ({ invoice }) => Boolean(invoice.refund_due)],
+    ],
   });
-  return listing;
 }

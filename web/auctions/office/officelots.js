@@ -1,128 +1,162 @@
-/** The lots of a seller's account, and what the staff does with them. */
+/** The live table of a sale's lots, and the staff's actions on a lot. */
 /**
- * @import { LotAct, LotPage, SaleStage, Settlement, SoldLot } from "./calls.js"
+ * @import { LotAct, LotPage, SoldLot } from "./calls.js"
+ * @import { Column } from "./listing.js"
  * @import { Office } from "./office.js"
- * @typedef {SoldLot & {stage: SaleStage}} Row
  */
 import { lotAddress } from "./addresses.js";
-import { isNothing } from "./costs.js";
-import { wholeField } from "./fields.js";
-import { pair } from "./invoicesheet.js";
+import { moneyField, wholeField } from "./fields.js";
 import { t } from "./language.js";
-import { deeds, Listing } from "./listing.js";
+import { aside, Listing } from "./listing.js";
 import { askLot } from "./lotform.js";
-import { isUnfinished, stateBadge } from "./lots.js";
-import { show as money } from "./money.js";
+import { badgeOf, isUnfinished, stateBadge } from "./lots.js";
+import { show as money, sum } from "./money.js";
+import { send } from "./officecalls.js";
 import { ask } from "./ownpage.js";
 import { codeOf, grid, make } from "./page.js";
-import { photo } from "./photos.js";
 import { askFirst } from "./question.js";
-import { moment } from "./times.js";
+import { clockTime, day } from "./times.js";
 
 const PADDLES_MAX = 100_000;
 /** @type {Record<LotAct, {verb: string, text: string}>} */
 const ACTS = {
-  hold_back: { verb: t("Hold back"), text: t("It keeps its bids, takes no more and does not end. A week after it was to end it is withdrawn, unless you release it.") },
-  release: { verb: t("Release"), text: t("It takes bids again, and ends when it was to, or last if that is over.") },
-  withdraw: { verb: t("Withdraw the lot"), text: t("It is not sold, and its bids bind nobody any more. This cannot be undone.") },
+  hold_back: { verb: t("Suspend bidding"), text: t("The lot keeps its bids, takes no new ones and does not close. Unless you resume bidding, it is withdrawn a week after its closing time.") },
+  release: { verb: t("Resume bidding"), text: t("The lot closes at its planned time, or after the last lot if that time has passed.") },
+  withdraw: { verb: t("Withdraw lot"), text: t("The lot is not sold, and its bids are void. This cannot be undone.") },
 };
 
-/** @param {Settlement} settlement */
-function brought({ hammer, hammer_tax: hammerTax, commission, commission_tax: commissionTax, proceeds }) {
-  return make(
-    "dl",
-    { class: "cost" },
-    pair(t("Hammer price"), money(hammer)),
-    isNothing(hammerTax) ? null : pair(t("Tax on it, which the seller owes"), money(hammerTax)),
-    isNothing(commission) ? null : pair(t("Commission"), `−${money(commission)}`),
-    isNothing(commissionTax) ? null : pair(t("Tax on the commission"), `−${money(commissionTax)}`),
-    pair(t("Proceeds"), money(proceeds), "cost-total"),
-  );
-}
+/** @param {SoldLot} row */
+const nameOf = ({ lot }) => `${t("Lot {label}", { label: lot.label })} · ${lot.title}`;
+/** @param {SoldLot} row */
+const paidSettlement = ({ settlement }) => (settlement && !settlement.is_reversed ? settlement : undefined);
 
-/** @param {Row} row */
-function moneyPart({ lot: { now }, settlement }) {
-  if (settlement && !settlement.is_reversed) {
-    return brought(settlement);
+/** @param {SoldLot} row @param {boolean} isDraft */
+function statusOf(row, isDraft) {
+  const { now } = row.lot;
+  if (paidSettlement(row)) {
+    return badgeOf(["good", t("Paid")]);
   }
-  const text = settlement ? t("A credit note has taken back what it brought.") : now.state === "sold" ? t("The buyer has not paid yet.") : "";
-  return make("p", { class: "hint", hidden: text === "" }, text);
+  if (now.state === "open") {
+    return isDraft ? null : now.price && now.reserve_met === false ? badgeOf(["bad", t("Reserve not met")]) : stateBadge(now);
+  }
+  return stateBadge(now);
 }
 
-/** @param {Row} row */
-function standing({ lot: { now, start }, reserve, stage }) {
-  const price = now.price ? [make("strong", {}, money(now.price)), t("{count} bids", { count: now.bids })] : [t("Starting price {money}", { money: money(start) })];
-  const floor = reserve && { money: money(reserve) };
-  const notes = [
-    !floor ? t("No reserve") : now.reserve_met ? t("Reserve of {money} met", floor) : t("Reserve of {money} not met", floor),
-    now.leader !== undefined && (isUnfinished(now) || now.state === "sold") ? t("Paddle {number}", { number: now.leader }) : "",
-    now.state === "open" ? t("Ends {time}", { time: moment(now.ends_at, grid.serverNow()) }) : "",
+/** @param {Office} office @returns {Column<SoldLot>[]} */
+function columnsOf(office) {
+  const { stage } = office.sale();
+  const [isDraft, today] = [stage === "draft", day(grid.serverNow())];
+  /** @type {(Column<SoldLot> | false)[]} */
+  const columns = [
+    { name: t("Lot"), cell: ({ lot }) => [make("a", { href: lotAddress(office.saleId, lot.now.lot) }, make("b", {}, lot.label), " ", make("bdi", {}, lot.title))] },
+    office.isStaff() && { name: t("Seller"), cell: (row) => [make("bdi", {}, office.sellerOf(row))] },
+    { name: t("Status"), cell: (row) => [statusOf(row, isDraft)] },
+    { name: t("Starting bid"), isNumber: true, cell: ({ lot }) => [money(lot.start)] },
+    { name: t("Reserve"), isNumber: true, cell: ({ reserve }) => [reserve && money(reserve)] },
+    !isDraft && { name: t("Bids"), isNumber: true, cell: ({ lot }) => [lot.now.bids > 0 && String(lot.now.bids)] },
+    !isDraft && { name: t("Highest bid"), isNumber: true, cell: ({ lot: { now } }) => [now.price && make("b", {}, money(now.price))] },
+    !isDraft && { name: t("Paddle"), isNumber: true, cell: ({ lot: { now } }) => [now.leader !== undefined && String(now.leader)] },
+    (isDraft || stage === "open") && {
+      name: t("Closing time"),
+      isNumber: true,
+      cell: ({ lot: { now } }) => (now.state === "open" ? [day(now.ends_at) === today ? "" : `${day(now.ends_at)} `, clockTime(now.ends_at)] : []),
+    },
+    !isDraft && stage !== "open" && {
+      name: t("Commission with tax"),
+      isNumber: true,
+      cell: (row) => {
+        const settlement = paidSettlement(row);
+        return [settlement && money(sum([settlement.commission, settlement.commission_tax]) ?? settlement.commission)];
+      },
+    },
+    !isDraft && stage !== "open" && {
+      name: t("Proceeds"),
+      isNumber: true,
+      cell: ({ settlement }) => [settlement && (settlement.is_reversed ? aside(t("Reversed")) : money(settlement.proceeds))],
+    },
   ];
-  const badge = stage === "draft" && now.state === "open" ? null : stateBadge(now);
-  return make("div", {}, make("p", { class: "lot-price" }, badge, ...price), make("p", { class: "hint" }, notes.filter(Boolean).join(" · ")));
+  return columns.flatMap((column) => (column ? [column] : []));
+}
+
+/** @param {Office} office @param {SoldLot} row */
+function askRemoveBid({ saleId }, row) {
+  const { lot, leader } = row.lot.now;
+  const paddle = wholeField("paddle", t("Paddle"), leader ?? undefined, [1, PADDLES_MAX]);
+  const deed = async () => {
+    await send("/v1/saleroom/withdraw-bid", { sale_id: saleId, lot, paddle: paddle.needed() }).catch((error) => {
+      throw codeOf(error) === "not_found" ? paddle.refuse(t("This paddle has no bid on the lot.")) : error;
+    });
+  };
+  const text = t("All bids of this paddle on the lot are removed, and the price may fall. The bidder gets no negative mark. This cannot be undone.");
+  return askFirst({ title: nameOf(row), text, parts: [paddle.element], yes: t("Remove a bid"), deed });
+}
+
+/** @param {Office} office @param {SoldLot} row */
+function askOffer({ saleId, unit }, row) {
+  const price = moneyField("price", t("Hammer price"), undefined, unit, { hint: t("Leave empty to offer the lot at the bidder's own bid.") });
+  return askFirst({
+    title: nameOf(row),
+    text: t("The lot did not reach its reserve. Agree the price with the seller first: if the bidder accepts, the lot is sold and invoiced."),
+    parts: [price.element],
+    yes: t("Offer to the highest bidder"),
+    deed: async () => send("/v1/saleroom/offer-lot", { sale_id: saleId, lot: row.lot.now.lot, price: price.read() }),
+  });
 }
 
 /** @param {Office} office */
 export function lotListing(office) {
   const { saleId: sale_id } = office;
-  const nameOf = (/** @type {Row} */ { lot }) => t("Lot {label}", { label: lot.label });
 
-  /** @param {Row} row @param {LotAct} act @returns {[string, () => void]} */
+  /** @param {SoldLot} row @param {LotAct} act @returns {[string, () => void]} */
   function running(row, act) {
     const { verb, text } = ACTS[act];
-    const deed = () => grid.post("/v1/saleroom/run-lot", { sale_id, lot: row.lot.now.lot, act });
-    return [verb, () => office.run(() => askFirst({ title: `${nameOf(row)} · ${listing.fresh(row).lot.title}`, text, yes: verb, deed }))];
+    const deed = () => send("/v1/saleroom/run-lot", { sale_id, lot: row.lot.now.lot, act });
+    return [verb, () => office.run(() => askFirst({ title: nameOf(row), text, yes: verb, deed }))];
   }
 
-  /** @param {Row} row */
-  function takeBidOff(row) {
-    const { lot, leader } = listing.fresh(row).lot.now;
-    const paddle = wholeField("paddle", t("Paddle"), leader, [1, PADDLES_MAX]);
-    const deed = async () => {
-      await grid.post("/v1/saleroom/withdraw-bid", { sale_id, lot, paddle: paddle.needed() }).catch((error) => {
-        throw codeOf(error) === "not_found" ? paddle.refuse(t("It has no bid on this lot.")) : error;
-      });
-    };
-    const text = t("All bids of this paddle on the lot go, and the price may fall. It does not count against the bidder. This cannot be undone.");
-    return askFirst({ title: `${nameOf(row)} · ${row.lot.title}`, text, parts: [paddle.element], yes: t("Take a bid off"), deed });
-  }
-
-  /** @param {Row} row */
+  /** @param {SoldLot} row */
   async function edit(row) {
     /** @type {LotPage} */
     const known = await ask("/v1/saleroom/lot", { sale_id, lot: row.lot.now.lot });
-    return askLot(office.sale(), office.unit(), known);
+    return askLot(office, known);
   }
 
-  /** @param {Row} row */
-  function deedsOf(row) {
-    const { state, leader } = row.lot.now;
-    if (!office.isStaff() || (row.stage !== "draft" && row.stage !== "open")) {
-      return deeds("", []);
+  /** @param {SoldLot} row @returns {import("./listing.js").Action[]} */
+  function actionsOf(row) {
+    const [{ now }, { stage }] = [row.lot, office.sale()];
+    const isRunning = stage === "draft" || stage === "open";
+    if (!office.isStaff()) {
+      return [];
     }
-    return deeds(nameOf(row), [
-      [t("Edit"), () => office.run(() => edit(row))],
-      state === "open" && running(row, "hold_back"),
-      state === "held_back" && running(row, "release"),
-      isUnfinished(row.lot.now) && leader !== undefined && [t("Take a bid off"), () => office.run(() => takeBidOff(row))],
-      (isUnfinished(row.lot.now) || state === "sold") && running(row, "withdraw"),
-    ]);
+    return [
+      [isRunning ? t("Edit") : t("Change the seller"), () => office.run(() => edit(row))],
+      isRunning && now.state === "open" && running(row, "hold_back"),
+      isRunning && now.state === "held_back" && running(row, "release"),
+      isUnfinished(now) && now.leader !== undefined && [t("Remove a bid"), () => office.run(() => askRemoveBid(office, row))],
+      now.state === "passed" && Boolean(now.price) && [t("Offer to the highest bidder"), () => office.run(() => askOffer(office, row))],
+      isRunning && (isUnfinished(now) || now.state === "sold") && running(row, "withdraw"),
+    ];
   }
 
-  /** @param {Row} row */
-  function heading(row) {
-    const name = [`${nameOf(row)} · `, make("bdi", {}, row.lot.title)];
-    return make("h3", {}, ...(row.stage === "draft" ? name : [make("a", { href: lotAddress(sale_id, row.lot.now.lot) }, ...name)]));
-  }
-
-  /** @type {Listing<Row>} */
-  const listing = new Listing({
+  const isLive = (/** @type {SoldLot} */ { lot }) => lot.now.state === "open" && office.sale().stage === "open";
+  return new Listing({
     id: "office-lots",
-    none: t("None yet."),
-    keyOf: (row) => row.lot.now.lot,
-    wordsOf: ({ lot }) => `${lot.label} ${lot.title}`,
-    partsOf: (row) => [photo(row.lot.picture), heading(row), standing(row), moneyPart(row), deedsOf(row)],
-    onTurn: office.look,
+    none: t("No lots yet. Import a spreadsheet, or add lots one by one."),
+    columns: () => columnsOf(office),
+    keyOf: (/** @type {SoldLot} */ row) => row.lot.now.lot,
+    nameOf,
+    wordsOf: (row) => [row.lot.label, row.lot.title, row.consignor, office.isStaff() ? office.sellerOf(row) : ""],
+    actionsOf,
+    filters: [
+      [t("Closing next"), isLive, (one, other) => Date.parse(one.lot.now.ends_at) - Date.parse(other.lot.now.ends_at)],
+      [t("No bids"), (row) => isLive(row) && !row.lot.now.price],
+      [t("Reserve not met"), ({ lot: { now } }) => Boolean(now.price) && now.reserve_met === false && (isUnfinished(now) || now.state === "passed")],
+      [t("Selling now"), (row) => isLive(row) && Boolean(row.lot.now.price) && row.lot.now.reserve_met !== false],
+      [t("Suspended"), ({ lot }) => lot.now.state === "held_back"],
+      [t("Sold"), ({ lot }) => lot.now.state === "sold"],
+      [t("Awaiting payment"), (row) => row.lot.now.state === "sold" && !paidSettlement(row)],
+      [t("Unsold"), ({ lot }) => lot.now.state === "passed" || lot.now.state === "unpaid"],
+      [t("Withdrawn"), ({ lot }) => lot.now.state === "withdrawn"],
+    ],
   });
-  return listing;
 }

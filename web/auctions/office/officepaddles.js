@@ -1,64 +1,107 @@
-/** Who has registered for a sale, and their limits. */
+/** A sale's bidders, for its staff: contacts, reputation, approval, limits and tax exemptions. */
 /**
- * @import { DepositState, PaddleLine } from "./calls.js"
+ * @import { DepositState, Exemption, PaddleLine } from "./calls.js"
  * @import { Office } from "./office.js"
  */
-import { moneyField } from "./fields.js";
+import { isNothing } from "./costs.js";
+import { choiceField, moneyField } from "./fields.js";
 import { t } from "./language.js";
-import { deeds, Listing } from "./listing.js";
+import { aside, Listing } from "./listing.js";
+import { badgeOf } from "./lots.js";
 import { show as money } from "./money.js";
-import { grid, make } from "./page.js";
+import { send } from "./officecalls.js";
+import { make } from "./page.js";
 import { askFirst } from "./question.js";
 
 /** @type {Record<DepositState, string>} */
 const DEPOSITS = {
-  not_needed: t("No deposit needed"),
-  asked: t("Deposit has not arrived"),
-  paying: t("Deposit has not arrived"),
-  failed: t("Deposit has not arrived"),
-  in_wallet: t("Deposit in the wallet"),
-  on_card: t("Deposit held on a card"),
-  charged: t("Deposit paid"),
-  returned: t("Deposit returned"),
-  forfeited: t("Deposit kept by the house"),
+  not_needed: "",
+  asked: t("Not received"),
+  paying: t("Not received"),
+  failed: t("Not received"),
+  in_wallet: t("Held in the wallet"),
+  on_card: t("Held on a card"),
+  charged: t("Paid"),
+  returned: t("Refunded"),
+  forfeited: t("Forfeited"),
+  applied: t("Applied to the invoice"),
 };
+/** @type {Record<Exemption, string>} */
+const EXEMPTIONS = { export: t("Export"), intra_community: t("Intra-Community supply"), exempt: t("Tax-exempt buyer") };
 
 /** @param {PaddleLine} line */
 const nameOf = ({ paddle, billing }) => [t("Paddle {number}", { number: paddle.paddle }), billing?.name].filter(Boolean).join(" · ");
+/** @param {PaddleLine} line */
+const needsApproval = ({ paddle: { limit } }) => Boolean(limit && isNothing(limit));
 
 /** @param {Office} office @param {PaddleLine} line */
 function askLimit(office, line) {
-  const { currency } = office.unit();
-  const limit = moneyField("limit", t("Limit in {currency}", { currency }), line.paddle.limit, office.unit, { hint: t("Leave it empty for no limit.") });
+  const [{ currency }, isApproval] = [office.unit(), needsApproval(line)];
+  const limit = moneyField("limit", t("Bidding limit in {currency}", { currency }), isApproval ? undefined : line.paddle.limit, office.unit, { hint: t("Leave empty for no limit. 0 blocks further bids.") });
+  const index = typeof line.reputation === "number" ? t("Reputation index: {index} of 100. A new bidder has 50.", { index: line.reputation }) : "";
   return askFirst({
     title: nameOf(line),
-    text: t("The paddle keeps what it leads. Its maximums go no further than the limit."),
+    text: `${index} ${t("The limit covers the hammer prices of all lots that the bidder leads or has won. Existing bids stay valid.")}`,
     parts: [limit.element],
+    yes: isApproval ? t("Approve") : t("Save"),
+    deed: async () => send("/v1/saleroom/set-limit", { sale_id: office.saleId, paddle: line.paddle.paddle, limit: limit.read() }),
+  });
+}
+
+/** @param {Office} office @param {PaddleLine} line */
+function askExemption({ saleId }, line) {
+  const reason = choiceField("exemption", t("Tax exemption"), line.paddle.exemption, EXEMPTIONS, { none: t("No exemption") });
+  return askFirst({
+    title: nameOf(line),
+    text: t("The buyer's invoices state the reason instead of charging tax. Unpaid invoices are replaced. Keep the proof of the exemption on file."),
+    parts: [reason.element],
     yes: t("Save"),
-    deed: async () => grid.post("/v1/saleroom/set-limit", { sale_id: office.saleId, paddle: line.paddle.paddle, limit: limit.read() }),
+    deed: () => send("/v1/saleroom/set-exemption", { sale_id: saleId, paddle: line.paddle.paddle, exemption: reason.read() }),
   });
 }
 
 /** @param {PaddleLine} line */
-function about({ paddle, used, billing }) {
-  const use = paddle.limit ? t("Uses {used} of {limit}", { used: money(used), limit: money(paddle.limit) }) : t("Uses {used}, without a limit", { used: money(used) });
-  return make("div", {}, make("p", {}, use), make("p", { class: "hint" }, [DEPOSITS[paddle.deposit], billing?.address.replace(/\s*\n\s*/g, ", ")].filter(Boolean).join(" · ")));
+function limitOf(line) {
+  return needsApproval(line) ? badgeOf(["bad", t("Not approved")]) : line.paddle.limit ? money(line.paddle.limit) : t("No limit");
+}
+
+/** @param {PaddleLine} line */
+function contactOf({ contact: { mail, phone } = {} }) {
+  return [mail && make("a", { href: `mailto:${encodeURIComponent(mail).replace("%40", "@")}` }, mail), aside(phone)];
 }
 
 /** @param {Office} office */
 export function paddleListing(office) {
-  /** @type {Listing<PaddleLine>} */
-  const listing = new Listing({
+  return new Listing({
     id: "office-paddles",
-    none: t("None yet."),
-    keyOf: (line) => line.paddle.paddle,
-    wordsOf: nameOf,
-    partsOf: (line) => [
-      make("h3", {}, nameOf(line), ...(line.is_manager ? [" ", make("span", { class: "badge" }, t("Manager"))] : [])),
-      about(line),
-      deeds(nameOf(line), [office.sale().stage === "open" && [t("Change the limit"), () => office.run(() => askLimit(office, listing.fresh(line)))]]),
+    none: t("No bidder has registered yet."),
+    keyOf: (/** @type {PaddleLine} */ line) => line.paddle.paddle,
+    nameOf,
+    wordsOf: ({ paddle, billing, contact }) => [paddle.paddle, billing?.name, billing?.address, contact?.mail, contact?.phone],
+    columns: () => [
+      {
+        name: t("Bidder"),
+        cell: ({ paddle, billing, is_manager: isManager }) => [
+          ...[make("b", {}, String(paddle.paddle)), " ", make("bdi", {}, billing?.name ?? ""), " "],
+          isManager && badgeOf(["", t("Manager")]),
+          paddle.exemption && badgeOf(["", EXEMPTIONS[paddle.exemption]]),
+          aside([billing?.address.replace(/\s*\n\s*/g, ", "), billing?.tax_id].filter(Boolean).join(" · ")),
+        ],
+      },
+      { name: t("Contact"), cell: contactOf },
+      { name: t("Reputation index"), isNumber: true, cell: ({ reputation }) => [reputation?.toString()] },
+      ...(office.sale().terms.deposit ? [{ name: t("Deposit"), cell: (/** @type {PaddleLine} */ { paddle }) => [DEPOSITS[paddle.deposit]] }] : []),
+      { name: t("Leading or won"), isNumber: true, cell: ({ used }) => [money(used)] },
+      { name: t("Bidding limit"), isNumber: true, cell: (line) => [limitOf(line)] },
     ],
-    onTurn: office.look,
+    actionsOf: (line) => [
+      office.sale().stage === "open" && [needsApproval(line) ? t("Approve") : t("Change the limit"), () => office.run(() => askLimit(office, line))],
+      [t("Tax exemption"), () => office.run(() => askExemption(office, line))],
+    ],
+    filters: [
+      [t("Not approved"), needsApproval],
+      [t("Leading or won"), ({ used }) => !isNothing(used)],
+      [t("Tax exemption"), ({ paddle }) => Boolean(paddle.exemption)],
+    ],
   });
-  return listing;
 }

@@ -1,4 +1,4 @@
-/** How far a sale is, as its sellers and its staff are told. */
+/** A sale's status, as its sellers and its staff see it. */
 /** @import { SaleHead, SaleStage } from "./calls.js" */
 import { t } from "./language.js";
 import { when } from "./times.js";

@@ -1,4 +1,4 @@
-/** The sales that somebody runs or sells in, and where hosts begin a new one. */
+/** The sales that the visitor manages or sells in. Hosts create a new sale here. */
 /** @import { OwnSales, SaleHead, SaleList } from "./calls.js" */
 import { sellingAddress } from "./addresses.js";
 import { t } from "./language.js";
@@ -27,8 +27,8 @@ startOwnPage(async () => {
   show(at("running-part"), run.length > 0);
   show(at("consigned-part"), consigned.length > 0);
   show(at("no-selling"), run.length + consigned.length === 0);
-  const { issuer, currency } = run[0]?.terms ?? {};
-  at("new-sale").addEventListener("click", () => askNewSale({ issuer, currency }, (sale) => location.assign(withRole(sellingAddress(sale.sale_id)))));
+  const { issuer, currency, bank } = run[0]?.terms ?? {};
+  at("new-sale").addEventListener("click", () => askNewSale({ issuer, currency, bank }, (sale) => location.assign(withRole(sellingAddress(sale.sale_id)))));
   show(at("new-sale"), await isHost());
   await offerToManage();
 });
