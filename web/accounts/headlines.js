@@ -10,7 +10,7 @@ const kinds = () => ({
   outbid: [t("You have been outbid"), "/auction/"],
   won: [t("You have won"), "/auction/"],
   lost: [t("You did not win"), "/auction/"],
-  lot_soon: [t("A lot that you follow ends soon"), "/auction/"],
+  lot_soon: [t("A watched lot closes soon"), "/auction/"],
   hold_ending: [t("Your reservation expires soon"), "/event/"],
   request_answered: [t("You have a reply from support"), "/requests"],
   gift_accepted: [t("Your transfer was accepted"), "/orders"],
@@ -38,20 +38,36 @@ const kinds = () => ({
   money_in_wallet: [t("Money was added to your wallet"), "/wallets"],
   payment_disputed: [t("Your payment is disputed"), "/orders"],
   dispute_over: [t("Your tickets are valid again"), "/orders"],
-  invoice_issued: [t("You have won, and your invoice is here"), "/bids"],
-  invoice_reminder: [t("An invoice is still to be paid"), "/bids"],
+  invoice_issued: [t("You have won: your invoice is ready"), "/bids"],
+  invoice_reminder: [t("Payment reminder"), "/bids"],
   invoice_credited: [t("You have a credit note"), "/bids"],
   invoice_paid: [t("Your invoice is paid"), "/bids"],
-  nothing_won: [t("A sale is over, and you owe nothing"), "/catalogue/"],
-  second_offer: [t("You can still have a lot that you bid for"), "/bids"],
+  nothing_won: [t("The sale has ended: nothing to pay"), "/catalogue/"],
+  second_offer: [t("A lot is offered to you"), "/bids"],
   bid_doubled: [t("The promoter has doubled your bid"), "/catalogue/"],
-  lot_withdrawn: [t("A lot that you led is withdrawn"), "/catalogue/"],
-  leading_again: [t("You lead again: a higher bid is withdrawn"), "/catalogue/"],
-  proceeds_paid: [t("What your lots brought is in your wallet"), "/selling/"],
+  lot_withdrawn: [t("A lot was withdrawn"), "/catalogue/"],
+  leading_again: [t("You are the highest bidder again"), "/catalogue/"],
+  proceeds_paid: [t("Your proceeds are in your wallet"), "/selling/"],
+  lot_changed: [t("A lot's description has changed"), "/catalogue/"],
+  lot_end_moved: [t("A lot's closing time has changed"), "/catalogue/"],
+  sale_postponed: [t("Sale postponed"), "/catalogue/"],
+  reserve_met: [t("Your bid now meets the reserve"), "/catalogue/"],
+  passed_lot_offer: [t("A lot is offered to you"), "/bids"],
+  payment_received: [t("Part payment received"), "/bids"],
+  due_date_moved: [t("Due date extended"), "/bids"],
+  bank_account_changed: [t("Bank account changed"), "/bids"],
+  invoice_corrected: [t("Your invoice was corrected"), "/bids"],
+  sale_results: [t("Your lots' results"), "/selling/"],
+  consignment_changed: [t("Your consignment was changed"), "/selling/"],
+  statement_issued: [t("Your statement is ready"), "/selling/"],
+  seller_paid: [t("Your proceeds were paid out"), "/selling/"],
 });
 
 /** @param {string} page that of its kind @param {News} entry */
-function addressOf(page, { about = "", event_id: eventId = "", lot, invoice }) {
+function addressOf(page, { about = "", event_id: eventId = "", lot, invoice, statement }) {
+  if (statement) {
+    return `/selling/${about}?statement=${statement}`;
+  }
   if (invoice) {
     return invoiceAddress(about, invoice);
   }

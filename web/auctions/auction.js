@@ -67,8 +67,8 @@ function showClock(leftMs) {
   show(at("soft-close"), Boolean(rule) && auction.status === "open");
   if (rule) {
     const text = isClosing
-      ? t("Closing: a bid now gives everybody {time} more.", { time: exactly(rule.extend_s) })
-      : t("A bid in the last {window} extends the end to {time} after it.", { window: exactly(rule.window_s), time: exactly(rule.extend_s) });
+      ? t("Closing soon: a new bid extends the auction by {time}.", { time: exactly(rule.extend_s) })
+      : t("A bid in the last {window} extends bidding to {time} after that bid.", { window: exactly(rule.window_s), time: exactly(rule.extend_s) });
     at("soft-close").textContent = `${text} ${extendedText()}`;
   }
 }
@@ -96,7 +96,7 @@ function showTimes() {
   at("clock-note").textContent = isLive ? next : extendedText();
 }
 
-const STATUS = { open: [t("Live"), "good live"], scheduled: [t("Coming"), ""], ended: [t("Ended"), "muted"], cancelled: [t("Cancelled"), "muted"] };
+const STATUS = { open: [t("Live"), "good live"], scheduled: [t("Upcoming"), ""], ended: [t("Ended"), "muted"], cancelled: [t("Cancelled"), "muted"] };
 
 /** After a cut the price is known before the bids that made it: the newest of those that are known may be passed. */
 function leader() {
@@ -109,7 +109,7 @@ function leader() {
   return minorOf(newest.amount.amount, digits) >= minorOf(price, digits) ? newest : null;
 }
 
-const UNSOLD = { no_bids: t("Not sold: there was no bid."), reserve_not_met: t("Not sold: the reserve was not met."), passed: t("Not sold: the lot was passed.") };
+const UNSOLD = { no_bids: t("Unsold: no bids."), reserve_not_met: t("Unsold: reserve not met."), passed: t("Unsold: the lot was passed.") };
 
 /** The grid calls those who bid "bidder-3". @param {string} alias */
 function bidderName(alias) {
@@ -122,8 +122,8 @@ function ownStanding() {
   const { status, outcome } = auction;
   if (oldSince !== null && (status === "open" || status === "scheduled")) {
     const time = clockTime(oldSince);
-    const what = leader()?.own ? t("You led at {time}.", { time }) : hasBid ? t("You were outbid at {time}.", { time }) : t("This is how it stood at {time}.", { time });
-    return ["muted", `${what} ${t("Nothing has been heard since.")}`];
+    const what = leader()?.own ? t("You led at {time}.", { time }) : hasBid ? t("You were outbid at {time}.", { time }) : t("Last updated at {time}.", { time });
+    return ["muted", `${what} ${t("No updates since then.")}`];
   }
   if (status === "cancelled") {
     return ["muted", t("The auction was cancelled.")];
@@ -139,7 +139,7 @@ function ownStanding() {
     return hasBid ? ["bad", t("✕ Sold to {winner} for {price}. You did not win.", { winner, price })] : ["muted", t("Sold to {winner} for {price}.", { winner, price })];
   }
   if (leader()?.own) {
-    return ["good", t("✓ You lead.")];
+    return ["good", t("✓ You lead the bidding.")];
   }
   if (status !== "open" || auction.own) {
     return null;
@@ -169,7 +169,7 @@ function withdrawable() {
 function showPrice() {
   const { outcome } = auction;
   const text = money(outcome?.sold ? outcome.amount : (auction.current_price ?? auction.starting_price));
-  at("price-label").textContent = outcome?.sold ? t("Sold for") : auction.current_price ? t("Current bid") : t("Starting price");
+  at("price-label").textContent = outcome?.sold ? t("Sold for") : auction.current_price ? t("Current bid") : t("Starting bid");
   if (at("price").textContent !== text) {
     const isFirst = at("price").textContent === "–";
     at("price").textContent = text;
@@ -395,7 +395,7 @@ const EVENTS = {
   },
   auction_extended: (data) => {
     Object.assign(auction, { end_time: data.end_time, extensions: data.extensions });
-    announce(t("The end was extended."));
+    announce(t("Bidding was extended."));
   },
   auction_ended: (data) => {
     Object.assign(auction, { status: "ended", outcome: data });
@@ -416,7 +416,7 @@ async function isMeant(amount) {
   }
   const text = money({ amount, currency });
   at("sure-title").textContent = t("Do you mean {money}?", { money: text });
-  at("sure-text").textContent = t("That is {count} times the least bid, {money}. Your bid is the price that you pay if nobody bids more.", { count: Number(wanted / least), money: money(minimum) });
+  at("sure-text").textContent = t("That is {count} times the minimum bid of {money}. If you are not outbid, your bid is the price that you pay.", { count: Number(wanted / least), money: money(minimum) });
   at("sure").textContent = t("Place a binding bid of {money}", { money: text });
   return (await answerOf(at("sure-dialog"))) === "bid";
 }
@@ -450,7 +450,7 @@ async function bid(amount) {
     const reply = await grid.placeBid(auctionId, amount, { key });
     doubtful = null;
     const placed = { money: money(reply.amount) };
-    say(message, "good", reply.rank === 1 ? t("Your bid of {money} is in.", placed) : t("Your bid of {money} is in, but another leads.", placed));
+    say(message, "good", reply.rank === 1 ? t("Your bid of {money} is in.", placed) : t("Your bid of {money} is in, but another bidder is ahead.", placed));
     // What was typed has served: the field follows the least amount again.
     at("amount").blur();
     at("amount").value = "";
@@ -520,7 +520,7 @@ grid.watchAuction(auctionId, {
     }
   },
   onError: (error) => {
-    say(at("missing"), "error", error.code === "bad_request" ? t("This is not the address of an auction.") : failureText(error));
+    say(at("missing"), "error", error.code === "bad_request" ? t("This auction was not found.") : failureText(error));
     at("main").setAttribute("aria-busy", "false");
     at("status").textContent = t("Not found");
   },

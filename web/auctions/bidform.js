@@ -1,26 +1,23 @@
-/** Bidding for a lot of a sale: the amount, what it will cost, the step that makes it binding, and taking it back. */
+/** The form that places or withdraws a bid on a lot, with its total cost and its confirmation step. */
 /** @import { LotCost, LotNow, Money, NewLot } from "./calls.js" */
 /** @import { LiveSale } from "./livesale.js" */
 /** @import { PaddleCard } from "./paddle.js" */
-import { costTable } from "./costs.js";
+import { bidResultText, leastBid, minor, placeBid, typoWarning } from "./bidding.js";
+import { costTable } from "./costtable.js";
 import { attempt, Mistake, onSubmit } from "./forms.js";
 import { t } from "./language.js";
-import { digitsOf, inField, minorOf, show as money, toText, typed, withoutSign } from "./money.js";
+import { digitsOf, inField, show as money, typed, withoutSign } from "./money.js";
 import { paddleWords } from "./paddlewords.js";
-import { answerOf, at, failureText, grid, make, Said, say, show } from "./page.js";
-import { newKey, SpacegridError } from "./spacegrid.js";
+import { answerOf, at, failureText, grid, make, say, show } from "./page.js";
 import { store, stored, tab } from "./storage.js";
 
 const TYPING_PAUSE_MS = 200;
-/** In a timed lot's last hour the grid lets only the staff take a bid off. */
+/** In a lot's last hour, bidders cannot withdraw a timed bid, and get a mark for withdrawing a silent one. */
 const BINDS_MS = 3_600_000;
-/** From so many times the least bid and the estimate on, a zero or a comma may have slipped in. */
-const FAR_ABOVE_TIMES = 5n;
-/** What was typed outlasts the way to the login, the wallet or the payment page. */
+/** The dialog may stay open for a while, so it warns of the mark this much earlier. */
+const MARK_WARNING_MS = 60_000;
+/** The typed amount survives a visit to the login, the wallet or the payment page. */
 const TYPED_AS = "spacegrid.typed-bid";
-
-/** @param {Money} some */
-const minor = (some) => minorOf(some.amount, digitsOf(some.amount));
 
 export class BidForm {
   /** @param {LiveSale} sale @param {PaddleCard} paddle */
@@ -31,12 +28,11 @@ export class BidForm {
     this.lot;
     /** Whether the amount is the visitor's own; else it follows the least bid. */
     this.isTyped = false;
-    /** The cost that was asked for last, and of what. @type {{of: string, answer: Promise<LotCost>} | null} */
+    /** The latest cost query, and its inputs. @type {{of: string, answer: Promise<LotCost>} | null} */
     this.cost = null;
     this.costShownOf = "";
     this.costTimer = 0;
-    /** A bid whose outcome is in doubt: the same again is repeated under its key. @type {{sent: string, key: string} | null} */
-    this.doubtful = null;
+    this.withdrawalTimer = 0;
     at("offer-amount").addEventListener("input", () => {
       this.isTyped = true;
       store(tab, TYPED_AS, { at: location.pathname + location.search, text: at("offer-amount").value, isExact: at("offer-exact").checked });
@@ -64,16 +60,32 @@ export class BidForm {
     return this.sale.ownLots.get(this.lot.now.lot)?.maximum;
   }
 
-  /** @returns {Money} */
-  get least() {
-    const [{ now, about }, own] = [this.lot, this.ownBid];
-    if (this.isSilent && own) {
-      return { ...own, amount: toText(minor(own) + 1n, digitsOf(own.amount)) };
-    }
-    return (this.isChanging ? now.price : now.ask) ?? about.start;
+  get mayWithdrawFreely() {
+    return Boolean(this.sale.ownLots.get(this.lot.now.lot)?.may_withdraw_freely);
   }
 
-  /** What the field says; null where it is no amount. @returns {Money | null} */
+  /** The time until the lot's last hour begins; negative within that hour. */
+  get untilBindingMs() {
+    return Date.parse(this.lot.now.ends_at) - BINDS_MS - grid.serverNow();
+  }
+
+  /** Offers the withdrawal only while the gateway would accept it. */
+  showWithdrawal() {
+    const { untilBindingMs, mayWithdrawFreely } = this;
+    show(at("offer-withdraw"), Boolean(this.ownBid) && (mayWithdrawFreely || this.isSilent || untilBindingMs > 0));
+    show(at("offer-release"), Boolean(this.ownBid) && mayWithdrawFreely);
+    clearTimeout(this.withdrawalTimer);
+    if (untilBindingMs > 0) {
+      this.withdrawalTimer = setTimeout(() => this.showWithdrawal(), Math.min(untilBindingMs, BINDS_MS));
+    }
+  }
+
+  /** @returns {Money} */
+  get least() {
+    return leastBid(this.lot, this.isChanging, this.ownBid);
+  }
+
+  /** The typed amount; null if the text is no amount. @returns {Money | null} */
   get intended() {
     const { amount: start, currency } = this.lot.about.start;
     const amount = typed(withoutSign(at("offer-amount").value, currency), digitsOf(start));
@@ -100,7 +112,7 @@ export class BidForm {
     const { top, bottom } = at("offer-part").getBoundingClientRect();
     show(at("offer-part"), isOpen);
     if (!isOpen) {
-      // Whoever was looking at the form sees why it has gone.
+      // If the form was on the screen, show why it has gone.
       before?.lot === now.lot && bottom > 0 && top < innerHeight && at("lot-standing").scrollIntoView({ block: "center" });
       return;
     }
@@ -108,11 +120,11 @@ export class BidForm {
     if (!this.isTyped && (document.activeElement !== at("offer-amount") || at("offer-amount").value === "")) {
       at("offer-amount").value = inField(((isOwnShown && this.ownBid) || this.least).amount);
     }
-    // Disabled, not hidden: the button must stay where it is when somebody else bids.
+    // Disabled, not hidden: the button must not move when another bid arrives.
     at("offer-exact").disabled = this.isChanging;
     at("offer-maximum").checked ||= this.isChanging;
     show(at("offer-kinds"), !this.isSilent);
-    show(at("offer-withdraw"), Boolean(this.ownBid));
+    this.showWithdrawal();
     at("offer-paddle").textContent = this.sale.own ? paddleWords(this.sale.own).join(" ") : "";
     this.showIntention();
     // Back from the login or the payment page.
@@ -122,19 +134,19 @@ export class BidForm {
   showIntention() {
     const { intended, least, isMaximum } = this;
     const { currency } = least;
-    at("offer-label").textContent = isMaximum ? t("The most that you would bid, in {currency}", { currency }) : t("Amount in {currency}", { currency });
+    at("offer-label").textContent = isMaximum ? t("Your maximum bid in {currency}", { currency }) : t("Amount in {currency}", { currency });
     at("offer-least").textContent = this.isSilent && this.ownBid ? t("More than {money}", { money: money(this.ownBid) }) : t("At least {money}", { money: money(least) });
     at("offer-least").classList.toggle("late", this.isTyped && intended !== null && minor(intended) < minor(least));
-    at("offer-go").textContent = !this.sale.mayBid ? t("Register to bid") : this.isChanging ? t("Review the new maximum") : t("Review the bid");
-    const how = isMaximum ? t("We bid for you, no more than it takes to lead. Nobody sees your maximum.") : t("Your bid is the price that you pay if nobody bids more.");
-    at("offer-how").textContent = this.isSilent ? t("Everybody sees your bid, and it may be below the highest. You can raise or withdraw it until the end.") : how;
+    at("offer-go").textContent = !this.sale.mayBid ? t("Register to bid") : this.isChanging ? t("Review new maximum bid") : t("Review bid");
+    const how = isMaximum ? t("We bid on your behalf, only as much as needed to keep you ahead. Your maximum bid is confidential.") : t("If you are not outbid, your bid is the hammer price.");
+    at("offer-how").textContent = this.isSilent ? t("Your bid is public, and may be below the highest bid. You can raise or withdraw it until the lot closes.") : how;
     this.showCost(intended);
   }
 
-  /** What a cost depends on. @param {Money} bid */
+  /** The inputs of a cost query, as a cache key. @param {Money} bid */
   costOf(bid) {
-    const { now, about } = this.lot;
-    return JSON.stringify([now.lot, bid.amount, this.sale.own?.paddle?.handover, about.shipping, about.tax, about.tax_rule]);
+    const [{ now, about }, paddle] = [this.lot, this.sale.own?.paddle];
+    return JSON.stringify([now.lot, bid.amount, paddle?.handover, paddle?.exemption, about.shipping, about.tax, about.tax_rule, about.premium, about.fee, about.taxes]);
   }
 
   /** @param {Money} bid */
@@ -164,7 +176,7 @@ export class BidForm {
     const ask = async () => {
       const isUnchosen = !this.sale.own?.paddle && this.lot.about.shipping;
       const parts = await this.askCost(bid).then(
-        (cost) => [costTable(cost), ...(isUnchosen ? [make("p", { class: "hint" }, t("If you pick it up. You choose shipping when you register."))] : [])],
+        (cost) => [costTable(cost), ...(isUnchosen ? [make("p", { class: "hint" }, t("This assumes collection. You can choose shipping when you register."))] : [])],
         (error) => [make("p", { class: "message error" }, failureText(error))],
       );
       if (of === this.costShownOf) {
@@ -179,11 +191,10 @@ export class BidForm {
   async isConfirmed(bid, isMaximum) {
     const { about } = this.lot;
     const values = { money: money(bid) };
-    const usual = [this.least, about.estimate_high ?? about.estimate_low ?? about.start].map(minor).reduce((a, b) => (a > b ? a : b));
     at("bind-cost").replaceChildren(costTable(await this.askCost(bid)));
     at("bind-title").textContent = `${t("Lot {label}", { label: about.label })}: ${about.title}`;
-    at("bind-text").textContent = isMaximum ? t("If you win, you must pay. This is the most that it can cost:") : t("A bid is binding: if it wins, you pay it.");
-    say(at("bind-warning"), "error", minor(bid) >= usual * FAR_ABOVE_TIMES ? t("{money} is far more than it takes. Please check the amount.", values) : "");
+    at("bind-text").textContent = isMaximum ? t("Bids are binding. If you win, you pay at most this total:") : t("Bids are binding: if you win, you must pay.");
+    say(at("bind-warning"), "error", typoWarning(bid, this.least, about));
     at("bind").textContent = isMaximum ? t("Place a binding maximum bid of {money}", values) : t("Place a binding bid of {money}", values);
     return (await answerOf(at("bind-dialog"))) === "bid";
   }
@@ -202,7 +213,7 @@ export class BidForm {
       throw new Mistake(at("offer-amount"), t("Too low: at least {money}.", { money: money(this.least) }));
     }
     if (this.isChanging && bid.amount === this.ownBid?.amount) {
-      throw new Mistake(at("offer-amount"), t("That is your maximum already. Type a higher or a lower one."));
+      throw new Mistake(at("offer-amount"), t("This is already your maximum bid. Please enter another amount."));
     }
     if (await this.isConfirmed(bid, isMaximum)) {
       await this.bid(lot, bid, isMaximum);
@@ -212,34 +223,23 @@ export class BidForm {
   /** @param {number} lot @param {Money} bid @param {boolean} isMaximum */
   async bid(lot, bid, isMaximum) {
     const { sale } = this;
-    const wanted = { sale_id: sale.id, lot, ...(isMaximum ? { maximum: bid } : { amount: bid }) };
-    const sent = JSON.stringify(wanted);
-    const key = this.doubtful?.sent === sent ? this.doubtful.key : newKey();
-    this.doubtful = { sent, key };
-    const taken = await grid.call("bid_on_lot", wanted, { key }).catch((error) => {
-      this.doubtful = error instanceof SpacegridError && error.isRetryable ? this.doubtful : null;
-      throw error;
-    });
-    Object.assign(this, { doubtful: null, isTyped: false });
+    const taken = await placeBid(sale.id, lot, bid, isMaximum);
+    this.isTyped = false;
     store(tab, TYPED_AS, null);
     at("offer-amount").blur();
     sale.take(taken.now);
-    const values = { money: money(bid) };
-    const led = isMaximum ? t("Your maximum of {money} is in.", values) : t("Your bid of {money} is in.", values);
-    const limited = taken.is_limited ? t("Your limit has no room for all of it just now.") : "";
-    say(at("offer-said"), taken.is_leading ? "good" : "info", `${taken.is_leading ? led : t("Your bid of {money} is in, but another leads.", values)} ${limited}`);
-    // Those who watch are told before the end; the bid stands without that.
+    say(at("offer-said"), taken.is_leading ? "good" : "info", bidResultText(taken, bid, isMaximum));
+    // Watching brings a reminder before the lot closes. The bid is valid without it.
     sale.watchLot(lot, true).catch(() => sale.readOwn());
   }
 
   async withdraw() {
     const { sale, ownBid, isSilent } = this;
-    const { lot, ends_at: end } = this.lot.now;
-    if (!isSilent && Date.parse(end) - grid.serverNow() < BINDS_MS) {
-      throw new Said(t("In a lot's last hour only the house can take a bid off. Please ask us."));
-    }
+    const { lot } = this.lot.now;
+    const getsMark = !this.mayWithdrawFreely && (!isSilent || this.untilBindingMs < MARK_WARNING_MS);
+    const mark = isSilent ? t("Withdrawing in a lot's last hour puts a negative mark on your reputation for two years.") : t("Withdrawing puts a negative mark on your reputation for two years. Some sales require a good reputation.");
     at("unbid-title").textContent = ownBid ? t("Withdraw your bid of {money}?", { money: money(ownBid) }) : "";
-    at("unbid-text").textContent = isSilent ? t("You can bid again until the lot ends.") : t("This counts against your reputation for two years, and some sales ask for a good one.");
+    at("unbid-text").textContent = getsMark ? mark : t("You get no negative mark, and you can bid again until the lot closes.");
     if (ownBid && (await answerOf(at("unbid-dialog"))) === "withdraw") {
       sale.take(await grid.call("withdraw_lot_bid", { sale_id: sale.id, lot }));
       await sale.readOwn();

@@ -14,7 +14,7 @@ export const badge = (text, kind) => make("span", { class: `badge ${kind}` }, te
 /** On a page of one list there is no heading between the page's and the cards'. */
 export const HEADING = document.querySelector("main h2") ? "h3" : "h2";
 
-const STATUS = { open: [t("Live"), "good"], scheduled: [t("Coming"), ""], ended: [t("Ended"), "muted"], cancelled: [t("Cancelled"), "muted"] };
+const STATUS = { open: [t("Live"), "good"], scheduled: [t("Upcoming"), ""], ended: [t("Ended"), "muted"], cancelled: [t("Cancelled"), "muted"] };
 
 /** @param {Auction} auction */
 export function auctionCard(auction) {
@@ -40,7 +40,7 @@ export function auctionCard(auction) {
 /** Whether a sale takes no bids yet. @param {SaleHead} sale */
 export const opensLater = ({ stage, terms }) => stage === "draft" || Date.parse(terms.opens_at ?? "") > grid.serverNow();
 
-/** How far a sale is, and what comes next. @param {SaleHead} sale @returns {[HTMLElement, string]} */
+/** A sale's status badge, and its next date. @param {SaleHead} sale @returns {[HTMLElement, string]} */
 export function saleStand(sale) {
   const { stage, terms } = sale;
   const now = grid.serverNow();
@@ -48,7 +48,7 @@ export function saleStand(sale) {
   const isClosing = Date.parse(terms.first_end) <= now;
   const next = {
     scheduled: terms.opens_at ? t("Starts {time}", { time: moment(terms.opens_at, now) }) : "",
-    open: isClosing ? t("Last lot ends {time}", { time: moment(sale.last_end, now) }) : t("First lot ends {time}", { time: moment(terms.first_end, now) }),
+    open: isClosing ? t("Last lot closes {time}", { time: moment(sale.last_end, now) }) : t("First lot closes {time}", { time: moment(terms.first_end, now) }),
     // Its last lots may have been withdrawn before their time.
     ended: Date.parse(sale.last_end) <= now ? moment(sale.last_end, now) : "",
     cancelled: "",

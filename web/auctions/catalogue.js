@@ -10,7 +10,7 @@ import { at, codeOf, failureText, idInAddress, onOld, say, sayForNow, setTitle, 
 import { asked, followLinks } from "./paging.js";
 import { showTerms } from "./saleterms.js";
 
-/** Whether something could not be read for a cut connection, of which the banner tells. */
+/** Whether a read failed because the connection was lost, which the banner already reports. */
 let isLacking = false;
 
 /** @param {unknown} error */
@@ -21,13 +21,13 @@ function sayFailure(error) {
   }
   const isAbsent = ["not_found", "bad_request"].includes(codeOf(error));
   // Without the sale there is nothing else to read.
-  (sale.head ? sayForNow : say)(at("problem"), "error", isAbsent && !sale.head ? t("This is not the address of an auction.") : failureText(error));
+  (sale.head ? sayForNow : say)(at("problem"), "error", isAbsent && !sale.head ? t("This auction was not found.") : failureText(error));
   at("main").ariaBusy = "false";
 }
 
 const sale = new LiveSale(idInAddress(), sayFailure);
 const paddle = new PaddleCard(sale);
-const list = new LotList(sale);
+const list = new LotList(sale, () => paddle.register());
 const lot = new LotView(sale, paddle);
 
 const lotAsked = () => (/^[1-9]\d{0,5}$/.test(asked("lot")) ? Number(asked("lot")) : null);
@@ -48,6 +48,8 @@ function showSale() {
   show(at("sale-description"), Boolean(head.terms.description));
   at("sale-office").href = `/selling/${sale.id}`;
   show(at("sale-office"), list.isStaff || Boolean(sale.own?.selling));
+  at("draft-office").href = `/selling/${sale.id}`;
+  show(at("draft-note"), head.stage === "draft");
   isLot || setTitle(head.terms.title);
   showTerms(head);
   paddle.show();
@@ -57,7 +59,7 @@ function showSale() {
 /** @param {HTMLAnchorElement | null} link that was followed */
 async function followAddress(link) {
   const [number, wasLot, isPaging] = [lotAsked(), lot.isOpen, at("lots-pages").contains(link)];
-  // Somebody who leafs through by keyboard stays at the link that does it.
+  // When paging by keyboard, the focus stays on the link.
   const isLeafing = link === at("lot-next") || link === at("lot-previous");
   try {
     number === null || (await lot.open(number));

@@ -1,4 +1,4 @@
-/** The page where lots are found, of sales and single ones together. All that is asked stands in its address. */
+/** The search page for lots and single auctions. Its address holds the whole query. */
 /** @import { FoundLots, SaleList } from "./calls.js" */
 /** @import { Auction, Page } from "./spacegrid.js" */
 import { auctionCard, saleCard } from "./cards.js";
@@ -8,6 +8,7 @@ import { LotCards } from "./lots.js";
 import { typed } from "./money.js";
 import { at, failureText, grid, make, Said, say, show, startPage } from "./page.js";
 import { addressWith, asked, followLinks, pageAsked, showGroups, showPages } from "./paging.js";
+import { offerBids } from "./quickbid.js";
 
 const LOTS_A_PAGE = 24;
 /** So far the grid pages a search. */
@@ -15,7 +16,7 @@ const FOUND_MAX = 1_000;
 const SALES_AT_FIRST = 4;
 const COMING_MAX = 24;
 const TYPING_PAUSE_MS = 300;
-/** Prices here are not heard of but asked for: so often, and more often while a lot that is shown as open is over. */
+/** Prices are polled at this period, and more often while a lot that is shown as open is past its end. */
 const FRESH_MS = 30_000;
 const OVER_FRESH_MS = 5_000;
 /** @type {Record<string, number>} */
@@ -29,11 +30,11 @@ let readAt = 0;
 let nextEnd = Infinity;
 let salesMax = SALES_AT_FIRST;
 
-/** In whole units, which is what the grid takes; nothing that fits is left out for it. @param {string} name @param {(amount: number) => number} round */
+/** The API takes whole units, so the bound is rounded outwards. @param {string} name @param {(amount: number) => number} round */
 function priceAsked(name, round) {
   const amount = typed(asked(name).replace(/\p{Sc}/gu, ""), 2);
   if (asked(name) !== "" && amount === null) {
-    throw new Said(t("Please type an amount, such as 25."));
+    throw new Said(t("Please enter an amount, such as 25."));
   }
   return amount === null ? "" : String(round(Number(amount)));
 }
@@ -59,6 +60,7 @@ function question() {
 /** @param {FoundLots} found */
 function showFound({ lots, total, categories, is_partial: isPartial, missing_partitions: missing }) {
   cards.show(lots.map((lot) => ({ ...lot, note: [lot.category, lot.place].filter(Boolean).join(" · ") })));
+  offerBids(cards, { onBid: read });
   nextEnd = Math.min(...lots.filter((lot) => lot.state === "open").map((lot) => Date.parse(lot.ends_at)));
   const title = t("{count} lots", { count: total });
   if (at("found-title").textContent !== title) {
@@ -66,8 +68,8 @@ function showFound({ lots, total, categories, is_partial: isPartial, missing_par
   }
   const notes = [
     asked("sale") ? t("Only lots of one catalogue are shown.") : "",
-    lots[0]?.mistakes ? t("Nothing is spelt just so. These are similar.") : "",
-    (isPartial && !missing) || total > FOUND_MAX ? t("There is more than can be shown. Narrow the search.") : "",
+    lots[0]?.mistakes ? t("No exact matches. Showing similar lots.") : "",
+    (isPartial && !missing) || total > FOUND_MAX ? t("Too many results. Please narrow your search.") : "",
   ].filter(Boolean);
   at("found-note").textContent = notes.join(" ");
   show(at("found-note"), notes.length > 0);
@@ -76,7 +78,7 @@ function showFound({ lots, total, categories, is_partial: isPartial, missing_par
   showPages(at("found-pages"), Math.ceil(Math.min(total, FOUND_MAX) / LOTS_A_PAGE));
 }
 
-/** Whole sales and what is still to begin, for whoever looks for nothing in particular. @param {AbortSignal} signal */
+/** Sales and upcoming auctions, which are shown while there is no query. @param {AbortSignal} signal */
 async function readOthers(signal) {
   const isEnded = asked("end") === "past";
   const isBrowsing = pageAsked() === 1 && ["q", "category", "place", "sale", "from", "to"].every((name) => !asked(name)) && (isEnded || !asked("end"));

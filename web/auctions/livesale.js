@@ -1,4 +1,4 @@
-/** A sale as it stands now, by one subscription for all its lots, and the visitor's part in it. */
+/** The live state of a sale, through one subscription for all its lots, with the visitor's paddle and bids. */
 /**
  * @import { LotNow, OwnLot, OwnSale, SaleHead } from "./calls.js"
  * @import { SaleEvents } from "./spacegrid.js"
@@ -8,6 +8,7 @@
  * @property {(step: Step, atMs: number) => void} [onStep]
  * @property {() => void} [onChange] something may look otherwise
  */
+import { mayBidIn } from "./bidding.js";
 import { isKnown } from "./identity.js";
 import { standingOf } from "./lots.js";
 import { grid } from "./page.js";
@@ -16,8 +17,6 @@ import { rereading } from "./rereading.js";
 /** Steps that come within it are shown together. */
 const TOGETHER_MS = 40;
 const OWN_PAUSE_MS = 400;
-/** Those with which a paddle bids. */
-const GOOD_DEPOSITS = ["not_needed", "in_wallet", "on_card", "charged"];
 
 export class LiveSale {
   /** @param {string} id @param {(error: unknown) => void} onError */
@@ -30,11 +29,11 @@ export class LiveSale {
     this.own = null;
     /** @type {Map<number, OwnLot>} */
     this.ownLots = new Map();
-    /** Of the lots that were read or heard of. @type {Map<number, LotNow>} */
+    /** The states of the lots that were read or reported. @type {Map<number, LotNow>} */
     this.nows = new Map();
     /** @type {Set<Hearer>} */
     this.hearers = new Set();
-    /** Every step after this one is heard; null while none is. @type {number | null} */
+    /** The subscription delivers every step after this one; null without a subscription. @type {number | null} */
     this.heardAfter = null;
     /** The sale's step when the visitor's part was read. */
     this.ownStep = -1;
@@ -43,7 +42,7 @@ export class LiveSale {
     this.readHead = rereading(async () => this.takeHead((await grid.call("catalogue", { sale_id: id, limit: 1 })).sale), onError, OWN_PAUSE_MS);
   }
 
-  /** Whether what it says is known to be so now. */
+  /** Whether the state is known to be up to date. */
   get isCurrent() {
     return this.heardAfter !== null && this.ownStep >= this.heardAfter && !document.querySelector("main.old");
   }
@@ -53,7 +52,7 @@ export class LiveSale {
   }
 
   get mayBid() {
-    return GOOD_DEPOSITS.includes(this.own?.paddle?.deposit ?? "");
+    return mayBidIn(this.own);
   }
 
   /** @param {(error: unknown) => void} onRefused */
@@ -83,14 +82,14 @@ export class LiveSale {
   /** @param {Step} step @param {number} atMs */
   hear(step, atMs) {
     this.take(step.now);
-    // What is used of the limit, and how far a beaten maximum went, no step tells.
+    // Steps carry neither the use of the limit nor the reach of a beaten maximum.
     if (this.ownLots.get(step.now.lot)?.maximum || (step.paddle !== undefined && step.paddle === this.paddle)) {
       void this.readOwn();
     }
     this.hearers.forEach((one) => one.onStep?.(step, atMs));
   }
 
-  /** The later of what was read of a lot and what is known. @param {LotNow} read */
+  /** The newer of a state that was read and the known one. @param {LotNow} read */
   latest(read) {
     const known = this.nows.get(read.lot);
     return known && known.step > read.step ? known : read;
@@ -127,7 +126,7 @@ export class LiveSale {
     }, TOGETHER_MS);
   }
 
-  /** What a lot's card says of the visitor. @param {number} lot */
+  /** The visitor's status on a lot's card. @param {number} lot */
   ownPart(lot) {
     const [own, now] = [this.ownLots.get(lot), this.nows.get(lot)];
     return { standing: now ? standingOf(now, this.paddle, own, this.isCurrent) : null, isWatched: Boolean(own?.is_watched) };

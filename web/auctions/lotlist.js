@@ -1,23 +1,26 @@
 /** A page of a sale's catalogue, and the lots that close next. */
 /** @import { FoundLot, LotLine } from "./calls.js" */
 /** @import { LiveSale, Step } from "./livesale.js" */
+import { opensLater } from "./cards.js";
 import { t } from "./language.js";
 import { estimateOf, isUnfinished, listed, LotCards } from "./lots.js";
 import { at, grid, show } from "./page.js";
 import { addressWith, asked, pageAsked, showGroups, showPages } from "./paging.js";
+import { offerBids } from "./quickbid.js";
 import { rereading } from "./rereading.js";
 
 const LOTS_A_PAGE = 36;
 const NEXT_SHOWN = 4;
-/** More are read than are shown, so that not everybody who watches asks again whenever a lot ends. */
+/** More lots are read than shown, so that a closing lot does not make every watcher query again. */
 const NEXT_READ = 32;
 /** Between readings that steps ask for: a hundred lots may be added at once. */
 const STEPS_PAUSE_MS = 2_000;
 
 export class LotList {
-  /** @param {LiveSale} sale */
-  constructor(sale) {
+  /** @param {LiveSale} sale @param {() => Promise<boolean>} register */
+  constructor(sale, register) {
     this.sale = sale;
+    this.bidding = { onBid: sale.readOwn, register };
     this.isStaff = false;
     /** @type {LotLine[]} */
     this.lines = [];
@@ -61,7 +64,7 @@ export class LotList {
     this.show();
   }
 
-  /** Those that were read, as they stand now, the next to end first. */
+  /** The open lots that were read, with their latest state, earliest end first. */
   closingNext() {
     const lots = this.next.map((lot) => {
       const now = this.sale.nows.get(lot.lot ?? 0);
@@ -89,6 +92,7 @@ export class LotList {
     this.cards.show(lots);
     const next = this.closingNext().slice(0, NEXT_SHOWN);
     this.nextCards.show(next.map((lot) => ({ ...lot, ...sale.ownPart(lot.lot ?? 0) })));
+    [this.cards, this.nextCards].forEach((cards) => offerBids(cards, this.bidding, sale.head !== null && !opensLater(sale.head)));
     // Before the first end it would only repeat the catalogue's beginning.
     const isBeginning = next.every((lot, place) => lot.lot === lots[place]?.lot);
     show(at("next-part"), next.length > 0 && (!isBeginning || !at("next-part").hidden));

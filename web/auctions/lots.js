@@ -1,4 +1,4 @@
-/** Lots as lists show them: cards that are changed where they stand, so that a new price takes neither picture nor focus away. */
+/** The cards of lots in lists. They are updated in place, so that a new price keeps the picture and the focus. */
 /**
  * @import { FoundLot, LotLine, LotNow, LotState, Money, OwnLot } from "./calls.js"
  * @typedef {[kind: string, text: string]} Badge
@@ -19,10 +19,10 @@ export const URGENT_MS = 120_000;
 /** @type {Record<LotState, Badge>} */
 const STATES = {
   open: ["good", t("Live")],
-  held_back: ["", t("Held back")],
+  held_back: ["", t("Suspended")],
   sold: ["muted", t("Sold")],
-  passed: ["muted", t("Not sold")],
-  withdrawn: ["muted", t("Withdrawn from the sale")],
+  passed: ["muted", t("Unsold")],
+  withdrawn: ["muted", t("Withdrawn")],
   unpaid: ["muted", t("Not paid")],
 };
 
@@ -42,7 +42,7 @@ export function estimateOf({ estimate_low: low, estimate_high: high }) {
 }
 
 /**
- * How a lot stands for somebody who has bid. That they lead is said only while the sale is heard from.
+ * A bidder's status on a lot. A lead is shown only while the subscription is live.
  * @param {LotNow} now @param {number | undefined} paddle @param {OwnLot | undefined} own @param {boolean} isCurrent
  * @returns {Badge | null}
  */
@@ -52,7 +52,7 @@ export function standingOf(now, paddle, own, isCurrent) {
     return null;
   }
   if (now.state === "sold") {
-    return isLeading ? ["good", t("Won")] : ["muted", t("Sold to somebody else")];
+    return isLeading ? ["good", t("Won")] : ["muted", t("Sold to another bidder")];
   }
   if (!isUnfinished(now)) {
     return null;

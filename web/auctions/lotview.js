@@ -1,4 +1,4 @@
-/** One lot of a sale: what it is, how it stands, and what has happened to it. */
+/** One lot of a sale: its description, its status and its bid history. */
 /** @import { LotNow, LotPage, NewLot } from "./calls.js" */
 /** @import { LiveSale, Step } from "./livesale.js" */
 /** @import { PaddleCard } from "./paddle.js" */
@@ -14,13 +14,14 @@ import { silentRow, standingText, stepRow, whyText } from "./lotwords.js";
 import { show as money } from "./money.js";
 import { announce, at, Countdown, duration, grid, make, setTitle, show, spokenDuration } from "./page.js";
 import { rereading } from "./rereading.js";
+import { ownTermsText } from "./saleterms.js";
 import { exactly, moment } from "./times.js";
 
-/** As many as the grid tells. */
+/** The length of the history that the API returns. */
 const STEPS_MAX = 20;
 const READ_PAUSE_MS = 1_000;
 
-/** Leaves what says so already, which would else be read aloud again. @param {HTMLElement} element @param {string} text */
+/** Skips an unchanged text, which a screen reader would otherwise read again. @param {HTMLElement} element @param {string} text */
 function write(element, text) {
   if (element.textContent !== text) {
     element.textContent = text;
@@ -30,9 +31,9 @@ function write(element, text) {
 /** @param {NewLot} about */
 function shippingText({ shipping }) {
   if (!shipping) {
-    return t("This lot must be picked up.");
+    return t("Collection only.");
   }
-  return isNothing(shipping) ? t("Sent free of charge, or picked up.") : t("Sent for {money}, or picked up.", { money: money(shipping) });
+  return isNothing(shipping) ? t("Free shipping, or collection.") : t("Shipping for {money}, or collection.", { money: money(shipping) });
 }
 
 export class LotView {
@@ -145,13 +146,13 @@ export class LotView {
       link.classList.toggle("none", lot === undefined);
     }
     const kinds = [label, about.section, about.closing === "silent" ? t("Silent lot") : ""].filter(Boolean).join(" · ");
-    refill(at("lot-kicker"), [this.isWaitingToOpen ? make("span", { class: "badge" }, t("Coming")) : stateBadge(now), make("span", {}, kinds)]);
+    refill(at("lot-kicker"), [this.isWaitingToOpen ? make("span", { class: "badge" }, t("Upcoming")) : stateBadge(now), make("span", {}, kinds)]);
     write(at("lot-title"), about.title);
     write(at("lot-estimate"), estimateOf(about));
     showGallery(about.pictures ?? [], about.title);
     write(at("lot-description"), about.description ?? "");
     const category = about.category && make("a", { href: `/auctions?${new URLSearchParams({ category: about.category })}` }, about.category);
-    const facts = /** @type {const} */ ([[t("Condition"), about.condition], [t("Category"), category], [t("Where it is"), sale.head?.terms.place], [t("Shipping"), shippingText(about)]]);
+    const facts = /** @type {const} */ ([[t("Condition report"), about.condition], [t("Category"), category], [t("Location of the lot"), sale.head?.terms.place], [t("Shipping"), shippingText(about)], [t("Special terms"), ownTermsText(about)]]);
     refill(at("lot-facts"), facts.flatMap(([name, fact]) => (fact ? [make("div", {}, make("dt", {}, name), make("dd", { class: "written", dir: "auto" }, fact))] : [])));
     const { isWatched } = sale.ownPart(now.lot);
     at("lot-star").ariaPressed = String(isWatched);
@@ -164,7 +165,7 @@ export class LotView {
     const [isSilent, isOpen] = [about.closing === "silent", now.state === "open"];
     const { opens_at: opensAt, extension_s: extensionS } = sale.head?.terms ?? {};
     const price = money(now.price ?? about.start);
-    write(at("lot-price-label"), now.state === "sold" ? t("Sold for") : now.price ? t("Current bid") : t("Starting price"));
+    write(at("lot-price-label"), now.state === "sold" ? t("Sold for") : now.price ? t("Current bid") : t("Starting bid"));
     write(at("lot-price"), now.state === "withdrawn" ? "–" : price);
     at("lot-price").style.setProperty("--characters", String(price.length));
     write(at("lot-why"), whyText(now));
@@ -174,7 +175,7 @@ export class LotView {
     this.clock.at = isOpen ? (opening ?? now.ends_at) : null;
     grid.isUrgent &&= isOpen;
     const isLate = this.page?.steps[0]?.event === "ended_late";
-    const rule = isLate ? t("The end was put off after a delay on our side") : extensionS && !isSilent ? t("After each bid at least {time} remain", { time: exactly(extensionS) }) : t("Late bids do not extend it");
+    const rule = isLate ? t("Bidding was extended after a technical delay") : extensionS && !isSilent ? t("A late bid extends bidding by up to {time}", { time: exactly(extensionS) }) : t("Fixed closing time");
     write(at("lot-end"), isOpen ? `${t("Ends {time}", { time: moment(now.ends_at, grid.serverNow()) })} · ${rule}` : "");
     const own = sale.ownLots.get(now.lot);
     const [kind, text] = standingText(now, { paddle: sale.paddle, own, isSilent, isCurrent: sale.isCurrent });
@@ -183,9 +184,9 @@ export class LotView {
     at("lot-standing").className = `standing ${kind}`;
     const invoice = sale.own?.invoices.findLast((one) => one.state !== "credit_note" && one.lines.some((line) => line.lot === now.lot));
     const isWon = now.state === "sold" && kind === "good";
-    write(at("lot-standing"), isWon && !invoice ? `${text} ${t("Your invoice comes when the sale has ended.")}` : text);
+    write(at("lot-standing"), isWon && !invoice ? `${text} ${t("You will be invoiced when the sale has ended.")}` : text);
     show(at("lot-onward"), Boolean(invoice ?? own?.offered_until));
     at("lot-onward").href = invoice ? invoiceAddress(sale.id, invoice.number) : "/bids";
-    write(at("lot-onward"), invoice ? t("See your invoice") : t("See the offer to you"));
+    write(at("lot-onward"), invoice ? t("See your invoice") : t("View the offer"));
   }
 }

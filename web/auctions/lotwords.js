@@ -1,4 +1,4 @@
-/** How a lot stands and how it came to, in words. */
+/** The texts for a lot's status and bid history. */
 /** @import { LotEvent, LotNow, OwnLot, PastStep, PriceReason, SilentBid } from "./calls.js" */
 /** @import { Badge } from "./lots.js" */
 import { t } from "./language.js";
@@ -8,13 +8,13 @@ import { clockTime, dayHere } from "./times.js";
 
 /** @type {Record<PriceReason, string>} */
 const REASONS = {
-  start: t("It is the starting price: nobody else has bid."),
-  bid: t("The leader has bid just that."),
-  above_next: t("It is at most one step above the next highest bid."),
-  earlier: t("Two bids are equally high: the earlier one leads."),
-  reserve: t("The leader's maximum has lifted it to the reserve."),
+  start: t("The price is the starting bid, as there is no competing bid."),
+  bid: t("The highest bidder bid exactly this amount."),
+  above_next: t("The price is at most one increment above the underbid."),
+  earlier: t("Of two equal bids, the earlier one takes precedence."),
+  reserve: t("A maximum bid has raised the price to the reserve."),
   doubled: t("The promoter has doubled the leading bid."),
-  second_offer: t("The first buyer did not pay, and the next bidder took it."),
+  second_offer: t("The lot was sold by an offer after the auction."),
 };
 
 /** @type {Record<LotEvent, (who: string) => string>} */
@@ -22,21 +22,21 @@ const EVENTS = {
   bid: (who) => t("Bid: {who}", { who }),
   bid_withdrawn: (who) => t("Bid withdrawn: {who}", { who }),
   doubled: (who) => t("Bid doubled: {who}", { who }),
-  ended_late: () => t("The end was put off after a delay on our side"),
+  ended_late: () => t("Bidding was extended after a technical delay"),
   ended: () => t("Ended"),
-  held_back: () => t("Held back"),
-  released: () => t("Open for bids again"),
-  withdrawn: () => t("Withdrawn from the sale"),
+  held_back: () => t("Suspended"),
+  released: () => t("Bidding resumed"),
+  withdrawn: () => t("Withdrawn"),
   added: () => t("Added to the catalogue"),
-  changed: () => t("The catalogue's entry was changed"),
+  changed: () => t("Catalogue entry amended"),
   unpaid: () => t("Not paid"),
-  second_offer: (who) => t("Second offer accepted: {who}", { who }),
+  second_offer: (who) => t("After-sale offer accepted: {who}", { who }),
 };
 
 /** @param {number | undefined} paddle @param {number | undefined} own */
 const nameOf = (paddle, own) => (paddle !== undefined && paddle === own ? t("You") : t("Paddle {number}", { number: paddle ?? "" }));
 
-/** Why the price is what it is, and whether it is enough. @param {LotNow} now */
+/** The number of bids, the reserve's status, and the rule that set the price. @param {LotNow} now */
 export function whyText({ why, bids, reserve_met: isMet, state }) {
   const reserve = isMet === undefined ? t("No reserve") : isMet ? t("Reserve met") : t("Reserve not met");
   return state === "withdrawn" ? "" : `${t("{count} bids", { count: bids })} · ${reserve}. ${why ? REASONS[why] : ""}`;
@@ -48,16 +48,16 @@ function outcome({ state, leader, price }, paddle) {
     return leader === paddle ? ["good", t("✓ You won at {price}.", { price: money(price) })] : ["muted", t("Sold to {winner} for {price}.", { winner: nameOf(leader, paddle), price: money(price) })];
   }
   const words = {
-    held_back: t("The house holds this lot back for now. Its bids stand."),
-    withdrawn: t("The house has withdrawn this lot. Its bids bind nobody."),
+    held_back: t("Bidding on this lot is suspended. Existing bids remain valid."),
+    withdrawn: t("This lot was withdrawn. All bids on it are void."),
     unpaid: t("The buyer did not pay for this lot."),
-    passed: price ? t("Not sold: the reserve was not met.") : t("Not sold: there was no bid."),
+    passed: price ? t("Unsold: reserve not met.") : t("Unsold: no bids."),
   };
   return ["muted", words[/** @type {keyof typeof words} */ (state)]];
 }
 
 /**
- * The visitor's own stand, with a mark that does not depend on colour.
+ * The visitor's own status, with a symbol that does not depend on colour.
  * @param {LotNow} now @param {{paddle?: number, own?: OwnLot, isSilent: boolean, isCurrent: boolean}} visitor
  * @returns {Badge}
  */
@@ -66,16 +66,16 @@ export function standingText(now, { paddle, own, isSilent, isCurrent }) {
     return outcome(now, paddle);
   }
   if (!isCurrent) {
-    return ["muted", t("What you see may be out of date.")];
+    return ["muted", t("This information may be out of date.")];
   }
   const isLeading = paddle !== undefined && now.leader === paddle;
   if (!own?.maximum) {
-    return isLeading ? ["good", t("✓ You lead.")] : ["muted", t("You have not bid.")];
+    return isLeading ? ["good", t("✓ You lead the bidding.")] : ["muted", t("You have not bid.")];
   }
   const values = { money: money(own.maximum) };
   const words = [
-    isLeading ? t("✓ You lead.") : t("✕ You have been outbid."),
-    isLeading && !isSilent ? t("Your maximum: {money}", values) : t("Your bid: {money}", values),
+    isLeading ? t("✓ You lead the bidding.") : t("✕ You have been outbid."),
+    isLeading && !isSilent ? t("Your maximum bid: {money}", values) : t("Your bid: {money}", values),
     own.promoter ? `· ${t("The promoter adds {money}", { money: money(own.promoter) })}` : "",
   ];
   return [isLeading ? "good" : "bad", words.join(" ").trim()];
@@ -86,8 +86,8 @@ export function stepRow({ at, event, paddle, price, why, leader }, own, isSilent
   const isOfBids = paddle !== undefined || event === "ended";
   const isAnswered = event === "bid" && leader !== paddle && !isSilent;
   const after = [
-    leader !== paddle && leader !== undefined ? t("Leader: {who}.", { who: nameOf(leader, own) }) : "",
-    isAnswered && why !== "earlier" ? t("A maximum bid answered at once.") : "",
+    leader !== paddle && leader !== undefined ? t("Highest bidder: {who}.", { who: nameOf(leader, own) }) : "",
+    isAnswered && why !== "earlier" ? t("Outbid at once by an earlier maximum bid.") : "",
     why === "earlier" || why === "reserve" ? REASONS[why] : "",
   ];
   const note = paddle === undefined ? "" : after.filter(Boolean).join(" ");

@@ -1,15 +1,17 @@
-/** The visitor's part in all sales: lots that they bid for or watch, live, and what waits for an answer or for money. */
+/** The visitor's bids and watched lots in all sales, live, with their offers and invoices. */
 /** @import { Invoice, OwnLot, OwnSale } from "./calls.js" */
 /** @import { Subscription } from "./spacegrid.js" */
 import { catalogueAddress, invoiceAddress } from "./addresses.js";
+import { opensLater } from "./cards.js";
+import { INVOICE_STATES } from "./documents.js";
 import { refill } from "./elements.js";
-import { INVOICE_STATES } from "./invoicesheet.js";
 import { t } from "./language.js";
 import { LiveSale } from "./livesale.js";
 import { isUnfinished, listed, LotCards } from "./lots.js";
 import { show as money } from "./money.js";
 import { paddleWords } from "./paddlewords.js";
 import { at, grid, make, onOld, show, watchOwn } from "./page.js";
+import { offerBids } from "./quickbid.js";
 import { rereading } from "./rereading.js";
 import { showSecondOffers } from "./secondoffers.js";
 import { row } from "./standings.js";
@@ -31,7 +33,7 @@ function noteOf({ lot, maximum, promoter }, isLeading) {
     return "";
   }
   const values = { money: money(maximum) };
-  const own = isLeading && lot.closing === "timed" ? t("Your maximum: {money}", values) : t("Your bid: {money}", values);
+  const own = isLeading && lot.closing === "timed" ? t("Your maximum bid: {money}", values) : t("Your bid: {money}", values);
   return promoter ? `${own} · ${t("The promoter adds {money}", { money: money(promoter) })}` : own;
 }
 
@@ -69,6 +71,7 @@ class Part {
     this.link.textContent = own.sale.terms.title;
     this.words.textContent = paddle === undefined ? "" : [`${t("Your paddle: {number}", { number: paddle })}.`, ...paddleWords(own)].join(" ");
     this.cards.show(lots.slice(0, this.lotsMax));
+    offerBids(this.cards, { onBid: sale.readOwn }, !opensLater(own.sale));
     show(this.more, lots.length > this.lotsMax);
     show(this.element, lots.length > 0 || paddle !== undefined);
   }
@@ -95,7 +98,7 @@ export class OwnSales {
       part.sale.takeOwn(own);
       part.show();
       if (isOpen(own)) {
-        // What is shown says that it is not heard of, and the next reading tries again.
+        // The cards show that they are not live, and the next read subscribes again.
         part.watch ??= part.sale.watch(() => (part.watch = null));
       } else {
         part.watch?.close();

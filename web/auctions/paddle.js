@@ -1,11 +1,12 @@
-/** The visitor's paddle in a sale: registering for it with a deposit, and how deposit and limit stand. */
+/** The visitor's paddle in a sale: registration, deposit and limit. */
 /** @import { Money, Wallets } from "./calls.js" */
 /** @import { LiveSale } from "./livesale.js" */
 import { invoiceAddress } from "./addresses.js";
 import { BillingFields, HandoverChoice } from "./billing.js";
+import { offerCode, readPerson } from "./buyer.js";
 import { refill } from "./elements.js";
-import { onSubmit } from "./forms.js";
-import { visitorName } from "./identity.js";
+import { onSubmit, typedMail } from "./forms.js";
+import { isByLink, visitorName } from "./identity.js";
 import { t } from "./language.js";
 import { digitsOf, show as money, toText } from "./money.js";
 import { paddleWords } from "./paddlewords.js";
@@ -26,15 +27,24 @@ export class PaddleCard {
     at("paddle-open").addEventListener("click", () => void this.register());
     at("enrol-cancel").addEventListener("click", () => at("enrol-dialog").close());
     onSubmit(at("enrol-form"), at("enrol-said"), () => this.send());
+    this.showCode = offerCode(() => {});
+    this.hasCheckedMail = false;
+  }
+
+  /** Offers the field for the confirmation code, if an email address is unconfirmed. Bidding works without it. */
+  checkMail() {
+    this.hasCheckedMail = true;
+    readPerson().then((person) => this.showCode(isByLink() ? {} : person), () => {});
   }
 
   show() {
     const { head, own, paddle, mayBid, id } = this.sale;
     const isOpen = head?.stage === "open";
     const deposit = head?.terms.deposit;
+    isOpen && paddle !== undefined && !this.hasCheckedMail && this.checkMail();
     show(at("paddle-part"), isOpen || paddle !== undefined);
     at("paddle-title").textContent = paddle === undefined ? t("Registration") : t("Your paddle: {number}", { number: paddle });
-    const unregistered = deposit ? t("Register once for all lots. The deposit is {money}.", { money: money(deposit) }) : t("Register once for all lots. It costs nothing.");
+    const unregistered = deposit ? t("Register once for all lots. The deposit is {money}.", { money: money(deposit) }) : t("Register once for all lots. Registration is free.");
     const words = (own?.paddle ? paddleWords(own) : [unregistered]).map((text) => make("p", {}, text));
     const invoices = (own?.invoices ?? []).filter((one) => one.state === "open");
     const links = invoices.map((one) => make("a", { class: "button primary", href: invoiceAddress(id, one.number) }, t("To pay: {money}", { money: money(one.due) })));
@@ -43,16 +53,18 @@ export class PaddleCard {
     show(at("paddle-pay"), Boolean(url));
     at("paddle-pay").href = url ? payAt(url, location.href) : "";
     show(at("paddle-open"), isOpen);
-    at("paddle-open").textContent = paddle === undefined ? t("Register to bid") : mayBid ? t("Change my details") : t("Choose how to leave the deposit");
+    at("paddle-open").textContent = paddle === undefined ? t("Register to bid") : mayBid ? t("Change my details") : t("Pay the deposit");
     at("paddle-open").classList.toggle("primary", !mayBid && !url);
   }
 
-  /** Asks for what the sale needs. Returns whether the visitor may bid then. */
+  /** Opens the registration form. Returns whether the visitor may bid afterwards. */
   async register() {
     const { head, own, mayBid } = this.sale;
     const deposit = mayBid ? null : head?.terms.deposit;
     if (own?.paddle) {
       this.billing.fill(own.billing);
+      at("enrol-mail").value = own.contact?.mail ?? "";
+      at("enrol-phone").value = own.contact?.phone ?? "";
       this.handover.value = own.paddle.handover;
       at("enrol-promoter").checked = own.paddle.agrees_to_promoter;
     }
@@ -62,24 +74,25 @@ export class PaddleCard {
     show(at("enrol-deposit"), Boolean(deposit));
     at("enrol-deposit-title").textContent = deposit ? `${t("Deposit")}: ${money(deposit)}` : "";
     at("enrol-deposit-hint").textContent = head ? depositText(head.terms) : "";
-    at("enrol-go").textContent = deposit ? t("Register and leave {money}", { money: money(deposit) }) : mayBid ? t("Save") : t("Register to bid");
+    at("enrol-go").textContent = deposit ? t("Register with a deposit of {money}", { money: money(deposit) }) : mayBid ? t("Save") : t("Register to bid");
     const answer = answerOf(at("enrol-dialog"));
     // The form can be filled in without them.
     this.suggest(deposit).catch(() => {});
     return (await answer) === "registered";
   }
 
-  /** Fills in what the house knows already. @param {Money | null | undefined} deposit */
+  /** Fills in the name, the email address and the wallet's balance, as far as they are known. @param {Money | null | undefined} deposit */
   async suggest(deposit) {
-    const name = await visitorName();
+    const [name, person] = await Promise.all([visitorName(), readPerson()]);
     this.billing.name.value ||= name;
+    at("enrol-mail").value ||= person.mail ?? person.new_mail ?? person.login?.mail ?? "";
     if (!deposit) {
       return;
     }
     /** @type {Wallets} */
     const { wallets } = await grid.get("/v1/wallets");
     const available = wallets.map(({ balance }) => balance.available).find((some) => some.currency === deposit.currency);
-    at("enrol-wallet-text").textContent = t("From my wallet, which has {money}", { money: money(available ?? { ...deposit, amount: toText(0n, digitsOf(deposit.amount)) }) });
+    at("enrol-wallet-text").textContent = t("From my wallet (balance: {money})", { money: money(available ?? { ...deposit, amount: toText(0n, digitsOf(deposit.amount)) }) });
     at("enrol-wallet").checked ||= Number(available?.amount) >= Number(deposit.amount);
   }
 
@@ -104,8 +117,10 @@ export class PaddleCard {
   async send() {
     const { sale } = this;
     const isByWallet = at("enrol-wallet").checked;
-    const wanted = { sale_id: sale.id, billing: this.billing.read(), handover: this.handover.value, agrees_to_promoter: at("enrol-promoter").checked };
+    const contact = { mail: typedMail(at("enrol-mail")), phone: at("enrol-phone").value.trim() || undefined };
+    const wanted = { sale_id: sale.id, ...contact, billing: this.billing.read(), handover: this.handover.value, agrees_to_promoter: at("enrol-promoter").checked };
     await grid.call("register_to_bid", { ...wanted, deposit_with: isByWallet ? "wallet" : "provider" });
+    this.checkMail();
     await this.settled();
     const { paddle, deposit_url: url } = sale.own ?? {};
     const isTooLittle = isByWallet && paddle?.deposit === "failed";
@@ -116,9 +131,9 @@ export class PaddleCard {
       at("enrol-dialog").close();
       location.assign(payAt(url, location.href));
     } else if (isTooLittle) {
-      throw new Said(t("There is not enough money in the wallet."));
+      throw new Said(t("Your wallet balance is too low."));
     } else {
-      throw new Said(isByWallet ? t("No answer came in time. Try again: it will not count twice.") : t("There is no payment page just now, and nothing was taken. Please try again in a moment."));
+      throw new Said(isByWallet ? t("The request timed out. Please try again: it will not be processed twice.") : t("The payment page is unavailable, and you have not been charged. Please try again in a moment."));
     }
   }
 }

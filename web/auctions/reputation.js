@@ -10,28 +10,28 @@ import { askFirst } from "./question.js";
 import { rereading } from "./rereading.js";
 import { day } from "./times.js";
 
-/** An objection that nobody has decided by then strikes its mark. */
+/** An objection that is undecided after this time removes its mark. */
 const OBJECTION_MS = 30 * 86_400_000;
 /** @type {Record<MarkKind, {counted: string, name: string, why: string}>} */
 const KINDS = {
-  paid: { counted: t("Paid invoices"), name: t("Paid"), why: t("You paid an invoice. That counts for you.") },
-  unpaid: { counted: t("Unpaid invoices"), name: t("Not paid"), why: t("An invoice was not paid after two reminders, so its lots were taken back.") },
-  withdrawn: { counted: t("Withdrawn bids"), name: t("Bid withdrawn"), why: t("You took a binding bid off a lot.") },
-  disputed: { counted: t("Disputed payments"), name: t("Disputed"), why: t("Your bank was asked to take a payment back, or the house noted that you dispute it.") },
+  paid: { counted: t("Paid invoices"), name: t("Paid"), why: t("You paid an invoice. This counts in your favour.") },
+  unpaid: { counted: t("Unpaid invoices"), name: t("Not paid"), why: t("An invoice was still unpaid after two reminders, so the sale of its lots was cancelled.") },
+  withdrawn: { counted: t("Withdrawn bids"), name: t("Bid withdrawn"), why: t("You withdrew a binding bid.") },
+  disputed: { counted: t("Disputed payments"), name: t("Disputed"), why: t("A chargeback was requested, or the auction house recorded a dispute.") },
 };
 /** @type {Record<ObjectionGround, string>} */
 const GROUNDS = {
-  paid: t("It was paid"),
-  not_me: t("Somebody else used the account"),
+  paid: t("The invoice was paid"),
+  not_me: t("Another person used my account"),
   not_as_described: t("The lot was not as described"),
   mistyped: t("The amount was mistyped"),
   other: t("Something else"),
 };
 /** @type {Record<ObjectionState, (lastDay: string) => string>} */
 const OBJECTIONS = {
-  open: (day) => t("You have objected. The mark is struck unless a manager decides otherwise by {day}.", { day }),
-  struck: () => t("You have objected, and the mark is struck: it counts no more."),
-  stands: () => t("You have objected, and a manager has decided that the mark stays."),
+  open: (day) => t("You have objected. The mark is removed unless a manager upholds it by {day}.", { day }),
+  struck: () => t("Your objection was accepted, and the mark was removed."),
+  stands: () => t("Your objection was rejected, and the mark remains."),
 };
 
 const look = rereading(read, sayProblem);
@@ -51,10 +51,10 @@ async function carryOut(question, list) {
 
 /** @param {Mark} mark */
 function object({ mark_id }) {
-  const ground = choiceField("ground", t("Why is it wrong?"), undefined, GROUNDS, { none: t("Please choose") });
+  const ground = choiceField("ground", t("Reason for your objection"), undefined, GROUNDS, { none: t("Please choose") });
   const question = {
     title: t("Object to this mark"),
-    text: t("You can object once. A manager decides within thirty days, or else the mark is struck. Until then it counts."),
+    text: t("You can object once. The mark counts until a manager decides. Without a decision, it is removed after thirty days."),
     parts: [ground.element],
     yes: t("Object"),
     deed: async () => grid.call("object_to_mark", { mark_id, ground: ground.needed() }),
@@ -68,7 +68,7 @@ function decide({ user, mark_id, deed: { sale_title: title } }, isStruck) {
     grid.post("/v1/reputation/decide", { user, mark_id, is_struck: isStruck }).catch((error) => {
       throw codeOf(error) === "forbidden" ? new Said(t("Another manager must decide your own objection.")) : error;
     });
-  return carryOut({ title, text: t("The decision is final, and the bidder sees it."), yes: isStruck ? t("Strike the mark") : t("Let it stand"), deed }, at("objections"));
+  return carryOut({ title, text: t("The decision is final, and the bidder sees it."), yes: isStruck ? t("Remove the mark") : t("Uphold the mark"), deed }, at("objections"));
 }
 
 /** @param {Mark} mark @param {string[]} lines @param {(HTMLElement | null)[]} deeds */
@@ -91,7 +91,7 @@ const button = (text, deed) => make("button", { type: "button", "aria-haspopup":
 /** @param {Mark} mark */
 function ownRow(mark) {
   const { deed, objection, until, mark_id: id } = mark;
-  const lines = [KINDS[deed.kind].why, objection ? OBJECTIONS[objection.state](lastDay(objection)) : "", objection?.state === "struck" ? "" : t("It counts until {day}.", { day: day(until) })];
+  const lines = [KINDS[deed.kind].why, objection ? OBJECTIONS[objection.state](lastDay(objection)) : "", objection?.state === "struck" ? "" : t("The mark counts until {day}.", { day: day(until) })];
   const words = objection && objection.state !== "struck" ? make("a", { class: "button", href: askAddress({ kind: "other", id }) }, t("Tell us more")) : null;
   return markRow(mark, lines, deed.kind === "paid" || objection ? words : button(t("Object"), () => object(mark)));
 }
@@ -99,11 +99,11 @@ function ownRow(mark) {
 /** @param {Mark} mark */
 function objectionRow(mark) {
   const { objection, user } = mark;
-  const lines = objection ? [t("Bidder {number}", { number: user }), t("Their reason: {reason}", { reason: GROUNDS[objection.ground] }), t("Without a decision it is struck on {day}.", { day: lastDay(objection) })] : [];
-  return markRow(mark, lines, button(t("Strike the mark"), () => decide(mark, true)), button(t("Let it stand"), () => decide(mark, false)));
+  const lines = objection ? [t("Bidder {number}", { number: user }), t("Their reason: {reason}", { reason: GROUNDS[objection.ground] }), t("Without a decision the mark is removed on {day}.", { day: lastDay(objection) })] : [];
+  return markRow(mark, lines, button(t("Remove the mark"), () => decide(mark, true)), button(t("Uphold the mark"), () => decide(mark, false)));
 }
 
-/** What lists were made of: one that is the same keeps the focus. @type {Map<Element, string>} */
+/** The data that each list was drawn from. An unchanged list keeps the focus. @type {Map<Element, string>} */
 const drawn = new Map();
 
 /** @param {"marks" | "objections"} name @param {Mark[]} marks @param {(mark: Mark) => HTMLElement} row */
@@ -118,12 +118,16 @@ function draw(name, marks, row) {
 
 async function read() {
   /** @type {[Reputation, Objections | null]} */
-  const [{ counts, marks }, waiting] = await Promise.all([grid.get("/v1/reputation"), isManager() ? grid.get("/v1/reputation/objections") : null]);
+  const [{ counts, marks, index }, waiting] = await Promise.all([grid.get("/v1/reputation"), isManager() ? grid.get("/v1/reputation/objections") : null]);
   const figures = Object.entries(KINDS).map(([kind, { counted }]) =>
     make("div", {}, make("dt", { class: "label" }, counted), make("dd", { class: "time" }, counts[/** @type {MarkKind} */ (kind)].toLocaleString(locale))),
   );
   at("mark-counts").replaceChildren(...figures);
   show(at("mark-counts"), true);
+  const { paid, unpaid, disputed, withdrawn } = counts;
+  at("index-title").textContent = t("Reputation index: {index} of 100", { index: index ?? "" });
+  at("index-sum").textContent = `100 × (${paid} + 1) / (${paid} + 2 + 3 × ${unpaid} + 2 × ${disputed} + ${withdrawn}) → ${index}`;
+  show(at("index-part"), index !== undefined);
   draw("marks", marks, ownRow);
   waiting && draw("objections", waiting.marks, objectionRow);
   sayProblem();

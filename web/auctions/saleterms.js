@@ -1,23 +1,32 @@
 /** The terms of a sale in plain words. */
-/** @import { SaleHead, SaleTerms, TaxRule } from "./calls.js" */
+/** @import { DrawWeight, NewLot, SaleHead, SaleTerms, TaxRate } from "./calls.js" */
 import { isNothing, percentText } from "./costs.js";
 import { t } from "./language.js";
 import { show as money } from "./money.js";
 import { at, make } from "./page.js";
 import { exactly, when } from "./times.js";
 
-/** @type {Record<TaxRule, (percent: string) => string>} */
-const TAXES = {
-  premium_only: (percent) => t("{percent} is added to premium and shipping, and none to the hammer price.", { percent }),
-  standard: (percent) => t("{percent} is added to hammer price, premium and shipping.", { percent }),
-  margin: (percent) => t("Margin scheme: {percent} is added to premium and shipping, and the invoice does not show it apart.", { percent }),
-  included: (percent) => t("All prices contain {percent}.", { percent }),
-};
+/** The taxes of a lot that has none of its own. @param {SaleTerms} terms */
+function taxLines({ tax = "0", tax_rule: rule = "premium_only", taxes = {} }) {
+  const general = { percent: tax, is_included: rule === "included" };
+  const hammer = taxes.hammer ?? (rule === "standard" || rule === "included" ? general : undefined);
+  const charges = taxes.premium ?? general;
+  /** @param {TaxRate | undefined} rate */
+  const rateText = (rate) => {
+    const percent = percentText(rate?.percent ?? "0");
+    return !rate || Number(rate.percent) === 0 ? t("no tax") : rate.is_included ? t("includes tax at {percent}", { percent }) : t("plus tax at {percent}", { percent });
+  };
+  return [
+    t("Hammer price: {tax}.", { tax: rateText(hammer) }),
+    t("Premium, fees and shipping: {tax}.", { tax: rateText(charges) }),
+    rule === "margin" && !hammer ? t("Under the margin scheme, tax is not shown and cannot be reclaimed.") : "",
+  ];
+}
 
-/** @param {SaleTerms} terms */
+/** @param {Pick<SaleTerms, "premium">} terms */
 function premiumLines({ premium = [] }) {
   if (premium.length < 2) {
-    return [premium.length === 0 ? t("There is none.") : t("{percent} of the hammer price.", { percent: percentText(premium[0].percent) })];
+    return [premium.length === 0 ? t("No buyer's premium.") : t("{percent} of the hammer price.", { percent: percentText(premium[0].percent) })];
   }
   return premium.map(({ from, percent: share }, place) => {
     const percent = percentText(share);
@@ -25,45 +34,64 @@ function premiumLines({ premium = [] }) {
   });
 }
 
+/** How a lot's charges differ from the sale's; empty if they do not. @param {NewLot} lot */
+export function ownTermsText({ premium, fee, tax, tax_rule: rule, taxes }) {
+  const lines = [
+    premium ? `${t("Buyer's premium")}: ${premiumLines({ premium }).join(" ")}` : "",
+    fee ? `${t("Buyer's fixed fee per lot")}: ${money(fee)}` : "",
+    (tax ?? rule ?? taxes?.hammer ?? taxes?.premium) ? t("This lot has its own tax treatment. The total next to your bid includes it.") : "",
+  ];
+  return lines.filter(Boolean).join("\n");
+}
+
 /** @param {SaleTerms} terms */
 function endLines({ first_end: first, pace_s: paceS = 0, extension_s: extensionS }) {
   return [
-    t("The first lot ends {time}, and the others follow {pace} apart.", { time: when(first), pace: exactly(paceS) }),
-    extensionS ? t("A bid in the last {window} extends the end to {time} after it.", { window: exactly(extensionS), time: exactly(extensionS) }) : "",
+    t("The first lot closes {time}, and the others follow {pace} apart.", { time: when(first), pace: exactly(paceS) }),
+    extensionS ? t("A bid in the last {window} extends bidding to {time} after that bid.", { window: exactly(extensionS), time: exactly(extensionS) }) : "",
   ];
 }
 
 /** @param {SaleTerms} terms */
 function biddingLines({ steps = [], limit }) {
-  const table = steps.map(({ from, step }) => t("From {money} on, bids rise by {step}.", { money: money(from), step: money(step) }));
+  const table = steps.map(({ from, step }) => t("From {money}, the increment is {step}.", { money: money(from), step: money(step) }));
   return [
-    t("A bid is binding: if it wins, you pay it."),
-    t("You can withdraw one until an hour before its lot ends, which counts against your reputation."),
-    ...(table.length > 0 ? table : [t("Bids rise in round steps of about a tenth of the price or less.")]),
-    limit ? t("A new paddle may lead and win lots for {money} in all. The house can raise that.", { money: money(limit) }) : "",
+    t("Bids are binding: if you win, you must pay."),
+    t("You can withdraw a bid until one hour before the lot closes, but you then get a negative mark. On a silent lot you can withdraw at any time, with a mark only in the last hour."),
+    ...(table.length > 0 ? table : [t("Increments are round amounts of up to about a tenth of the price.")]),
+    limit && isNothing(limit) ? t("The auction house must approve you before you can bid.") : "",
+    limit && !isNothing(limit) ? t("A new bidder's limit is {money} in total hammer prices. The auction house can raise it.", { money: money(limit) }) : "",
   ];
 }
 
-/** Who needs a deposit, and what becomes of it. @param {SaleTerms} terms */
+/** The conditions of the deposit. @param {SaleTerms} terms */
 export function depositText({ deposit, least_reputation: least }) {
   const values = { paid: least?.paid ?? 0, faults: least?.faults ?? 0 };
-  const needed = t("Paid invoices: at least {paid}. Unpaid or disputed ones and withdrawn bids: at most {faults}.", values);
+  const needed = t("Paid invoices: at least {paid}. Unpaid invoices, disputed payments and withdrawn bids: at most {faults}.", values);
   if (!deposit) {
     return least ? `${t("Only bidders with this reputation can register.")} ${needed}` : "";
   }
-  const fate = t("You get it back after the sale, once you owe nothing. A card is charged if it would have to hold it for more than four days. The house keeps it if you do not pay.");
-  return least ? `${fate} ${t("Bidders with this reputation need none.")} ${needed}` : fate;
+  const fate = t("The deposit can be applied to your invoice, and is otherwise returned after the sale. A card is charged if the hold would last more than four days. If you do not pay, the deposit is forfeited.");
+  return least ? `${fate} ${t("Bidders with this reputation need no deposit.")} ${needed}` : fate;
+}
+
+/** @param {DrawWeight} rule */
+function weightLine({ reputation_from: index, bid_from: from, bid_to: to, weight }) {
+  const conditions = [index && `${t("Reputation index from")} ${index}`, from && `${t("Bids from")} ${money(from)}`, to && `${t("Bids up to")} ${money(to)}`];
+  return [`${t("Weight in the draw")}: ${weight}`, ...conditions].filter(Boolean).join(" · ");
 }
 
 /** @param {SaleHead} sale */
-function promoterLines({ terms: { promoter }, promotion, sale_id: id }) {
+function promoterLines({ terms: { promoter, promoter_weights: weights = [] }, promotion, sale_id: id }) {
   if (!promoter || !promotion) {
     return [];
   }
   const values = { time: exactly(promoter.every_s), odds: promoter.one_in, money: money(promoter.most), budget: money(promoter.budget) };
   return [
     t("Every {time} there is a draw among the bids of up to {money} on silent lots whose bidders agreed. One draw in {odds} doubles one of them, at the promoter's cost and for {budget} in all.", values),
-    promotion.is_funded ? "" : t("The promoter has not left the money for it, so nothing is doubled."),
+    weights.length > 0 ? t("The first matching rule gives a bid its weight. Other bids have the weight 1.") : "",
+    ...weights.map(weightLine),
+    promotion.is_funded ? "" : t("The promoter's budget is not funded, so no bid is doubled."),
     t("The draws follow from a seed that is published when the sale ends. Its SHA-256:"),
     make("code", {}, promotion.seed_hash),
     promotion.seed ? make("span", {}, t("The seed:"), " ", make("code", {}, promotion.seed)) : "",
@@ -82,17 +110,17 @@ export function showTerms(sale) {
     return;
   }
   shownAs = wanted;
-  const tax = Number(terms.tax) > 0 ? TAXES[terms.tax_rule ?? "premium_only"](percentText(terms.tax ?? "0")) : t("There is none.");
+  const fee = terms.fee && !isNothing(terms.fee) ? t("Plus a fixed fee of {money} per lot.", { money: money(terms.fee) }) : "";
   /** @type {[string, (Node | string)[]][]} */
   const parts = [
-    [t("Buyer's premium"), premiumLines(terms)],
-    [t("Tax"), [tax, t("Some lots may differ: each shows its full cost before you bid.")]],
-    [t("End"), endLines(terms)],
+    [t("Buyer's premium"), [...premiumLines(terms), fee]],
+    [t("Tax"), [...taxLines(terms), terms.tax_note ?? "", t("Some lots have their own terms. Each lot shows its total cost before you bid.")]],
+    [t("Closing time"), endLines(terms)],
     [t("Bids"), biddingLines(terms)],
     [terms.deposit ? t("Deposit") : t("Registration"), [terms.deposit ? money(terms.deposit) : "", depositText(terms)]],
-    [t("Payment"), [t("After the sale you get one invoice for all your lots. Time to pay: {time}.", { time: exactly(terms.pay_s ?? 0) })]],
-    [t("The promoter"), promoterLines(sale)],
-    [t("Who runs this sale"), [terms.issuer.name, terms.issuer.address]],
+    [t("Payment"), [t("After the sale you are invoiced for your lots. Payment period: {time}.", { time: exactly(terms.pay_s ?? 0) }), terms.bank ? t("You can pay online or by bank transfer.") : ""]],
+    [t("Promoter"), promoterLines(sale)],
+    [t("Auction house"), [terms.issuer.name, terms.issuer.address, terms.issuer.tax_id ? t("VAT number: {number}", { number: terms.issuer.tax_id }) : ""]],
   ];
   const said = parts.filter(([, lines]) => lines.some(Boolean));
   const line = (/** @type {Node | string} */ words) => make("dd", { class: "written" }, words);

@@ -1,8 +1,8 @@
-/** Lots whose buyers did not pay and that the visitor can have: accepting one, with what it costs, or declining it. */
+/** Offers of unpaid and of passed lots, which the visitor accepts or declines. */
 /** @import { OwnLot, OwnSale } from "./calls.js" */
 import { lotAddress } from "./addresses.js";
 import { BillingFields } from "./billing.js";
-import { costTable } from "./costs.js";
+import { costTable } from "./costtable.js";
 import { refill } from "./elements.js";
 import { attempt } from "./forms.js";
 import { t } from "./language.js";
@@ -15,18 +15,22 @@ at("second-fields").append(billing.element);
 at("second-later").addEventListener("click", () => at("second-dialog").close());
 
 /** @param {OwnSale} own @param {OwnLot} offer */
-async function consider(own, { lot: { now, label, title }, maximum }) {
+async function consider(own, { lot: { now, label, title }, maximum, offered_price: price }) {
   const which = { sale_id: own.sale.sale_id, lot: now.lot };
-  const cost = await grid.call("lot_cost", { ...which, amount: maximum?.amount ?? "" });
+  const cost = await grid.call("lot_cost", { ...which, amount: (price ?? maximum)?.amount ?? "" });
+  // After the sale, only its invoices keep the bidder's address.
+  const number = own.invoices.findLast(({ state }) => state !== "credit_note")?.number;
+  const address = own.billing ?? (number ? (await grid.call("invoice", { sale_id: own.sale.sale_id, number })).billing : undefined);
   const answer = (/** @type {boolean} */ isAccepted) =>
     void attempt(at("second-said"), async () => {
       await grid.call("answer_second_offer", isAccepted ? { ...which, billing: billing.read() } : which);
       at("second-dialog").close();
     });
   at("second-title").textContent = `${t("Lot {label}", { label })}: ${title}`;
+  at("second-why").textContent = now.state === "passed" ? t("This lot did not reach its reserve. The auction house offers it to you, without obligation.") : t("The buyer did not pay. You can buy the lot at your own bid, without obligation.");
   at("second-cost").replaceChildren(costTable(cost));
-  at("second-accept").textContent = t("Buy it for {money}, with obligation to pay", { money: money(cost.total) });
-  own.billing && billing.fill(own.billing);
+  at("second-accept").textContent = t("Buy for {money}, with obligation to pay", { money: money(cost.total) });
+  address && billing.fill(address);
   say(at("second-said"), "info", "");
   at("second-decline").onclick = () => answer(false);
   at("second-form").onsubmit = (submit) => {
@@ -40,12 +44,13 @@ async function consider(own, { lot: { now, label, title }, maximum }) {
 export function showSecondOffers(all, readAgain) {
   const rowOf = (/** @type {OwnSale} */ own, /** @type {OwnLot} */ offer) => {
     const click = () => void attempt(at("problem"), () => consider(own, offer).then(readAgain));
-    const values = { money: offer.maximum ? money(offer.maximum) : "", time: moment(offer.offered_until ?? "", grid.serverNow()) };
+    const price = offer.offered_price ?? offer.maximum;
+    const values = { money: price ? money(price) : "", time: moment(offer.offered_until ?? "", grid.serverNow()) };
     const parts = [
-      make("span", { class: "badge good" }, t("Second offer")),
+      make("span", { class: "badge good" }, offer.lot.now.state === "passed" ? t("After-sale offer") : t("Second-chance offer")),
       make("a", { href: lotAddress(own.sale.sale_id, offer.lot.now.lot), dir: "auto" }, make("strong", {}, offer.lot.title)),
-      make("span", { class: "hint note" }, t("Yours for your bid of {money}, until {time}", values)),
-      make("button", { type: "button", class: "primary", "aria-haspopup": "dialog", "data-person": "click", click }, t("See the offer to you")),
+      make("span", { class: "hint note" }, t("Hammer price {money}, valid until {time}", values)),
+      make("button", { type: "button", class: "primary", "aria-haspopup": "dialog", "data-person": "click", click }, t("View the offer")),
     ];
     return make("li", {}, make("div", { class: "card" }, ...parts));
   };

@@ -1,4 +1,4 @@
-/** The lots that the visitor has bid on, and how they stand. That they lead is said only while the lot is heard from. */
+/** The single auctions that the visitor has bid on. A lead is shown only while the subscription is live. */
 /**
  * @import { Auction, AuctionEvents, OwnBid, Page, Subscription } from "./spacegrid.js"
  * @typedef {[kind: string, text: string]} Badge
@@ -13,7 +13,7 @@ import { moment } from "./times.js";
 const BIDS_MAX = 1_000;
 const UPDATES_PER_S = 5;
 
-/** A line of a list of what is the visitor's. @param {string} href @param {Badge} badge @param {string} title @param {string} detail */
+/** A row of one of the visitor's own lists. @param {string} href @param {Badge} badge @param {string} title @param {string} detail */
 export function row(href, [kind, text], title, detail) {
   const parts = [make("span", { class: `badge ${kind}` }, text), make("strong", { dir: "auto" }, title), make("span", { class: "hint" }, detail)];
   return make("li", {}, make("a", { class: "card", href }, ...parts));
@@ -26,7 +26,7 @@ function standing({ status, outcome, current_price: price }, bid, isCurrent) {
     return ["muted", t("Cancelled")];
   }
   if (status === "ended") {
-    return !outcome?.sold ? ["muted", t("Not sold")] : isHighest ? ["good", t("Won")] : ["muted", t("Sold to somebody else")];
+    return !outcome?.sold ? ["muted", t("Unsold")] : isHighest ? ["good", t("Won")] : ["muted", t("Sold to another bidder")];
   }
   if (!isCurrent) {
     return ["muted", t("Bid placed")];
@@ -83,7 +83,7 @@ export class OwnBids {
 
   /** @param {string} id @param {Lot} lot */
   watch(id, lot) {
-    // What is shown stays true without it, and the next reading tries again.
+    // The list stays correct if this fails, and the next read tries again.
     const readAgain = () => void this.read().catch(() => {});
     return grid.watchAuction(id, {
       updatesPerS: UPDATES_PER_S,

@@ -1,10 +1,10 @@
-/** Has the visitor told of what becomes of a lot or of seats on hold, and remembers which lots they watch. */
+/** Subscribes the visitor to notifications about an auction or a hold, and remembers the watched auctions. */
 import { ownName } from "./identity.js";
 import { grid } from "./page.js";
 import { device, store, stored } from "./storage.js";
 
 const WATCHED_AS = "spacegrid.watched";
-/** Lots that this browser remembers as watched; the oldest go first, and the grid goes on telling of them. */
+/** The most auctions that this browser remembers as watched. Older ones are forgotten here, but still notify. */
 const WATCHED_LOTS_MAX = 200;
 
 /** @typedef {{auction_id: string} | {event_id: string, hold_id: string}} Followed */
@@ -18,12 +18,12 @@ const watched = () => stored(device, WATCHED_AS) ?? [];
 /** Several people may log in at one browser. @param {string} auctionId */
 const entryOf = async (auctionId) => `${await ownName()} ${auctionId}`;
 
-/** Whether the visitor has said in this browser that they want news of a lot. @param {string} auctionId */
+/** Whether the visitor watches an auction, as far as this browser knows. @param {string} auctionId */
 export async function isWatched(auctionId) {
   return watched().includes(await entryOf(auctionId));
 }
 
-/** Begins or ends the news of a lot. @param {string} auctionId @param {boolean} isWanted */
+/** Starts or stops the notifications about an auction. @param {string} auctionId @param {boolean} isWanted */
 export async function watchLot(auctionId, isWanted) {
   await tellGrid({ auction_id: auctionId, ...(isWanted ? {} : { stop: true }) });
   const entry = await entryOf(auctionId);

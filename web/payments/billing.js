@@ -49,9 +49,9 @@ export class HandoverChoice {
     this.element = make(
       "fieldset",
       {},
-      make("legend", {}, t("How you get your lots")),
-      make("label", { class: "choice" }, this.radios.pickup, t("I pick them up")),
-      make("label", { class: "choice" }, this.radios.shipping, t("Send me those that can be sent")),
+      make("legend", {}, t("Collection or shipping")),
+      make("label", { class: "choice" }, this.radios.pickup, t("Collection")),
+      make("label", { class: "choice" }, this.radios.shipping, t("Shipping, where available")),
     );
   }
 

@@ -54,6 +54,9 @@ const REASONS = {
   proceeds_reversed: t("Proceeds reversed"),
   sale_charged: t("Auction payment"),
   sale_earned: t("Platform fees"),
+  payment_recorded: t("Payment or refund recorded"),
+  seller_paid: t("Paid out"),
+  debt_set_off: t("Set off against your debt"),
 };
 /** Movements at whose other end is a sale, not a person, and where more is told of them. @type {Partial<Record<Movement, (saleId: string) => string>>} */
 const SALE_PAGES = {
@@ -66,6 +69,7 @@ const SALE_PAGES = {
   proceeds_reversed: sellingAddress,
   sale_charged: sellingAddress,
   sale_earned: sellingAddress,
+  debt_set_off: sellingAddress,
 };
 /** What the house may not offer, and where it stands. @type {[NonNullable<Login["not_offered"]>[number], HTMLElement[]][]} */
 const PARTS = [
@@ -180,11 +184,12 @@ function draw() {
   if (mine === null) {
     return;
   }
-  const cards = mine.wallets.map(({ balance }) => {
+  const cards = mine.wallets.map(({ balance, owed }) => {
+    const debt = owed ? make("span", { class: "hint" }, t("You owe {money} for cancelled sales. This is set off against your next proceeds.", { money: money(owed) })) : null;
     const isHeld = /[1-9]/.test(balance.held.amount);
     const held = isHeld ? make("span", { class: "hint" }, t("Plus {money} reserved", { money: money(balance.held) })) : null;
     const sum = make("strong", { class: "price" }, money(balance.available));
-    return make("li", { class: "card" }, make("span", { class: "label" }, balance.available.currency), sum, held);
+    return make("li", { class: "card" }, make("span", { class: "label" }, balance.available.currency), sum, held, debt);
   });
   at("balances").replaceChildren(...cards);
   at("balances").setAttribute("aria-busy", "false");
@@ -197,6 +202,15 @@ function draw() {
   at("movements").replaceChildren(...movements.slice(0, SHOWN_MAX).map(row));
   show(at("no-movements"), movements.length === 0);
   at("number").textContent = mine.user;
+}
+
+async function readDebts() {
+  /** @type {Wallets} */
+  const { wallets } = await grid.get("/v1/wallets");
+  for (const wallet of mine?.wallets ?? []) {
+    wallet.owed = wallets.find(({ balance }) => balance.available.currency === wallet.balance.available.currency)?.owed;
+  }
+  draw();
 }
 
 /** @param {Posted} posted @param {number} timeMs */
@@ -217,6 +231,10 @@ function take(posted, timeMs) {
   }
   draw();
   void readOffers();
+  if (posted.movement === "debt_set_off" || posted.movement === "proceeds_reversed") {
+    // The change event does not carry the debt, and the balance is right without it.
+    readDebts().catch(() => {});
+  }
   if (["received", "topped_up", "proceeds"].includes(posted.movement)) {
     const text = t("{money} was added to your wallet", { money: money(posted.change) });
     sayForNow(at("said"), "good", text);

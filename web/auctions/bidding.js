@@ -1,0 +1,56 @@
+/** The rules of bidding that a lot's page and the lists share. */
+/** @import { LotBidTaken, LotNow, Money, NewLot, OwnSale } from "./calls.js" */
+import { t } from "./language.js";
+import { digitsOf, minorOf, show as money, toText } from "./money.js";
+import { grid } from "./page.js";
+import { newKey, SpacegridError } from "./spacegrid.js";
+
+/** A bid of this many times the minimum and the estimate may have a misplaced zero or comma. */
+const FAR_ABOVE_TIMES = 5n;
+/** The states of a deposit in which a paddle may bid. */
+const GOOD_DEPOSITS = ["not_needed", "in_wallet", "on_card", "charged", "applied"];
+
+/** @param {Money} amount */
+export const minor = ({ amount }) => minorOf(amount, digitsOf(amount));
+
+/** @param {OwnSale | null} own */
+export const mayBidIn = (own) => GOOD_DEPOSITS.includes(own?.paddle?.deposit ?? "");
+
+/** The lowest amount that a bidder may enter. @param {{about: NewLot, now: LotNow}} lot @param {boolean} isLeading @param {Money | null | undefined} ownBid @returns {Money} */
+export function leastBid({ about, now }, isLeading, ownBid) {
+  if (about.closing === "silent") {
+    return ownBid ? { ...ownBid, amount: toText(minor(ownBid) + 1n, digitsOf(ownBid.amount)) } : (now.ask ?? about.start);
+  }
+  return (isLeading ? now.price : now.ask) ?? about.start;
+}
+
+/** A warning if a bid looks like a typo; otherwise empty. @param {Money} bid @param {Money} least @param {NewLot} about */
+export function typoWarning(bid, least, about) {
+  const usual = [least, about.estimate_high ?? about.estimate_low ?? about.start].map(minor).reduce((a, b) => (a > b ? a : b));
+  return minor(bid) >= usual * FAR_ABOVE_TIMES ? t("{money} is far above the minimum bid and the estimate. Please check the amount.", { money: money(bid) }) : "";
+}
+
+/** A bid whose outcome is unknown. The same bid is retried with the same idempotency key. @type {{sent: string, key: string} | null} */
+let unanswered = null;
+
+/** @param {string} saleId @param {number} lot @param {Money} bid @param {boolean} isMaximum */
+export async function placeBid(saleId, lot, bid, isMaximum) {
+  const request = { sale_id: saleId, lot, ...(isMaximum ? { maximum: bid } : { amount: bid }) };
+  const sent = JSON.stringify(request);
+  const key = unanswered?.sent === sent ? unanswered.key : newKey();
+  unanswered = { sent, key };
+  const taken = await grid.call("bid_on_lot", request, { key }).catch((error) => {
+    unanswered = error instanceof SpacegridError && error.isRetryable ? unanswered : null;
+    throw error;
+  });
+  unanswered = null;
+  return taken;
+}
+
+/** @param {LotBidTaken} taken @param {Money} bid @param {boolean} isMaximum */
+export function bidResultText(taken, bid, isMaximum) {
+  const values = { money: money(bid) };
+  const leading = isMaximum ? t("Your maximum bid of {money} is in.", values) : t("Your bid of {money} is in.", values);
+  const limited = taken.is_limited ? t("Your bidding limit currently covers only part of it.") : "";
+  return `${taken.is_leading ? leading : t("Your bid of {money} is in, but another bidder is ahead.", values)} ${limited}`.trim();
+}
