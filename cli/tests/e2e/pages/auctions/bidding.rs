@@ -132,8 +132,7 @@ async fn a_line_that_falls_silent_near_the_end_is_not_shown_as_live() {
     page.until(&says("standing", "You lead")).await;
     let node = Pid::from_raw(grid.node_pid(1));
     kill(node, Signal::SIGSTOP).expect("running");
-    page.until(&says("standing", "Nothing has been heard since"))
-        .await;
+    page.until(&says("standing", "No updates since then")).await;
     page.until("document.querySelector('main.old')").await;
     page.picture("auction-phone-silent.png").await;
     bid_of_another(&grid, &id, "110.00").await;

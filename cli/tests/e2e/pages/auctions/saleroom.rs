@@ -12,7 +12,7 @@ use crate::support::{person, text, wait_for};
 
 const SIDE_PIXELS: u32 = 96;
 
-fn euros(amount: &str) -> Value {
+pub(super) fn euros(amount: &str) -> Value {
     json!({"amount": amount, "currency": "EUR"})
 }
 
@@ -143,8 +143,7 @@ async fn find_and_watch(page: &mut Page) {
     page.until("document.getElementById('lot-star').ariaPressed === 'true'")
         .await;
     // 100 and a quarter of it, with a fifth of that.
-    page.until(&says("offer-cost", "You pay in all€130.00"))
-        .await;
+    page.until(&says("offer-cost", "Total to pay€130.00")).await;
     step(page, "3-lot").await;
 }
 
@@ -152,25 +151,27 @@ async fn find_and_watch(page: &mut Page) {
 async fn register(page: &mut Page, name: &str) {
     click(page, "#offer-go").await;
     page.until(&says("enrol-wallet-text", "€0.00")).await;
+    let mail = format!("{}@example.com", name.replace(' ', ".").to_lowercase());
+    fill(page, "enrol-mail", &mail).await;
     fill(page, "enrol-name", name).await;
     fill(page, "enrol-address", "2 Low Road\nYork").await;
     for choice in ["#enrol-shipping", "#enrol-wallet", "#enrol-go"] {
         click(page, choice).await;
     }
-    page.until(&says("enrol-said", "not enough money")).await;
+    page.until(&says("enrol-said", "balance is too low")).await;
     step(page, "4-registering").await;
     click(page, "#enrol-provider").await;
     click(page, "#enrol-go").await;
     page.until("location.pathname.startsWith('/pay/')").await;
     pay_there(page).await;
-    page.until(&says("offer-paddle", "Your card holds the deposit"))
+    page.until(&says("offer-paddle", "is held on your card"))
         .await;
 }
 
 /// Leaves a maximum, whose whole cost stands by the button and in the step that binds.
 async fn bid(page: &mut Page, typed: &str, total: &str) {
     fill(page, "offer-amount", typed).await;
-    let total = format!("You pay in all{total}");
+    let total = format!("Total to pay{total}");
     page.until(&says("offer-cost", &total)).await;
     click(page, "#offer-go").await;
     page.until("document.getElementById('bind-dialog').open")
@@ -197,7 +198,7 @@ async fn outbid_each_other(sale: &Sale<'_>, ann: &mut Page, ben: &mut Page) {
     open(ben, &format!("/catalogue/{}", sale.id)).await;
     ben.until(&says("lots", "1 bid")).await;
     click(ben, "#lots a").await;
-    ben.until(&says("lot-why", "nobody else has bid")).await;
+    ben.until(&says("lot-why", "no competing bid")).await;
     register(ben, "Ben Okri").await;
     bid(ben, "€ 300,00", "€402.00").await;
     ann.until(&says("lot-standing", "You have been outbid"))
@@ -207,8 +208,11 @@ async fn outbid_each_other(sale: &Sale<'_>, ann: &mut Page, ben: &mut Page) {
     open(ben, "/bids").await;
     ben.until(&says("own-sales", "You lead")).await;
     bid(ann, "1,000", "€1,312.00").await;
-    ann.until(&says("offer-paddle", "You use €320.00 of your limit"))
-        .await;
+    ann.until(&says(
+        "offer-paddle",
+        "You have used €320.00 of your bidding limit",
+    ))
+    .await;
     ben.until(&says("own-sales", "Outbid")).await;
     step(ben, "7-bids").await;
 }
@@ -240,7 +244,8 @@ async fn a_lot_is_found_won_and_paid_and_its_seller_sees_the_money() {
     sale.end().await;
     desktop.until(&says("lots", "Withdrawn")).await;
     desktop.until(&says("sale-stand", "Ended")).await;
-    ben.until(&says("own-sales", "Sold to somebody else")).await;
+    ben.until(&says("own-sales", "Sold to another bidder"))
+        .await;
     ben.until(&says("own-sales", "is released")).await;
     ann.until(&says("lot-standing", "You won at €320.00")).await;
     ann.until("document.getElementById('lot-onward').checkVisibility()")
@@ -252,6 +257,8 @@ async fn a_lot_is_found_won_and_paid_and_its_seller_sees_the_money() {
     ann.until("document.getElementById('pay-provider').checkVisibility()")
         .await;
     step(&mut ann, "9-invoice").await;
+    click(&mut ann, "#pay-deposit").await;
+    ann.until(&says("sheet", "Balance due€378.00")).await;
     click(&mut ann, "#pay-provider").await;
     ann.until("location.pathname.startsWith('/pay/')").await;
     pay_there(&mut ann).await;
