@@ -1,6 +1,7 @@
-//! Checks the rules of the code map: the layers of crates, the purity of the core, the places that use openraft, and the
-//! length of files.
+//! Checks the rules of the code map: the layers of crates, the purity of the core, the places that use openraft, import
+//! circles, and the length of files.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -328,4 +329,141 @@ fn tests_that_the_documents_name_exist() {
 fn the_embedded_pages_are_those_that_the_gateway_reads_from_their_folder() {
     let read = gateway::WebFiles::read(&root().join("web")).expect("the pages");
     assert_eq!(gateway::WebFiles::embedded(web::FILES), read);
+}
+
+/// The most files of one crate that may import each other in a circle.
+const CIRCLE_FILES_MAX: usize = 9;
+
+/// Expands `a::{b, c::d}` into `a::b` and `a::c::d`.
+fn single_paths(tree: &str) -> Vec<String> {
+    let Some((start, rest)) = tree.split_once('{') else {
+        return vec![tree.split(" as ").next().unwrap_or(tree).trim().to_owned()];
+    };
+    let mut depth = 0;
+    let parts = rest
+        .trim_end()
+        .strip_suffix('}')
+        .unwrap_or(rest)
+        .split(|letter| {
+            depth += i32::from(letter == '{') - i32::from(letter == '}');
+            letter == ',' && depth == 0
+        });
+    let parts = parts.map(str::trim).filter(|part| !part.is_empty());
+    parts
+        .flat_map(|part| single_paths(&format!("{}{part}", start.trim())))
+        .collect()
+}
+
+/// The modules of a crate, each with the paths of its `use` declarations, and whether those are re-exports. Tests are left out.
+fn imports(folder: &Path) -> BTreeMap<String, Vec<(String, bool)>> {
+    let mut modules = BTreeMap::new();
+    for path in sources(folder) {
+        let name = path
+            .strip_prefix(folder)
+            .expect("inside")
+            .with_extension("");
+        let name = name
+            .to_string_lossy()
+            .trim_end_matches("/mod")
+            .replace('/', "::");
+        let text = fs::read_to_string(&path).expect("a source file");
+        let code = text
+            .split("#[cfg(test)]\nmod tests {")
+            .next()
+            .unwrap_or_default();
+        let mut used = Vec::new();
+        for (at, _) in code.match_indices("use ") {
+            let before = code[..at].rsplit('\n').next().unwrap_or_default().trim();
+            let tree = code[at + 4..].split(';').next().unwrap_or_default();
+            if before.is_empty() || (before.starts_with("pub") && !before.contains(' ')) {
+                used.extend(
+                    single_paths(tree)
+                        .iter()
+                        .map(|path| (absolute(&name, path), !before.is_empty())),
+                );
+            }
+        }
+        if !["lib", "main"].contains(&name.as_str())
+            && !name.contains("test")
+            && !name.contains("fuzzing")
+        {
+            modules.insert(name, used);
+        }
+    }
+    modules
+}
+
+/// A path from the crate's root, given the module in which it is written.
+fn absolute(module: &str, path: &str) -> String {
+    match path.split_once("::") {
+        Some(("crate", rest)) => rest.to_owned(),
+        Some(("self", rest)) => absolute(module, rest),
+        Some(("super", rest)) => absolute(
+            module.rsplit_once("::").map_or("", |(parent, _)| parent),
+            rest,
+        ),
+        _ if module.is_empty() => path.to_owned(),
+        _ => format!("{module}::{path}"),
+    }
+}
+
+/// The module that defines an imported item. Named re-exports are followed.
+fn definer<'a>(
+    modules: &'a BTreeMap<String, Vec<(String, bool)>>,
+    path: &str,
+) -> Option<&'a String> {
+    let (mut path, mut seen) = (path, BTreeSet::new());
+    // Paths into other crates can lead back to their start.
+    while seen.insert(path) {
+        let (parent, item) = path.rsplit_once("::")?;
+        let Some((module, used)) = modules.get_key_value(parent) else {
+            path = parent;
+            continue;
+        };
+        let is_source = |(other, is_public): &&(String, bool)| {
+            *is_public && other != path && other.ends_with(&format!("::{item}"))
+        };
+        match used.iter().find(is_source) {
+            Some((source, _)) => path = source,
+            // The import of a whole module says nothing about the items that are used.
+            None => return Some(module).filter(|_| item != "self" && !modules.contains_key(path)),
+        }
+    }
+    None
+}
+
+#[test]
+fn no_large_group_of_files_imports_each_other() {
+    for folder in crates() {
+        let modules = imports(&root().join(&folder).join("src"));
+        let edges: BTreeMap<&String, Vec<&String>> = (modules.iter())
+            .map(|(module, used)| {
+                let imported = used.iter().filter(|(path, is_public)| {
+                    !is_public || !path.starts_with(&format!("{module}::"))
+                });
+                (
+                    module,
+                    imported
+                        .filter_map(|(path, _)| definer(&modules, path))
+                        .collect(),
+                )
+            })
+            .collect();
+        let reached_from = |module| {
+            let (mut reached, mut next) = (BTreeSet::new(), vec![module]);
+            while let Some(module) = next.pop() {
+                next.extend(edges[module].iter().filter(|other| reached.insert(**other)));
+            }
+            (module, reached)
+        };
+        let reach: BTreeMap<&String, BTreeSet<&String>> =
+            modules.keys().map(reached_from).collect();
+        for (module, reached) in &reach {
+            let circle: Vec<_> = reached
+                .iter()
+                .filter(|other| reach[*other].contains(module))
+                .collect();
+            assert!(circle.len() <= CIRCLE_FILES_MAX, "{folder}: {circle:?}");
+        }
+    }
 }

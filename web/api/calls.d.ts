@@ -4935,6 +4935,8 @@ export type Statement = {
 export type StatementLine = {
   /** The number that the catalogue prints. */
   label: string;
+  /** Present if the commission includes its tax under the margin scheme. The statement must then not show that tax. */
+  margin_goods?: MarginGoods;
   /** The amounts. Those of a reversed settlement are deducted. */
   settlement: Settlement;
   /** The lot's title. */

@@ -17,7 +17,7 @@ import { t } from "./language.js";
 import { less, show as money } from "./money.js";
 
 /** The wording of article 226 (14) of the EU VAT directive. @type {Record<MarginGoods, string>} */
-const MARGIN_SCHEMES = {
+export const MARGIN_SCHEMES = {
   second_hand: t("Margin scheme – Second-hand goods"),
   works_of_art: t("Margin scheme – Works of art"),
   antiques: t("Margin scheme – Collector's items and antiques"),

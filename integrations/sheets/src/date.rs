@@ -36,7 +36,7 @@ pub fn read(text: &str, zone: Option<&TimeZone>) -> Result<Timestamp, String> {
     })
 }
 
-/// The day that a text means, whatever time of day stands behind it.
+/// The day that a text means, ignoring any time of day after it.
 pub fn day(text: &str) -> Result<Date, String> {
     match text.parse::<Date>() {
         Ok(day) => Ok(day),

@@ -1,4 +1,4 @@
-//! What shows that the sequences are worth running: the cases that they must reach, and the mistakes that they must find.
+//! The cases that the sequences must reach, and the planted mistakes that they must find.
 
 macro_rules! listed {
     ($(#[$doc:meta])* $Name:ident { $($Variant:ident,)* }) => {
@@ -13,7 +13,7 @@ macro_rules! listed {
 }
 
 listed! {
-    /// What is counted.
+    /// The situations that are counted.
     Case {
         Act,
         Refusal,
@@ -30,6 +30,7 @@ listed! {
         SpentBidCut,
         LedLotWithdrawn,
         SoldLotWithdrawn,
+        InvoicedEarly,
         ReleasedAfterItsEnd,
         HeldBackForAWeek,
         Added,
@@ -45,7 +46,7 @@ listed! {
 }
 
 listed! {
-    /// What the model gets wrong on request.
+    /// The mistakes that the model makes on request.
     Mistake {
         TiesGoToTheLater,
         LeadersIgnoreTheirLimit,

@@ -1,4 +1,4 @@
-//! Draws small sales and what happens in them. It looks at the model, so that amounts and times fall on and beside the edges.
+//! Generates small sales and their commands. It looks at the model, so that amounts and times fall on and beside the edges.
 
 use processing_unit::Currency;
 use processing_unit::auctions::saleroom::{LotAct, LotState};

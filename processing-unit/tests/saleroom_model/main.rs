@@ -23,7 +23,7 @@ use story::{Act, ModelReply, Step, Terms};
 const SEQUENCES_USUAL: u64 = 2_000;
 const ACTS_MIN: usize = 6;
 const ACTS_MAX: usize = 36;
-/// What takes longer than the sequence itself is done for one in so many: invariants after every act and not only the last,
+/// The slow checks run for one sequence in so many: invariants after every act and not only the last,
 /// and the run with other maximums.
 const THOROUGH_ONE_IN: u64 = 8;
 
@@ -63,7 +63,7 @@ fn check_reply(came: &Effects, verdict: &Verdict) -> Result<(), String> {
     }
 }
 
-/// By lot, since the docs give no order to what happens in one moment.
+/// By lot, since the docs give no order to simultaneous steps.
 fn steps_of(came: &Effects, last_step: &mut Option<u64>) -> Result<Vec<Step>, String> {
     let mut steps = Vec::new();
     for change in &came.changes {
@@ -108,7 +108,7 @@ fn check_catalogue(real: &Real<'_>, model: &Sale<'_>) -> Result<(), String> {
     same("the catalogue", &lots, &expected)
 }
 
-/// Runs a sequence again with its unspent maximums raised: nobody may be able to tell. Says whether there were any.
+/// Runs a sequence again with its unspent maximums raised: no other bidder may see a difference. Returns whether there were any.
 fn check_secrecy(
     model: &Sale<'_>,
     acts: &[Act],
@@ -131,7 +131,7 @@ fn check_secrecy(
     let mut second = Real::new(model.terms);
     for (place, (act, before)) in others.iter().zip(first_came).enumerate() {
         let mut came = second.does(*act);
-        // Its owner is told whether their limit has room for it.
+        // Its owner learns whether their limit has room for it.
         if let (Some(Ok(Done::Bid(own))), Some(Ok(Done::Bid(was)))) =
             (&mut came.reply, &before.reply)
             && raised.contains(&place)
@@ -186,7 +186,7 @@ fn play(
     Ok(cases)
 }
 
-/// What is wrong, with all that led to it.
+/// A difference, with the sequence that led to it.
 fn run(seed: u64, cases: &mut Cases, mistake: Option<Mistake>) -> Result<(), String> {
     let mut dice = Dice::new(seed);
     let terms: Terms = dice.terms();

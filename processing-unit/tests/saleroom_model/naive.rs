@@ -1,17 +1,13 @@
 //! The rules of `docs/guides/saleroom.md`, the slow way: a list of bids a lot, and everything else counted from those lists each time.
 
+mod timing;
+
 use grid_core::Timestamp;
 use processing_unit::Moment;
-use processing_unit::auctions::saleroom::{
-    LotAct, LotEvent, LotNow, LotState, PriceReason, Rejection,
-};
+use processing_unit::auctions::saleroom::{LotEvent, LotNow, LotState, PriceReason, Rejection};
 
 use crate::cases::{Case, Cases, Mistake};
-use crate::story::{Act, BEGIN_MS, HOUR_MS, ModelReply, Offer, Step, Terms, WEEK_MS};
-
-const LATE_MS: u64 = 500;
-const GOES_ON_MS: u64 = 30_000;
-const LATE_ENDS_MAX: u32 = 10;
+use crate::story::{Act, BEGIN_MS, HOUR_MS, ModelReply, Offer, Step, Terms};
 
 /// Every refusal that applies: the docs give them no order.
 pub(crate) type Verdict = Result<ModelReply, Vec<Rejection>>;
@@ -19,12 +15,13 @@ pub(crate) type Verdict = Result<ModelReply, Vec<Rejection>>;
 #[derive(Clone, Copy, Debug)]
 struct Bid {
     paddle: u32,
-    /// What it binds to whatever others do; 0 of a maximum.
+    /// The price that it offers without competition; 0 for a maximum.
     amount: i64,
     /// The leader's maximum; of the others, how far they went.
     most: i64,
     /// The place in the sequence of the act that said `most`.
     said_at: usize,
+    is_revived: bool,
 }
 
 #[derive(Debug)]
@@ -37,6 +34,7 @@ pub(crate) struct Lot {
     /// The earliest first.
     bids: Vec<Bid>,
     lead: Option<Lead>,
+    is_invoiced: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -97,8 +95,10 @@ pub(crate) struct Sale<'a> {
     pub(crate) lots: Vec<Lot>,
     /// The latest that was planned.
     last_end: u64,
+    /// The times at which sold lots are invoiced, if only held lots are left then.
+    invoice_times: Vec<u64>,
     limits: Vec<Option<i64>>,
-    /// What watchers were told since somebody took these.
+    /// The steps that watchers have received since the last check.
     pub(crate) steps: Vec<Step>,
     /// The places of the maximums that were taken, and that no price and no other bid has reached.
     pub(crate) unspent: Vec<usize>,
@@ -113,6 +113,7 @@ impl<'a> Sale<'a> {
             now: BEGIN_MS,
             lots: Vec::new(),
             last_end: terms.first_end,
+            invoice_times: Vec::new(),
             limits: vec![terms.limit; terms.paddles as usize],
             steps: Vec::new(),
             unspent: Vec::new(),
@@ -139,6 +140,7 @@ impl<'a> Sale<'a> {
             taken: 0,
             bids: Vec::new(),
             lead: None,
+            is_invoiced: false,
         });
     }
 
@@ -175,7 +177,7 @@ impl<'a> Sale<'a> {
         }
     }
 
-    /// What a paddle uses of its limit, leaving one lot out.
+    /// The used part of a paddle's limit, leaving one lot out.
     pub(crate) fn used(&self, paddle: u32, but: Option<usize>) -> i64 {
         let mut sum = 0;
         for (at, lot) in self.lots.iter().enumerate() {
@@ -295,6 +297,7 @@ impl<'a> Sale<'a> {
                     amount: if is_maximum { 0 } else { minor },
                     most: minor,
                     said_at: place,
+                    is_revived: false,
                 };
                 self.bid(lot as usize - 1, bid)
             }
@@ -412,6 +415,7 @@ impl<'a> Sale<'a> {
             false => Case::MaximumRaised,
         });
         let own = self.lots[at].bid_of_mut(new.paddle);
+        own.is_revived &= new.most <= own.most;
         (own.most, own.said_at) = (new.most, new.said_at);
         let (_, reach) = self.leading(at).expect("it still leads");
         let lot = &mut self.lots[at];
@@ -463,7 +467,8 @@ impl<'a> Sale<'a> {
         if lot.bid_of(paddle).is_none() {
             refusals.push(Rejection::NotFound(String::new()));
         }
-        if !by_staff && !lot.offer.is_silent && self.now + HOUR_MS > lot.ends_at {
+        let is_free = by_staff || lot.bid_of(paddle).is_some_and(|bid| bid.is_revived);
+        if !is_free && !lot.offer.is_silent && self.now + HOUR_MS > lot.ends_at {
             refusals.push(Rejection::BidBinds {});
         }
         if !refusals.is_empty() {
@@ -501,114 +506,10 @@ impl<'a> Sale<'a> {
         bids.retain(|bid| bid.most >= bid.amount.max(lot.offer.start));
         lot.bids = bids;
         let best = lot.best_without(None);
-        if best.is_some() {
+        if let Some(best) = best {
+            lot.bid_of_mut(best.paddle).is_revived = true;
             self.cases.note(Case::NextBidLeads);
         }
         self.lots[at].lead = best.map(|best| self.priced(at, best, best.most));
-    }
-
-    fn withdraw_lot(&mut self, at: usize) {
-        let lot = &mut self.lots[at];
-        if lot.lead.is_some() {
-            self.cases.note(match lot.state {
-                LotState::Sold => Case::SoldLotWithdrawn,
-                _ => Case::LedLotWithdrawn,
-            });
-        }
-        (lot.state, lot.ends_at) = (LotState::Withdrawn, lot.ends_at.min(self.now));
-        self.emit_step(at, LotEvent::Withdrawn, None);
-    }
-
-    fn end_of_an_added_lot(&self) -> u64 {
-        let Terms {
-            pace_s,
-            extension_s,
-            ..
-        } = *self.terms;
-        let soonest = self.now + u64::from(pace_s.max(extension_s).max(1)) * 1_000;
-        soonest.max(self.last_end + u64::from(pace_s) * 1_000)
-    }
-
-    fn run(&mut self, at: usize, act: LotAct, ends_at: Option<u64>) -> Verdict {
-        let Lot { state, .. } = self.lots[at];
-        let is_allowed = match act {
-            LotAct::Withdraw => {
-                self.lots[at].is_unfinished() || state == LotState::Sold && !self.has_ended()
-            }
-            LotAct::HoldBack => state == LotState::Open,
-            LotAct::Release => state == LotState::HeldBack,
-        };
-        let rejection = match state {
-            LotState::Open => Rejection::Invalid(String::new()),
-            _ => Rejection::LotNotOpen {},
-        };
-        self.refuse_unless(is_allowed, rejection)?;
-        match act {
-            LotAct::Withdraw => self.withdraw_lot(at),
-            LotAct::HoldBack => {
-                self.lots[at].state = LotState::HeldBack;
-                self.emit_step(at, LotEvent::HeldBack, None);
-            }
-            LotAct::Release => {
-                let is_over = self.lots[at].ends_at <= self.now;
-                let new_end = ends_at.or_else(|| is_over.then(|| self.end_of_an_added_lot()));
-                let lot = &mut self.lots[at];
-                lot.ends_at = new_end.unwrap_or(lot.ends_at);
-                self.last_end = self.last_end.max(lot.ends_at);
-                if is_over {
-                    self.cases.note(Case::ReleasedAfterItsEnd);
-                }
-                lot.state = LotState::Open;
-                self.emit_step(at, LotEvent::Released, None);
-            }
-        }
-        Ok(ModelReply::Lot(self.lot_status(at)))
-    }
-
-    fn add(&mut self, offer: Offer) -> Verdict {
-        self.refuse_unless(!self.has_ended(), Rejection::SaleNotOpen {})?;
-        let beside = offer.after.map(|lot| self.lots[lot as usize - 1].ends_at);
-        let wanted = offer.ends_at.or(beside.filter(|end| *end > self.now));
-        self.list(offer, wanted.unwrap_or_else(|| self.end_of_an_added_lot()));
-        self.emit_step(self.lots.len() - 1, LotEvent::Added, None);
-        self.cases.note(Case::Added);
-        Ok(ModelReply::Added(self.lots.len() as u32))
-    }
-
-    fn wait_until(&mut self, now: u64) {
-        let before = std::mem::replace(&mut self.now, now);
-        let late_ms = LATE_MS - u64::from(self.errs(Mistake::LateComesSooner));
-        for at in 0..self.lots.len() {
-            let lot = &mut self.lots[at];
-            let is_late = now > lot.look_after(before) + late_ms;
-            if lot.state == LotState::HeldBack && lot.ends_at + WEEK_MS <= now {
-                self.cases.note(Case::HeldBackForAWeek);
-                self.withdraw_lot(at);
-            } else if lot.state != LotState::Open {
-                continue;
-            } else if is_late && lot.late_ends < LATE_ENDS_MAX {
-                if now <= lot.ends_at + late_ms {
-                    self.cases.note(Case::LateForALookAlone);
-                }
-                (lot.ends_at, lot.late_ends) = (now + GOES_ON_MS, lot.late_ends + 1);
-                self.cases.note(Case::EndedLate);
-                self.emit_step(at, LotEvent::EndedLate, None);
-            } else if now >= lot.ends_at {
-                if is_late {
-                    self.cases.note(Case::LateTooOften);
-                }
-                let is_sold = lot.price() >= Some(lot.offer.reserve.unwrap_or(0));
-                match (is_sold, lot.lead) {
-                    (true, _) => self.cases.note(Case::Sold),
-                    (false, Some(_)) => self.cases.note(Case::PassedBelowReserve),
-                    (false, None) => {}
-                }
-                lot.state = match is_sold {
-                    true => LotState::Sold,
-                    false => LotState::Passed,
-                };
-                self.emit_step(at, LotEvent::Ended, None);
-            }
-        }
     }
 }

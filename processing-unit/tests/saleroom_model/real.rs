@@ -166,7 +166,7 @@ impl<'a> Real<'a> {
             Reply::Domain(Named(Err(domains::Rejection::Saleroom(rejection)))) => Err(rejection),
             other => panic!("{other:?}"),
         };
-        // What a cancelled sale does to its lots is due at once.
+        // A cancelled sale withdraws its lots at once.
         self.unit.fire_due(context, usize::MAX);
         if let Ok(Done::Lots(set)) = &reply {
             self.lots += set.added;
@@ -260,7 +260,7 @@ impl<'a> Real<'a> {
         }))
     }
 
-    /// What the staff can see of the bidding.
+    /// The staff's views of the bidding.
     pub(crate) fn all_answers(&self) -> Vec<Answer> {
         let sale_id = SALE;
         let account = QueryKind::Account(SaleAccountQuery {

@@ -1,4 +1,4 @@
-//! What a sequence consists of, in minor units and milliseconds: the model and the unit are both given this.
+//! The parts of a sequence, in minor units and milliseconds. The model and the unit get the same input.
 
 use processing_unit::auctions::saleroom::{LotAct, LotEvent, LotNow};
 use processing_unit::{Currency, Money};

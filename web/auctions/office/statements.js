@@ -3,6 +3,7 @@
 import { sellingAddress } from "./addresses.js";
 import { isNothing, percentText } from "./costs.js";
 import { bankPairs, documentTable, negated, pair, partyPart, total } from "./documents.js";
+import { MARGIN_SCHEMES } from "./invoicetaxes.js";
 import { t } from "./language.js";
 import { less, show as money } from "./money.js";
 import { ask, withRole } from "./ownpage.js";
@@ -34,12 +35,22 @@ const PARTS = [
 /** @param {StatementLine[]} lines @param {(settlement: Settlement) => Money} part */
 const sumOf = (lines, part) => total(lines.map(({ settlement }) => signed(settlement, part(settlement))));
 
+/** The margin scheme forbids showing a tax that the commission includes. @param {StatementLine} line @returns {StatementLine} */
+function withoutHiddenTax(line) {
+  const { commission, commission_tax: tax } = line.settlement;
+  return line.margin_goods ? { ...line, settlement: { ...line.settlement, commission: total([commission, tax]), commission_tax: less(tax, tax) } } : line;
+}
+
 /** The commission by tax rate, as article 226 of the EU VAT directive requires. @param {StatementLine[]} lines @param {SaleTerms} terms */
 function commissionTable(lines, terms) {
-  const rateOf = (/** @type {StatementLine} */ { settlement }) => settlement.commission_rate?.percent ?? terms.tax ?? "0";
+  const rateOf = (/** @type {StatementLine} */ { settlement, margin_goods: goods }) => goods ?? settlement.commission_rate?.percent ?? terms.tax ?? "0";
   const rows = [...new Set(lines.map(rateOf))].map((rate) => {
     const ofRate = lines.filter((line) => rateOf(line) === rate);
     const [net, tax] = [sumOf(ofRate, ({ commission }) => commission), sumOf(ofRate, ({ commission_tax: part }) => part)];
+    const { margin_goods: goods } = ofRate[0];
+    if (goods) {
+      return { name: [`${t("Seller's commission")} · ${MARGIN_SCHEMES[goods]}`], cells: ["–", "–", "–", money(net)] };
+    }
     return { name: [t("Seller's commission")], cells: [money(net), percentText(rate), money(tax), money(total([net, tax]))] };
   });
   return documentTable([t("Invoice for our services"), t("Net amount"), t("Tax rate"), t("Tax"), t("Gross amount")], rows);
@@ -47,14 +58,15 @@ function commissionTable(lines, terms) {
 
 /** @param {StatementPage} page @param {SaleTerms} terms */
 function sheetOf({ statement, sale_title: title, sale_end: saleEnd, issuer, code, user, details }, terms) {
-  const { lines, proceeds, in_wallet: inWallet, brought_forward: forward, balance } = statement;
+  const { proceeds, in_wallet: inWallet, brought_forward: forward, balance } = statement;
+  const lines = statement.lines.map(withoutHiddenTax);
   const parts = PARTS.filter(([, part]) => lines.some(({ settlement }) => !isNothing(part(settlement))));
   const rows = lines.toSorted((one, other) => one.settlement.lot - other.settlement.lot).map(({ label, title: lotTitle, settlement }) => ({
     name: [`${t("Lot {label}", { label })} · `, make("bdi", {}, lotTitle), settlement.is_reversed ? make("p", { class: "hint" }, t("Reversal of an earlier statement's line.")) : null],
     cells: [...parts.map(([, part]) => part(settlement)), settlement.proceeds].map((amount) => money(signed(settlement, amount))),
   }));
   const isDebt = balance.amount.startsWith("-");
-  const isZeroRated = lines.some(({ settlement }) => isNothing(settlement.commission_tax) && !isNothing(settlement.commission));
+  const isZeroRated = lines.some(({ settlement, margin_goods: goods }) => !goods && isNothing(settlement.commission_tax) && !isNothing(settlement.commission));
   const notes = [t("The commission and its tax are deducted from the proceeds, so you do not pay them separately."), isDebt && t("The amount that you owe is set off against your next proceeds."), isZeroRated && terms.tax_note];
   const seller = { name: details.name ?? (user ? "" : code), address: details.address ?? "", tax_id: details.tax_id };
   return make(

@@ -116,11 +116,8 @@ fn add_results(account: &SaleAccount, variables: &mut Value) {
 }
 
 fn add_statement(statement: &Statement, variables: &mut Value) {
-    let line = |StatementLine {
-                    label,
-                    title,
-                    settlement,
-                }: &StatementLine| {
+    let line = |line: &StatementLine| {
+        let (label, title, settlement) = (&line.label, &line.title, &line.settlement);
         let commission = settlement.commission.minor + settlement.commission_tax.minor;
         json!({
             "label": label, "title": title, "is_reversed": settlement.is_reversed,

@@ -61,7 +61,7 @@ pub const FIELDS: &[Field] = &[
 pub const REPEATED: &[&str] = &[PICTURES];
 const PICTURES: &str = "image";
 const AMOUNTS: [&str; 4] = ["starting_price", "reserve", "estimate_low", "estimate_high"];
-/// The cells that stand for no value.
+/// The cells that mean "no value".
 const NOTHING: [&str; 10] = [
     "-",
     "–",
@@ -438,7 +438,7 @@ impl<'a> Reader<'a> {
         let (mut low, mut high) = (other("estimate_low"), other("estimate_high"));
         if let Some(range) = entry.amount("estimate") {
             let (least, most) = range.split_once(['-', '–']).unwrap_or((range, range));
-            // As in the other columns, 0 stands for none.
+            // As in the other columns, 0 means none.
             low = minor("estimate", Some(least)).filter(|minor| *minor > 0);
             high = minor("estimate", Some(most)).filter(|minor| *minor > 0);
         }

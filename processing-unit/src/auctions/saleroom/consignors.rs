@@ -13,6 +13,7 @@ use uuid::Uuid;
 
 use super::accounts::{Consignor, StoredStatement};
 use super::checks::{self, CODE_BYTES_MAX, amount, require};
+use super::cost::LotRates;
 use super::invoices::end_of_year;
 use super::messages::{
     Change, ConsignorDetails, ConsignorNumbers, CorrectionKind, LOTS_AT_A_TIME_MAX, LOTS_MAX,
@@ -275,6 +276,7 @@ impl Sale {
                 label,
                 title,
                 settlement,
+                margin_goods: LotRates::of(&self.terms, about).hidden_commission_tax(),
             }
         };
         let statement = Statement {

@@ -87,6 +87,12 @@ impl LotRates {
             margin_goods: own.margin_goods.or(common.margin_goods).unwrap_or_default(),
         }
     }
+
+    /// The kind of goods, if the margin scheme forbids showing the tax that the commission contains.
+    pub(super) fn hidden_commission_tax(&self) -> Option<MarginGoods> {
+        let is_hidden = self.rule == TaxRule::Margin && self.commission.is_included;
+        is_hidden.then_some(self.margin_goods)
+    }
 }
 
 /// Adds an amount to the running total and the tax of its rate, and returns its share of the tax.

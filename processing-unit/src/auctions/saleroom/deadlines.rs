@@ -81,6 +81,7 @@ impl Sale {
                 let payments = kept.prepayments.log.iter_mut();
                 payments.for_each(|payment| payment.reference = None);
             }),
+            Turn::ForgetBidder(paddle) => self.forget_bidder(paddle),
             Turn::ForgetConsignors => self.forget_consignors(context.now()),
             _ if check_room(context).is_err() => {
                 self.turns.insert((context.now() + AGAIN_MS, turn));

@@ -21,6 +21,8 @@ use crate::ids::Actor;
 use crate::messages::Context;
 use crate::moment::Moment;
 
+/// How long after the sale the staff can contact the best bidder of a passed lot, in ms.
+const AFTER_SALE_MS: u64 = 30 * 86_400_000;
 /// The number of reminders before an invoice lapses: one at half its payment period, and one when it is due.
 const REMINDERS: u32 = 2;
 /// The interval for rechecking an invoice whose payment is pending at a bank, in ms.
@@ -52,8 +54,12 @@ impl Sale {
             self.turns.insert((context.now(), Turn::Reckon(paddle + 1)));
         }
         let to = self.recipient(paddle);
-        self.replace_billing(paddle, None);
-        self.replace_contact(paddle, Contact::default());
+        if self.has_consignment_rules && self.leads_a_passed_lot(paddle) {
+            let until = context.now() + AFTER_SALE_MS;
+            self.turns.insert((until, Turn::ForgetBidder(paddle)));
+        } else {
+            self.forget_bidder(paddle);
+        }
         self.bidder_mut(paddle).is_reckoned = true;
         let (won, bidder) = (self.uninvoiced_lots(paddle), self.bidder(paddle));
         if !won.is_empty() {
@@ -63,6 +69,16 @@ impl Sale {
             self.notify(context, bidder.user, mail);
         }
         self.end_deposit(context, paddle);
+    }
+
+    fn leads_a_passed_lot(&self, paddle: u32) -> bool {
+        let mut lots = self.bidder(paddle).bid_on.iter().map(|it| self.lot(*it));
+        lots.any(|lot| lot.state == LotState::Passed && lot.leader() == Some(paddle))
+    }
+
+    pub(super) fn forget_bidder(&mut self, paddle: u32) {
+        self.replace_billing(paddle, None);
+        self.replace_contact(paddle, Contact::default());
     }
 
     pub(super) fn recipient(&self, paddle: u32) -> InvoiceRecipient {

@@ -131,6 +131,8 @@ pub(super) enum Turn {
     InvoiceEarly(u32),
     /// Deletes the consignors' details at the end of their retention period.
     ForgetConsignors,
+    /// Deletes the details of a passed lot's best bidder, once the time for an offer is over.
+    ForgetBidder(u32),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

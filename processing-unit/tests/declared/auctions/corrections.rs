@@ -229,6 +229,11 @@ fn a_passed_lot_is_offered_to_its_best_bidder_at_the_sellers_price() {
         "it is open"
     );
     room.end();
+    let names = |room: &mut Room| {
+        let paddles = room.query(HOST, "Paddles", json!({}));
+        [0, 1].map(|place| paddles["paddles"][place]["billing"].is_object())
+    };
+    assert_eq!(names(&mut room), [true, false]);
     room.does(HOST, "Offer", json!({"lot": 1, "price": money(90_000)}));
     assert_eq!(room.mails(1).last(), Some(&MailKind::PassedLotOffer));
     room.does(1, "AnswerOffer", json!({"lot": 1}));
@@ -245,6 +250,8 @@ fn a_passed_lot_is_offered_to_its_best_bidder_at_the_sellers_price() {
         (room.has(1), room.lot_now(1)["state"].clone()),
         (20_000, json!("sold"))
     );
+    wait(&mut room.grid, 30 * DAY_MS);
+    assert_eq!(names(&mut room), [false, false]);
     room.check_settled();
 }
 

@@ -26,7 +26,7 @@ fn actor(number: u128) -> Actor {
     Actor::new(user(number), is_manager)
 }
 
-/// What a value says, without the variants around it.
+/// A value without its enclosing enum variants.
 pub(super) fn inner(value: &impl serde::Serialize) -> Value {
     let mut value = json!(value);
     while let Some((name, inner)) = value.as_object().and_then(|fields| fields.iter().next())
@@ -43,7 +43,7 @@ pub(crate) fn billing(name: &str) -> Value {
 
 pub(crate) struct Room {
     pub(crate) grid: TestGrid,
-    /// What the provider has of the house's, by its own count.
+    /// The auction house's balance at the provider, by the provider's count.
     pub(super) cash: i64,
     /// The sums of the payments that it has opened, and whether they are paid.
     pages: std::collections::BTreeMap<Uuid, (i64, bool)>,
@@ -85,7 +85,7 @@ impl Room {
         room
     }
 
-    /// The reply, or the code of the refusal. No letter is brought.
+    /// The reply, or the code of the refusal. No message is delivered.
     pub(crate) fn tries(
         &mut self,
         who: u128,
@@ -161,7 +161,7 @@ impl Room {
         self.grid.layout.partition_of(SALE)
     }
 
-    /// Lets what is due happen, and brings letters until none is left.
+    /// Runs the due timers, and delivers messages until none is left.
     pub(super) fn post(&mut self) {
         self.grid.apply(self.partition(), None, vec![]);
         let pairs = (0..9).map(|pair| (PartitionId(pair / 3), PartitionId(pair % 3)));
@@ -183,7 +183,7 @@ impl Room {
         tasks.collect()
     }
 
-    /// Answers a task as a provider would that wishes this, and has its own books.
+    /// Answers a task as a provider with its own books would.
     pub(super) fn provide(
         &mut self,
         (number, task): &(u64, payment::Task),

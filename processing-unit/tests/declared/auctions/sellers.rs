@@ -261,3 +261,20 @@ fn a_commission_that_takes_the_whole_hammer_price_still_contains_its_tax() {
     let parts = ["commission", "commission_tax", "proceeds"].map(|part| &settlement[part]);
     assert_eq!(json!(parts), json!([8_403, 1_597, 0].map(money)));
 }
+
+#[test]
+fn a_statement_marks_the_commission_whose_tax_the_margin_scheme_hides() {
+    let taxes = json!({"commission": {"percent": "20", "is_included": true}});
+    let terms = json!({"deposit": null, "premium": [], "tax_rule": "margin", "taxes": taxes});
+    let lots = ["margin", "standard"].map(|rule| json!({"consignor": "C1", "tax_rule": rule}));
+    let mut room = Room::new(&terms, &lots);
+    room.with_wallet(1, 30_000);
+    room.bid(1, 1, 10_000);
+    room.bid(1, 2, 10_000);
+    room.end();
+    pay(&mut room, 1);
+    room.does(HOST, "IssueStatements", json!({"codes": ["C1"]}));
+    let lines = &room.query(HOST, "Statement", json!({"number": 1}))["statement"]["lines"];
+    let goods = [0, 1].map(|line| &lines[line]["margin_goods"]);
+    assert_eq!(json!(goods), json!(["second_hand", null]));
+}

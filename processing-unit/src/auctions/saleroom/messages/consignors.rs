@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::payments::{PaymentMethod, RecordedPayment};
+use super::tax::MarginGoods;
 use super::terms::{BankAccount, Party, PremiumTier};
 use super::views::Settlement;
 use crate::common::named::is_default;
@@ -230,6 +231,9 @@ pub struct StatementLine {
     pub title: String,
     /// The amounts. Those of a reversed settlement are deducted.
     pub settlement: Settlement,
+    /// Present if the commission includes its tax under the margin scheme. The statement must then not show that tax.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub margin_goods: Option<MarginGoods>,
 }
 
 /// A statement with all details needed to print it.
