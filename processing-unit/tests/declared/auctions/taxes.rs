@@ -143,7 +143,7 @@ fn published_terms_give_the_published_totals() {
             json!({"commission_minimum": money(50_000), "tax": "20"}),
             &plain,
             10_000,
-            [10_000, 0, 0],
+            [10_000, 0, 1_667],
         ),
     ];
     for (name, terms, lot, hammer, expected) in rows {
