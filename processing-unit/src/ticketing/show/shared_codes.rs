@@ -103,4 +103,3 @@ pub struct TransferCodeSeats {
     /// How many unused seats to give to the other date, at most.
     pub give: u32,
 }
-

@@ -9,7 +9,7 @@ use super::messages::{
     Answer, Artist, ArtistsQuery, Change, Command, Displaced, Done, EditHall, KeepArtist,
     LINES_MAX, Query, QueryKind, Rejection, Right, Schedule,
 };
-use super::{answers, checks, invoices, code_commands};
+use super::{answers, checks, code_commands, invoices};
 use crate::common::slots::SlotsView;
 use crate::common::timed::{Due, Key, Timed};
 use crate::domain::Domain;
