@@ -33,8 +33,6 @@ impl Entry {
             Some(SaleChange::Invoice(invoice)) => invoice.lines.iter().any(|line| line.lot == lot),
             Some(SaleChange::Settled(settled)) => settled.lot == lot,
             Some(SaleChange::Corrected(correction)) => correction.lot().is_none_or(|of| of == lot),
-            Some(SaleChange::Clerk(acted)) => acted.lot == Some(lot),
-            Some(SaleChange::LiveBid(bid)) => bid.lot == lot,
             Some(SaleChange::Own(_) | SaleChange::Statement(_) | SaleChange::Payout(_)) | None => {
                 false
             }

@@ -32,7 +32,6 @@ pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
         saleroom::calls(),
         auctions::office::calls(),
         auctions::import::calls(),
-        auctions::live::calls(),
         shows::calls(),
         ticketing::plans::calls(),
         management::calls(),

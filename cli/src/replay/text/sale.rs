@@ -109,8 +109,6 @@ impl SaleText {
             Change::Settled(_)
             | Change::Statement(_)
             | Change::Payout(_)
-            | Change::Clerk(_)
-            | Change::LiveBid(_)
             | Change::Changed(_)
             | Change::Own(_) => return None,
         };
@@ -163,11 +161,9 @@ impl SaleText {
             "is listed as {}: {}, from {}",
             about.label, about.title, about.start
         );
-        what.push_str(match about.closing {
-            Closing::Timed => "",
-            Closing::Silent => ", silent",
-            Closing::Live => ", live",
-        });
+        if about.closing == Closing::Silent {
+            what.push_str(", silent");
+        }
         if let Some(seller) = about.seller.filter(|_| self.is_private) {
             let _ = write!(what, "  (seller {seller})");
         }
@@ -253,16 +249,8 @@ impl SaleText {
             (LotEvent::Withdrawn, _) => "is withdrawn by the house".to_owned(),
             (LotEvent::Unpaid, _) => "was not paid for".to_owned(),
             (LotEvent::SecondOffer, _) => format!("takes the second offer, for {price}"),
-            (LotEvent::Called, _) => "is opened by the clerk".to_owned(),
-            (LotEvent::Skipped, _) => "is skipped".to_owned(),
-            (LotEvent::AskChanged, _) => format!("the clerk asks for {}", now.ask?),
-            (LotEvent::FairWarning, _) => "fair warning".to_owned(),
-            (LotEvent::Paused, _) => "is paused".to_owned(),
-            (LotEvent::Resumed, _) => "is resumed".to_owned(),
-            (LotEvent::Undone, _) => format!("the clerk's undo: {}", leading_bid(now)),
-            (LotEvent::Reopened, _) => format!("is reopened: {}", leading_bid(now)),
         };
-        if now.state == LotState::Open && now.live.is_none() && before != Some(now.ends_at.0) {
+        if now.state == LotState::Open && before != Some(now.ends_at.0) {
             let _ = write!(what, "; it ends at {}", time_format::full(now.ends_at.0));
         }
         Some(what)

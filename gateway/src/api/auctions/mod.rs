@@ -4,7 +4,6 @@ pub(crate) mod bidders;
 pub(crate) mod commands;
 mod events;
 pub(crate) mod import;
-pub(crate) mod live;
 pub(crate) mod mails;
 pub(crate) mod office;
 pub(crate) mod queries;

@@ -1,6 +1,5 @@
 //! A sale with lots, from its draft to its paid invoice, by [both ways](super::both).
 
-mod live;
 mod office;
 
 use gateway::TakesPayments;
@@ -480,7 +479,6 @@ async fn a_sale_goes_from_its_draft_to_its_paid_invoice_as_described() {
     story.objection().await;
     story.single_auction(auction).await;
     story.office().await;
-    story.live().await;
 
     let missed: Vec<_> = messages()
         .filter(|name| !story.talk.seen.contains(*name))

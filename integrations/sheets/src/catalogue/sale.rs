@@ -216,9 +216,8 @@ fn closing(text: &str) -> Result<Closing, String> {
     match text.to_lowercase().as_str() {
         "timed" => Ok(Closing::Timed),
         "silent" => Ok(Closing::Silent),
-        "live" => Ok(Closing::Live),
         _ => Err(format!(
-            "{text} is not timed, silent or live; for times say --map end_time=COLUMN"
+            "{text} is neither timed nor silent; for times say --map end_time=COLUMN"
         )),
     }
 }

@@ -113,7 +113,6 @@ impl Sale {
                 let corrections = self.corrections.iter().rev().cloned().collect();
                 Answer::Corrections(SaleCorrections { corrections })
             }
-            QueryKind::Rings(_) => Answer::Rings(self.all_rings()),
             _ => Answer::Head(Box::new(self.head(false))),
         })
     }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use grid_core::Timestamp;
 
 use super::checks::{self, invalid, require};
-use super::live_state::LiveState;
 use super::messages::{
     Change, CorrectionKind, DepositState, LOTS_AT_A_TIME_MAX, LOTS_MAX, LotAct, LotEvent, LotState,
     LotStatus, LotsSet, NewLot, Rejection, RunLot, SaleStage, SaleTerms,
@@ -292,7 +291,6 @@ impl Sale {
             consignor,
             offered_price: None,
             is_invoiced_early: false,
-            live: LiveState::default(),
         }));
         if self.stage == SaleStage::Open {
             self.plan_end(number, ends_at, now);
@@ -358,9 +356,6 @@ impl Sale {
             if self.lot(number).is_unfinished() {
                 self.plan_look(number, Some(context.now()));
             }
-        }
-        if self.unfinished == 0 {
-            self.end(context);
         }
         Ok(())
     }

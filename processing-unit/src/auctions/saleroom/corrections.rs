@@ -5,7 +5,6 @@ use std::sync::Arc;
 use grid_core::Timestamp;
 
 use super::checks::{invalid, require};
-use super::live_state::LiveState;
 use super::messages::{
     Change, Correction, CorrectionKind, LotEvent, LotField, NewLot, Party, PostponeSale, Rejection,
     SaleStage, SaleTerms,
@@ -64,7 +63,7 @@ impl Sale {
             Pictures, Reserve, Section, Seller, Title,
         };
 
-        let is_bound = known.bids > 0 || !known.is_unfinished() || known.is_called();
+        let is_bound = known.bids > 0 || !known.is_unfinished();
         for field in LotField::differences(&known.about, new) {
             let name = field.as_str();
             match field {
@@ -78,20 +77,6 @@ impl Sale {
                 }
                 Title | Description | Condition | Category | Section | Pictures | EstimateLow
                 | EstimateHigh => {}
-                LotField::Ring => require(
-                    known.is_unfinished() && !known.is_called(),
-                    name,
-                    "the lot was already opened",
-                )?,
-                LotField::Closing if !is_bound => {
-                    let is_ahead = self.stage == SaleStage::Draft
-                        || new.ends_at.map_or(known.ends_at, |at| at.0) > now;
-                    require(
-                        is_ahead,
-                        name,
-                        "the lot's planned end has passed: give it a new ends_at too",
-                    )?;
-                }
                 _ if !is_bound => {}
                 Reserve => {
                     let is_lower = new.reserve.map_or(0, |reserve| reserve.minor) < known.reserve();
@@ -169,9 +154,6 @@ impl Sale {
         if let Some(at) = moved_to {
             self.plan_end(number, at, now);
             self.broadcast(context, MailKind::LotEndMoved, Recipients::Bids(number));
-        }
-        if has(&[LotField::Closing]) {
-            self.change_end(number, now, |lot| lot.live = LiveState::default());
         }
         if has_bids && has(&[LotField::Reserve]) {
             self.meet_lowered_reserve(context, number, before);

@@ -105,7 +105,6 @@ impl Sale {
     fn has_only_held_lots(&self) -> bool {
         // Lots end in order, so the search from the back stops at once.
         self.stage == SaleStage::Open
-            && self.unfinished > 0
             && !self
                 .lots
                 .iter()
@@ -116,14 +115,12 @@ impl Sale {
     /// Schedules the invoices for the lots sold so far, if only held lots keep the sale from ending.
     pub(super) fn plan_early_invoices(&mut self, at: Timestamp) {
         if self.has_consignment_rules && !self.is_cancelled && self.has_only_held_lots() {
-            let at = self.invoices_from.map_or(at, |from| from.max(at));
             self.turns.insert((at, Turn::InvoiceEarly(PROMOTER)));
         }
     }
 
     pub(super) fn invoice_early(&mut self, context: Context, paddle: u32) {
-        let is_due = self.invoices_from.is_none_or(|from| from <= context.now());
-        if paddle == PROMOTER && !(is_due && self.has_only_held_lots()) {
+        if paddle == PROMOTER && !self.has_only_held_lots() {
             return;
         }
         if (paddle as usize) + 1 < self.bidders.len() {

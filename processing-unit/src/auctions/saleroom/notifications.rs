@@ -3,8 +3,8 @@
 use sha2::{Digest as _, Sha256};
 
 use super::messages::{
-    Change, DepositState, LotEvent, LotListed, LotStep, NewLot, Notice, Paddle, PaddleKind,
-    PastStep, Promotion, Rejection, SaleChanged, SaleSet, SaleStage, SaleTerms,
+    Change, DepositState, LotEvent, LotListed, LotStep, NewLot, Notice, Paddle, PastStep,
+    Promotion, Rejection, SaleChanged, SaleSet, SaleStage, SaleTerms,
 };
 use super::state::{PROMOTER, Sale};
 use crate::accounts::person::messages::{self as person, Mail, MailKind};
@@ -33,9 +33,6 @@ impl Sale {
         event: LotEvent,
         paddle: Option<u32>,
     ) {
-        if self.lot(number).is_live() {
-            self.follow_step(context, number, event);
-        }
         self.step += 1;
         self.lot_mut(number).step = self.step;
         let now = self.lot_now(number);
@@ -123,7 +120,6 @@ impl Sale {
             handover: bidder.handover,
             agrees_to_promoter: bidder.agrees_to_promoter,
             exemption: bidder.exemption,
-            kind: bidder.kind,
         }
     }
 
@@ -180,9 +176,6 @@ impl Sale {
     }
 
     pub(super) fn mark(&self, context: Context, paddle: u32, kind: MarkKind, number: u32) {
-        if self.bidder(paddle).kind != PaddleKind::User {
-            return;
-        }
         let (sale_id, sale_title) = (self.sale_id, self.terms.title.clone());
         let activity = BidderActivity {
             kind,

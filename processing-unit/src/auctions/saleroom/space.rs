@@ -350,11 +350,6 @@ impl Sale {
             Command::MarkSellersPaid(request) => self
                 .mark_sellers_paid(context, by.user, &request)
                 .map(Done::Consignors),
-            Command::RunRing(request) => self.run_ring(context, by.user, request).map(Done::Ring),
-            Command::BidLive(bid) => self.bid_live(context, by.user, bid).map(Done::LiveBid),
-            Command::RegisterFloorBidder(request) => self
-                .register_floor_bidder(context, request)
-                .map(Done::Paddle),
             Command::Create(_) | Command::InvoiceAuction(_) => invalid("sale_id", "it is in use"),
         }
     }

@@ -1,8 +1,6 @@
 //! Tests of sales with lots.
 
 mod corrections;
-mod live;
-mod live_sequences;
 mod recorded_payments;
 pub(crate) mod room;
 mod saleroom;

@@ -6,7 +6,6 @@ use uuid::Uuid;
 
 use super::consignors::{SellerPayout, Statement};
 use super::corrections::Correction;
-use super::live::{ClerkActed, LiveBidRecorded};
 use super::terms::{NewLot, SaleTerms};
 use super::views::{
     Invoice, LotEvent, LotNow, Paddle, PromoterDraw, Promotion, SaleStage, Settlement,
@@ -35,8 +34,6 @@ pub enum Change {
     Corrected(Correction),
     Statement(Box<Statement>),
     Payout(SellerPayout),
-    Clerk(Box<ClerkActed>),
-    LiveBid(LiveBidRecorded),
 }
 
 /// A sale with all its terms.
@@ -134,8 +131,6 @@ impl message::ChangeEvent for Change {
             Self::Corrected(change) => ChangeKind::logged("sale_corrected", change.sale_id),
             Self::Statement(change) => ChangeKind::logged("statement_issued", change.sale_id),
             Self::Payout(change) => ChangeKind::logged("seller_paid", change.sale_id),
-            Self::Clerk(change) => ChangeKind::logged("clerk_acted", change.request.sale_id),
-            Self::LiveBid(change) => ChangeKind::logged("live_bid_recorded", change.sale_id),
         }
     }
 }

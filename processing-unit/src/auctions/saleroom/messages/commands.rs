@@ -8,16 +8,15 @@ use super::consignors::{
     ConsignorNumbers, IssueStatements, MarkSellersPaid, SetConsignors, StatementsIssued,
 };
 use super::corrections::{OfferLot, PostponeSale};
-use super::live::{LiveBidResult, ReceivedBid, RegisterFloorBidder, RingStatus, RunRing};
-use super::lot_edits::{EditLots, LotField, LotsEdited};
+use super::lot_edits::{EditLots, LotsEdited};
 use super::payments::{RecordPayment, SetDueDate, SetExemption, UseDeposit};
 use super::percent::FinePercent;
-use super::terms::{Closing, Handover, NewLot, Party, PayWith, SaleTerms, usual};
+use super::terms::{Handover, NewLot, Party, PayWith, SaleTerms, usual};
 use super::views::{InvoiceState, LotNow, Paddle, SaleHead};
 use crate::auctions::reputation::messages::ReputationCounts;
 use crate::common::named::is_default;
 use crate::domain::message::{self, commands, rejections};
-use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_LIVE, LEVEL_SALEROOM};
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_SALEROOM};
 use crate::ids::{AuctionId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -322,31 +321,10 @@ commands! {
         SetConsignors(SetConsignors),
         IssueStatements(IssueStatements),
         MarkSellersPaid(MarkSellersPaid),
-        RunRing(RunRing),
-        BidLive(ReceivedBid),
-        RegisterFloorBidder(RegisterFloorBidder),
     }
 }
 
 impl Command {
-    fn uses_live_lots(&self) -> bool {
-        match self {
-            Self::Create(Create { terms, .. }) | Self::SetSale(SetSale { terms, .. }) => {
-                terms.grace_ms > 0
-            }
-            Self::SetLots(set) => {
-                (set.lots.iter()).any(|lot| lot.closing == Closing::Live || lot.ring.is_some())
-            }
-            Self::EditLots(edit) => edit.lots.iter().any(|lot| {
-                lot.closing == Some(Closing::Live)
-                    || lot.ring.is_some()
-                    || lot.clear.contains(&LotField::Ring)
-            }),
-            Self::RunRing(_) | Self::BidLive(_) | Self::RegisterFloorBidder(_) => true,
-            _ => false,
-        }
-    }
-
     /// Whether only the sale's staff may send it. They may also withdraw other bidders' bids, correct their invoices and use
     /// their deposits.
     pub(crate) const fn is_for_staff(&self) -> bool {
@@ -371,8 +349,6 @@ impl Command {
                 | Self::SetConsignors(_)
                 | Self::IssueStatements(_)
                 | Self::MarkSellersPaid(_)
-                | Self::RunRing(_)
-                | Self::RegisterFloorBidder(_)
         )
     }
 }
@@ -405,19 +381,13 @@ impl message::Command for Command {
             | Self::SetConsignors(SetConsignors { sale_id, .. })
             | Self::IssueStatements(IssueStatements { sale_id, .. })
             | Self::MarkSellersPaid(MarkSellersPaid { sale_id, .. })
-            | Self::RunRing(RunRing { sale_id, .. })
-            | Self::RegisterFloorBidder(RegisterFloorBidder { sale_id, .. })
             | Self::AnswerOffer(AnswerSecondOffer { sale_id, .. }) => *sale_id,
             Self::Enrol(enrol) => enrol.sent.sale_id,
-            Self::BidLive(bid) => bid.sent.sale_id,
             Self::InvoiceAuction(request) => request.auction_id.0,
         }
     }
 
     fn since(&self) -> u16 {
-        if self.uses_live_lots() {
-            return LEVEL_LIVE;
-        }
         let is_newer = match self {
             Self::Create(Create { terms, .. }) | Self::SetSale(SetSale { terms, .. }) => {
                 terms.needs_consignment_level()
@@ -454,8 +424,6 @@ impl message::Command for Command {
             | Self::SetLots(_)
             | Self::Enrol(_)
             | Self::Bid(_)
-            | Self::BidLive(_)
-            | Self::RegisterFloorBidder(_)
             | Self::SetConsignors(_)
             | Self::SetExemption(_)
             | Self::Correct(_) => true,
@@ -477,7 +445,6 @@ impl message::Command for Command {
             | Self::SetDueDate(_)
             | Self::IssueStatements(_)
             | Self::MarkSellersPaid(_)
-            | Self::RunRing(_)
             | Self::AnswerOffer(_) => false,
         }
     }
@@ -496,8 +463,6 @@ pub enum Done {
     Edited(LotsEdited),
     Consignors(ConsignorNumbers),
     Statements(StatementsIssued),
-    Ring(RingStatus),
-    LiveBid(LiveBidResult),
 }
 
 /// The result of adding or changing lots.
@@ -597,13 +562,4 @@ rejections! {
         /// The labels of those lots.
         labels: Vec<String>,
     } => "confirmation_needed",
-    /// A bid or another clerk's action came first.
-    #[error("the ring has changed: look at its new state, then act again")]
-    StaleStep {
-        /// The ring's current step.
-        step: u64,
-    } => "stale_step",
-    /// The sale's grace time after a fair warning has not passed.
-    #[error("give fair warning, and wait for the grace time to pass")]
-    GraceTime {} => "grace_time",
 }

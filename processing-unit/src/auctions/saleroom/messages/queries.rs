@@ -9,7 +9,6 @@ use super::consignors::{
 };
 use super::corrections::{CorrectionsQuery, SaleCorrections};
 use super::invoice_pages::{Contact, InvoicePage, InvoiceQuery, InvoicesQuery, SaleInvoices};
-use super::live::{Rings, RingsQuery};
 use super::search::{FindLots, FoundLots, LookFrom, LotGroup};
 use super::terms::{Closing, Handover, NewLot, Party};
 use super::views::{
@@ -41,7 +40,6 @@ queries! {
     Consignors(ConsignorsQuery),
     Statement(StatementQuery),
     Corrections(CorrectionsQuery),
-    Rings(RingsQuery),
     ;
     /// The public view of a published sale.
     Head { sale_id: Uuid },
@@ -93,7 +91,6 @@ impl QueryKind {
             | Self::Consignors(ConsignorsQuery { sale_id, .. })
             | Self::Statement(StatementQuery { sale_id, .. })
             | Self::Corrections(CorrectionsQuery { sale_id })
-            | Self::Rings(RingsQuery { sale_id })
             | Self::Consignor { sale_id, .. }
             | Self::People { sale_id }
             | Self::Head { sale_id } => Some(*sale_id),
@@ -137,7 +134,6 @@ pub enum Answer {
     Consignor(Box<ConsignorLine>),
     Statement(Box<StatementPage>),
     Corrections(SaleCorrections),
-    Rings(Rings),
     People(Vec<UserId>),
     /// The titles of the sales.
     Obligations(Vec<String>),
@@ -202,7 +198,7 @@ pub struct LotLine {
     pub estimate_high: Option<Money>,
     /// The lowest acceptable first bid.
     pub start: Money,
-    /// Whether the lot is timed, silent or live.
+    /// Whether the lot is timed or silent.
     pub closing: Closing,
     /// The current state of the bidding.
     pub now: LotNow,
