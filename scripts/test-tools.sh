@@ -2,6 +2,7 @@
 # Sourced by ./test and scripts/coverage: installs the programs that tests need.
 
 . ./scripts/database.sh
+. ./scripts/media-server.sh
 
 websockets_version=17.4
 wasm_target=wasm32-unknown-unknown
@@ -48,6 +49,7 @@ install_test_tools() {
         (cd "target/$tool" && apt-get download -qq "$tool" && dpkg --extract "$tool"_*.deb .) || echo "cannot download $tool" >&2
     done
 
+    install_media_server || echo "cannot install MediaMTX" >&2
     install_wasm_target || echo "cannot install Rust's target $wasm_target" >&2
 
     # Debian 12's package is too old for the sample client.

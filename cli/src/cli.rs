@@ -9,7 +9,7 @@ use crate::commands::auctions::auction;
 use crate::commands::cluster::{clock, leaders, members, partition, restart, upgrade};
 use crate::commands::operations::{doctor, entities, outbox, status, verify};
 use crate::commands::security::{certs, token};
-use crate::commands::server::gateway;
+use crate::commands::server::{gateway, video};
 use crate::commands::sql::{replay, report};
 use crate::commands::storage::{backup, restore, snapshot};
 use crate::commands::ticketing::{event, waiting_room};
@@ -37,6 +37,8 @@ pub(crate) enum Command {
     Node(Box<members::NodeCommand>),
     /// Run a standalone gateway, to serve more clients than the nodes' gateways can
     Gateway(Box<gateway::GatewayArgs>),
+    /// Run the media server for the video of live sales (`grid up --video` does this for you)
+    Video(video::VideoArgs),
     /// Restart nodes on this machine one at a time, without downtime
     Restart(restart::RestartArgs),
     /// Show the progress of a rolling upgrade, or finish it
@@ -138,7 +140,7 @@ impl Command {
     pub(crate) fn serves(&self) -> bool {
         match self {
             Self::Node(command) => command.runs_a_node(),
-            Self::Gateway(_) => true,
+            Self::Gateway(_) | Self::Video(_) => true,
             _ => false,
         }
     }

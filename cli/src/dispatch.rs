@@ -22,6 +22,7 @@ async fn dispatch(context: Context, command: Command) -> anyhow::Result<()> {
         Command::Up(args) => up::run(context, args).await,
         Command::Node(command) => cluster::members::run(context, *command).await,
         Command::Gateway(args) => server::gateway::run(&context, *args).await,
+        Command::Video(args) => server::video::run(&context, args).await,
         Command::Restart(args) => cluster::restart::run(&context, args).await,
         Command::Clock(command) => cluster::clock::run(&context, command).await,
         Command::Upgrade(command) => cluster::upgrade::run(&context, command).await,

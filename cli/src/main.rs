@@ -27,6 +27,7 @@ mod security;
 mod status;
 mod supervise;
 mod telemetry;
+mod video;
 
 use std::process::ExitCode;
 

@@ -64,7 +64,7 @@ fn is_token(text: &str) -> bool {
 }
 
 /// The host of `host` or `host:port`. `None` for any other text, such as an address with a password.
-fn host_of(authority: &str) -> Option<&str> {
+pub(crate) fn host_of(authority: &str) -> Option<&str> {
     let host = match authority.rsplit_once(':') {
         Some((host, port)) if port.parse::<u16>().is_ok() => host,
         _ => authority,

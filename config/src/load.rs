@@ -58,6 +58,7 @@ pub fn load(file: Option<&Path>) -> Result<Settings, ConfigError> {
         error
     })?;
     settings.gateway.wallets = settings.wallets;
+    settings.gateway.video = settings.video.origins();
     Ok(settings)
 }
 

@@ -17,6 +17,7 @@ use crate::passes::PassSettings;
 use crate::payments::PaymentSettings;
 use crate::quotas::QuotaSettings;
 use crate::secret::SharedSecret;
+use crate::video::{VideoOrigins, VideoSettings};
 use crate::wallets::WalletSettings;
 use crate::webhooks::WebhookSettings;
 
@@ -51,6 +52,8 @@ pub struct Settings {
     pub wallets: WalletSettings,
     /// Outgoing webhooks: the section `[webhooks]`.
     pub signals: WebhookSettings,
+    /// The media server of live sales.
+    pub video: VideoSettings,
 }
 
 /// When a command is acknowledged.
@@ -270,6 +273,9 @@ pub struct GatewaySettings {
     pub ticket_font_file: Option<PathBuf>,
     /// Apple Wallet and Google Wallet passes. Default none.
     pub passes: PassSettings,
+    /// Derived from the section `[video]` when the settings are loaded.
+    #[serde(skip)]
+    pub video: Option<VideoOrigins>,
     /// The file with the admin token, 64 hexadecimal digits. `SPACEGRID_ADMIN_TOKEN` and the command line take precedence.
     /// Default: `admin.token` in the data directory, created at the first start.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -316,6 +322,7 @@ impl Default for GatewaySettings {
             on_sale_lead_days_min: 0,
             ticket_font_file: None,
             passes: PassSettings::default(),
+            video: None,
             admin_token_file: None,
             metrics_token_file: None,
             identity: IdentitySettings::default(),
@@ -451,6 +458,7 @@ impl Settings {
         let mistake = mistake.or_else(|| self.payments.mistake());
         let mistake = mistake.or_else(|| self.mail.mistake());
         let mistake = mistake.or_else(|| self.export.mistake());
+        let mistake = mistake.or_else(|| self.video.mistake());
         let mistake = mistake.or_else(|| self.signals.mistake());
         if let Some((setting, rule)) = mistake.or_else(|| gateway.tls.mistake()) {
             let setting = setting.to_owned();

@@ -1,7 +1,8 @@
 CREATE OR REPLACE VIEW report_sale_results AS
 SELECT s.title AS sale, s.stage, l.lots, l.unfinished, l.sold, l.passed, l.withdrawn, l.unpaid,
        round(100.0 * l.sold / nullif(l.sold + l.passed + l.unpaid, 0), 1) AS sold_percent,
-       (SELECT count(*) FROM paddles p WHERE p.sale_id = s.sale_id)       AS paddles,
+       (SELECT count(*) FROM paddles p WHERE p.sale_id = s.sale_id)
+       - (SELECT count(*) FROM floor_paddles f WHERE f.sale_id = s.sale_id AND f.kind = 'room') AS paddles,
        l.buyers, l.bids, l.hammer, l.estimate_low, l.estimate_high, s.currency,
        date_trunc('second', l.ends_at) AS ends_at, s.host, s.sale_id
 FROM sales_with_lots s

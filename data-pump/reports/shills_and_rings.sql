@@ -15,6 +15,8 @@ WITH unpacked AS MATERIALIZED (
            max(at) FILTER (WHERE event = 'bid_withdrawn') >= min(at) FILTER (WHERE is_push) AS withdrew
     FROM steps
     WHERE event IN ('bid', 'bid_withdrawn')
+      -- The room's paddle stands for many bidders and never wins, so it would look like a shill.
+      AND (sale_id, paddle) NOT IN (SELECT sale_id, paddle FROM floor_paddles WHERE kind = 'room')
     GROUP BY sale_id, lot, paddle
 ), took AS MATERIALIZED (
     SELECT b.sale_id, b.lot, b.at, l.seller, l.category, CASE WHEN b.lot IS NOT NULL THEN p.person END AS bidder,

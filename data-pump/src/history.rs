@@ -157,13 +157,14 @@ impl StoredHistory {
         .bind(entity)
         .fetch_one(&mut connection)
         .await?;
-        // The kinds match the indexes `changes_saleroom` and `changes_sale_office`.
+        // The kinds match the indexes `changes_saleroom`, `changes_sale_office` and `changes_live`.
         // An auction has such changes after its end, for its invoice.
         let (first, last): (Option<i64>, Option<i64>) = sqlx::query_as(
             "SELECT min(log_index), max(log_index) FROM changes WHERE entity = $1
              AND (kind IN ('sale_set', 'sale_changed', 'lot_listed', 'lot_opened', 'lot_step', 'promoter_drew',
                           'paddle_changed', 'invoice_changed', 'lot_settled')
-                  OR kind IN ('sale_corrected', 'statement_issued', 'seller_paid'))",
+                  OR kind IN ('sale_corrected', 'statement_issued', 'seller_paid')
+                  OR kind IN ('clerk_acted', 'live_bid_recorded', 'ring_changed', 'video_recorded'))",
         )
         .bind(entity)
         .fetch_one(&mut connection)

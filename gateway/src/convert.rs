@@ -141,8 +141,7 @@ pub(crate) fn zoned_text(at: processing_unit::Moment, zone: &jiff::tz::TimeZone)
 
 /// An amount, as the templates of emails take it.
 pub(crate) fn money_text(amount: processing_unit::Money) -> String {
-    let amount = money(amount.minor, amount.currency);
-    format!("{} {}", amount.amount, amount.currency)
+    amount.to_string()
 }
 
 #[cfg(test)]

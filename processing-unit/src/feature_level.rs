@@ -44,6 +44,8 @@ pub const LEVEL_UNITS: u16 = 18;
 pub const LEVEL_TERMS: u16 = 19;
 /// Sales with lots have consignors, recorded payments, separate tax rates and corrections.
 pub const LEVEL_CONSIGNMENT: u16 = 20;
+/// A clerk conducts live lots in rings.
+pub const LEVEL_LIVE: u16 = 21;
 
 /// The newest level that this build knows.
-pub(crate) const LEVEL_NEWEST: u16 = LEVEL_CONSIGNMENT;
+pub(crate) const LEVEL_NEWEST: u16 = LEVEL_LIVE;

@@ -101,6 +101,24 @@ export type Amount = string | number | {
   currency?: string;
 };
 
+/** Show a message from the auctioneer to a ring's watchers. For the sale's staff. */
+export type Announce = {
+  /** The ring's number, from 1. */
+  ring?: number;
+  /** The ID of the sale. */
+  sale_id: string;
+  /** One line of at most 300 bytes. It replaces the previous message. Without it, that message is removed. */
+  text?: string | null;
+};
+
+/** A message from the auctioneer. */
+export type Announcement = {
+  /** When it was sent. */
+  at: string;
+  /** The message. */
+  text: string;
+};
+
 /** Accept or decline the offer of an unpaid lot at the caller's own bid, or of a passed lot at the auction house's price. */
 export type AnswerSecondOffer = {
   /** The name and address for the invoice. Omit it to decline the offer. */
@@ -538,6 +556,21 @@ export type Bid = {
   withdrawn: boolean;
 };
 
+/** The way in which a bid on a live lot was placed. "absentee": Before the lot was opened. "floor": In the room. "phone": By telephone. "online": Online, after the lot was opened. */
+export type BidChannel = "absentee" | "floor" | "phone" | "online";
+
+/** Bid online on a live lot that the clerk has opened. */
+export type BidLive = {
+  /** The ask that the bidder saw. The bid is placed at the current ask, and never above this amount. */
+  amount: Money;
+  /** The lot's number in the sale, from 1; not its catalogue label. */
+  lot: number;
+  /** The ID of the sale. */
+  sale_id: string;
+  /** The lot's `step` as the bidder saw it, for the record. */
+  step: number;
+};
+
 /** Bid on a lot, with either `amount` or `maximum`. */
 export type BidOnLot = {
   /** Bid exactly this amount. */
@@ -789,6 +822,18 @@ export type ChatStands = {
   unread: number;
 };
 
+/** Check a key that a client has shown to the media server. `grid video` sends it, as a manager. */
+export type CheckVideoKey = {
+  /** The key. */
+  key: string;
+  /** Whether the client wants to publish, and not to watch. */
+  publish: boolean;
+  /** The ring's number, from 1. */
+  ring: number;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
 /** Start paying for held seats. The hold is extended by five minutes, once. */
 export type Checkout = {
   /** The ID of the event. */
@@ -813,8 +858,11 @@ export type ChoosePrices = {
   hold_id: string;
 };
 
-/** The bidding and closing rule of a lot. "timed": Each bid must exceed the current price, and a late bid extends the end. "silent": Each bid must exceed the bidder's own previous bid, and the end is fixed. */
-export type Closing = "timed" | "silent";
+/** An action of a ring's clerk. "open": Opens the named `lot`, or else the ring's next waiting lot in the catalogue. "skip": Returns the current lot to the waiting lots. Its bids stay valid. "floor_bid": Enters a bid from the room, at `amount` or else at the ask. The `paddle` can be left for `sell`. "phone_bid": Enters a `paddle`'s bid by telephone, at `amount` or else at the ask. "set_ask": Sets the ask for the next bid to `amount`. "set_increment": Sets the increment for the rest of this lot to `amount`. "fair_warning": Announces the hammer, and starts the sale's grace time. "pause": Stops the bidding on the current lot. "resume": Continues after a pause or a fair warning. "sell": Sells the lot to its leader. If that is an unidentified floor bidder, `paddle` names them. "pass": Closes a lot that has no bid at or above its reserve. "undo": Reverts the lot's latest bid, ask, increment or hammer. "reopen": Continues the bidding on a sold or passed lot that has no invoice: the named `lot`, or else the ring's latest. "end_sale": Ends a sale whose lots are all closed, without waiting for the time in which they can be reopened. */
+export type ClerkAction = "open" | "skip" | "floor_bid" | "phone_bid" | "set_ask" | "set_increment" | "fair_warning" | "pause" | "resume" | "sell" | "pass" | "undo" | "reopen" | "end_sale";
+
+/** The bidding and closing rule of a lot. "timed": Each bid must exceed the current price, and a late bid extends the end. "silent": Each bid must exceed the bidder's own previous bid, and the end is fixed. "live": A clerk opens and closes the lot. Until then, it accepts absentee bids as a timed lot does. */
+export type Closing = "timed" | "silent" | "live";
 
 /** The request was accepted. A code is sent if there is a recipient for it. */
 export type CodeSent = {
@@ -1582,6 +1630,8 @@ export type FoundLot = {
   id: string;
   /** The number that the catalogue prints. */
   label?: string;
+  /** Present for a live lot, whose `ends_at` is only an estimate until the clerk closes it. */
+  live?: LiveStatus;
   /** The lot's number in the sale. */
   lot?: number;
   /** The number of typos tolerated in this match. */
@@ -2013,6 +2063,18 @@ export type Landmark = {
   outline: Array<Array<number>>;
 };
 
+/** The first online bid that would have been accepted, had it arrived before the hammer. */
+export type LateBid = {
+  /** The time from the hammer to the bid's arrival at the gateway, in ms. 0 if the bid arrived first, but was logged later. */
+  after_ms: number;
+  /** The ask at the hammer. */
+  amount: Money;
+  /** The lot's number in the sale, from 1; not its catalogue label. */
+  lot: number;
+  /** The bidder's paddle. */
+  paddle: number;
+};
+
 /** The minimum reputation required of a bidder. */
 export type LeastReputation = {
   /** The maximum number of unpaid invoices, withdrawn bids and disputed payments together. */
@@ -2045,6 +2107,34 @@ export type LetIn = {
   seat?: string | null;
   /** The ID of the ticket. */
   ticket_id?: string | null;
+};
+
+/** The fate of an online bid on a live lot. "accepted": The bid was placed. An absentee maximum may have outbid it at once. "below_ask": Another bid or the clerk raised the ask first. "not_open": The lot was not opened yet, or the hammer had fallen. "paused": The clerk had paused the lot. "over_limit": The bid exceeded the paddle's limit. "leading_already": The bidder was already leading, and the reserve was met. */
+export type LiveBidOutcome = "accepted" | "below_ask" | "not_open" | "paused" | "over_limit" | "leading_already";
+
+/** The result of an online bid on a live lot. A bid that lost a race is no error, because the sale records it. */
+export type LiveBidResult = {
+  /** Whether the bidder leads. */
+  is_leading: boolean;
+  /** The lot's state after the bid. */
+  now: LotNow;
+  /** Whether the bid was placed, or why not. */
+  outcome: LiveBidOutcome;
+};
+
+/** The phase of a live lot. "waiting": The clerk has not opened the lot. It accepts absentee bids. "open": The lot accepts floor, phone and online bids. "fair_warning": Like `open`, but the hammer is about to fall. "paused": The lot accepts no bids until the clerk resumes. "closed": The lot was sold, passed or withdrawn. */
+export type LivePhase = "waiting" | "open" | "fair_warning" | "paused" | "closed";
+
+/** The state of a live lot in its ring. */
+export type LiveStatus = {
+  /** The channel of the leading bid. */
+  channel?: BidChannel;
+  /** During a fair warning: the end of the sale's grace time, if it has one. */
+  hammer_from?: string;
+  /** The lot's phase. */
+  phase: LivePhase;
+  /** The ring's number, from 1. */
+  ring: number;
 };
 
 /** Log in with `who` and `code` or `password`, or with `link`, `passkey` or `provider`. A code or link for an email address without an account creates one. The caller's previous identity, as a guest or a user of the identity provider, is merged into the account. */
@@ -2152,7 +2242,7 @@ export type LotEdit = {
   category?: string | null;
   /** The optional fields to remove. */
   clear?: Array<LotField>;
-  /** Whether the lot is timed or silent. */
+  /** Whether the lot is timed, silent or live. */
   closing?: Closing | null;
   /** The tax on the commission. */
   commission_tax?: TaxRate | null;
@@ -2186,6 +2276,8 @@ export type LotEdit = {
   premium_tax?: TaxRate | null;
   /** The lowest price at which the lot is sold. After the first bid, it can only be lowered or removed. */
   reserve?: Money | null;
+  /** The ring of a live lot. */
+  ring?: number | null;
   /** The lot's section in this catalogue. */
   section?: string | null;
   /** The user who gets the proceeds. */
@@ -2202,11 +2294,11 @@ export type LotEdit = {
   title?: string | null;
 };
 
-/** The kind of a step in a lot's history. "bid": A paddle placed a bid, which does not necessarily lead. "bid_withdrawn": A paddle's bids were withdrawn. "doubled": The promoter has doubled a paddle's bid. "ended_late": The grid could not end the lot on time, so bidding continues for 30 seconds. "ended": The lot was sold or passed. "held_back": The auction house held the lot back. "released": The lot is no longer held back. "withdrawn": The auction house withdrew the lot, or took it back from its buyer. "added": The lot was added to the catalogue. "changed": The lot's catalogue entry was changed. "unpaid": The buyer did not pay. "second_offer": Another bidder accepted a second-chance offer. */
-export type LotEvent = "bid" | "bid_withdrawn" | "doubled" | "ended_late" | "ended" | "held_back" | "released" | "withdrawn" | "added" | "changed" | "unpaid" | "second_offer";
+/** The kind of a step in a lot's history. "bid": A paddle placed a bid, which does not necessarily lead. "bid_withdrawn": A paddle's bids were withdrawn. "doubled": The promoter has doubled a paddle's bid. "ended_late": The grid could not end the lot on time, so bidding continues for 30 seconds. "ended": The lot was sold or passed. "held_back": The auction house held the lot back. "released": The lot is no longer held back. "withdrawn": The auction house withdrew the lot, or took it back from its buyer. "added": The lot was added to the catalogue. "changed": The lot's catalogue entry was changed. "unpaid": The buyer did not pay. "second_offer": Another bidder accepted a second-chance offer. "called": The clerk opened a live lot. "skipped": The clerk returned a live lot to the waiting lots. "ask_changed": The clerk changed the ask or the increment. "fair_warning": The clerk gave fair warning, or the grace time started again after an outage. "paused": The clerk paused the bidding. "resumed": The clerk ended a pause or a fair warning. "undone": The clerk reverted a bid, an ask, an increment or the hammer. "reopened": The clerk continued the bidding after the hammer. */
+export type LotEvent = "bid" | "bid_withdrawn" | "doubled" | "ended_late" | "ended" | "held_back" | "released" | "withdrawn" | "added" | "changed" | "unpaid" | "second_offer" | "called" | "skipped" | "ask_changed" | "fair_warning" | "paused" | "resumed" | "undone" | "reopened";
 
-/** A field of a lot. "title": The lot's title. "pictures": The IDs of uploaded pictures, main picture first. "start": The lowest acceptable first bid. "closing": Whether the lot is timed or silent. "description": The lot's description. "condition": The condition report. "category": The category for searches across all sales. "section": The lot's section in this catalogue. "estimate_low": The low estimate. "estimate_high": The high estimate. "reserve": The lowest price at which the lot is sold. After the first bid, it can only be lowered or removed. "seller": The user who gets the proceeds. "consignor": The consignor's code. A new code adds a consignor. "shipping": The cost of shipping. "premium": The lot's buyer's premium. "fee": The lot's fixed fee. "tax": The lot's tax rate. "tax_rule": The lot's tax rule. "hammer_tax": The tax on the hammer price. "premium_tax": The tax on premium, fee and shipping. "commission_tax": The tax on the commission. "hammer_owed_by": The party that remits the tax on the hammer price. "margin_goods": The margin scheme that invoices name. "ends_at": The lot's end. After the first bid, it can only be moved later. */
-export type LotField = "title" | "pictures" | "start" | "closing" | "description" | "condition" | "category" | "section" | "estimate_low" | "estimate_high" | "reserve" | "seller" | "consignor" | "shipping" | "premium" | "fee" | "tax" | "tax_rule" | "hammer_tax" | "premium_tax" | "commission_tax" | "hammer_owed_by" | "margin_goods" | "ends_at";
+/** A field of a lot. "title": The lot's title. "pictures": The IDs of uploaded pictures, main picture first. "start": The lowest acceptable first bid. "closing": Whether the lot is timed, silent or live. "description": The lot's description. "condition": The condition report. "category": The category for searches across all sales. "section": The lot's section in this catalogue. "estimate_low": The low estimate. "estimate_high": The high estimate. "reserve": The lowest price at which the lot is sold. After the first bid, it can only be lowered or removed. "seller": The user who gets the proceeds. "consignor": The consignor's code. A new code adds a consignor. "shipping": The cost of shipping. "premium": The lot's buyer's premium. "fee": The lot's fixed fee. "tax": The lot's tax rate. "tax_rule": The lot's tax rule. "hammer_tax": The tax on the hammer price. "premium_tax": The tax on premium, fee and shipping. "commission_tax": The tax on the commission. "hammer_owed_by": The party that remits the tax on the hammer price. "margin_goods": The margin scheme that invoices name. "ends_at": The lot's end. After the first bid, it can only be moved later. "ring": The ring of a live lot. */
+export type LotField = "title" | "pictures" | "start" | "closing" | "description" | "condition" | "category" | "section" | "estimate_low" | "estimate_high" | "reserve" | "seller" | "consignor" | "shipping" | "premium" | "fee" | "tax" | "tax_rule" | "hammer_tax" | "premium_tax" | "commission_tax" | "hammer_owed_by" | "margin_goods" | "ends_at" | "ring";
 
 /** A section or a category. */
 export type LotGroup = {
@@ -2218,7 +2310,7 @@ export type LotGroup = {
 
 /** A lot as lists show it. */
 export type LotLine = {
-  /** Whether the lot is timed or silent. */
+  /** Whether the lot is timed, silent or live. */
   closing: Closing;
   /** The high estimate. */
   estimate_high?: Money;
@@ -2248,6 +2340,8 @@ export type LotNow = {
   ends_at: string;
   /** The leader's paddle. */
   leader?: number;
+  /** Present for a live lot, whose `ends_at` is only an estimate until the clerk closes it. */
+  live?: LiveStatus;
   /** The lot's number. Lots are numbered from 1 in the order in which they are added. */
   lot: number;
   /** The price at which the leader gets the lot. */
@@ -2277,7 +2371,7 @@ export type LotPage = {
   previous?: number;
   /** For a silent lot, the 20 highest bids. */
   silent_bids?: Array<SilentBid>;
-  /** The latest 20 steps, newest first. */
+  /** The latest 20 steps, newest first. A live lot keeps 200. */
   steps: Array<PastStep>;
 };
 
@@ -2600,7 +2694,7 @@ export type NewLot = {
   after?: string | null;
   /** The category under which searches across all sales find the lot. */
   category?: string | null;
-  /** Whether the lot is timed or silent. */
+  /** Whether the lot is timed, silent or live. */
   closing?: Closing;
   /** The condition report: wear and damage. */
   condition?: string | null;
@@ -2624,6 +2718,8 @@ export type NewLot = {
   premium?: Array<PremiumTier> | null;
   /** The lowest price at which the lot is sold. Visible only to the staff and the seller. */
   reserve?: Money | null;
+  /** The ring of a live lot, from 1 to 8. Defaults to 1. */
+  ring?: number | null;
   /** The lot's section in this catalogue. */
   section?: string | null;
   /** The user who gets the proceeds; defaults to the host. Visible only to the staff and the seller. */
@@ -3177,6 +3273,8 @@ export type Paddle = {
   exemption?: Exemption;
   /** Whether won lots are picked up or shipped. */
   handover: Handover;
+  /** The paddle's holder, unless that is a user. */
+  kind?: PaddleKind;
   /** The maximum sum of the lots that the bidder leads or has won. */
   limit?: Money;
   /** The bidder's public number, from 1. Paddle 0 is the promoter. */
@@ -3186,6 +3284,9 @@ export type Paddle = {
   /** The bidder's user ID. */
   user: string;
 };
+
+/** The holder of a paddle. "user": A user who has registered themselves. "desk": A bidder whom the staff has registered. The user ID is derived, and has no account. "room": All floor bidders whose paddle the clerk has not entered yet. This paddle never wins a lot. */
+export type PaddleKind = "user" | "desk" | "room";
 
 /** A paddle as the staff sees it. */
 export type PaddleLine = {
@@ -3263,6 +3364,8 @@ export type PassedTo = {
 export type PastStep = {
   /** When the step happened. */
   at: string;
+  /** For a live lot: the channel of the leading bid after the step. */
+  channel?: BidChannel;
   /** The kind of step. */
   event: LotEvent;
   /** The leading paddle after the step. */
@@ -3614,6 +3717,16 @@ export type QueuePlace = {
 
 export type QueueState = "gathering" | "sealed" | "waiting" | "paused" | "sold_out" | "admitted" | "bought" | "expired" | "left" | "given_back";
 
+/** A waiting lot's place in its ring. */
+export type QueuedLot = {
+  /** The number of waiting lots that `open` takes before it. */
+  ahead: number;
+  /** The lot's number in the sale, from 1; not its catalogue label. */
+  lot: number;
+  /** The ring's number, from 1. */
+  ring: number;
+};
+
 /** Get a quote for a currency exchange. */
 export type Quote = {
   /** The code of the target currency. */
@@ -3756,6 +3869,24 @@ export type RecordedPayment = {
   reference?: string;
 };
 
+/** Write the hash of a finished recording file to the audit trail. `grid video` sends it, as a manager. */
+export type Recording = {
+  /** The file's size. */
+  bytes: number;
+  /** When the file was last written. */
+  ended_at: string;
+  /** The file's name, without a folder. */
+  file: string;
+  /** The ring's number, from 1. */
+  ring: number;
+  /** The ID of the sale. */
+  sale_id: string;
+  /** The file's SHA-256, as 64 lower-case hexadecimal digits. */
+  sha256: string;
+  /** The time of its first frame, by the media server's clock. */
+  started_at: string;
+};
+
 /** A new set of recovery codes. No other call returns them. */
 export type RecoveryCodes = {
   /** Each replaces the app's code in one login. */
@@ -3837,6 +3968,20 @@ export type RefundRequest = {
 
 /** The status of a refund. "under_way": The refund is being requested from the payment provider. "sent": The payment provider has sent the refund. "failed": The refund could not be sent, and needs the staff's attention. */
 export type RefundStage = "under_way" | "sent" | "failed";
+
+/** Register a bidder without an account at the sale's desk. For the sale's staff. */
+export type RegisterFloorBidder = {
+  /** The name and address for invoices. */
+  billing: Party;
+  /** Whether won lots are picked up or shipped. */
+  handover?: Handover;
+  /** An email address for the staff. */
+  mail?: string | null;
+  /** A phone number for the staff. */
+  phone?: string | null;
+  /** The ID of the sale. */
+  sale_id: string;
+};
 
 /** Register for a paddle. For an existing paddle, update its details and retry a failed deposit. */
 export type RegisterToBid = {
@@ -4012,6 +4157,62 @@ export type ReturnTermsQuery = {
 /** A right of an event's staff. "edit": Edit the event, its hall, prices and rules. "orders": Find buyers and orders, reseat ticket holders, resend tickets and issue invoices. "refunds": Take tickets back and manage their refunds. "counter": Sell at the counter, including seats that are held back. "doors": Check in tickets. "figures": See the revenue. "own": Appoint staff and cancel the event. Only hosts and managers have this right. */
 export type Right = "edit" | "orders" | "refunds" | "counter" | "doors" | "figures" | "own";
 
+/** A ring's notices have changed. */
+export type RingChanged = {
+  /** All notices after the change. */
+  notices: RingNotices;
+  /** The ring's number, from 1. */
+  ring: number;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
+/** The notices that a ring shows beside its current lot. */
+export type RingNotices = {
+  /** A bid that fell with the latest hammer, until the clerk opens or reopens a lot. */
+  late_bid?: LateBid;
+  /** The auctioneer's latest message. */
+  message?: Announcement;
+  /** The address of an external stream. */
+  stream_url?: string;
+};
+
+/** The state of a ring. */
+export type RingStatus = {
+  /** For staff: the sender of the latest action. */
+  clerk?: string;
+  /** The numbers of the next waiting lots, at most 10, in the order in which `open` takes them. */
+  next: Array<number>;
+  /** The auctioneer's message, an external stream, and a bid that fell with the hammer. */
+  notices: RingNotices;
+  /** The lot that was opened last. It may be closed by now. */
+  now?: LotNow;
+  /** The recent average time from one lot to the next, in ms. Absent before the second lot. */
+  pace_ms?: number;
+  /** The ring's number, from 1. */
+  ring: number;
+  /** The value for the clerk's next action: the `step` of `now`, or 0 before the first lot. */
+  step: number;
+  /** The number of waiting lots. */
+  waiting: number;
+};
+
+/** The rings of a sale. */
+export type Rings = {
+  /** Whether the caller is staff of the sale. */
+  is_staff?: boolean;
+  /** The waiting lots that the caller watches or has bid on: the next 20 of each ring. */
+  own?: Array<QueuedLot>;
+  /** The rings that have live lots, by number. */
+  rings: Array<RingStatus>;
+};
+
+/** Get the rings of a sale that have live lots. */
+export type RingsQuery = {
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
 export type RoomChanged = {
   paused: boolean;
   phase: RoomPhase;
@@ -4050,6 +4251,24 @@ export type RunLot = {
   lot: number;
   /** The ID of the sale. */
   sale_id: string;
+};
+
+/** Conduct a ring of live lots. For the sale's staff. */
+export type RunRing = {
+  /** The action. */
+  action: ClerkAction;
+  /** For a bid, an ask or an increment. */
+  amount?: Money | null;
+  /** For `open` and `reopen`: the lot's number. */
+  lot?: number | null;
+  /** For a bid, and for `sell`. */
+  paddle?: number | null;
+  /** The ring's number, from 1. */
+  ring?: number;
+  /** The ID of the sale. */
+  sale_id: string;
+  /** The ring's `step` as the clerk saw it. If the ring has changed since, the action is rejected. */
+  step: number;
 };
 
 /** The proceeds of lots. The sums cover all pages. */
@@ -4162,6 +4381,14 @@ export type SalePeopleQuery = {
   sale_id: string;
 };
 
+/** A ring of a sale. */
+export type SaleRing = {
+  /** The ring's number, from 1. */
+  ring?: number;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
 /** An event's sales policy and status. */
 export type SaleRules = {
   /** How many days seats stay reserved for slow payment methods. */
@@ -4206,6 +4433,8 @@ export type SaleTerms = {
   fee?: Money | null;
   /** When the first lot ends. */
   first_end: string;
+  /** The least time between a live lot's fair warning and its hammer, in milliseconds; at most 60,000. */
+  grace_ms?: number;
   /** The issuer of the sale's invoices. */
   issuer: Party;
   /** How many years after the year of issue an invoice keeps the buyer's name and address. */
@@ -4545,6 +4774,16 @@ export type SetStatus = {
   request_id: string;
   /** `open`, `waiting` (for its client), `solved` or `closed`. A closed request cannot be reopened. */
   status: RequestStatus;
+};
+
+/** Show an external video stream in a ring, in place of the media server's. For the sale's staff. */
+export type SetStream = {
+  /** The ring's number, from 1. */
+  ring?: number;
+  /** The ID of the sale. */
+  sale_id: string;
+  /** The `https` address of an HLS playlist (`.m3u8`) or of an embeddable player. Without it, the external stream is removed. */
+  url?: string | null;
 };
 
 /** Set the time zone in which an event's times are shown. */
@@ -5207,6 +5446,44 @@ export type UseDeposit = {
   sale_id: string;
 };
 
+/** A ring's video. */
+export type Video = {
+  /** Absent if the grid has no media server. */
+  server?: VideoAddresses;
+};
+
+/** The media server's addresses for one ring. Each has a key in its query, which is valid for at least a day. */
+export type VideoAddresses = {
+  /** Returns a part of one span. Append `&start=`, `&duration=` of at most 900 s, and `&format=mp4`. */
+  clip_url: string;
+  /** The HLS playlist. */
+  hls_url: string;
+  /** A page that plays the HLS playlist, for browsers that cannot play it themselves. */
+  player_url: string;
+  /** Lists the uninterrupted spans of the recording. Append `&start=` and `&end=`, in RFC 3339. */
+  recordings_url: string;
+  /** For WebRTC. It answers 404 while no stream is published. */
+  whep_url: string;
+};
+
+/** The secret addresses for publishing a ring's video. A new publisher replaces the previous one. */
+export type VideoKey = {
+  /** No stream can be started with these addresses after this time. A running one continues. */
+  expires_at: string;
+  /** Its "stream key". */
+  rtmp_key: string;
+  /** The "server" of an RTMP encoder such as OBS. */
+  rtmp_server: string;
+  /** For WHIP. */
+  whip_url: string;
+};
+
+/** A valid key. An invalid one gets `forbidden`. */
+export type VideoKeyChecked = {
+  /** When the key expires. */
+  expires_at: string;
+};
+
 /** A waiting room's public state. */
 export type WaitingRoom = {
   admitted: number;
@@ -5371,13 +5648,14 @@ export type WriteNote = {
 };
 
 /** The code of a rejection. */
-export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "obligations_open" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "confirmation_needed" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused";
+export type RefusalCode = "quota_exceeded" | "insufficient_funds" | "quote_ended" | "too_many_payments" | "older_rates" | "ticket_ended" | "already_let_in" | "not_let_in" | "unreadable_code" | "returns_closed" | "event_cancelled" | "payment_disputed" | "no_cash" | "amount_too_small" | "wrong_code" | "too_many_codes" | "wrong_login" | "login_needed" | "taken" | "weak_password" | "last_manager" | "obligations_open" | "second_factor_needed" | "wrong_second_factor" | "consent_needed" | "request_ended" | "too_many_open" | "chat_full" | "already_taken" | "not_present" | "event_over" | "code_expired" | "slow_down" | "gift_ended" | "too_many_gifts" | "sale_not_open" | "sale_full" | "lot_not_open" | "paddle_needed" | "reputation_too_low" | "own_lot" | "below_ask" | "leading_already" | "over_limit" | "bid_binds" | "invoice_not_open" | "confirmation_needed" | "stale_step" | "grace_time" | "edited_meanwhile" | "more_concerned" | "still_clearing" | "no_invoices" | "on_sale_too_late" | "entity_full" | "price_changed" | "whole_table" | "code_unknown" | "code_used_up" | "not_published" | "presale_code_needed" | "unit_rejected" | "unit_failed" | "deployment_refused";
 
 /** The request and the response of each call, by its released name. */
 export interface Calls {
   accept_terms: { sent: AcceptTerms; answer: Person };
   account: { sent: AskAccount; answer: OwnAccount };
   add_date: { sent: AddDate; answer: Show };
+  announce: { sent: Announce; answer: RingNotices };
   answer_second_offer: { sent: AnswerSecondOffer; answer: LotNow };
   archived_auctions: { sent: AskAuctions; answer: {
   items: Array<Auction>;
@@ -5417,6 +5695,7 @@ export interface Calls {
   next?: string;
 } };
   be_present: { sent: BePresent; answer: Presence };
+  bid_live: { sent: BidLive; answer: LiveBidResult };
   bid_on_lot: { sent: BidOnLot; answer: LotBidTaken };
   bids: { sent: {
   /** The `next` value of the previous page. */
@@ -5438,6 +5717,7 @@ export interface Calls {
   catalogue: { sent: AskCatalogue; answer: Catalogue };
   change_account: { sent: ChangeAccount; answer: OwnAccount };
   check_out: { sent: Checkout; answer: Order };
+  check_video_key: { sent: CheckVideoKey; answer: VideoKeyChecked };
   choose_prices: { sent: ChoosePrices; answer: HoldPrices };
   close_auction: { sent: {
   auction_id: string;
@@ -5551,6 +5831,7 @@ export interface Calls {
   let_in: { sent: LetIn; answer: Admission };
   list_sales: { sent: AskSales; answer: SaleList };
   log_in: { sent: LogIn; answer: Entered };
+  log_recording: { sent: Recording; answer: Recording };
   look_again: { sent: LookAgain; answer: Order };
   lot: { sent: AskLot; answer: LotPage };
   lot_cost: { sent: AskLotCost; answer: LotCost };
@@ -5645,6 +5926,7 @@ export interface Calls {
   record_payment: { sent: RecordPayment; answer: InvoiceStands };
   refund_order: { sent: RefundOrder; answer: Order };
   refund_request: { sent: RefundRequest; answer: DeskRequest };
+  register_floor_bidder: { sent: RegisterFloorBidder; answer: Paddle };
   register_to_bid: { sent: RegisterToBid; answer: Paddle };
   release_hold: { sent: {
   event_id: string;
@@ -5661,7 +5943,9 @@ export interface Calls {
 }; answer: RoomChanged };
   retry_refunds: { sent: RetryRefunds; answer: Order };
   return_terms: { sent: ReturnTermsQuery; answer: ReturnTerms };
+  rings: { sent: RingsQuery; answer: Rings };
   run_lot: { sent: RunLot; answer: LotNow };
+  run_ring: { sent: RunRing; answer: RingStatus };
   sale_account: { sent: AskSaleAccount; answer: SaleAccount };
   sale_consignors: { sent: ConsignorsQuery; answer: SaleConsignors };
   sale_corrections: { sent: CorrectionsQuery; answer: SaleCorrections };
@@ -5699,6 +5983,7 @@ export interface Calls {
   set_roles: { sent: SetRoles; answer: StaffMember };
   set_sale: { sent: SetSale; answer: SaleHead };
   set_status: { sent: SetStatus; answer: DeskRequest };
+  set_stream: { sent: SetStream; answer: RingNotices };
   set_time_zone: { sent: SetTimeZone; answer: SaleRules };
   settle_refund: { sent: SettleRefund; answer: Order };
   show: { sent: AskShow; answer: Show };
@@ -5729,6 +6014,8 @@ export interface Calls {
   unit_command: { sent: UnitCall; answer: UnitOutput };
   unit_query: { sent: UnitCall; answer: UnitOutput };
   use_deposit: { sent: UseDeposit; answer: InvoiceStands };
+  video: { sent: SaleRing; answer: Video };
+  video_key: { sent: SaleRing; answer: VideoKey };
   waiting_order: { sent: {
   /** The `next` value of the previous page. */
   after?: string | null;

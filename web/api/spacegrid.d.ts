@@ -1,6 +1,6 @@
 /** Type declarations for spacegrid.js. See docs/reference/protocol.md for the protocol, and /openapi.json and /asyncapi.json for the schemas. */
 
-import type { Admission, Calls, DeskNow, DeskRequest, DeskSettings, LotEvent, LotNow, Mark, NewsCame, OrderChanged, Own, OwnRequestChanged, PaymentChanged, Posted, PromoterDraw, RefusalCode, SaleHead, SaleRules, Show, ShowCard, TicketCame } from "./calls.js";
+import type { Admission, Calls, DeskNow, DeskRequest, DeskSettings, LotEvent, LotNow, Mark, NewsCame, OrderChanged, Own, OwnRequestChanged, PaymentChanged, Posted, PromoterDraw, RefusalCode, RingNotices, SaleHead, SaleRules, Show, ShowCard, TicketCame } from "./calls.js";
 
 export const SUBPROTOCOL: "grid.v1.json";
 
@@ -505,6 +505,7 @@ export interface SaleEvents {
   lot_step: { sale_id: string; event: LotEvent; paddle?: number; amount?: Money; now: LotNow };
   sale_changed: Pick<SaleHead, "sale_id" | "stage" | "promotion">;
   promoter_drew: PromoterDraw;
+  ring_changed: { sale_id: string; ring: number; notices: RingNotices };
 }
 /** See `watchSale`. */
 export type SaleHandlers = Handlers<SaleHead, SaleEvents>;
@@ -550,6 +551,8 @@ export class Spacegrid {
   readonly isLive: boolean;
   /** Milliseconds since the last message from the server. */
   readonly silentMs: number;
+  /** The latest measured round trip to the server, in ms; null before the first. */
+  readonly roundTripMs: number | null;
   /** Set this during time-critical phases: a silent connection is then detected within 5 s instead of 30 s. */
   isUrgent: boolean;
   readonly clockOffsetMs: number;

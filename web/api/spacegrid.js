@@ -370,6 +370,11 @@ export class Spacegrid {
     return this._status === "open" && !this._isInDoubt && [...this._subscriptions.values()].every((one) => one.isCurrent);
   }
 
+  /** The latest round trip to the server, in ms; null before the first. */
+  get roundTripMs() {
+    return this._readings.at(-1)?.roundTripMs ?? null;
+  }
+
   /** For how long nothing has come from the server, in ms. */
   get silentMs() {
     return Math.max(performance.now() - this._heardAt, Date.now() - this._heardOn);

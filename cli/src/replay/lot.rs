@@ -6,8 +6,8 @@ use processing_unit::{Change, Named};
 
 use super::Entry;
 
-/// A change as a fact of a sale with lots.
-pub(super) fn of_sale(change: &Change) -> Option<&SaleChange> {
+/// `None` unless the change belongs to a sale with lots.
+pub(crate) fn of_sale(change: &Change) -> Option<&SaleChange> {
     let Change::Domain(Named(fact)) = change else {
         return None;
     };
@@ -33,9 +33,16 @@ impl Entry {
             Some(SaleChange::Invoice(invoice)) => invoice.lines.iter().any(|line| line.lot == lot),
             Some(SaleChange::Settled(settled)) => settled.lot == lot,
             Some(SaleChange::Corrected(correction)) => correction.lot().is_none_or(|of| of == lot),
-            Some(SaleChange::Own(_) | SaleChange::Statement(_) | SaleChange::Payout(_)) | None => {
-                false
-            }
+            Some(SaleChange::Clerk(acted)) => acted.lot == Some(lot),
+            Some(SaleChange::LiveBid(bid)) => bid.lot == lot,
+            Some(
+                SaleChange::Ring(_)
+                | SaleChange::Recorded(_)
+                | SaleChange::Own(_)
+                | SaleChange::Statement(_)
+                | SaleChange::Payout(_),
+            )
+            | None => false,
         });
         is_listed
     }

@@ -28,6 +28,7 @@ mod unit;
 mod wire;
 
 pub(crate) use entries::Entry;
+pub(crate) use lot::of_sale;
 pub(crate) use picture::Picture;
 pub(crate) use source::{HistorySources, SourceChoice};
 pub(crate) use text::{Text, alias_of};

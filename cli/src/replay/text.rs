@@ -4,6 +4,7 @@ mod auction;
 mod edits;
 mod event;
 mod invoices;
+mod live;
 mod sale;
 
 use std::io::Write;

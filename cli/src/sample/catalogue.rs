@@ -250,6 +250,7 @@ pub(crate) struct Sample {
     pub(super) reserve: Option<u64>,
     /// To a charity.
     pub(super) is_gift: bool,
+    pub(super) is_live: bool,
 }
 
 impl Sample {
@@ -307,6 +308,7 @@ pub(super) fn samples() -> Vec<Sample> {
             start,
             reserve: (sequence.below(3) > 0).then(|| rounded(low * 9 / 10).max(start)),
             is_gift: false,
+            is_live: false,
         }
     };
     (1..=LOTS).map(sample).collect()

@@ -9,7 +9,7 @@ mod theatre;
 
 pub(crate) use arena::venue;
 pub(crate) use catalogue::{Sample, lots};
-pub(crate) use sale::{charity, sale, table};
+pub(crate) use sale::{charity, live, sale, table};
 
 /// A club with a standing floor, tables and a gallery, as a chart of seats.io. It is written by hand.
 pub(crate) const CLUB: &str = include_str!("../../../samples/club.seatsio.json");

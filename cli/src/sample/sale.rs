@@ -47,6 +47,8 @@ const GIFTS: [&str; 8] = [
 ];
 /// The least bid for a gift, in euros.
 const GIFT_START: u64 = 10;
+/// The live sale has one in this many lots.
+const LIVE_EVERY: usize = 32;
 
 fn numbered(lots: impl Iterator<Item = Sample>) -> Vec<Sample> {
     let lots = lots.zip(1..);
@@ -69,6 +71,15 @@ pub(crate) fn charity() -> Vec<Sample> {
         reserve: None,
         is_gift: true,
         ..*lot
+    }))
+}
+
+/// A selection from all sections, as live lots.
+pub(crate) fn live() -> Vec<Sample> {
+    numbered(sale().into_iter().step_by(LIVE_EVERY).map(|lot| Sample {
+        reserve: None,
+        is_live: true,
+        ..lot
     }))
 }
 
@@ -100,6 +111,8 @@ impl Sample {
             seller: seller.map(|id| UserId(Uuid::from_u128(id))),
             closing: if self.is_gift {
                 Closing::Silent
+            } else if self.is_live {
+                Closing::Live
             } else {
                 Closing::Timed
             },

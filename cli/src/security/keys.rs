@@ -123,11 +123,12 @@ fn publish(directory: &DataDir, path: &Path, key: &str) -> anyhow::Result<()> {
 
 /// What makes tokens of the grid's own key, each for a moment; nothing where a directory has no such key.
 pub(crate) fn signer(directory: &DataDir) -> anyhow::Result<Option<Signer>> {
-    let Some(key) = directory.known_identity_key()? else {
-        return Ok(None);
-    };
+    Ok(directory.known_identity_key()?.map(signer_of))
+}
+
+pub(crate) fn signer_of(key: IdentityKey) -> Signer {
     let roles = ["manager", "host", "bidder", "cashier"].map(str::to_owned);
-    Ok(Some(Box::new(move |user| {
+    Box::new(move |user| {
         let order = TokenOrder {
             user,
             roles: &roles,
@@ -135,7 +136,7 @@ pub(crate) fn signer(directory: &DataDir) -> anyhow::Result<Option<Signer>> {
             life_s: TOKEN_LIFE_S,
         };
         key.issue(&order).ok()
-    })))
+    })
 }
 
 /// The system's clock, in seconds since the Unix epoch.

@@ -48,6 +48,8 @@ pub(crate) struct NodeSpec {
     pub(crate) id: u64,
     /// Everything after the program's name.
     pub(crate) arguments: Vec<String>,
+    /// Variables in addition to this process's.
+    pub(crate) environment: Vec<(String, String)>,
     /// The node's directory, for its log and the number of its process.
     pub(crate) directory: PathBuf,
     /// The nodes that elect leaders without it, if it is one.
@@ -218,6 +220,7 @@ impl Supervisor {
         let child = Command::new(&self.program)
             .args(&self.spec.arguments)
             .env(ALLOCATOR_PURGE.0, ALLOCATOR_PURGE.1)
+            .envs(self.spec.environment.iter().cloned())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(log)

@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::query::{ReportError, connect};
 
 /// The parts of the export: each part's JSON key and its query. `$` is the user ID.
-const PARTS: [(&str, &str); 16] = [
+const PARTS: [(&str, &str); 18] = [
     ("tickets", "SELECT * FROM tickets WHERE buyer = $"),
     (
         "ended_tickets",
@@ -22,6 +22,15 @@ const PARTS: [(&str, &str); 16] = [
         "lot_steps",
         "SELECT s.* FROM paddles p, LATERAL (SELECT * FROM lot_steps WHERE sale_id = p.sale_id \
          AND paddle = p.paddle ORDER BY step) AS s WHERE p.person = $",
+    ),
+    (
+        "live_bids",
+        "SELECT b.* FROM paddles p, LATERAL (SELECT * FROM live_bids WHERE sale_id = p.sale_id \
+         AND paddle = p.paddle ORDER BY log_index) AS b WHERE p.person = $",
+    ),
+    (
+        "clerk_actions",
+        "SELECT * FROM clerk_actions WHERE clerk = $",
     ),
     ("invoices", "SELECT * FROM invoices WHERE buyer = $"),
     (

@@ -43,6 +43,7 @@ const FILES: &[(&str, &str)] = files![
     "0034_seat_limits",
     "0035_units",
     "0036_consignment",
+    "0037_live_lots",
 ];
 
 pub(super) static MIGRATOR: LazyLock<Migrator> = LazyLock::new(|| {

@@ -34,7 +34,7 @@ const COLUMN: [(Quota, &str); 13] = [
         Quota::Commands,
         "place_bid withdraw_bid bid_on_lot withdraw_lot_bid answer_second_offer correct_invoice join_queue leave_queue \
          confirm_hold release_hold leave_seats look_again give_back end_payment withdraw_gift take_gift read_news \
-         cancel_request mark_read use_deposit",
+         cancel_request mark_read use_deposit bid_live",
     ),
     // A unit's share of time and its byte limits bound its commands.
     (Quota::Commands, "unit_command"),
@@ -45,7 +45,8 @@ const COLUMN: [(Quota, &str); 13] = [
          find_event_staff edit_event edit_hall read_plan sell_at_counter move_ticket set_sale set_lots publish_sale \
          cancel_sale run_lot set_limit credit_invoice note_invoice write_note set_status assign refund_request \
          be_present set_desk send_again edit_lots read_lots postpone_sale offer_lot record_payment set_due_date \
-         find_sale_user set_exemption set_consignors issue_statements mark_sellers_paid",
+         find_sale_user set_exemption set_consignors issue_statements mark_sellers_paid run_ring register_floor_bidder \
+         announce set_stream video_key",
     ),
 ];
 

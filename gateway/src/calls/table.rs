@@ -32,6 +32,8 @@ pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
         saleroom::calls(),
         auctions::office::calls(),
         auctions::import::calls(),
+        auctions::live::calls(),
+        auctions::video::calls(),
         shows::calls(),
         ticketing::plans::calls(),
         management::calls(),

@@ -111,6 +111,7 @@ pub(super) static WATCHED: &[Watched] = &[
             ("lot_step", describe::<saleroom::LotStep>),
             ("sale_changed", describe::<saleroom::SaleChanged>),
             ("promoter_drew", describe::<saleroom::PromoterDraw>),
+            ("ring_changed", describe::<saleroom::RingChanged>),
         ],
     },
     Watched {

@@ -6,7 +6,8 @@
 //! [`site`] the files as they are served.
 //!
 //! Invariants: every file has an `ETag` and a content type that browsers may not sniff; a page may use only scripts and
-//! styles from these files, may not be framed, and may reach no other host than the identity provider; client input never
+//! styles from these files, may not be framed, and may reach no other host than the identity provider and, if it shows video, the
+//! media server and external streams; client input never
 //! becomes a path on disk.
 
 mod bundle;
@@ -27,7 +28,7 @@ use axum::extract::{Path, RawQuery, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use grid_config::BrandingSettings;
+use grid_config::{BrandingSettings, VideoOrigins};
 use parking_lot::Mutex;
 
 use crate::connection::http::Problem;
@@ -45,16 +46,37 @@ const SITEMAP_AGAIN_MS: u64 = 60_000;
 /// So many of the languages that a browser names are looked at.
 const LANGUAGES_READ_MAX: usize = 16;
 
-/// What pages may load: their own files and the gateway itself, nothing inline. Scripts may also ask the identity
-/// provider, where there is one.
-fn content_security_policy(provider_origin: Option<&str>) -> HeaderValue {
-    let (space, origin) = provider_origin.map_or(("", ""), |origin| (" ", origin));
+/// Pages may load their own files and call the gateway and `origins`. Nothing may be inline.
+fn content_security_policy<'a>(
+    origins: impl IntoIterator<Item = &'a str>,
+    more: &str,
+) -> HeaderValue {
+    let origins: String = origins
+        .into_iter()
+        .flat_map(|origin| [" ", origin])
+        .collect();
     let policy = format!(
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
-         manifest-src 'self'; connect-src 'self'{space}{origin}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+         manifest-src 'self'; connect-src 'self'{origins};{more} base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     );
     HeaderValue::from_str(&policy).expect("the settings allow plain origins only")
 }
+
+/// The staff can name any external stream, so these pages may play and frame every HTTPS address.
+fn video_policy(provider_origin: Option<&str>, video: Option<&VideoOrigins>) -> HeaderValue {
+    let server = video
+        .iter()
+        .flat_map(|it| [&it.webrtc, &it.hls, &it.playback])
+        .map(String::as_str);
+    let hls = video.map(|it| format!(" {}", it.hls)).unwrap_or_default();
+    let more = format!(" media-src blob: https:{hls}; frame-src https:{hls};");
+    content_security_policy(provider_origin.into_iter().chain(server), &more)
+}
+
+const PERMISSIONS_POLICY: HeaderName = HeaderName::from_static("permissions-policy");
+/// The clerk's console publishes sound.
+const VIDEO_PERMISSIONS: &str =
+    "camera=(self), geolocation=(), microphone=(self), payment=(), usb=()";
 
 /// Sent with every file, besides the policy.
 const SECURITY_HEADERS: [(HeaderName, &str); 6] = [
@@ -70,8 +92,8 @@ const SECURITY_HEADERS: [(HeaderName, &str); 6] = [
         "same-origin",
     ),
     (
-        HeaderName::from_static("permissions-policy"),
-        // Tickets are scanned with it.
+        PERMISSIONS_POLICY,
+        // The camera scans tickets.
         "camera=(self), geolocation=(), microphone=(), payment=(), usb=()",
     ),
 ];
@@ -83,6 +105,7 @@ pub(crate) struct Pages {
     site: Mutex<Arc<Site>>,
     sharing: Sharing,
     policy: HeaderValue,
+    video_policy: HeaderValue,
 }
 
 fn no_file() -> Response {
@@ -109,6 +132,7 @@ impl Pages {
         provider_origin: Option<&str>,
         time_zone: String,
         house: &BrandingSettings,
+        video: Option<&VideoOrigins>,
     ) -> Arc<Self> {
         let frame = Frame::new(time_zone, house);
         let folder = WebFiles::being_edited().unwrap_or_else(|| files.clone());
@@ -116,7 +140,8 @@ impl Pages {
             site: Mutex::new(Arc::new(Site::new(folder, &frame))),
             frame,
             sharing: Sharing::default(),
-            policy: content_security_policy(provider_origin),
+            policy: content_security_policy(provider_origin, ""),
+            video_policy: video_policy(provider_origin, video),
         })
     }
 
@@ -161,6 +186,17 @@ impl Pages {
         };
         let mut response = self.answer(with_card.as_deref().unwrap_or(plain), request, None);
         let headers = response.headers_mut();
+        if site
+            .pages
+            .iter()
+            .any(|page| page.video && page.main == main)
+        {
+            headers.insert(header::CONTENT_SECURITY_POLICY, self.video_policy.clone());
+            headers.insert(
+                PERMISSIONS_POLICY,
+                HeaderValue::from_static(VIDEO_PERMISSIONS),
+            );
+        }
         headers.append(header::VARY, HeaderValue::from_static("accept-language"));
         headers.extend(early_sentences(&site, main, request).map(|link| (header::LINK, link)));
         response

@@ -35,6 +35,9 @@ pub(super) struct Page {
     /// The file with what only it has.
     pub(super) main: String,
     pub(super) script: String,
+    /// Whether it may reach the media server and external streams, and use the microphone.
+    #[serde(default)]
+    pub(super) video: bool,
     #[serde(skip)]
     files: OnceLock<Files>,
 }

@@ -20,7 +20,7 @@ fn named(name: &str) -> &'static str {
 }
 
 fn pages_of(house: &BrandingSettings) -> Arc<Pages> {
-    Pages::new(&FOLDER, None, "Europe/Berlin".to_owned(), house)
+    Pages::new(&FOLDER, None, "Europe/Berlin".to_owned(), house, None)
 }
 
 fn served<'site>(site: &'site Site, name: &str, owner: Option<&str>) -> &'site str {

@@ -253,6 +253,7 @@ impl<'a> Sale<'a> {
             bids: lot.taken,
             ends_at: Moment(Timestamp::from_millis(lot.ends_at)),
             reserve_met: lot.offer.reserve.map(|it| lot.price() >= Some(it)),
+            live: None,
         }
     }
 

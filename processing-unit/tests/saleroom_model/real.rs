@@ -124,6 +124,7 @@ impl<'a> Real<'a> {
             premium: None,
             fee: None,
             taxes: Default::default(),
+            ring: None,
         });
         Command::SetLots(SetLots {
             sale_id: SALE,

@@ -11,3 +11,4 @@ pub(crate) mod process;
 pub(crate) mod pump_checkpoints;
 pub(crate) mod rejoin;
 pub(crate) mod shared_keys;
+pub(crate) mod video;

@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 use super::demo_sales::Sale;
 use super::demo_shows::{self, Show};
+use super::showcase;
 use crate::api::Api;
 use crate::data_dir::DataDir;
 use crate::failure::Failure;
@@ -51,6 +53,8 @@ pub(crate) struct Stage {
     pub(crate) sandbox_pays: bool,
     /// How many shows, and lots of each sale, get pictures.
     pub(crate) pictured: usize,
+    /// Whether the demo has a live sale with a scripted clerk.
+    pub(crate) is_showcase: bool,
 }
 
 /// What was created.
@@ -63,6 +67,7 @@ pub(crate) struct Demo {
     auctions: Vec<(String, &'static str)>,
     sale: Sale,
     charity: Sale,
+    live: Option<Sale>,
     stage: Stage,
     /// Whether the gateways want tokens.
     wants_token: bool,
@@ -157,7 +162,12 @@ pub(crate) async fn create(api: &Api, data_dir: &DataDir, stage: Stage) -> anyho
         },
         async { set_rates(api).await.context("the demo's exchange rates") },
     )?;
+    let live = match stage.is_showcase {
+        true => Some(Sale::live(api).await.context("the showcase's live sale")?),
+        false => None,
+    };
     Ok(Demo {
+        live,
         event_id: event.event_id,
         seats: event.seats,
         shows,
@@ -194,6 +204,15 @@ impl Demo {
         tokio::join!(funding, drawing);
     }
 
+    /// Runs the showcase's scripted clerk, who acts as `user`.
+    pub(crate) async fn conduct(&self, api: &Api, user: Uuid) {
+        if let Some(live) = &self.live
+            && let Err(error) = showcase::run(api, user, live, self.stage.pictured).await
+        {
+            tracing::warn!("the scripted clerk has stopped: {error:#}");
+        }
+    }
+
     /// For programs.
     pub(crate) fn document(&self) -> Value {
         let auctions: Vec<&str> = self.auctions.iter().map(|(id, _)| id.as_str()).collect();
@@ -206,6 +225,7 @@ impl Demo {
             "auctions": auctions,
             "sale_id": self.sale.id,
             "charity_sale_id": self.charity.id,
+            "live_sale_id": self.live.as_ref().map(|sale| sale.id),
             "mails": self.stage.mails,
         })
     }
@@ -225,6 +245,14 @@ impl Demo {
             text.push_str(&format!(
                 "A sale of {} lots: {id}  {title}\n",
                 samples.len()
+            ));
+        }
+        if let Some(Sale { id, .. }) = &self.live {
+            text.push_str(&format!(
+                "\nA live sale is starting:\n\
+                 \x20 bid             {gateway}/live/{id}\n\
+                 \x20 take over       {gateway}/clerk/{id}?manager\n\
+                 \x20 the big screen  {gateway}/screen/{id}\n\n"
             ));
         }
         text.push_str(&format!("What is sent by mail: {}\n", self.stage.mails));

@@ -16,6 +16,9 @@ use crate::sample::{self, Sample};
 /// When the first lot of each sale ends.
 const FIRST_END: SignedDuration = SignedDuration::from_mins(10);
 const CHARITY_END: SignedDuration = SignedDuration::from_mins(30);
+/// The planned time for one live lot.
+const LIVE_PACE: SignedDuration = SignedDuration::from_secs(30);
+const LIVE_GRACE_MS: u32 = 4_000;
 /// Lots that get their pictures together.
 const PICTURED_AT_A_TIME: usize = 20;
 /// What the charity's promoter has to double bids with, in euros.
@@ -84,6 +87,16 @@ impl Sale {
             sample::charity(),
         )
         .await
+    }
+
+    /// Live lots that any visitor can win: without a deposit, a limit or reserves.
+    pub(super) async fn live(api: &Api) -> anyhow::Result<Self> {
+        let terms = json!({
+            "description": "An auctioneer sells these lots in the room, and you can bid online. Every lot is made up.",
+            "first_end": moment(Timestamp::now() + LIVE_PACE), "pace_s": LIVE_PACE.as_secs(), "grace_ms": LIVE_GRACE_MS,
+            "premium": [{"from": euros("0"), "percent": "25"}], "commission": "12", "tax": "19",
+        });
+        Self::create(api, "Live evening sale", terms, sample::live()).await
     }
 
     /// Pays the promoter's budget into the host's wallet, as a person would at the sandbox's page.

@@ -14,13 +14,15 @@ mod processes;
 mod readiness;
 mod ready;
 mod saved_options;
+mod showcase;
+mod video;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use clap::Args;
+use clap::{ArgGroup, Args};
 use data_pump::database::DatabaseOptions;
 use grid_config::PARTITIONS_MAX;
 use outbox::sandbox::Sandbox;
@@ -33,6 +35,7 @@ use super::server::gateway_tls;
 use database::{DatabaseKeeper, DatabaseState};
 use readiness::{await_ready, await_return};
 use ready::Ready;
+use video::Video;
 
 use crate::api::random_uuid;
 use crate::context::Context;
@@ -57,6 +60,8 @@ const RENEWAL_PAUSE: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// `grid up`
 #[derive(Debug, Args)]
+#[command(group = ArgGroup::new("samples").multiple(true))]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct UpArgs {
     /// Number of nodes in a new grid [default: 3]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(NODES_MAX)))]
@@ -95,11 +100,17 @@ pub(crate) struct UpArgs {
     #[arg(long)]
     tls: bool,
     /// Create sample events, sales with lots and a few auctions, and print how to try them
-    #[arg(long)]
+    #[arg(long, group = "samples")]
     demo: bool,
+    /// The demo, plus a live sale with video. A scripted clerk conducts it until a person takes over
+    #[arg(long, group = "samples")]
+    showcase: bool,
+    /// Start MediaMTX on free loopback ports, for the video of live sales
+    #[arg(long)]
+    video: bool,
     /// Number of demo shows, and of lots in each sale, that get pictures. Generating them keeps one core busy for a minute
     /// or two
-    #[arg(long, value_name = "LOTS", default_value_t = 500, requires = "demo")]
+    #[arg(long, value_name = "LOTS", default_value_t = 500, requires = "samples")]
     demo_pictures: usize,
 }
 
@@ -135,7 +146,7 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
 
     container::warn(&settings.gateway.identity);
     let (orders, ordered) = watch::channel(None);
-    let sandbox = match args.demo {
+    let sandbox = match args.demo || args.showcase {
         true => Some(start_sandbox(&context).await?),
         false => None,
     };
@@ -144,7 +155,8 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
         mail: sandbox.mail_url.clone(),
     });
     context.data_dir.write(&whole)?;
-    let outside = (&args, sandbox.as_ref());
+    let video = Video::prepare(&context, &settings.video, args.video || args.showcase)?;
+    let outside = (&args, sandbox.as_ref(), &video);
     let nodes = processes::start_nodes(&context, outside, (&grid, &whole, &tls), &ordered)?;
     // A gateway is told nothing of the database.
     let (_no_orders, unordered) = watch::channel(None);
@@ -168,10 +180,12 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
         mails: format!("{}/mail", sandbox.url),
         sandbox_pays: settings.payments.stripe.is_none() && settings.payments.yookassa.is_none(),
         pictured: args.demo_pictures,
+        is_showcase: args.showcase,
     });
     let serving = async {
         let outcome = tokio::select! {
-            outcome = serve(&context, stage, (&grid, is_new, &tls), (&nodes, &gateways), database) => outcome,
+            outcome = serve(&context, (stage, &video), (&grid, is_new, &tls), (&nodes, &gateways), database) => outcome,
+            never = video.run(&context) => match never {},
             name = signals.next() => {
                 tracing::info!(name, "stopping");
                 Ok(())
@@ -360,7 +374,7 @@ fn gateway_port(first: u16, place: usize) -> anyhow::Result<u16> {
 /// Waits until the grid is ready, says so, and stays.
 async fn serve(
     context: &Context,
-    stage: Option<demo::Stage>,
+    (stage, video): (Option<demo::Stage>, &Video),
     (grid, is_new, tls): (&GridFile, bool, &[SocketAddr]),
     (nodes, gateways): (&[NodeProcess], &[NodeProcess]),
     mut database: watch::Receiver<DatabaseState>,
@@ -393,12 +407,17 @@ async fn serve(
         absent: &absent,
         state,
         has_tables,
+        video,
         took: started.elapsed(),
     };
     report.print(context.output, demo.as_ref())?;
     let completing = async {
         if let Some(demo) = &demo {
-            Box::pin(demo.complete(&context.api()?)).await;
+            let api = context.api()?;
+            tokio::join!(
+                Box::pin(demo.complete(&api)),
+                Box::pin(demo.conduct(&api, context.user))
+            );
         }
         Ok(())
     };

@@ -8,6 +8,7 @@ use outbox::sandbox::Sandbox;
 use tokio::sync::watch;
 
 use super::UpArgs;
+use super::video::Video;
 use crate::admin_token;
 use crate::commands::cluster::join_file::JoinFile;
 use crate::context::Context;
@@ -49,7 +50,7 @@ fn text(path: PathBuf) -> Result<String, Failure> {
 /// Starts the nodes.
 pub(super) fn start_nodes(
     context: &Context,
-    (args, sandbox): (&UpArgs, Option<&Sandbox>),
+    (args, sandbox, video): (&UpArgs, Option<&Sandbox>, &Video),
     (grid, whole, tls): (&GridFile, &GridFile, &[SocketAddr]),
     orders: &watch::Receiver<Option<Instruction>>,
 ) -> anyhow::Result<Vec<NodeProcess>> {
@@ -130,6 +131,7 @@ pub(super) fn start_nodes(
                     id: node.id,
                     arguments,
                     directory,
+                    environment: video.environment(),
                     local_nodes: Some(local_nodes.clone()),
                 },
                 orders.clone(),
@@ -141,7 +143,7 @@ pub(super) fn start_nodes(
 /// Starts the gateways that are processes of their own, with no more than such a gateway needs.
 pub(super) fn start_gateways(
     context: &Context,
-    (args, sandbox): (&UpArgs, Option<&Sandbox>),
+    (args, sandbox, video): (&UpArgs, Option<&Sandbox>, &Video),
     (grid, tls): (&GridFile, &[SocketAddr]),
     orders: &watch::Receiver<Option<Instruction>>,
 ) -> anyhow::Result<Vec<NodeProcess>> {
@@ -197,6 +199,7 @@ pub(super) fn start_gateways(
                     id: gateway.id,
                     arguments,
                     directory,
+                    environment: video.environment(),
                     local_nodes: None,
                 },
                 orders.clone(),

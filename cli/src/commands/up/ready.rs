@@ -8,6 +8,7 @@ use serde_json::json;
 use super::database::DatabaseState;
 use super::demo::Demo;
 use super::readiness::AbsentProcess;
+use super::video::Video;
 use crate::context::Context;
 use crate::data_dir::{GatewayPlace, GridFile, NodeEntry};
 use crate::output::Output;
@@ -32,6 +33,7 @@ pub(super) struct Ready<'a> {
     pub(super) state: DatabaseState,
     /// Whether that has its tables and reports.
     pub(super) has_tables: bool,
+    pub(super) video: &'a Video,
     /// How long it took.
     pub(super) took: Duration,
 }
@@ -95,6 +97,7 @@ impl Ready<'_> {
             "data_dir": self.context.data_dir.path(),
             "config": self.grid.told.config,
             "database": database,
+            "video": self.video.document(),
             "started_in_ms": u64::try_from(self.took.as_millis()).unwrap_or(u64::MAX),
             "demo": demo.map(Demo::document),
         });
@@ -184,6 +187,7 @@ impl Ready<'_> {
             }
             DatabaseState::Failed(error) => format!("none: {error}"),
         };
+        text.push_str(&self.video.text());
         text.push_str(&format!("  database    {database}\n\n"));
         match demo {
             Some(demo) => {

@@ -12,6 +12,7 @@ use processing_unit::auctions::saleroom::{
 };
 
 use super::invoices::Invoices;
+use super::live;
 use crate::common::time_format;
 
 /// A sale on its way through its history. It grows with its lots, paddles and invoices, not with its steps.
@@ -65,6 +66,9 @@ impl SaleText {
         let step_line = match fact {
             Change::Set(sale) => step_line(None, None, self.stage_of(sale)?),
             Change::Listed(listed) => step_line(Some(listed.lot), None, self.listed(listed)),
+            Change::Opened(status) if status.now.live.is_some() => {
+                step_line(Some(status.now.lot), None, "waits for the clerk".to_owned())
+            }
             Change::Opened(stands) => {
                 self.ends.insert(stands.now.lot, stands.now.ends_at.0);
                 let what = format!("is to end at {}", time_format::full(stands.now.ends_at.0));
@@ -106,6 +110,18 @@ impl SaleText {
                 None,
                 format!("consignor {} is paid {}", payout.consignor, payout.amount),
             ),
+            Change::Clerk(acted) => step_line(
+                acted.lot,
+                acted.request.paddle,
+                live::clerk_action(acted, self.is_private),
+            ),
+            Change::LiveBid(bid) => step_line(
+                Some(bid.lot),
+                Some(bid.paddle),
+                live::online_bid(bid, self.is_private),
+            ),
+            Change::Ring(ring) => step_line(None, None, live::message(ring, at)?),
+            Change::Recorded(segment) => step_line(None, None, live::segment(segment)),
             Change::Settled(_)
             | Change::Statement(_)
             | Change::Payout(_)
@@ -161,9 +177,11 @@ impl SaleText {
             "is listed as {}: {}, from {}",
             about.label, about.title, about.start
         );
-        if about.closing == Closing::Silent {
-            what.push_str(", silent");
-        }
+        what.push_str(match about.closing {
+            Closing::Timed => "",
+            Closing::Silent => ", silent",
+            Closing::Live => ", live",
+        });
         if let Some(seller) = about.seller.filter(|_| self.is_private) {
             let _ = write!(what, "  (seller {seller})");
         }
@@ -223,7 +241,11 @@ impl SaleText {
 
     fn step(&mut self, step: &LotStep) -> Option<String> {
         let now = &step.now;
-        let before = self.ends.insert(now.lot, now.ends_at.0);
+        let before = match now.live {
+            // A live lot has no end to count down to.
+            Some(_) => self.ends.remove(&now.lot),
+            None => self.ends.insert(now.lot, now.ends_at.0),
+        };
         let price = now
             .price
             .map_or_else(String::new, |price| price.to_string());
@@ -249,8 +271,24 @@ impl SaleText {
             (LotEvent::Withdrawn, _) => "is withdrawn by the house".to_owned(),
             (LotEvent::Unpaid, _) => "was not paid for".to_owned(),
             (LotEvent::SecondOffer, _) => format!("takes the second offer, for {price}"),
+            (LotEvent::Called, _) => "is opened by the clerk".to_owned(),
+            (LotEvent::Skipped, _) => "is skipped".to_owned(),
+            (LotEvent::AskChanged, _) => format!("the clerk asks for {}", now.ask?),
+            (LotEvent::FairWarning, _) => match now.live.and_then(|live| live.hammer_from) {
+                Some(from) => format!(
+                    "fair warning: no hammer before {}",
+                    time_format::full(from.0)
+                ),
+                None => "fair warning".to_owned(),
+            },
+            (LotEvent::Paused, _) => "is paused".to_owned(),
+            (LotEvent::Resumed, _) => "is resumed".to_owned(),
+            (LotEvent::Undone, _) => format!("the clerk's undo: {}", leading_bid(now)),
+            (LotEvent::Reopened, _) => format!("is reopened: {}", leading_bid(now)),
         };
-        if now.state == LotState::Open && before != Some(now.ends_at.0) {
+        if now.live.is_some() {
+            let _ = write!(what, "  [step {}]", now.step);
+        } else if now.state == LotState::Open && before != Some(now.ends_at.0) {
             let _ = write!(what, "; it ends at {}", time_format::full(now.ends_at.0));
         }
         Some(what)

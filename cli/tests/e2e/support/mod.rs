@@ -76,6 +76,18 @@ pub(crate) fn grid_command() -> Command {
     command
 }
 
+/// Whether MediaMTX is installed. If not, the test reports itself as skipped.
+pub(crate) fn has_media_server() -> bool {
+    let folders = std::env::var_os("PATH").unwrap_or_default();
+    let has = std::env::split_paths(&folders).any(|folder| folder.join("mediamtx").is_file());
+    if !has {
+        test_support::skip!(
+            "video, because mediamtx is not on the PATH: see docs/operating/video.md"
+        );
+    }
+    has
+}
+
 /// Runs `grid --json …` to its end.
 pub(crate) fn grid(arguments: &[&str]) -> Outcome {
     let output = grid_command()
@@ -163,7 +175,8 @@ fn undrawn(arguments: &[&str]) -> Option<&'static str> {
     let is_said = arguments
         .iter()
         .any(|one| one.starts_with("--demo-pictures"));
-    (arguments.contains(&"--demo") && !is_said).then_some("--demo-pictures=0")
+    let is_demo = arguments.contains(&"--demo") || arguments.contains(&"--showcase");
+    (is_demo && !is_said).then_some("--demo-pictures=0")
 }
 
 impl Grid {

@@ -191,7 +191,9 @@ impl ReadLots {
         let to_failure = |mistakes: Vec<_>| Failure::bad_request(listed(&mistakes).join("\n"));
         let mut table = table::read(&file, format, &columns).map_err(to_failure)?;
         let mut notes = std::mem::take(&mut table.notes);
-        notes.retain(|note| !note.starts_with("not used"));
+        // The response lists these columns in `ignored_columns`.
+        let unused = table.layout.unused_note();
+        notes.retain(|note| Some(note) != unused.as_ref());
         let lots = catalogue::read(&table, &defaults, &mut notes);
         let (lots, edits) = match lots
             .and_then(|lots| sale::edits(&table, &lots, labels).map(|edits| (lots, edits)))

@@ -4,12 +4,14 @@ pub(crate) mod bidders;
 pub(crate) mod commands;
 mod events;
 pub(crate) mod import;
+pub(crate) mod live;
 pub(crate) mod mails;
 pub(crate) mod office;
 pub(crate) mod queries;
 mod rejections;
 pub(crate) mod saleroom;
 mod terms;
+pub(crate) mod video;
 mod views;
 
 pub(crate) use events::{auction_event, owner};

@@ -29,6 +29,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         provider_origin,
         time_zone(&shared.settings),
         &shared.settings.house,
+        shared.settings.video.as_ref(),
     );
     let observed = Router::new()
         .merge(probes::routes())

@@ -1,5 +1,6 @@
 //! A sale with lots, from its draft to its paid invoice, by [both ways](super::both).
 
+mod live;
 mod office;
 
 use gateway::TakesPayments;
@@ -15,7 +16,8 @@ use crate::accounts::post::{By, Post, number, once};
 use crate::harness::{Client, Grid, in_hours, person, text};
 use crate::payments::wallets::{choose, euros, pay_in};
 
-const EVENTS: [&str; 5] = [
+const EVENTS: [&str; 6] = [
+    "ring_changed",
     "lot_step",
     "sale_changed",
     "promoter_drew",
@@ -433,7 +435,7 @@ impl Story<'_> {
 
 #[tokio::test]
 async fn a_sale_goes_from_its_draft_to_its_paid_invoice_as_described() {
-    let grid = Grid::start().await;
+    let grid = Grid::with(|settings| settings.video = live::media_server()).await;
     let post = Post::start(&grid, &[]).await;
     let (ann, ben, seller) = tokio::join!(post.enter(ANN), post.enter(BEN), post.enter(SELLER));
     let (ann, ben) = (number(&ann), number(&ben));
@@ -479,6 +481,7 @@ async fn a_sale_goes_from_its_draft_to_its_paid_invoice_as_described() {
     story.objection().await;
     story.single_auction(auction).await;
     story.office().await;
+    story.live().await;
 
     let missed: Vec<_> = messages()
         .filter(|name| !story.talk.seen.contains(*name))

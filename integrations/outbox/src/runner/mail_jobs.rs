@@ -55,12 +55,12 @@ async fn consignor(
         by: Actor::new(UserId(sale_id), true),
         wanted: QueryKind::Consignor { sale_id, number },
     };
-    let domains::Answer::Saleroom(saleroom::Answer::Consignor(line)) =
+    let domains::Answer::Saleroom(saleroom::Answer::Consignor(details)) =
         query_domain(client, query.into()).await?
     else {
         return Err("a consignor was asked for".to_owned());
     };
-    let details = line.details;
+    let details = *details;
     Ok(details.mail.map(|mail| Addressee {
         name: details.name,
         is_unproven: false,

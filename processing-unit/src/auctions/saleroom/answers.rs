@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::accounts::KeptInvoice;
 use super::checks::amount;
-use super::cost::{Pricing, released_cost};
+use super::cost::Pricing;
 use super::messages::{
     Answer, BID_MINOR_MAX, Catalogue, CatalogueQuery, InvoicePage, InvoiceState, LotCost,
     LotCostQuery, LotGroup, LotLine, LotPage, LotState, NewLot, OwnLot, OwnSale, PaddleLine,
@@ -82,15 +82,11 @@ impl Sale {
             QueryKind::Account(request) => Answer::Account(Box::new(self.account(by, request)?)),
             QueryKind::Consignors(request) => {
                 self.check_staff(by)?;
-                Answer::Consignors(self.consignors_after(request.after, ROWS_MAX))
+                Answer::Consignors(self.consignors_after(request.after))
             }
             QueryKind::Consignor { number, .. } => {
                 self.check_staff(by)?;
-                self.named_consignor(*number)?;
-                let line = self.consignors_after(number - 1, 1).consignors.pop();
-                Answer::Consignor(Box::new(
-                    line.ok_or_else(|| Rejection::NotFound("consignor".to_owned()))?,
-                ))
+                Answer::Consignor(Box::new(self.named_consignor(*number)?.details.clone()))
             }
             QueryKind::Statement(request) => {
                 Answer::Statement(Box::new(self.statement_page(by, request.number)?))
@@ -113,6 +109,7 @@ impl Sale {
                 let corrections = self.corrections.iter().rev().cloned().collect();
                 Answer::Corrections(SaleCorrections { corrections })
             }
+            QueryKind::Rings(_) => Answer::Rings(self.all_rings(by)),
             _ => Answer::Head(Box::new(self.head(false))),
         })
     }
@@ -231,13 +228,10 @@ impl Sale {
             .or(own.map(|own| own.handover))
             .unwrap_or_default();
         let mut pricing = Pricing::new(&self.terms, handover, own.and_then(|own| own.exemption));
-        Ok(match self.has_consignment_rules {
-            true => pricing.line(&lot.about, hammer),
-            false => released_cost(&self.terms, &lot.about, hammer, handover).0,
-        })
+        Ok(pricing.line_by_rules(&lot.about, hammer, self.has_consignment_rules))
     }
 
-    fn watched_by(&self, user: UserId) -> impl Iterator<Item = u32> {
+    pub(super) fn watched_by(&self, user: UserId) -> impl Iterator<Item = u32> {
         self.watches
             .range((user, 0)..=(user, u32::MAX))
             .map(|(_, number)| *number)

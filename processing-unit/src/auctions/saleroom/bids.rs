@@ -1,10 +1,10 @@
-//! The checks for placing and withdrawing bids that both closing rules share, and watch lists.
+//! The checks for placing and withdrawing bids that all closing rules share, and watch lists.
 
 use super::checks::{amount, invalid};
 use super::cost::step_at;
 use super::messages::{
-    BID_MINOR_MAX, BidOnLot, LotBidTaken, LotEvent, LotState, Rejection, SaleStage, WatchLot,
-    WithdrawLotBid,
+    BID_MINOR_MAX, BidOnLot, Closing, LotBidTaken, LotEvent, LotState, Rejection, SaleStage,
+    WatchLot, WithdrawLotBid,
 };
 use super::notifications::check_room;
 use super::state::{Lot, Sale};
@@ -44,20 +44,56 @@ fn check_bidders(context: Context, bidders: usize, bidders_max: usize) -> Result
 impl Sale {
     /// The lowest acceptable bid from a paddle that has no live bid.
     pub(super) fn minimum_bid(&self, lot: &Lot) -> i64 {
-        match lot.lead {
-            Some(lead) if !lot.is_silent() => lead.price + step_at(&self.terms, lead.price),
-            _ => lot.about.start.minor,
+        match (lot.live.prices.ask, lot.lead) {
+            (Some(ask), _) => ask,
+            (None, Some(lead)) if !lot.is_silent() => lead.price + self.increment(lot, lead.price),
+            _ => lot.start(),
         }
     }
 
+    pub(super) fn increment(&self, lot: &Lot, price: i64) -> i64 {
+        let by_clerk = lot.live.prices.increment;
+        by_clerk.unwrap_or_else(|| step_at(&self.terms, price))
+    }
+
+    pub(super) fn check_has_opened(&self, context: Context) -> Result<(), Rejection> {
+        let has_opened = self.terms.opens_at.is_none_or(|at| at.0 <= context.now());
+        let is_open = self.stage != SaleStage::Draft && has_opened;
+        is_open.then_some(()).ok_or(Rejection::SaleNotOpen {})
+    }
+
     fn check_open(&self, context: Context, lot: &Lot) -> Result<(), Rejection> {
-        let now = context.now();
-        let has_opened = self.terms.opens_at.is_none_or(|at| at.0 <= now);
-        if self.stage == SaleStage::Draft || !has_opened {
-            return Err(Rejection::SaleNotOpen {});
-        }
-        let is_open = lot.state == LotState::Open && now < lot.ends_at && !self.is_cancelled;
+        self.check_has_opened(context)?;
+        let is_in_time = lot.is_live() || context.now() < lot.ends_at;
+        let is_open = lot.state == LotState::Open && is_in_time && !self.is_cancelled;
         is_open.then_some(()).ok_or(Rejection::LotNotOpen {})
+    }
+
+    /// The paddle with which a user may bid on a lot.
+    pub(super) fn paddle_for(&self, user: UserId, number: u32) -> Result<u32, Rejection> {
+        let lot = self.lot(number);
+        let consignor = lot.consignor.and_then(|number| self.consignor(number).user);
+        if self.is_run_by(user) || self.seller(lot) == user || consignor == Some(user) {
+            return Err(Rejection::OwnLot {});
+        }
+        let paddle = self.paddles.get(&user).copied();
+        let paddle = paddle.filter(|paddle| self.bidder(*paddle).may_bid());
+        let paddle = paddle.ok_or(Rejection::PaddleNeeded {})?;
+        let offers_max = self
+            .terms
+            .promoter
+            .map_or(OFFERS_MAX, |_| PROMOTED_OFFERS_MAX);
+        if self.offers >= offers_max && !self.bidder(paddle).bid_on.contains(&number) {
+            return Err(Rejection::SaleFull {});
+        }
+        Ok(paddle)
+    }
+
+    pub(super) fn count_offer(&mut self, number: u32, paddle: u32) {
+        if !self.bidder(paddle).bid_on.contains(&number) {
+            self.offers += 1;
+            self.bidder_mut(paddle).bid_on.insert(number);
+        }
     }
 
     pub(super) fn bid(
@@ -77,30 +113,16 @@ impl Sale {
         };
         let most = amount(field, (money, self.terms.currency), 1..=BID_MINOR_MAX)?;
         self.check_open(context, lot)?;
-        let consignor = lot.consignor.and_then(|number| self.consignor(number).user);
-        if self.is_run_by(user) || self.seller(lot) == user || consignor == Some(user) {
-            return Err(Rejection::OwnLot {});
+        if lot.is_called() {
+            return invalid("lot", "the auctioneer has opened it: bid with bid_live");
         }
-        let paddle = self.paddles.get(&user).copied();
-        let paddle = paddle.filter(|paddle| self.bidder(*paddle).may_bid());
-        let paddle = paddle.ok_or(Rejection::PaddleNeeded {})?;
-        let is_new = !self.bidder(paddle).bid_on.contains(&number);
-        let offers_max = self
-            .terms
-            .promoter
-            .map_or(OFFERS_MAX, |_| PROMOTED_OFFERS_MAX);
-        if is_new && self.offers >= offers_max {
-            return Err(Rejection::SaleFull {});
-        }
+        let paddle = self.paddle_for(user, number)?;
         let (leader, is_limited) = (lot.leader(), most > self.room(paddle, lot));
         let is_step = match lot.is_silent() {
             true => self.bid_silently(number, paddle, most).map(|()| true),
             false => self.bid_timed(number, paddle, most, bid.amount.is_some()),
         }?;
-        if is_new {
-            self.offers += 1;
-            self.bidder_mut(paddle).bid_on.insert(number);
-        }
+        self.count_offer(number, paddle);
         if is_step {
             self.lot_mut(number).bids += 1;
             self.extend(context, number);
@@ -126,7 +148,7 @@ impl Sale {
     pub(super) fn extend(&mut self, context: Context, number: u32) {
         let (lot, least_ms) = (self.lot(number), u64::from(self.terms.extension_s) * 1_000);
         let ends_at = context.now() + least_ms;
-        if !lot.is_silent() && lot.ends_at < ends_at {
+        if lot.about.closing == Closing::Timed && lot.ends_at < ends_at {
             self.change_end(number, context.now(), |lot| lot.ends_at = ends_at);
         }
     }
@@ -156,7 +178,7 @@ impl Sale {
             .offers
             .get(&paddle)
             .is_some_and(|offer| offer.is_revocable);
-        let is_late = lot.ends_at < context.now() + BINDS_MS;
+        let is_late = lot.is_called() || lot.ends_at < context.now() + BINDS_MS;
         if context.feature_level() >= LEVEL_CONSIGNMENT {
             // The bidder who is bound instead must get their notification.
             check_room(context)?;

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use grid_core::Timestamp;
 
 use super::checks::{self, invalid, require};
+use super::live_state::LiveState;
 use super::messages::{
-    Change, CorrectionKind, DepositState, LOTS_AT_A_TIME_MAX, LOTS_MAX, LotAct, LotEvent, LotState,
-    LotStatus, LotsSet, NewLot, Rejection, RunLot, SaleStage, SaleTerms,
+    Change, CorrectionKind, DepositState, LOTS_MAX, LotAct, LotEvent, LotState, LotStatus, LotsSet,
+    NewLot, Rejection, RunLot, SaleStage, SaleTerms,
 };
 use super::notifications::check_room;
 use super::sizes::lot_bytes;
@@ -104,12 +105,7 @@ impl Sale {
         if self.is_over() || self.is_cancelled {
             return Err(Rejection::SaleNotOpen {});
         }
-        let rule = format!("from 1 to {LOTS_AT_A_TIME_MAX} at a time");
-        require(
-            (1..=LOTS_AT_A_TIME_MAX).contains(&lots.len()),
-            "lots",
-            &rule,
-        )?;
+        checks::at_a_time("lots", lots.len())?;
         let mut before = BTreeSet::new();
         for (place, lot) in lots.iter().enumerate() {
             let checked = self.check_lot(context, lot, &before);
@@ -177,13 +173,9 @@ impl Sale {
                 "after",
                 "the label of a lot",
             )?;
-            let opens = self.terms.opens_at.map_or(now, |at| at.0.max(now));
-            let is_ahead = lot.ends_at.is_none_or(|at| at.0 > opens);
-            return require(
-                is_ahead,
-                "ends_at",
-                "in the future, and after the sale opens",
-            );
+            return lot
+                .ends_at
+                .map_or(Ok(()), |at| self.check_end_is_ahead(now, at.0));
         };
         if context.feature_level() >= LEVEL_CONSIGNMENT {
             return self.check_correction(now, known, lot);
@@ -291,6 +283,7 @@ impl Sale {
             consignor,
             offered_price: None,
             is_invoiced_early: false,
+            live: LiveState::default(),
         }));
         if self.stage == SaleStage::Open {
             self.plan_end(number, ends_at, now);
@@ -356,6 +349,9 @@ impl Sale {
             if self.lot(number).is_unfinished() {
                 self.plan_look(number, Some(context.now()));
             }
+        }
+        if self.unfinished == 0 {
+            self.end(context);
         }
         Ok(())
     }

@@ -3,8 +3,8 @@
 use std::ops::RangeInclusive;
 
 use super::messages::{
-    BID_MINOR_MAX, BankAccount, ConsignorDetails, Contact, FinePercent, LIMIT_MINOR_MAX, NewLot,
-    PremiumTier, Rejection, SaleTerms,
+    BID_MINOR_MAX, BankAccount, Closing, ConsignorDetails, Contact, FinePercent, LIMIT_MINOR_MAX,
+    LOTS_AT_A_TIME_MAX, NewLot, PremiumTier, RINGS_MAX, Rejection, SaleTerms,
 };
 use crate::accounts::person::read_address;
 use crate::common::validation::{self, InvalidField, NOTE_BYTES_MAX, TEXT_BYTES_MAX, pictures};
@@ -28,6 +28,16 @@ pub(super) fn invalid<T>(field: &str, rule: &str) -> Result<T, Rejection> {
 
 pub(super) fn require(holds: bool, field: &str, rule: &str) -> Result<(), Rejection> {
     Ok(validation::require(holds, field, rule)?)
+}
+
+/// Checks the length of a command's list.
+pub(super) fn at_a_time(field: &str, count: usize) -> Result<(), Rejection> {
+    let rule = format!("from 1 to {LOTS_AT_A_TIME_MAX} at a time");
+    require((1..=LOTS_AT_A_TIME_MAX).contains(&count), field, &rule)
+}
+
+pub(super) fn ring(ring: u32) -> Result<(), Rejection> {
+    between("ring", ring, 1..=RINGS_MAX)
 }
 
 impl From<InvalidField> for Rejection {
@@ -194,6 +204,7 @@ pub(super) fn terms(terms: &SaleTerms) -> Result<(), Rejection> {
     require(opens_before, "opens_at", "before first_end")?;
     between("pace_s", terms.pace_s, 0..=DAY_S)?;
     between("extension_s", terms.extension_s, 0..=3_600)?;
+    between("grace_ms", terms.grace_ms, 0..=60_000)?;
     between("pay_s", terms.pay_s, 60..=90 * DAY_S)?;
     between("keep_years", terms.keep_years, 0..=30)?;
     require(
@@ -274,6 +285,14 @@ pub fn lot(lot: &NewLot, currency: Currency) -> Result<(), Rejection> {
         "seller",
         "somebody",
     )?;
+    if let Some(ring) = lot.ring {
+        require(
+            lot.closing == Closing::Live,
+            "ring",
+            "only a live lot has one",
+        )?;
+        between("ring", ring, 1..=RINGS_MAX)?;
+    }
     let low = lot.estimate_low.map_or(1, |low| low.minor);
     amounts(
         currency,

@@ -12,13 +12,13 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use super::accounts::{Consignor, StoredStatement};
-use super::checks::{self, CODE_BYTES_MAX, amount, require};
+use super::checks::{self, CODE_BYTES_MAX, amount, at_a_time, require};
 use super::cost::LotRates;
 use super::invoices::end_of_year;
 use super::messages::{
-    Change, ConsignorDetails, ConsignorNumbers, CorrectionKind, LOTS_AT_A_TIME_MAX, LOTS_MAX,
-    MarkSellersPaid, NewLot, RecordedPayment, Rejection, SaleStage, SellerPayout, SetConsignors,
-    Settlement, Statement, StatementLine, StatementsIssued,
+    Change, ConsignorDetails, ConsignorNumbers, CorrectionKind, LOTS_MAX, MarkSellersPaid, NewLot,
+    RecordedPayment, Rejection, SaleStage, SellerPayout, SetConsignors, Settlement, Statement,
+    StatementLine, StatementsIssued,
 };
 use super::notifications::check_room;
 use super::state::{Lot, Sale, Turn};
@@ -37,7 +37,7 @@ const PAYOUTS_MAX: usize = 100;
 /// The work of one line of a statement, in steps.
 const LINE_STEPS: u64 = 100;
 
-fn user_of(code: &str) -> Option<UserId> {
+pub(super) fn user_of(code: &str) -> Option<UserId> {
     Uuid::try_parse(code.trim()).ok().map(UserId)
 }
 
@@ -67,11 +67,6 @@ impl Consignor {
     pub(super) fn due(&self) -> i64 {
         self.balance + payable(&self.unstated).min(0)
     }
-}
-
-fn at_a_time(field: &str, count: usize) -> Result<(), Rejection> {
-    let rule = format!("from 1 to {LOTS_AT_A_TIME_MAX} at a time");
-    require((1..=LOTS_AT_A_TIME_MAX).contains(&count), field, &rule)
 }
 
 impl Sale {

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use grid_core::Timestamp;
 
 use super::checks::{invalid, require};
+use super::consignors::user_of;
+use super::live_state::LiveState;
 use super::messages::{
     Change, Correction, CorrectionKind, LotEvent, LotField, NewLot, Party, PostponeSale, Rejection,
     SaleStage, SaleTerms,
@@ -63,7 +65,7 @@ impl Sale {
             Pictures, Reserve, Section, Seller, Title,
         };
 
-        let is_bound = known.bids > 0 || !known.is_unfinished();
+        let is_bound = known.bids > 0 || !known.is_unfinished() || known.is_called();
         for field in LotField::differences(&known.about, new) {
             let name = field.as_str();
             match field {
@@ -77,6 +79,20 @@ impl Sale {
                 }
                 Title | Description | Condition | Category | Section | Pictures | EstimateLow
                 | EstimateHigh => {}
+                LotField::Ring => require(
+                    known.is_unfinished() && !known.is_called(),
+                    name,
+                    "the lot was already opened",
+                )?,
+                LotField::Closing if !is_bound => {
+                    let is_ahead = self.stage == SaleStage::Draft
+                        || new.ends_at.map_or(known.ends_at, |at| at.0) > now;
+                    require(
+                        is_ahead,
+                        name,
+                        "the lot's planned end has passed: give it a new ends_at too",
+                    )?;
+                }
                 _ if !is_bound => {}
                 Reserve => {
                     let is_lower = new.reserve.map_or(0, |reserve| reserve.minor) < known.reserve();
@@ -101,8 +117,12 @@ impl Sale {
     }
 
     fn check_new_seller(&self, field: &str, known: &Lot, new: &NewLot) -> Result<(), Rejection> {
-        let paddle = new.seller.and_then(|seller| self.paddles.get(&seller));
-        let has_bid = paddle.is_some_and(|paddle| known.offers.contains_key(paddle));
+        let users = new
+            .seller
+            .into_iter()
+            .chain(new.consignor.as_deref().and_then(user_of));
+        let mut paddles = users.filter_map(|user| self.paddles.get(&user));
+        let has_bid = paddles.any(|paddle| known.offers.contains_key(paddle));
         require(
             !has_bid,
             field,
@@ -118,17 +138,25 @@ impl Sale {
         )
     }
 
+    pub(super) fn check_end_is_ahead(
+        &self,
+        now: Timestamp,
+        end: Timestamp,
+    ) -> Result<(), Rejection> {
+        let opens = self.terms.opens_at.map_or(now, |at| at.0.max(now));
+        require(
+            end > opens,
+            "ends_at",
+            "in the future, and after the sale opens",
+        )
+    }
+
     fn check_new_end(&self, now: Timestamp, known: &Lot, new: &NewLot) -> Result<(), Rejection> {
         let Some(at) = new.ends_at.map(|at| at.0).filter(|at| *at != known.ends_at) else {
             return Ok(());
         };
         require(known.is_unfinished(), "ends_at", "the lot has ended")?;
-        let opens = self.terms.opens_at.map_or(now, |at| at.0.max(now));
-        require(
-            at > opens,
-            "ends_at",
-            "in the future, and after the sale opens",
-        )?;
+        self.check_end_is_ahead(now, at)?;
         let rule = "after the lot's first bid it can only be moved later, by at most a year";
         let is_later = known.ends_at < at && at <= known.ends_at + MOVE_MS_MAX;
         require(known.bids == 0 || is_later, "ends_at", rule)
@@ -154,6 +182,9 @@ impl Sale {
         if let Some(at) = moved_to {
             self.plan_end(number, at, now);
             self.broadcast(context, MailKind::LotEndMoved, Recipients::Bids(number));
+        }
+        if has(&[LotField::Closing]) {
+            self.change_end(number, now, |lot| lot.live = LiveState::default());
         }
         if has_bids && has(&[LotField::Reserve]) {
             self.meet_lowered_reserve(context, number, before);

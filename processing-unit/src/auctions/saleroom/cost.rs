@@ -129,7 +129,19 @@ impl<'a> Pricing<'a> {
         }
     }
 
-    /// The cost of the next line.
+    /// The cost of the next line, by the rules under which the sale was published.
+    pub(super) fn line_by_rules(
+        &mut self,
+        lot: &NewLot,
+        hammer: i64,
+        has_consignment_rules: bool,
+    ) -> LotCost {
+        match has_consignment_rules {
+            true => self.line(lot, hammer),
+            false => released_cost(self.terms, lot, hammer, self.handover).0,
+        }
+    }
+
     pub(super) fn line(&mut self, lot: &NewLot, hammer: i64) -> LotCost {
         let mut rates = LotRates::of(self.terms, lot);
         let is_margin = rates.rule == TaxRule::Margin;

@@ -20,7 +20,7 @@ const LOOKS_MS: [u64; 3] = [1_000, 500, 0];
 const GOES_ON_MS: u64 = 30_000;
 /// The maximum number of such extensions.
 const LATE_MAX: u32 = 10;
-/// A lot that is still held back this long after its planned end is withdrawn, in ms.
+/// A lot that is still held back, or a live lot that is not closed, this long after its planned end is withdrawn, in ms.
 const HELD_BACK_MS_MAX: u64 = 7 * 86_400_000;
 /// The delay before retrying a turn that found no room for its cross-partition messages or outbox jobs, in ms.
 pub(super) const AGAIN_MS: u64 = 1_000;
@@ -29,10 +29,14 @@ const WATCHERS_A_TURN: usize = 64;
 
 /// The time of a lot's next check.
 fn next_look(lot: &Lot, now: Timestamp) -> Option<Timestamp> {
-    let mut looks = LOOKS_MS.into_iter().map(|before| lot.ends_at - before);
-    match lot.state {
-        LotState::Open => Some(looks.find(|at| *at > now).unwrap_or(lot.ends_at)),
-        LotState::HeldBack => Some(lot.ends_at + HELD_BACK_MS_MAX),
+    let before = |end: Timestamp| {
+        let mut looks = LOOKS_MS.into_iter().map(|before| end - before);
+        looks.find(|at| *at > now).unwrap_or(end)
+    };
+    match (lot.state, lot.grace_end()) {
+        (LotState::Open, Some(end)) => Some(before(end)),
+        (LotState::Open, None) if !lot.is_live() => Some(before(lot.ends_at)),
+        (LotState::Open | LotState::HeldBack, _) => Some(lot.ends_at + HELD_BACK_MS_MAX),
         _ => None,
     }
 }
@@ -81,6 +85,7 @@ impl Sale {
                 let payments = kept.prepayments.log.iter_mut();
                 payments.for_each(|payment| payment.reference = None);
             }),
+            Turn::EndSale => self.end_if_finished(context),
             Turn::ForgetBidder(paddle) => self.forget_bidder(paddle),
             Turn::ForgetConsignors => self.forget_consignors(context.now()),
             _ if check_room(context).is_err() => {
@@ -99,10 +104,18 @@ impl Sale {
 
     fn look_at_lot(&mut self, context: Context, number: u32, at: Timestamp) {
         let (now, lot) = (context.now(), self.lot(number));
-        if self.is_cancelled || lot.state == LotState::HeldBack {
+        let is_late = now.millis_since(at) > LATE_MS && lot.late < LATE_MAX;
+        if let Some(end) = lot.grace_end().filter(|_| !self.is_cancelled) {
+            if is_late {
+                self.lot_mut(number).late += 1;
+                return self.step(context, number, LotEvent::FairWarning, None);
+            }
+            return self.change_end(number, now, |lot| lot.live.is_grace_over = at >= end);
+        }
+        if self.is_cancelled || lot.state == LotState::HeldBack || lot.is_live() {
             return self.withdraw_lot(context, number);
         }
-        if now.millis_since(at) > LATE_MS && lot.late < LATE_MAX {
+        if is_late {
             self.change_end(number, now, |lot| {
                 (lot.ends_at, lot.late) = (now + GOES_ON_MS, lot.late + 1);
             });
@@ -128,24 +141,39 @@ impl Sale {
         self.finish(context, number, LotState::Withdrawn, LotEvent::Withdrawn);
     }
 
-    fn finish(&mut self, context: Context, number: u32, state: LotState, event: LotEvent) {
+    pub(super) fn finish(
+        &mut self,
+        context: Context,
+        number: u32,
+        state: LotState,
+        event: LotEvent,
+    ) {
         self.unfinished -= u32::from(self.lot(number).is_unfinished());
         self.plan_look(number, None);
         self.change_lot(number, |lot| {
-            // Drop the unused part of the maximum: it is secret, and no longer needed.
-            if let Some(lead) = lot.lead
-                && let Some(offer) = lot.offers.get_mut(&lead.paddle)
-            {
-                offer.most = lead.price - offer.gift;
+            // A live lot can be reopened until the sale ends.
+            if !lot.is_live() {
+                lot.drop_unused_maximum();
             }
             lot.state = state;
             lot.ends_at = lot.ends_at.min(context.now());
         });
         self.step_if_open(context, number, event);
-        if self.unfinished == 0 && self.stage == SaleStage::Open {
-            self.end(context);
-        }
+        self.end_if_finished(context);
         self.plan_early_invoices(context.now());
+    }
+
+    fn end_if_finished(&mut self, context: Context) {
+        if self.unfinished > 0 || self.stage != SaleStage::Open {
+            return;
+        }
+        match self
+            .invoices_from
+            .filter(|at| *at > context.now() && !self.is_cancelled)
+        {
+            Some(at) => drop(self.turns.insert((at, Turn::EndSale))),
+            None => self.end(context),
+        }
     }
 
     pub(super) fn end(&mut self, context: Context) {
@@ -155,8 +183,12 @@ impl Sale {
             false => SaleStage::Ended,
         };
         self.turns.retain(|(_, turn)| {
-            !matches!(turn, Turn::Draw | Turn::Soon(..) | Turn::InvoiceEarly(_))
+            !matches!(
+                turn,
+                Turn::Draw | Turn::Soon(..) | Turn::InvoiceEarly(_) | Turn::EndSale
+            )
         });
+        self.drop_live_maximums();
         self.turns.insert((context.now(), Turn::Reckon(PROMOTER)));
         if self.has_consignment_rules {
             self.broadcast(context, MailKind::SaleResults, Recipients::Sellers);

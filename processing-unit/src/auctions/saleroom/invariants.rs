@@ -37,6 +37,13 @@ impl Sale {
             holds(is_led_by_its_best(lot), || {
                 format!("lot {number} is not led by its best bid")
             })?;
+            let is_current = lot.state == LotState::Open
+                && lot.ring().and_then(|ring| self.latest_lot(ring)) == Some(number);
+            holds(!lot.is_called() || is_current, || {
+                format!("lot {number} is called outside its ring")
+            })?;
+            let is_unnamed = lot.state == LotState::Sold && lot.leader() == self.room_paddle;
+            holds(!is_unnamed, || format!("lot {number} is sold to no bidder"))?;
             for (paddle, share) in lot.shares() {
                 used[paddle as usize] += share;
             }
@@ -127,7 +134,6 @@ fn is_led_by_its_best(lot: &Lot) -> bool {
     };
     let own = lot.offers.get(&lead.paddle);
     let next = lot.best(|paddle, _| paddle != lead.paddle);
-    own.is_some_and(|own| {
-        (own.least.max(lot.about.start.minor)..=own.most + own.gift).contains(&lead.price)
-    }) && next.is_none_or(|(_, next)| next.most + next.gift <= lead.price)
+    own.is_some_and(|own| (own.least.max(lot.start())..=own.most + own.gift).contains(&lead.price))
+        && next.is_none_or(|(_, next)| next.most + next.gift <= lead.price)
 }

@@ -7,7 +7,7 @@ use grid_core::Timestamp;
 
 use super::accounts::{KeptInvoice, Prepayments};
 use super::checks::{self, LINE_BYTES_MAX, invalid};
-use super::cost::{Pricing, released_cost};
+use super::cost::Pricing;
 use super::deadlines::AGAIN_MS;
 use super::messages::{
     Contact, Exemption, Handover, Invoice, InvoiceLine, InvoicePayment, InvoiceSeller,
@@ -105,6 +105,7 @@ impl Sale {
     fn has_only_held_lots(&self) -> bool {
         // Lots end in order, so the search from the back stops at once.
         self.stage == SaleStage::Open
+            && self.unfinished > 0
             && !self
                 .lots
                 .iter()
@@ -115,12 +116,14 @@ impl Sale {
     /// Schedules the invoices for the lots sold so far, if only held lots keep the sale from ending.
     pub(super) fn plan_early_invoices(&mut self, at: Timestamp) {
         if self.has_consignment_rules && !self.is_cancelled && self.has_only_held_lots() {
+            let at = self.invoices_from.map_or(at, |from| from.max(at));
             self.turns.insert((at, Turn::InvoiceEarly(PROMOTER)));
         }
     }
 
     pub(super) fn invoice_early(&mut self, context: Context, paddle: u32) {
-        if paddle == PROMOTER && !self.has_only_held_lots() {
+        let is_due = self.invoices_from.is_none_or(|from| from <= context.now());
+        if paddle == PROMOTER && !(is_due && self.has_only_held_lots()) {
             return;
         }
         if (paddle as usize) + 1 < self.bidders.len() {
@@ -177,10 +180,7 @@ impl Sale {
                 lot: *number,
                 label: lot.about.label.clone(),
                 title: lot.about.title.clone(),
-                cost: match self.has_consignment_rules {
-                    true => pricing.line(&lot.about, own),
-                    false => released_cost(&self.terms, &lot.about, own, to.handover).0,
-                },
+                cost: pricing.line_by_rules(&lot.about, own, self.has_consignment_rules),
                 promoter: Some(self.money(lot.gift())).filter(|gift| gift.minor > 0),
             }
         };

@@ -2,10 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::checks::{invalid, require};
+use super::checks::{at_a_time, invalid, require};
 use super::messages::{
-    EditLots, LOTS_AT_A_TIME_MAX, LOTS_MAX, LotChange, LotEdit, LotField, LotsEdited, NewLot,
-    Rejection, label_key,
+    EditLots, LOTS_MAX, LotChange, LotEdit, LotField, LotsEdited, NewLot, Rejection, label_key,
 };
 use super::state::Sale;
 use crate::ids::UserId;
@@ -102,12 +101,7 @@ impl Sale {
         if self.is_cancelled && !self.is_over() {
             return Err(Rejection::SaleNotOpen {});
         }
-        let rule = format!("from 1 to {LOTS_AT_A_TIME_MAX} at a time");
-        require(
-            (1..=LOTS_AT_A_TIME_MAX).contains(&request.lots.len()),
-            "lots",
-            &rule,
-        )?;
+        at_a_time("lots", request.lots.len())?;
         context.spend(self.labels.len() as u64 * LABEL_STEPS);
         let (keys, mut seen, mut earlier) = (self.label_keys(), BTreeSet::new(), BTreeSet::new());
         let (mut changes, mut lots) = (Vec::new(), Vec::new());

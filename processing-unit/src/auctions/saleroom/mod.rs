@@ -7,7 +7,7 @@
 //! ```
 //!
 //! A sale is one entity in one slot, with its lots, paddles and invoices. A bid is therefore checked against a limit within the
-//! partition, and sequence numbers have one source. A lot's closing rule, `timed` or `silent`, decides the leader and the price;
+//! partition, and sequence numbers have one source. A lot's closing rule, `timed`, `silent` or `live`, decides the leader and the price;
 //! all other code is shared. Money moves by cross-partition messages to wallets, through the auction house's account `escrow`.
 //!
 //! Invariants: a paddle's `used` is the sum of its leading, winning and silent bids, and no bid raises it beyond the limit; a
@@ -31,10 +31,13 @@ mod cost;
 mod credit_notes;
 mod deadlines;
 mod deposits;
+mod hammer;
 mod host;
 mod invariants;
 mod invoice_payments;
 mod invoices;
+mod live_bids;
+mod live_state;
 mod lot_edits;
 pub(crate) mod messages;
 mod notifications;
@@ -43,6 +46,7 @@ mod paddles;
 mod promoter;
 mod recorded_payments;
 mod refunds;
+mod rings;
 mod search;
 mod second_offers;
 mod settlements;
@@ -52,6 +56,7 @@ mod sizes;
 mod space;
 mod state;
 mod timed;
+mod webcast;
 mod words;
 
 pub use checks::lot as check_lot;

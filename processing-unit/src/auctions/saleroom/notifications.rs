@@ -3,9 +3,10 @@
 use sha2::{Digest as _, Sha256};
 
 use super::messages::{
-    Change, DepositState, LotEvent, LotListed, LotStep, NewLot, Notice, Paddle, PastStep,
-    Promotion, Rejection, SaleChanged, SaleSet, SaleStage, SaleTerms,
+    Change, DepositState, LotEvent, LotListed, LotStep, NewLot, Notice, Paddle, PaddleKind,
+    PastStep, Promotion, Rejection, SaleChanged, SaleSet, SaleStage, SaleTerms,
 };
+use super::sizes::{STEP_BYTES, STEPS_KEPT_MAX};
 use super::state::{PROMOTER, Sale};
 use crate::accounts::person::messages::{self as person, Mail, MailKind};
 use crate::auctions::reputation::messages::{BidderActivity, MarkKind};
@@ -15,8 +16,8 @@ use crate::messages::{Context, write};
 use crate::payments::wallet::Account;
 use crate::payments::wallet::messages::{Movement, SaleMoney};
 
-/// The number of steps that a lot keeps. SQL has all of them.
-const STEPS_KEPT_MAX: usize = 20;
+/// The number of steps that a live lot keeps, for the replay beside its clip.
+const LIVE_STEPS_KEPT_MAX: usize = 200;
 
 /// Checks that there is room for cross-partition messages and outbox jobs that must not be dropped.
 pub(super) fn check_room(context: Context) -> Result<(), Rejection> {
@@ -33,11 +34,20 @@ impl Sale {
         event: LotEvent,
         paddle: Option<u32>,
     ) {
+        if self.lot(number).is_live() {
+            self.follow_step(context, number, event);
+        }
         self.step += 1;
         self.lot_mut(number).step = self.step;
         let now = self.lot_now(number);
         let lot = self.lot_mut(number);
-        if lot.steps.len() >= STEPS_KEPT_MAX {
+        let kept_max = if lot.is_live() {
+            LIVE_STEPS_KEPT_MAX
+        } else {
+            STEPS_KEPT_MAX
+        };
+        let grows = (STEPS_KEPT_MAX..kept_max).contains(&lot.steps.len());
+        if lot.steps.len() >= kept_max {
             lot.steps.pop_front();
         }
         lot.steps.push_back(PastStep {
@@ -48,11 +58,13 @@ impl Sale {
             price: now.price,
             why: now.why,
             leader: now.leader,
+            channel: now.live.and_then(|live| live.channel),
         });
         let offer = paddle
             .filter(|_| lot.is_silent())
             .and_then(|paddle| lot.offers.get(&paddle));
         let amount = offer.map(|offer| lot.about.start.with(offer.most + offer.gift));
+        self.content_bytes += u64::from(grows) * STEP_BYTES;
         let sale_id = self.sale_id;
         context.emit(Change::Step(LotStep {
             sale_id,
@@ -120,6 +132,7 @@ impl Sale {
             handover: bidder.handover,
             agrees_to_promoter: bidder.agrees_to_promoter,
             exemption: bidder.exemption,
+            kind: bidder.kind,
         }
     }
 
@@ -176,6 +189,9 @@ impl Sale {
     }
 
     pub(super) fn mark(&self, context: Context, paddle: u32, kind: MarkKind, number: u32) {
+        if self.bidder(paddle).kind != PaddleKind::User {
+            return;
+        }
         let (sale_id, sale_title) = (self.sale_id, self.terms.title.clone());
         let activity = BidderActivity {
             kind,

@@ -42,29 +42,26 @@ impl Sale {
         all
     }
 
-    /// At most `limit` consignors after a number.
-    pub(super) fn consignors_after(&self, after: u32, limit: u32) -> SaleConsignors {
+    pub(super) fn consignors_after(&self, after: u32) -> SaleConsignors {
         let results = self.results_by_consignor();
         let page = (1..).zip(&self.consignors).skip(after as usize);
-        let lines = page
-            .take(limit.min(ROWS_MAX) as usize)
-            .map(|(number, account)| {
-                let results = results.get(&number).copied().unwrap_or_default();
-                ConsignorLine {
-                    number,
-                    code: account.code.clone(),
-                    user: account.user,
-                    details: account.details.clone(),
-                    lots: results.lots,
-                    sold: results.sold,
-                    hammer: self.money(results.hammer),
-                    unpaid: self.money(results.unpaid),
-                    unstated: account.unstated.len() as u32,
-                    due: self.money(account.due()),
-                    statements: account.statements.clone(),
-                    payouts: account.payouts.clone(),
-                }
-            });
+        let lines = page.take(ROWS_MAX as usize).map(|(number, account)| {
+            let results = results.get(&number).copied().unwrap_or_default();
+            ConsignorLine {
+                number,
+                code: account.code.clone(),
+                user: account.user,
+                details: account.details.clone(),
+                lots: results.lots,
+                sold: results.sold,
+                hammer: self.money(results.hammer),
+                unpaid: self.money(results.unpaid),
+                unstated: account.unstated.len() as u32,
+                due: self.money(account.due()),
+                statements: account.statements.clone(),
+                payouts: account.payouts.clone(),
+            }
+        });
         SaleConsignors {
             total: self.consignors.len() as u32,
             consignors: lines.collect(),

@@ -2,10 +2,13 @@
 
 use std::sync::Arc;
 
-use super::checks::{self, amount};
+use sha2::{Digest as _, Sha256};
+use uuid::Uuid;
+
+use super::checks::{self, amount, require};
 use super::messages::{
-    Contact, DepositState, Enrol, LIMIT_MINOR_MAX, LeastReputation, Paddle, PayWith, Rejection,
-    SaleStage, SetLimit,
+    Contact, DepositState, Enrol, LIMIT_MINOR_MAX, LeastReputation, Paddle, PaddleKind, PayWith,
+    RegisterFloorBidder, Rejection, SaleStage, SetLimit,
 };
 use super::notifications::check_room;
 use super::state::{Bidder, Sale};
@@ -94,6 +97,53 @@ impl Sale {
         Ok(self.paddle(paddle))
     }
 
+    /// The staff takes any deposit itself, so the paddle can bid at once.
+    pub(super) fn register_floor_bidder(
+        &mut self,
+        context: Context,
+        request: RegisterFloorBidder,
+    ) -> Result<Paddle, Rejection> {
+        let (mail, phone) = (request.mail, request.phone);
+        let contact = Contact { mail, phone };
+        checks::party("billing", &request.billing)?;
+        checks::contact(&contact)?;
+        if self.stage != SaleStage::Open || self.is_cancelled {
+            return Err(Rejection::SaleNotOpen {});
+        }
+        if self.paddles.len() >= PADDLES_MAX {
+            return Err(Rejection::SaleFull {});
+        }
+        let paddle = self.add_bidder_without_account(PaddleKind::Desk);
+        self.replace_billing(paddle, Some(request.billing));
+        self.replace_contact(paddle, contact);
+        self.bidder_mut(paddle).handover = request.handover;
+        self.emit_paddle(context, paddle);
+        Ok(self.paddle(paddle))
+    }
+
+    /// The paddle of the unidentified floor bidders, which is added at its first use.
+    pub(super) fn room_paddle(&mut self, context: Context) -> u32 {
+        if let Some(paddle) = self.room_paddle {
+            return paddle;
+        }
+        let paddle = self.add_bidder_without_account(PaddleKind::Room);
+        (self.bidder_mut(paddle).limit, self.room_paddle) = (None, Some(paddle));
+        self.emit_paddle(context, paddle);
+        paddle
+    }
+
+    /// The user ID depends on the sale's secret seed, so that no user can register under it first.
+    fn add_bidder_without_account(&mut self, kind: PaddleKind) -> u32 {
+        let hasher = Sha256::new_with_prefix("spacegrid paddle").chain_update(self.seed);
+        let hash = hasher
+            .chain_update((self.bidders.len() as u32).to_be_bytes())
+            .finalize();
+        let id = Uuid::from_bytes(std::array::from_fn(|place| hash[place]));
+        let paddle = self.add_bidder(UserId(id));
+        self.bidder_mut(paddle).kind = kind;
+        paddle
+    }
+
     pub(super) fn add_bidder(&mut self, user: UserId) -> u32 {
         let paddle = self.bidders.len() as u32;
         let limit = self.terms.limit.map(|limit| limit.minor);
@@ -107,7 +157,12 @@ impl Sale {
         context: Context,
         set: SetLimit,
     ) -> Result<Paddle, Rejection> {
-        self.named_bidder(set.paddle)?;
+        let is_bidder = self.named_bidder(set.paddle)?.kind != PaddleKind::Room;
+        require(
+            is_bidder,
+            "paddle",
+            "the unidentified floor bidders have no limit",
+        )?;
         let read = |limit| amount("limit", (limit, self.terms.currency), 0..=LIMIT_MINOR_MAX);
         let limit = set.limit.map(read).transpose()?;
         self.bidder_mut(set.paddle).limit = limit;

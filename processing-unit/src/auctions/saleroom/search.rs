@@ -157,6 +157,7 @@ impl<'a> Search<'a> {
                 None => LotState::Open,
             },
             mistakes,
+            live: None,
         });
     }
 
@@ -201,6 +202,7 @@ impl<'a> Search<'a> {
                 ends_at: lot.ends_at.into(),
                 state: lot.state,
                 mistakes,
+                live: lot.live_status(),
             });
         }
     }

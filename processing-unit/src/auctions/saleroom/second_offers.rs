@@ -4,8 +4,8 @@
 use super::checks::{self, amount, invalid, require};
 use super::invoices::InvoiceRecipient;
 use super::messages::{
-    AnswerSecondOffer, BID_MINOR_MAX, CorrectionKind, LotEvent, LotState, OfferLot, PriceReason,
-    Rejection,
+    AnswerSecondOffer, BID_MINOR_MAX, CorrectionKind, LotEvent, LotState, OfferLot, PaddleKind,
+    PriceReason, Rejection,
 };
 use super::notifications::check_room;
 use super::state::{Lead, Offer, Sale, Turn};
@@ -36,7 +36,10 @@ impl Sale {
         }
         let lot = self.lot(number);
         let reserve = lot.reserve();
-        let fits = |paddle, most| most >= reserve && self.bidder(paddle).defaulted == 0;
+        let fits = |paddle, most| {
+            let bidder = self.bidder(paddle);
+            most >= reserve && bidder.defaulted == 0 && bidder.kind == PaddleKind::User
+        };
         let rank = |offer: &Offer| (-offer.most, offer.step);
         let mut next: Option<(&u32, &Offer)> = None;
         // Later paddles tend to have bid more, and a paddle is looked up only if it beats the best so far.
@@ -65,6 +68,12 @@ impl Sale {
             lot.offered.is_none(),
             "lot",
             "its bidder has not answered the last offer",
+        )?;
+        let can_answer = self.bidder(lead.paddle).kind == PaddleKind::User;
+        require(
+            can_answer,
+            "lot",
+            "its best bidder has no account, and so cannot answer an offer",
         )?;
         let rule = format!("it was offered {SECOND_OFFERS_MAX} times");
         require(lot.second_offers < SECOND_OFFERS_MAX, "lot", &rule)?;

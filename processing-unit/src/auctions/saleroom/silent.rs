@@ -2,7 +2,7 @@
 //!
 //! Each bid uses its limit, since any may lead once others are deleted.
 
-use super::messages::{PriceReason, Rejection};
+use super::messages::{Channel, PriceReason, Rejection};
 use super::state::{Lead, Offer, PROMOTER, Sale};
 
 fn lead_by(paddle: u32, offer: Offer) -> Lead {
@@ -52,6 +52,7 @@ impl Sale {
             step: self.step + 1,
             gift,
             is_revocable: false,
+            channel: Channel::Absentee,
         };
         let lot = self.lot_mut(number);
         if lot.lead.is_none_or(|lead| lead.price < most + gift) {

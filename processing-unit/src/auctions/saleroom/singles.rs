@@ -86,6 +86,7 @@ pub(super) fn sale_of(
         tax_note: None,
         bank: None,
         promoter_weights: Vec::new(),
+        grace_ms: 0,
     };
     checks::terms(&terms)?;
     let mut sale = Sale::new(request.auction_id.0, auction.host, terms, [0; 32]);

@@ -10,6 +10,10 @@ use crate::payments::billing::Party;
 
 /// A lot without its description: its state, its latest steps and its search words.
 const LOT_BYTES: u64 = 1_024;
+/// The number of steps that a lot keeps, which [`LOT_BYTES`] includes. SQL has all of them.
+pub(super) const STEPS_KEPT_MAX: usize = 20;
+/// Each further step of a live lot.
+pub(super) const STEP_BYTES: u64 = 48;
 /// A paddle without its billing address.
 const BIDDER_BYTES: u64 = 128;
 /// One paddle's bid for one lot.
@@ -86,7 +90,10 @@ impl Sale {
 
     /// Recounts `content_bytes`, after a restore and for the invariants.
     pub(super) fn count_content_bytes(&self) -> u64 {
-        let lots = self.lots.iter().map(|lot| lot_bytes(&lot.about));
+        let lots = self.lots.iter().map(|lot| {
+            lot_bytes(&lot.about)
+                + times(lot.steps.len().saturating_sub(STEPS_KEPT_MAX), STEP_BYTES)
+        });
         let addresses = self
             .bidders
             .iter()
@@ -123,12 +130,10 @@ impl Sale {
         result
     }
 
-    /// Replaces a paddle's contact details, and returns the previous ones.
-    pub(super) fn replace_contact(&mut self, paddle: u32, contact: Contact) -> Contact {
+    pub(super) fn replace_contact(&mut self, paddle: u32, contact: Contact) {
         self.content_bytes += contact_bytes(&contact);
         let before = std::mem::replace(&mut self.bidder_mut(paddle).contact, contact);
         self.content_bytes -= contact_bytes(&before);
-        before
     }
 
     /// Replaces a paddle's billing address, and returns the previous one.

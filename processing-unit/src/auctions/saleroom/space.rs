@@ -350,6 +350,20 @@ impl Sale {
             Command::MarkSellersPaid(request) => self
                 .mark_sellers_paid(context, by.user, &request)
                 .map(Done::Consignors),
+            Command::RunRing(request) => self
+                .run_ring(context, by.user, request)
+                .map(Box::new)
+                .map(Done::Ring),
+            Command::Announce(request) => self.announce(context, request).map(Done::Notices),
+            Command::SetStream(request) => self.set_stream(context, request).map(Done::Notices),
+            Command::LogRecording(request) => self
+                .log_recording(context, by, request)
+                .map(Box::new)
+                .map(Done::Recorded),
+            Command::BidLive(bid) => self.bid_live(context, by.user, bid).map(Done::LiveBid),
+            Command::RegisterFloorBidder(request) => self
+                .register_floor_bidder(context, request)
+                .map(Done::Paddle),
             Command::Create(_) | Command::InvoiceAuction(_) => invalid("sale_id", "it is in use"),
         }
     }

@@ -10,11 +10,13 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::accounts::{Charge, Consignor, KeptInvoice, StoredStatement};
+use super::live_state::{LiveState, Ring};
 use super::messages::{
-    Closing, Contact, Correction, DepositState, DrawnAmong, Exemption, Handover, LIMIT_MINOR_MAX,
-    LotNow, LotState, NewLot, Party, PastStep, PriceReason, Rejection, SaleStage, SaleTerms,
-    Settlement,
+    Channel, Closing, Contact, Correction, DepositState, DrawnAmong, Exemption, Handover,
+    LIMIT_MINOR_MAX, LotNow, LotState, NewLot, PaddleKind, Party, PastStep, PriceReason, Rejection,
+    SaleStage, SaleTerms, Settlement,
 };
+use super::webcast::Webcast;
 use crate::accounts::person::messages::MailKind;
 use crate::common::named::is_default;
 use crate::ids::{Actor, UserId};
@@ -80,6 +82,18 @@ pub(super) struct Sale {
     /// The latest corrections, oldest first.
     #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
     pub(super) corrections: VecDeque<Correction>,
+    /// By number. A ring is added when its first lot is opened.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) rings: BTreeMap<u32, Ring>,
+    /// By the ring's number.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) webcasts: BTreeMap<u32, Webcast>,
+    /// The paddle of the unidentified floor bidders, from the first such bid on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) room_paddle: Option<u32>,
+    /// No invoice is written before this time, so that the clerk can reopen the lot that was closed last.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) invoices_from: Option<Timestamp>,
     /// The running logical size of lots, addresses, invoices, consignors, statements and draws. A restore recounts it.
     #[serde(skip)]
     pub(super) content_bytes: u64,
@@ -133,6 +147,8 @@ pub(super) enum Turn {
     ForgetConsignors,
     /// Deletes the details of a passed lot's best bidder, once the time for an offer is over.
     ForgetBidder(u32),
+    /// Ends a sale whose last live lot was not reopened.
+    EndSale,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -179,6 +195,8 @@ pub(super) struct Lot {
     /// Whether it was invoiced before its buyer's [`Turn::Reckon`].
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_invoiced_early: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) live: LiveState,
 }
 
 /// A lot's leading paddle and current price.
@@ -204,6 +222,9 @@ pub(super) struct Offer {
     /// Whether its bidder may withdraw it at any time and without a mark.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_revocable: bool,
+    /// Only live lots use it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) channel: Channel,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -243,6 +264,8 @@ pub(super) struct Bidder {
     /// The invoice for which the deposit on a card is being charged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) deposit_for: Option<u32>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) kind: PaddleKind,
 }
 
 impl Offer {
@@ -274,6 +297,15 @@ impl Lot {
     pub(super) fn gift(&self) -> i64 {
         let offer = self.leader().and_then(|paddle| self.offers.get(&paddle));
         offer.map_or(0, |offer| offer.gift)
+    }
+
+    /// Erases the unused part of the leader's maximum, which is secret.
+    pub(super) fn drop_unused_maximum(&mut self) {
+        if let Some(lead) = self.lead
+            && let Some(offer) = self.offers.get_mut(&lead.paddle)
+        {
+            offer.most = lead.price - offer.gift;
+        }
     }
 
     /// The highest offer that `counts` accepts. The earlier one wins a tie.
@@ -327,6 +359,7 @@ impl Bidder {
             reputation: None,
             exemption: None,
             deposit_for: None,
+            kind: PaddleKind::User,
         }
     }
 
@@ -374,6 +407,10 @@ impl Sale {
             statements: Vec::new(),
             past_issuers: Vec::new(),
             corrections: VecDeque::new(),
+            rings: BTreeMap::new(),
+            webcasts: BTreeMap::new(),
+            room_paddle: None,
+            invoices_from: None,
             content_bytes: 0,
         }
     }
@@ -507,6 +544,7 @@ impl Sale {
             bids: lot.bids,
             ends_at: lot.ends_at.into(),
             reserve_met: lot.about.reserve.map(is_met),
+            live: lot.live_status(),
         }
     }
 }

@@ -1,7 +1,6 @@
-//! The rising price of a timed lot. The highest maximum leads at the lowest sufficient price, and the earlier one wins a tie.
+//! The rising price of a timed or live lot. The highest maximum leads at the lowest sufficient price, and the earlier one wins a tie.
 
-use super::cost::step_at;
-use super::messages::{PriceReason, Rejection};
+use super::messages::{Channel, PriceReason, Rejection};
 use super::state::{Lead, Lot, Offer, Sale};
 
 /// A paddle that may lead.
@@ -30,10 +29,10 @@ impl Sale {
     /// The leader's price, given the reach of the next best bid.
     fn lead_of(&self, lot: &Lot, leader: Contender, next: Option<i64>) -> Lead {
         let (mut price, mut why) = match next {
-            None => (lot.about.start.minor, PriceReason::Start),
+            None => (lot.start(), PriceReason::Start),
             Some(next) if next >= leader.reach => (leader.reach, PriceReason::Earlier),
             Some(next) => {
-                let above = next + step_at(&self.terms, next);
+                let above = next + self.increment(lot, next);
                 (above.min(leader.reach), PriceReason::AboveNext)
             }
         };
@@ -78,23 +77,31 @@ impl Sale {
                 room: self.money(room),
             });
         }
-        let new = Contender {
-            paddle,
-            least,
-            reach: most.min(room),
-        };
-        let (leader, beaten) = match self.holder(lot) {
-            Some(holder) if holder.reach >= new.reach => (holder, Some(new)),
-            holder => (new, holder),
-        };
-        let lead = self.lead_of(lot, leader, beaten.map(|beaten| beaten.reach));
         let offer = Offer {
             least,
             most,
             step: self.step + 1,
             gift: 0,
             is_revocable: false,
+            channel: Channel::Absentee,
         };
+        self.challenge(number, paddle, offer);
+        Ok(true)
+    }
+
+    /// Places a checked bid against the leader's. On a live lot, it may replace the leader's own bid.
+    pub(super) fn challenge(&mut self, number: u32, paddle: u32, offer: Offer) {
+        let lot = self.lot(number);
+        let new = Contender {
+            paddle,
+            least: offer.least,
+            reach: offer.most.min(self.room(paddle, lot)),
+        };
+        let (leader, beaten) = match self.holder(lot).filter(|holder| holder.paddle != paddle) {
+            Some(holder) if holder.reach >= new.reach => (holder, Some(new)),
+            holder => (new, holder),
+        };
+        let lead = self.lead_of(lot, leader, beaten.map(|beaten| beaten.reach));
         self.change_lot(number, |lot| {
             lot.lead = Some(lead);
             lot.offers.insert(paddle, offer);
@@ -104,7 +111,6 @@ impl Sale {
                 spent.most = beaten.reach;
             }
         });
-        Ok(true)
     }
 
     /// Changes the leader's maximum. The price moves only if the maximum now reaches the reserve.
@@ -158,7 +164,7 @@ impl Sale {
             // Outbid paddles may have used their limits on other lots since.
             left.offers.retain(|paddle, offer| {
                 offer.most = offer.most.min(self.room(*paddle, lot));
-                offer.most >= offer.least.max(lot.about.start.minor)
+                offer.most >= offer.least.max(lot.start())
             });
             let (paddle, offer) = left.best(|_, _| true)?;
             Some(Contender {

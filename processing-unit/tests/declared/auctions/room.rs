@@ -92,7 +92,9 @@ impl Room {
         what: &str,
         mut fields: Value,
     ) -> Result<Value, &'static str> {
-        fields["sale_id"] = json!(SALE);
+        if what != "BidLive" {
+            fields["sale_id"] = json!(SALE);
+        }
         if what == "Enrol" {
             let reputation = self.reputation(who)["counts"].clone();
             fields = json!({"sent": fields, "reputation": reputation});

@@ -278,3 +278,14 @@ fn a_statement_marks_the_commission_whose_tax_the_margin_scheme_hides() {
     let goods = [0, 1].map(|line| &lines[line]["margin_goods"]);
     assert_eq!(json!(goods), json!(["second_hand", null]));
 }
+
+#[test]
+fn a_bidder_on_a_lot_cannot_become_its_consignor() {
+    let mut room = Room::new(&json!({"deposit": null}), &[json!({"seller": null})]);
+    (1..=2).for_each(|who| room.with_account(who, 100_000));
+    room.does(1, "Bid", json!({"lot": 1, "maximum": money(10_000)}));
+    let consigned = |who| json!({"label": "1", "consignor": user(who)});
+    assert_eq!(room.edit(consigned(1)), Err("bad_request"));
+    room.edit(consigned(2))
+        .expect("this user has not bid on it");
+}

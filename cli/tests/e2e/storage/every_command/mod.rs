@@ -18,6 +18,9 @@ use crate::support::{Grid, grid_command, is_full};
 use cases::Case;
 use driver::Driver;
 
+/// Units have byte limits of their own, which the tests of their host fill. Video keys are signed, and never stored.
+const WITHOUT_CASE: [&str; 3] = ["unit_command", "video_key", "check_video_key"];
+
 #[test]
 fn every_command_has_a_case() {
     let cases = cases::read();
@@ -28,8 +31,7 @@ fn every_command_has_a_case() {
     let commands = CALLS.iter().filter(|call| call.is_command());
     let missing: Vec<_> = commands
         .map(|call| call.name)
-        // Units have byte limits of their own, which the tests of their host fill.
-        .filter(|name| !repeated.contains(name) && *name != "unit_command")
+        .filter(|name| !repeated.contains(name) && !WITHOUT_CASE.contains(name))
         .collect();
     assert!(
         missing.is_empty(),

@@ -6,10 +6,12 @@ use uuid::Uuid;
 
 use super::consignors::{SellerPayout, Statement};
 use super::corrections::Correction;
+use super::live::{ClerkActed, LiveBidRecorded};
 use super::terms::{NewLot, SaleTerms};
 use super::views::{
     Invoice, LotEvent, LotNow, Paddle, PromoterDraw, Promotion, SaleStage, Settlement,
 };
+use super::webcast::{Recording, RingChanged};
 use crate::domain::message::{self, ChangeKind, RecordKey};
 use crate::ids::UserId;
 use crate::money::Money;
@@ -34,6 +36,10 @@ pub enum Change {
     Corrected(Correction),
     Statement(Box<Statement>),
     Payout(SellerPayout),
+    Clerk(Box<ClerkActed>),
+    LiveBid(LiveBidRecorded),
+    Ring(Box<RingChanged>),
+    Recorded(Box<Recording>),
 }
 
 /// A sale with all its terms.
@@ -131,6 +137,10 @@ impl message::ChangeEvent for Change {
             Self::Corrected(change) => ChangeKind::logged("sale_corrected", change.sale_id),
             Self::Statement(change) => ChangeKind::logged("statement_issued", change.sale_id),
             Self::Payout(change) => ChangeKind::logged("seller_paid", change.sale_id),
+            Self::Clerk(change) => ChangeKind::logged("clerk_acted", change.request.sale_id),
+            Self::LiveBid(change) => ChangeKind::logged("live_bid_recorded", change.sale_id),
+            Self::Ring(change) => ChangeKind::public("ring_changed", (TOPIC, change.sale_id)),
+            Self::Recorded(change) => ChangeKind::logged("video_recorded", change.sale_id),
         }
     }
 }

@@ -1,22 +1,21 @@
-//! The commands of hosts and bidders, with their replies and rejections.
+//! The commands of hosts and bidders.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::consignors::{
-    ConsignorNumbers, IssueStatements, MarkSellersPaid, SetConsignors, StatementsIssued,
-};
+use super::consignors::{IssueStatements, MarkSellersPaid, SetConsignors};
 use super::corrections::{OfferLot, PostponeSale};
-use super::lot_edits::{EditLots, LotsEdited};
+use super::live::{ReceivedBid, RegisterFloorBidder, RunRing};
+use super::lot_edits::{EditLots, LotField};
 use super::payments::{RecordPayment, SetDueDate, SetExemption, UseDeposit};
 use super::percent::FinePercent;
-use super::terms::{Handover, NewLot, Party, PayWith, SaleTerms, usual};
-use super::views::{InvoiceState, LotNow, Paddle, SaleHead};
+use super::terms::{Closing, Handover, NewLot, Party, PayWith, SaleTerms, usual};
+use super::webcast::{Announce, Recording, SetStream};
 use crate::auctions::reputation::messages::ReputationCounts;
 use crate::common::named::is_default;
-use crate::domain::message::{self, commands, rejections};
-use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_SALEROOM};
+use crate::domain::message::{self, commands};
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_LIVE, LEVEL_SALEROOM};
 use crate::ids::{AuctionId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -321,10 +320,39 @@ commands! {
         SetConsignors(SetConsignors),
         IssueStatements(IssueStatements),
         MarkSellersPaid(MarkSellersPaid),
+        RunRing(RunRing),
+        BidLive(ReceivedBid),
+        RegisterFloorBidder(RegisterFloorBidder),
+        Announce(Announce),
+        SetStream(SetStream),
+        LogRecording(Recording),
     }
 }
 
 impl Command {
+    fn uses_live_lots(&self) -> bool {
+        match self {
+            Self::Create(Create { terms, .. }) | Self::SetSale(SetSale { terms, .. }) => {
+                terms.grace_ms > 0
+            }
+            Self::SetLots(set) => {
+                (set.lots.iter()).any(|lot| lot.closing == Closing::Live || lot.ring.is_some())
+            }
+            Self::EditLots(edit) => edit.lots.iter().any(|lot| {
+                lot.closing == Some(Closing::Live)
+                    || lot.ring.is_some()
+                    || lot.clear.contains(&LotField::Ring)
+            }),
+            Self::RunRing(_)
+            | Self::BidLive(_)
+            | Self::RegisterFloorBidder(_)
+            | Self::Announce(_)
+            | Self::SetStream(_)
+            | Self::LogRecording(_) => true,
+            _ => false,
+        }
+    }
+
     /// Whether only the sale's staff may send it. They may also withdraw other bidders' bids, correct their invoices and use
     /// their deposits.
     pub(crate) const fn is_for_staff(&self) -> bool {
@@ -349,6 +377,11 @@ impl Command {
                 | Self::SetConsignors(_)
                 | Self::IssueStatements(_)
                 | Self::MarkSellersPaid(_)
+                | Self::RunRing(_)
+                | Self::RegisterFloorBidder(_)
+                | Self::Announce(_)
+                | Self::SetStream(_)
+                | Self::LogRecording(_)
         )
     }
 }
@@ -381,13 +414,22 @@ impl message::Command for Command {
             | Self::SetConsignors(SetConsignors { sale_id, .. })
             | Self::IssueStatements(IssueStatements { sale_id, .. })
             | Self::MarkSellersPaid(MarkSellersPaid { sale_id, .. })
+            | Self::RunRing(RunRing { sale_id, .. })
+            | Self::RegisterFloorBidder(RegisterFloorBidder { sale_id, .. })
+            | Self::Announce(Announce { sale_id, .. })
+            | Self::SetStream(SetStream { sale_id, .. })
+            | Self::LogRecording(Recording { sale_id, .. })
             | Self::AnswerOffer(AnswerSecondOffer { sale_id, .. }) => *sale_id,
             Self::Enrol(enrol) => enrol.sent.sale_id,
+            Self::BidLive(bid) => bid.sent.sale_id,
             Self::InvoiceAuction(request) => request.auction_id.0,
         }
     }
 
     fn since(&self) -> u16 {
+        if self.uses_live_lots() {
+            return LEVEL_LIVE;
+        }
         let is_newer = match self {
             Self::Create(Create { terms, .. }) | Self::SetSale(SetSale { terms, .. }) => {
                 terms.needs_consignment_level()
@@ -424,6 +466,8 @@ impl message::Command for Command {
             | Self::SetLots(_)
             | Self::Enrol(_)
             | Self::Bid(_)
+            | Self::BidLive(_)
+            | Self::RegisterFloorBidder(_)
             | Self::SetConsignors(_)
             | Self::SetExemption(_)
             | Self::Correct(_) => true,
@@ -445,121 +489,11 @@ impl message::Command for Command {
             | Self::SetDueDate(_)
             | Self::IssueStatements(_)
             | Self::MarkSellersPaid(_)
+            | Self::RunRing(_)
+            | Self::Announce(_)
+            | Self::SetStream(_)
+            | Self::LogRecording(_)
             | Self::AnswerOffer(_) => false,
         }
     }
-}
-
-/// The reply to a [`Command`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each variant is documented by its type")]
-pub enum Done {
-    Sale(Box<SaleHead>),
-    Lots(LotsSet),
-    Lot(LotNow),
-    Paddle(Paddle),
-    Bid(LotBidTaken),
-    Invoice(InvoiceStatus),
-    Edited(LotsEdited),
-    Consignors(ConsignorNumbers),
-    Statements(StatementsIssued),
-}
-
-/// The result of adding or changing lots.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct LotsSet {
-    /// The lots' numbers, in the order of the request.
-    pub lots: Vec<u32>,
-    /// How many lots were added.
-    pub added: u32,
-    /// How many existing lots were changed.
-    pub changed: u32,
-}
-
-/// An accepted bid. Another bidder's maximum may have outbid it at once.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct LotBidTaken {
-    /// The lot's state after the bid.
-    pub now: LotNow,
-    /// Whether the bidder leads.
-    pub is_leading: bool,
-    /// Whether the bidder's limit currently covers only part of their maximum.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub is_limited: bool,
-}
-
-/// The status of the invoice that a command named, or of the one that it issued.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "InvoiceStands")]
-pub struct InvoiceStatus {
-    /// The invoice's number in the sale.
-    pub number: u32,
-    /// The invoice's status. A payment completes later, which `own_sale_changed` reports.
-    pub state: InvoiceState,
-}
-
-rejections! {
-    /// A field is invalid; the text names it.
-    #[error("{0}")]
-    Invalid(String) => shared "bad_request",
-    /// The caller lacks the right to do this.
-    #[error("{0}")]
-    Forbidden(String) => shared "forbidden",
-    /// The sale, lot, paddle or invoice does not exist.
-    #[error("there is no such {0}")]
-    NotFound(String) => shared "not_found",
-    /// Too many cross-partition messages or outbox jobs are pending. Nothing was changed.
-    #[error("too much is under way just now: try again in a moment")]
-    Busy {} => shared "overloaded",
-    /// The bidder has too many unfinished payments at the provider.
-    #[error("too many payments are open: pay from the wallet, or try again in an hour")]
-    TooManyPayments {} => shared "too_many_payments",
-    /// The sale is a draft, has not opened yet, or has ended.
-    #[error("the sale is not open")]
-    SaleNotOpen {} => "sale_not_open",
-    /// The sale has reached one of its limits.
-    #[error("the sale has no room for more of these")]
-    SaleFull {} => "sale_full",
-    /// The lot has ended, or is held back.
-    #[error("the lot is not open")]
-    LotNotOpen {} => "lot_not_open",
-    /// The caller has no paddle, or has not paid its deposit.
-    #[error("register for the sale first, with its deposit")]
-    PaddleNeeded {} => "paddle_needed",
-    /// The sale requires a better reputation, and accepts no deposit instead.
-    #[error("the sale asks for a better reputation")]
-    ReputationTooLow {} => "reputation_too_low",
-    /// Hosts, staff and sellers cannot bid on the lots that they sell.
-    #[error("you cannot bid for what you sell")]
-    OwnLot {} => "own_lot",
-    /// The caller has sent a staff command in this sale, or was its host.
-    #[error("you have acted as staff in this sale, so you cannot bid in it")]
-    WasStaff {} => shared "own_lot",
-    /// The bid is below the start, or another bid has raised the ask.
-    #[error("the bid is too low")]
-    BelowAsk {
-        /// The lowest acceptable bid.
-        ask: Money,
-    } => "below_ask",
-    /// The leader can change their maximum, but cannot bid against themselves.
-    #[error("you lead already: change your maximum instead")]
-    LeadingAlready {} => "leading_already",
-    /// The lots that the paddle leads or has won leave too little of its limit.
-    #[error("your limit has no room for this bid")]
-    OverLimit {
-        /// The part of the limit that is available for this lot.
-        room: Money,
-    } => "over_limit",
-    /// In a timed lot's last hour, only the staff can withdraw bids.
-    #[error("the lot ends too soon for that: ask the house")]
-    BidBinds {} => "bid_binds",
-    /// The invoice is already paid or credited.
-    #[error("the invoice is not open")]
-    InvoiceNotOpen {} => "invoice_not_open",
-    /// An edit would change lots that have bids.
-    #[error("lots with bids would change: check the edit with dry_run, then repeat it with confirm")]
-    ConfirmationNeeded {
-        /// The labels of those lots.
-        labels: Vec<String>,
-    } => "confirmation_needed",
 }

@@ -119,7 +119,7 @@ lot_fields! {
         pictures: Vec<String> = Pictures,
         /// The lowest acceptable first bid.
         start: Money = Start,
-        /// Whether the lot is timed or silent.
+        /// Whether the lot is timed, silent or live.
         closing: Closing = Closing,
     }
     optional {
@@ -163,6 +163,8 @@ lot_fields! {
         margin_goods in taxes.margin_goods: MarginGoods = MarginGoods,
         /// The lot's end. After the first bid, it can only be moved later.
         ends_at in ends_at: Moment = EndsAt,
+        /// The ring of a live lot.
+        ring in ring: u32 = Ring,
     }
 }
 

@@ -5,14 +5,16 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::consignors::{
-    ConsignorLine, ConsignorsQuery, SaleConsignors, StatementPage, StatementQuery,
+    ConsignorDetails, ConsignorsQuery, SaleConsignors, StatementPage, StatementQuery,
 };
 use super::corrections::{CorrectionsQuery, SaleCorrections};
 use super::invoice_pages::{Contact, InvoicePage, InvoiceQuery, InvoicesQuery, SaleInvoices};
+use super::live::{Rings, RingsQuery};
 use super::search::{FindLots, FoundLots, LookFrom, LotGroup};
 use super::terms::{Closing, Handover, NewLot, Party};
 use super::views::{
-    Invoice, LotCost, LotEvent, LotNow, Paddle, PriceReason, PromoterDraw, SaleHead, Settlement,
+    Channel, Invoice, LotCost, LotEvent, LotNow, Paddle, PriceReason, PromoterDraw, SaleHead,
+    Settlement,
 };
 use crate::common::named::is_default;
 use crate::domain::message::{self, queries};
@@ -40,6 +42,7 @@ queries! {
     Consignors(ConsignorsQuery),
     Statement(StatementQuery),
     Corrections(CorrectionsQuery),
+    Rings(RingsQuery),
     ;
     /// The public view of a published sale.
     Head { sale_id: Uuid },
@@ -51,7 +54,7 @@ queries! {
     Find { asked: Box<FindLots>, from: LookFrom },
     /// For staff: the host, the staff, the authors of corrections, and the sellers.
     People { sale_id: Uuid },
-    /// One consignor, for emails.
+    /// One consignor's details, for emails.
     Consignor { sale_id: Uuid, number: u32 },
     /// One partition's sales in which a user has a binding bid, an open invoice or a debt.
     Obligations { user: UserId },
@@ -91,6 +94,7 @@ impl QueryKind {
             | Self::Consignors(ConsignorsQuery { sale_id, .. })
             | Self::Statement(StatementQuery { sale_id, .. })
             | Self::Corrections(CorrectionsQuery { sale_id })
+            | Self::Rings(RingsQuery { sale_id })
             | Self::Consignor { sale_id, .. }
             | Self::People { sale_id }
             | Self::Head { sale_id } => Some(*sale_id),
@@ -131,13 +135,14 @@ pub enum Answer {
     /// The lots found, and the position at which an unfinished search continues.
     Found(FoundLots, Option<LookFrom>),
     Consignors(SaleConsignors),
-    Consignor(Box<ConsignorLine>),
+    Consignor(Box<ConsignorDetails>),
     Statement(Box<StatementPage>),
     Corrections(SaleCorrections),
+    Rings(Rings),
     People(Vec<UserId>),
     /// The titles of the sales.
     Obligations(Vec<String>),
-    Refused(super::commands::Rejection),
+    Refused(super::replies::Rejection),
 }
 
 /// Get a sale and a page of its lots, in catalogue order.
@@ -198,7 +203,7 @@ pub struct LotLine {
     pub estimate_high: Option<Money>,
     /// The lowest acceptable first bid.
     pub start: Money,
-    /// Whether the lot is timed or silent.
+    /// Whether the lot is timed, silent or live.
     pub closing: Closing,
     /// The current state of the bidding.
     pub now: LotNow,
@@ -222,7 +227,7 @@ pub struct LotPage {
     pub about: NewLot,
     /// The current state of the bidding.
     pub now: LotNow,
-    /// The latest 20 steps, newest first.
+    /// The latest 20 steps, newest first. A live lot keeps 200.
     pub steps: Vec<PastStep>,
     /// For a silent lot, the 20 highest bids.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -256,6 +261,9 @@ pub struct PastStep {
     /// The leading paddle after the step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<u32>,
+    /// For a live lot: the channel of the leading bid after the step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub channel: Option<Channel>,
 }
 
 /// A bid on a silent lot.

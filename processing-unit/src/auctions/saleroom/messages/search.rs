@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::views::LotState;
+use super::views::{LiveStatus, LotState};
 use crate::common::named::is_default;
 use crate::ids::AuctionId;
 use crate::moment::Moment;
@@ -137,4 +137,7 @@ pub struct FoundLot {
     /// The number of typos tolerated in this match.
     #[serde(default, skip_serializing_if = "is_default")]
     pub mistakes: u32,
+    /// Present for a live lot, whose `ends_at` is only an estimate until the clerk closes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub live: Option<LiveStatus>,
 }

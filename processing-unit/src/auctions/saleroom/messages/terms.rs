@@ -109,6 +109,9 @@ pub struct SaleTerms {
     /// The weights of bids in the promoter's draws. The first matching rule applies; other bids have the weight 1.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub promoter_weights: Vec<DrawWeight>,
+    /// The least time between a live lot's fair warning and its hammer, in milliseconds; at most 60,000.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub grace_ms: u32,
 }
 
 impl SaleTerms {
@@ -230,6 +233,8 @@ pub enum Closing {
     Timed,
     /// Each bid must exceed the bidder's own previous bid, and the end is fixed.
     Silent,
+    /// A clerk opens and closes the lot. Until then, it accepts absentee bids as a timed lot does.
+    Live,
 }
 
 /// A lot's catalogue entry. After the first bid, its costs and its start are fixed, and its reserve can only be lowered.
@@ -269,7 +274,7 @@ pub struct NewLot {
     /// The user who gets the proceeds; defaults to the host. Visible only to the staff and the seller.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seller: Option<UserId>,
-    /// Whether the lot is timed or silent.
+    /// Whether the lot is timed, silent or live.
     #[serde(default, skip_serializing_if = "is_default")]
     pub closing: Closing,
     /// The cost of shipping. If absent, the lot must be picked up.
@@ -300,6 +305,9 @@ pub struct NewLot {
     /// The lot's separate tax rates. Each defaults to the sale's.
     #[serde(default, skip_serializing_if = "is_default")]
     pub taxes: Taxes,
+    /// The ring of a live lot, from 1 to 8. Defaults to 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ring: Option<u32>,
 }
 
 impl NewLot {
@@ -329,6 +337,7 @@ impl NewLot {
             premium: None,
             fee: None,
             taxes: Taxes::default(),
+            ring: None,
         }
     }
 

@@ -130,6 +130,70 @@ pub struct LotNow {
     /// Whether the reserve is met. Absent if the lot has no reserve.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reserve_met: Option<bool>,
+    /// Present for a live lot, whose `ends_at` is only an estimate until the clerk closes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub live: Option<LiveStatus>,
+}
+
+/// The state of a live lot in its ring.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct LiveStatus {
+    /// The ring's number, from 1.
+    pub ring: u32,
+    /// The lot's phase.
+    pub phase: LivePhase,
+    /// The channel of the leading bid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub channel: Option<Channel>,
+    /// During a fair warning: the end of the sale's grace time, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hammer_from: Option<Moment>,
+}
+
+/// The phase of a live lot.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum LivePhase {
+    /// The clerk has not opened the lot. It accepts absentee bids.
+    #[default]
+    Waiting,
+    /// The lot accepts floor, phone and online bids.
+    Open,
+    /// Like `open`, but the hammer is about to fall.
+    FairWarning,
+    /// The lot accepts no bids until the clerk resumes.
+    Paused,
+    /// The lot was sold, passed or withdrawn.
+    Closed,
+}
+
+/// The way in which a bid on a live lot was placed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "BidChannel")]
+pub enum Channel {
+    /// Before the lot was opened.
+    #[default]
+    Absentee,
+    /// In the room.
+    Floor,
+    /// By telephone.
+    Phone,
+    /// Online, after the lot was opened.
+    Online,
+}
+
+/// The holder of a paddle.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum PaddleKind {
+    /// A user who has registered themselves.
+    #[default]
+    User,
+    /// A bidder whom the staff has registered. The user ID is derived, and has no account.
+    Desk,
+    /// All floor bidders whose paddle the clerk has not entered yet. This paddle never wins a lot.
+    Room,
 }
 
 /// The kind of a step in a lot's history.
@@ -160,6 +224,22 @@ pub enum LotEvent {
     Unpaid,
     /// Another bidder accepted a second-chance offer.
     SecondOffer,
+    /// The clerk opened a live lot.
+    Called,
+    /// The clerk returned a live lot to the waiting lots.
+    Skipped,
+    /// The clerk changed the ask or the increment.
+    AskChanged,
+    /// The clerk gave fair warning, or the grace time started again after an outage.
+    FairWarning,
+    /// The clerk paused the bidding.
+    Paused,
+    /// The clerk ended a pause or a fair warning.
+    Resumed,
+    /// The clerk reverted a bid, an ask, an increment or the hammer.
+    Undone,
+    /// The clerk continued the bidding after the hammer.
+    Reopened,
 }
 
 /// The total cost of a lot at a hammer price.
@@ -231,6 +311,9 @@ pub struct Paddle {
     /// The reason why the bidder pays no tax.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exemption: Option<Exemption>,
+    /// The paddle's holder, unless that is a user.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub kind: PaddleKind,
 }
 
 /// The status of an invoice.

@@ -1,0 +1,92 @@
+//! The media server of `grid up`, on free loopback ports.
+
+use std::net::Ipv4Addr;
+
+use grid_config::VideoSettings;
+use serde_json::{Value, json};
+
+use crate::context::Context;
+use crate::supervise::free_ports;
+use crate::video::MediaServer;
+
+#[derive(Debug)]
+pub(super) enum Video {
+    /// It is not wanted, or `grid video` runs it.
+    Off,
+    /// It is wanted, and cannot run for this reason. The grid starts without it.
+    Missing(String),
+    Local(Box<MediaServer>),
+}
+
+impl Video {
+    pub(super) fn prepare(
+        context: &Context,
+        settings: &VideoSettings,
+        is_wanted: bool,
+    ) -> anyhow::Result<Self> {
+        if settings.host.is_some() || !(is_wanted || settings.program.is_some()) {
+            return Ok(Self::Off);
+        }
+        let ports = free_ports(5)?;
+        let settings = VideoSettings {
+            host: Some(Ipv4Addr::LOCALHOST.to_string()),
+            listen: Ipv4Addr::LOCALHOST.into(),
+            webrtc_port: ports[0],
+            media_port: ports[1],
+            hls_port: ports[2],
+            playback_port: ports[3],
+            rtmp_port: ports[4],
+            ..settings.clone()
+        };
+        Ok(match MediaServer::new(settings, &context.data_dir) {
+            Ok(server) => Self::Local(Box::new(server)),
+            Err(error) => Self::Missing(format!("{error:#}")),
+        })
+    }
+
+    /// The variables that give the gateways the media server's addresses.
+    pub(super) fn environment(&self) -> Vec<(String, String)> {
+        let Self::Local(server) = self else {
+            return Vec::new();
+        };
+        let settings = server.settings();
+        let values = [
+            ("HOST", settings.listen.to_string()),
+            ("WEBRTC_PORT", settings.webrtc_port.to_string()),
+            ("MEDIA_PORT", settings.media_port.to_string()),
+            ("HLS_PORT", settings.hls_port.to_string()),
+            ("PLAYBACK_PORT", settings.playback_port.to_string()),
+            ("RTMP_PORT", settings.rtmp_port.to_string()),
+        ];
+        let prefix = grid_config::ENVIRONMENT_PREFIX;
+        values
+            .map(|(name, value)| (format!("{prefix}VIDEO__{name}"), value))
+            .to_vec()
+    }
+
+    /// Never returns: the grid continues if the media server fails.
+    pub(super) async fn run(&self, context: &Context) -> std::convert::Infallible {
+        if let Self::Local(server) = self {
+            let Err(error) = async { server.run(context.api()?).await }.await;
+            tracing::error!("there is no video: {error:#}");
+        }
+        std::future::pending().await
+    }
+
+    pub(super) fn document(&self) -> Value {
+        match self {
+            Self::Off => Value::Null,
+            Self::Missing(error) => json!({"state": "missing", "error": error}),
+            Self::Local(server) => json!({"state": "running", "pid_file": server.pid_file()}),
+        }
+    }
+
+    /// A line of the report that the grid is ready.
+    pub(super) fn text(&self) -> String {
+        match self {
+            Self::Off => String::new(),
+            Self::Missing(error) => format!("  video       none: {error}\n"),
+            Self::Local(_) => "  video       MediaMTX; a clerk publishes from the console, or gets a key for OBS there\n".to_owned(),
+        }
+    }
+}
