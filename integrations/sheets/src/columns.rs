@@ -223,6 +223,11 @@ impl Layout {
         self.headings.get(*place).map(String::as_str)
     }
 
+    /// A note that lists the unused columns, if there are any.
+    pub fn unused_note(&self) -> Option<String> {
+        (!self.unused.is_empty()).then(|| format!("not used: {}", self.unused.join(", ")))
+    }
+
     /// The heading of each field, for people to check.
     pub fn known(&self) -> impl Iterator<Item = (&'static str, &str)> {
         self.places

@@ -163,9 +163,7 @@ pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table
     }
     let layout = columns.layout(heading, &below)?;
     check_widths(heading, &below, &layout)?;
-    if !layout.unused.is_empty() {
-        notes.push(format!("not used: {}", layout.unused.join(", ")));
-    }
+    notes.extend(layout.unused_note());
     let line = heading.line;
     rows.truncate(at);
     Ok(Table {

@@ -1,6 +1,7 @@
 //! The gateway requests with which the import and the demo create a sale with lots.
 
 use processing_unit::auctions::saleroom::{LOTS_AT_A_TIME_MAX, NewLot};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -8,16 +9,16 @@ use uuid::Uuid;
 use crate::api::Api;
 use crate::failure::Failure;
 
-/// The lots of one command as JSON, in bytes; a gateway takes 256 KiB.
+/// The largest JSON size of one batch, in bytes. A gateway accepts requests of up to 256 KiB.
 const LOTS_BYTES_MAX: usize = 200 << 10;
 
 /// The result of a picture's upload.
 pub(crate) enum UploadOutcome {
-    /// With its id.
+    /// The new picture's ID.
     New(String),
-    /// The grid already had it.
+    /// The ID of a picture that the grid already had.
     Known(String),
-    /// With the reason.
+    /// Why the gateway rejected the file.
     Unfit(String),
 }
 
@@ -40,7 +41,7 @@ pub(crate) async fn send_picture(api: &Api, file: &[u8]) -> anyhow::Result<Uploa
     }
 }
 
-/// Makes a draft.
+/// Creates a draft sale.
 pub(crate) async fn create(api: &Api, terms: &Value) -> anyhow::Result<Uuid> {
     #[derive(Deserialize)]
     struct CreatedSale {
@@ -53,7 +54,7 @@ pub(crate) async fn create(api: &Api, terms: &Value) -> anyhow::Result<Uuid> {
 }
 
 /// Splits entries into batches that each fit into one command.
-pub(crate) fn batches<T: Serialize>(mut entries: &[T]) -> anyhow::Result<Vec<&[T]>> {
+fn batches<T: Serialize>(mut entries: &[T]) -> anyhow::Result<Vec<&[T]>> {
     let mut batches = Vec::new();
     while !entries.is_empty() {
         let (mut count, mut bytes) = (0, 0);
@@ -68,22 +69,32 @@ pub(crate) fn batches<T: Serialize>(mut entries: &[T]) -> anyhow::Result<Vec<&[T
     Ok(batches)
 }
 
+/// Posts `body` once for each batch of `entries`, which goes into the field named by the plural of `kind`. Returns the responses.
+pub(crate) async fn post_in_batches<T: Serialize, R: DeserializeOwned>(
+    api: &Api,
+    (path, mut body): (&str, Value),
+    (kind, entries): (&str, &[T]),
+    name_of: fn(&T) -> &String,
+) -> anyhow::Result<Vec<R>> {
+    let mut responses = Vec::new();
+    for batch in batches(entries)? {
+        body[format!("{kind}s")] = json!(batch);
+        let response = api.post(path, &body, None).await;
+        let name_at = |place: usize| batch.get(place).map(name_of);
+        responses.push(response.map_err(|error| naming_the_entry(error, kind, name_at))?);
+    }
+    Ok(responses)
+}
+
 /// Adds or replaces lots.
 pub(crate) async fn set_lots(api: &Api, sale_id: Uuid, lots: &[NewLot]) -> anyhow::Result<()> {
-    for batch in batches(lots)? {
-        let body = json!({"sale_id": sale_id, "lots": batch});
-        let set = api
-            .post::<Value>("/v1/saleroom/set-lots", &body, None)
-            .await;
-        set.map_err(|error| {
-            naming_the_entry(error, "lot", |place| Some(&batch.get(place)?.label))
-        })?;
-    }
-    Ok(())
+    let request = ("/v1/saleroom/set-lots", json!({"sale_id": sale_id}));
+    let set = post_in_batches::<_, Value>(api, request, ("lot", lots), |lot| &lot.label);
+    set.await.map(drop)
 }
 
 /// Replaces the position in a rejection, such as `lots[3]`, with the entry's name, which the user knows from their table.
-pub(crate) fn naming_the_entry<'a>(
+fn naming_the_entry<'a>(
     mut error: anyhow::Error,
     kind: &str,
     name_at: impl Fn(usize) -> Option<&'a String>,

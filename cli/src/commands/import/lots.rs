@@ -1,4 +1,4 @@
-//! `grid import lots`: each lot of a file becomes an auction, once.
+//! `grid import lots`: creates one auction for each lot of a file, idempotently.
 
 use std::path::PathBuf;
 
@@ -23,7 +23,7 @@ use crate::import::table::{self, Table};
 use crate::import::{Mistake, file};
 use crate::output;
 
-/// Requests under way while lots are imported.
+/// The number of concurrent requests.
 const REQUESTS_IN_FLIGHT_MAX: usize = 16;
 
 /// `grid import lots`
@@ -106,7 +106,7 @@ impl LotsArgs {
         }
     }
 
-    /// The same lot has the same key: a key makes one auction, for ever.
+    /// A lot's idempotency key, which never creates a second auction.
     fn key(&self, file: &str, lot: &Lot) -> String {
         match self.batch.as_str() {
             "" => format!("import-{file}-{}-", lot.line),
@@ -115,12 +115,12 @@ impl LotsArgs {
     }
 }
 
-/// What became of a lot.
+/// The result of importing a lot.
 enum LotOutcome {
     Created(String),
     Replaced(String),
     Known,
-    /// It is on sale otherwise than the file has it now.
+    /// Its auction differs from the file.
     Changed(Value),
 }
 
@@ -176,7 +176,7 @@ pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::R
         return show(context, &table, &requests);
     }
     let api = context.api()?;
-    // Under a name of its own a sale is known by its keys alone.
+    // A named batch is recognised by its idempotency keys alone.
     let auctions = match args.batch.is_empty() {
         true => own_auctions(&api, context.user).await?,
         false => Vec::new(),
@@ -208,7 +208,7 @@ pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::R
     report(context, &table, &imported)
 }
 
-/// Tells files apart by their content: 16 hexadecimal digits. A mark at the beginning is none.
+/// A hash of the file's content without its byte order mark, as 16 hexadecimal digits.
 fn file_id(bytes: &[u8]) -> String {
     let body = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
     blake3::hash(body).to_hex().chars().take(16).collect()
@@ -238,7 +238,7 @@ impl Task<'_> {
             if now.is_on() && now.bids == 0 {
                 api.post::<Value>(&format!("{path}/cancel"), &json!({}), None)
                     .await?;
-                // Of its own, so that a correction may be taken back by the file as it was before.
+                // A separate key, so that importing the earlier file again reverts the correction.
                 let key = format!("{}{}", self.key, earlier.auction_id.simple());
                 let created = self.create(api, &key).await?;
                 return Ok(created.map_or(LotOutcome::Known, LotOutcome::Replaced));
@@ -251,7 +251,7 @@ impl Task<'_> {
         Ok(LotOutcome::Changed(changed))
     }
 
-    /// The id of the new auction; none if its key has made one before, at another time of day.
+    /// The new auction's ID. `None` if the key was already used for a request with other times.
     async fn create(&self, api: &Api, key: &str) -> anyhow::Result<Option<String>> {
         match api
             .post::<Value>("/v1/auctions", self.request, Some(key))
@@ -274,7 +274,7 @@ fn is_conflict(error: &anyhow::Error) -> bool {
     )
 }
 
-/// Says how a file is read.
+/// Prints how a file is parsed.
 fn show(context: &Context, table: &Table, requests: &[Value]) -> anyhow::Result<()> {
     let columns: Value = table.layout.known().collect();
     let document = json!({
@@ -313,7 +313,7 @@ fn show(context: &Context, table: &Table, requests: &[Value]) -> anyhow::Result<
     })
 }
 
-/// Says what became of the lots.
+/// Prints the result of the import.
 fn report(context: &Context, table: &Table, imported: &[LotOutcome]) -> anyhow::Result<()> {
     let (mut created, mut replaced, mut changed) = (Vec::new(), Vec::new(), Vec::new());
     for lot in imported {

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::api::Api;
-use crate::commands::auctions::sale_client::{batches, naming_the_entry};
+use crate::commands::auctions::sale_client::post_in_batches;
 use crate::commands::import::{MISTAKES_SHOWN_MAX, refuse};
 use crate::failure::Failure;
 use crate::import::Mistake;
@@ -21,32 +21,17 @@ pub(super) async fn set_consignors(
     sale_id: Uuid,
     consignors: &[ConsignorEdit],
 ) -> anyhow::Result<()> {
-    for batch in batches(consignors)? {
-        let body = json!({"sale_id": sale_id, "consignors": batch});
-        let set = api
-            .post::<Value>("/v1/saleroom/set-consignors", &body, None)
-            .await;
-        set.map_err(|error| {
-            naming_the_entry(error, "consignor", |place| Some(&batch.get(place)?.code))
-        })?;
-    }
-    Ok(())
+    let request = ("/v1/saleroom/set-consignors", json!({"sale_id": sale_id}));
+    let set = post_in_batches::<_, Value>(api, request, ("consignor", consignors), |it| &it.code);
+    set.await.map(drop)
 }
 
 impl Changes {
-    async fn send(api: &Api, mut body: Value, lots: &[LotEdit]) -> anyhow::Result<Self> {
-        let mut changes = Vec::with_capacity(lots.len());
-        for batch in batches(lots)? {
-            body["lots"] = json!(batch);
-            let edited = api
-                .post::<LotsEdited>("/v1/saleroom/edit-lots", &body, None)
-                .await;
-            let edited = edited.map_err(|error| {
-                naming_the_entry(error, "lot", |place| Some(&batch.get(place)?.label))
-            });
-            changes.extend(edited?.lots);
-        }
-        Ok(Self(changes))
+    async fn send(api: &Api, body: Value, lots: &[LotEdit]) -> anyhow::Result<Self> {
+        let request = ("/v1/saleroom/edit-lots", body);
+        let edited: Vec<LotsEdited> =
+            post_in_batches(api, request, ("lot", lots), |lot| &lot.label).await?;
+        Ok(Self(edited.into_iter().flat_map(|it| it.lots).collect()))
     }
 
     pub(super) async fn preview(

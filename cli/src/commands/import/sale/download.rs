@@ -12,12 +12,12 @@ use hyper_util::rt::TokioExecutor;
 use pictures::{FILE_BYTES_MAX, Unfit};
 use reqwest::Url;
 
-/// How long one picture may take.
+/// The timeout for downloading one picture.
 const FETCH_WAIT: Duration = Duration::from_secs(60);
-/// Redirects that are followed for one picture.
+/// The most redirects for one picture.
 const REDIRECTS_MAX: usize = 5;
 
-/// A client of the web.
+/// An HTTP client for pictures.
 pub(super) struct Downloader(Client<HttpsConnector<HttpConnector>, String>);
 
 impl Downloader {

@@ -1,4 +1,4 @@
-//! Finds the files of a lot's pictures, by names as people have them.
+//! Finds the files of a lot's pictures, regardless of case and path style.
 //!
 //! Names are matched with the folders' listings, so that a table, which may be a consignor's, cannot reach a file outside them.
 
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use sheets::catalogue::pictures::{self, ENDINGS, folded};
 
-/// The most parts of a name that are looked at, from its end.
+/// The most components of a path that are matched, counted from its end.
 const FOLDERS_DEEP_MAX: usize = 8;
 
 /// A folder's entries, by [`folded`] names.
@@ -44,7 +44,7 @@ impl Folders {
         found.filter(|path| path.is_file())
     }
 
-    /// The file of a name. Of a path on another computer as much counts as there is here.
+    /// Finds a named file. For a path from another computer, the longest suffix that exists here is used.
     pub(super) fn find(&mut self, name: &str) -> Option<PathBuf> {
         let parts: Vec<String> = name.split(['/', '\\']).map(folded).collect();
         (parts.len().saturating_sub(FOLDERS_DEEP_MAX)..parts.len()).find_map(|first| {

@@ -45,7 +45,7 @@ const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) struct SaleArgs {
     /// Create a sale with this title, or update your sale with this title if it has not ended. Additional columns: section,
     /// consignor, consignor_name, consignor_address, consignor_mail, consignor_iban, commission, seller, premium, fee, shipping,
-    /// tax, tax_rule, hammer_tax, premium_tax, commission_tax, closing
+    /// tax, tax_rule, hammer_tax, premium_tax, commission_tax, closing, ring
     #[arg(long, value_name = "TITLE", group = "one_sale")]
     sale: Option<String>,
     /// Add the lots to this sale, and update the lots whose numbers already exist in it

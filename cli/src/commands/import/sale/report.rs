@@ -22,7 +22,7 @@ pub(super) struct Imported {
     pub(super) sent: usize,
 }
 
-/// The first of some lines, and the count of the rest.
+/// Shows the first lines, and counts the rest.
 fn some_lines(all: impl Iterator<Item = String>) -> String {
     let mut all: Vec<String> = all.collect();
     if let more @ 1.. = all.len().saturating_sub(MISTAKES_SHOWN_MAX) {

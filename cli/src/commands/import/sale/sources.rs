@@ -18,7 +18,7 @@ use crate::failure::Failure;
 use crate::import::lots::Lot;
 use crate::output::Output;
 
-/// Pictures that are under way at a time; a gateway prepares one.
+/// The number of concurrent uploads. A gateway converts one picture at a time.
 const PICTURES_IN_FLIGHT_MAX: usize = 3;
 
 enum PictureSource {
@@ -26,7 +26,7 @@ enum PictureSource {
     Address(String),
 }
 
-/// A picture without which its lot goes in.
+/// A missing or rejected picture. Its lot is imported without it.
 #[derive(Serialize)]
 pub(super) struct SkippedPicture {
     pub(super) lot: String,
@@ -36,7 +36,7 @@ pub(super) struct SkippedPicture {
 
 /// The pictures of a table.
 pub(super) struct PictureSources {
-    /// Each with the place of its lot.
+    /// Each picture with the index of its lot.
     all: Vec<(usize, PictureSource)>,
     pub(super) left_out: Vec<SkippedPicture>,
 }
