@@ -1,12 +1,15 @@
 /** The page of a sale: its catalogue, or with `?lot=` one lot. Going between them keeps the subscription. */
+import { ringAddress } from "./addresses.js";
 import { saleFacts, saleStand } from "./cards.js";
+import { refill } from "./elements.js";
 import { isKnown } from "./identity.js";
 import { t } from "./language.js";
 import { LiveSale } from "./livesale.js";
 import { LotList } from "./lotlist.js";
+import { ringsOf } from "./lots.js";
 import { LotView } from "./lotview.js";
 import { PaddleCard } from "./paddle.js";
-import { at, codeOf, failureText, idInAddress, onOld, say, sayForNow, setTitle, show, startPage, watchOwn } from "./page.js";
+import { at, codeOf, failureText, idInAddress, make, onOld, say, sayForNow, setTitle, show, startPage, watchOwn } from "./page.js";
 import { asked, followLinks } from "./paging.js";
 import { showTerms } from "./saleterms.js";
 
@@ -32,6 +35,13 @@ const lot = new LotView(sale, paddle);
 
 const lotAsked = () => (/^[1-9]\d{0,5}$/.test(asked("lot")) ? Number(asked("lot")) : null);
 
+function showRings() {
+  const rings = sale.head?.stage === "open" ? ringsOf([...sale.nows.values()]) : [];
+  const name = (/** @type {number} */ number) => [t("Join the live auction"), rings.length > 1 && t("Ring {number}", { number })].filter(Boolean).join(" · ");
+  refill(at("sale-rings"), rings.map((ring) => make("a", { class: "button primary", href: ringAddress("live", sale.id, ring) }, name(ring))));
+  show(at("sale-rings"), rings.length > 0);
+}
+
 function showSale() {
   const { head } = sale;
   if (!head) {
@@ -51,7 +61,8 @@ function showSale() {
   at("draft-office").href = `/selling/${sale.id}`;
   show(at("draft-note"), head.stage === "draft");
   isLot || setTitle(head.terms.title);
-  showTerms(head);
+  showRings();
+  showTerms(head, ringsOf([...sale.nows.values()]).length > 0);
   paddle.show();
   isLot ? lot.show() : list.show();
 }

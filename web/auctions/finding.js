@@ -61,7 +61,7 @@ function question() {
 function showFound({ lots, total, categories, is_partial: isPartial, missing_partitions: missing }) {
   cards.show(lots.map((lot) => ({ ...lot, note: [lot.category, lot.place].filter(Boolean).join(" · ") })));
   offerBids(cards, { onBid: read });
-  nextEnd = Math.min(...lots.filter((lot) => lot.state === "open").map((lot) => Date.parse(lot.ends_at)));
+  nextEnd = Math.min(...lots.filter((lot) => lot.state === "open" && !lot.live).map((lot) => Date.parse(lot.ends_at)));
   const title = t("{count} lots", { count: total });
   if (at("found-title").textContent !== title) {
     at("found-title").textContent = title;

@@ -1,11 +1,12 @@
 /** The live state of a sale, through one subscription for all its lots, with the visitor's paddle and bids. */
 /**
- * @import { LotNow, OwnLot, OwnSale, SaleHead } from "./calls.js"
+ * @import { LotNow, OwnLot, OwnSale, RingNotices, SaleHead } from "./calls.js"
  * @import { SaleEvents } from "./spacegrid.js"
  * @typedef {SaleEvents["lot_step"]} Step
  * @typedef {object} Hearer
  * @property {() => void} [onUnknown] at first and after steps were missed: the lots that are shown must be read
  * @property {(step: Step, atMs: number) => void} [onStep]
+ * @property {(ring: number, notices: RingNotices) => void} [onNotices]
  * @property {() => void} [onChange] something may look otherwise
  */
 import { mayBidIn } from "./bidding.js";
@@ -69,6 +70,9 @@ export class LiveSale {
           this.hear(/** @type {Step} */ (data), message.timestamp ?? grid.serverNow());
         } else if (type === "sale_changed") {
           void this.readHead();
+        } else if (type === "ring_changed") {
+          const { ring, notices } = /** @type {SaleEvents["ring_changed"]} */ (data);
+          this.hearers.forEach((one) => one.onNotices?.(ring, notices));
         }
       },
       onError: (error) => {

@@ -69,7 +69,7 @@ export class LotList {
     const lots = this.next.map((lot) => {
       const now = this.sale.nows.get(lot.lot ?? 0);
       const isNewer = now && now.step > (this.sale.heardAfter ?? Infinity);
-      return isNewer ? { ...lot, price: now.price ?? now.ask ?? lot.price, bids: now.bids, ends_at: now.ends_at, state: now.state } : lot;
+      return isNewer ? { ...lot, price: now.price ?? now.ask ?? lot.price, bids: now.bids, ends_at: now.ends_at, state: now.state, live: now.live } : lot;
     });
     return lots.filter((lot) => lot.state === "open").sort((a, b) => Date.parse(a.ends_at) - Date.parse(b.ends_at));
   }

@@ -2,7 +2,7 @@
 /**
  * @import { FoundLot, LotLine, LotNow, LotState, Money, OwnLot } from "./calls.js"
  * @typedef {[kind: string, text: string]} Badge
- * @typedef {Pick<FoundLot, "id" | "lot" | "label" | "title" | "picture" | "price" | "bids" | "ends_at" | "state">} Listed
+ * @typedef {Pick<FoundLot, "id" | "lot" | "label" | "title" | "picture" | "price" | "bids" | "ends_at" | "state"> & Pick<LotNow, "live">} Listed
  * @typedef {Listed & {note?: string, standing?: Badge | null, isWatched?: boolean}} Shown without `isWatched` it has no star
  */
 import { lotAddress } from "./addresses.js";
@@ -29,11 +29,17 @@ const STATES = {
 /** @param {Badge} badge */
 export const badgeOf = ([kind, text]) => make("span", { class: `badge ${kind}` }, text);
 
-/** @param {{state: LotState}} now */
-export const stateBadge = ({ state }) => badgeOf(STATES[state]);
+/** @param {Pick<LotNow, "state" | "live">} now */
+export const stateBadge = ({ state, live }) => badgeOf(state === "open" && live?.phase === "waiting" ? ["", t("Upcoming")] : STATES[state]);
 
 /** @param {{state: LotState}} now */
 export const isUnfinished = ({ state }) => state === "open" || state === "held_back";
+
+/** Whether a live lot is the current lot of its ring. @param {Pick<LotNow, "live">} now */
+export const isCalled = ({ live }) => live !== undefined && live.phase !== "waiting" && live.phase !== "closed";
+
+/** The numbers of the rings that these lots are in. @param {Pick<LotNow, "live">[]} lots */
+export const ringsOf = (lots) => [...new Set(lots.flatMap(({ live }) => live?.ring ?? []))].sort();
 
 /** @param {{estimate_low?: Money | null, estimate_high?: Money | null}} lot */
 export function estimateOf({ estimate_low: low, estimate_high: high }) {
@@ -64,8 +70,8 @@ export function standingOf(now, paddle, own, isCurrent) {
 }
 
 /** @param {string} id the sale's @param {LotLine} line @param {LotNow} now @returns {Listed} */
-export function listed(id, { label, title, picture, start }, { lot, price, bids, ends_at, state }) {
-  return { id, lot, label, title, picture, price: price ?? start, bids, ends_at, state };
+export function listed(id, { label, title, picture, start }, { lot, price, bids, ends_at, state, live }) {
+  return { id, lot, label, title, picture, price: price ?? start, bids, ends_at, state, live };
 }
 
 /** @param {Element} clock */
@@ -79,9 +85,13 @@ function tick(clock) {
 }
 
 /** @param {Shown} lot */
-function timeOf({ state, ends_at: end }) {
+function timeOf({ state, ends_at: end, live }) {
   if (state !== "open") {
     return state === "sold" || state === "passed" ? make("span", { class: "hint" }, moment(end, grid.serverNow())) : null;
+  }
+  if (live) {
+    // A clerk closes the lot, so there is no time to count down to.
+    return isCalled({ live }) ? badgeOf(["good", t("On the block")]) : make("span", { class: "hint" }, t("Live lot"));
   }
   const clock = make("time", { class: "lot-clock", datetime: end });
   tick(clock);

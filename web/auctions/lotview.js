@@ -2,14 +2,15 @@
 /** @import { LotNow, LotPage, NewLot } from "./calls.js" */
 /** @import { LiveSale, Step } from "./livesale.js" */
 /** @import { PaddleCard } from "./paddle.js" */
-import { invoiceAddress, lotAddress } from "./addresses.js";
+import { clipAddress, invoiceAddress, lotAddress, ringAddress } from "./addresses.js";
 import { BidForm } from "./bidform.js";
 import { opensLater } from "./cards.js";
 import { isNothing } from "./costs.js";
 import { refill } from "./elements.js";
 import { showGallery } from "./gallery.js";
 import { t } from "./language.js";
-import { estimateOf, isUnfinished, stateBadge, URGENT_MS } from "./lots.js";
+import { write } from "./livetext.js";
+import { estimateOf, isCalled, isUnfinished, stateBadge, URGENT_MS } from "./lots.js";
 import { silentRow, standingText, stepRow, whyText } from "./lotwords.js";
 import { show as money } from "./money.js";
 import { announce, at, Countdown, duration, grid, make, setTitle, show, spokenDuration } from "./page.js";
@@ -17,16 +18,9 @@ import { rereading } from "./rereading.js";
 import { ownTermsText } from "./saleterms.js";
 import { exactly, moment } from "./times.js";
 
-/** The length of the history that the API returns. */
-const STEPS_MAX = 20;
+/** The length of the history that the API returns, for a timed lot and for a live one. */
+const [STEPS_MAX, LIVE_STEPS_MAX] = [20, 200];
 const READ_PAUSE_MS = 1_000;
-
-/** Skips an unchanged text, which a screen reader would otherwise read again. @param {HTMLElement} element @param {string} text */
-function write(element, text) {
-  if (element.textContent !== text) {
-    element.textContent = text;
-  }
-}
 
 /** @param {NewLot} about */
 function shippingText({ shipping }) {
@@ -100,7 +94,7 @@ export class LotView {
     const isThis = page?.now.lot === now.lot && now.step > (page.steps[0]?.step ?? 0);
     if (isThis) {
       const { step, price, why, leader } = now;
-      page.steps = [{ step, at: new Date(atMs).toISOString(), event, paddle, price, why, leader }, ...page.steps].slice(0, STEPS_MAX);
+      page.steps = [{ step, at: new Date(atMs).toISOString(), event, paddle, price, why, leader }, ...page.steps].slice(0, now.live ? LIVE_STEPS_MAX : STEPS_MAX);
     }
     if (event === "added" || (isThis && (event === "changed" || page.about.closing === "silent"))) {
       void this.readSoon();
@@ -131,8 +125,18 @@ export class LotView {
     show(at("no-steps"), page.steps.length === 0);
     refill(at("silent-bids"), (page.silent_bids ?? []).map((bid) => silentRow(bid, sale.paddle)));
     show(at("silent-part"), Boolean(page.silent_bids?.length));
-    this.form.show(about, now, now.state === "open" && !this.isWaitingToOpen);
+    this.form.show(about, now, now.state === "open" && !this.isWaitingToOpen && !isCalled(now));
+    this.showLiveLink(now);
     this.showBar();
+  }
+
+  /** A live lot leads to its ring, and after the hammer to its clip. @param {LotNow} now */
+  showLiveLink(now) {
+    const link = at("lot-live");
+    show(link, now.live !== undefined && now.state !== "withdrawn" && this.sale.head?.stage !== "draft");
+    link.href = isUnfinished(now) ? ringAddress("live", this.sale.id, now.live?.ring ?? 1) : clipAddress(this.sale.id, now.lot);
+    link.classList.toggle("primary", isCalled(now));
+    write(link, isUnfinished(now) ? t("Join the live auction") : t("Watch the clip"));
   }
 
   /** @param {LotPage} page @param {LotNow} now */
@@ -145,7 +149,7 @@ export class LotView {
       link.href = lotAddress(sale.id, lot ?? now.lot);
       link.classList.toggle("none", lot === undefined);
     }
-    const kinds = [label, about.section, about.closing === "silent" ? t("Silent lot") : ""].filter(Boolean).join(" · ");
+    const kinds = [label, about.section, about.closing === "silent" ? t("Silent lot") : "", now.live ? t("Live lot") : ""].filter(Boolean).join(" · ");
     refill(at("lot-kicker"), [this.isWaitingToOpen ? make("span", { class: "badge" }, t("Upcoming")) : stateBadge(now), make("span", {}, kinds)]);
     write(at("lot-title"), about.title);
     write(at("lot-estimate"), estimateOf(about));
@@ -170,13 +174,16 @@ export class LotView {
     at("lot-price").style.setProperty("--characters", String(price.length));
     write(at("lot-why"), whyText(now));
     const opening = isWaitingToOpen ? opensAt : null;
-    show(at("lot-clock-part"), isOpen);
+    const hasClock = isOpen && (Boolean(opening) || !now.live);
+    show(at("lot-clock-part"), hasClock);
     write(at("lot-clock-label"), opening ? t("Starts in") : t("Ends in"));
-    this.clock.at = isOpen ? (opening ?? now.ends_at) : null;
-    grid.isUrgent &&= isOpen;
+    this.clock.at = hasClock ? (opening ?? now.ends_at) : null;
+    grid.isUrgent &&= hasClock;
     const isLate = this.page?.steps[0]?.event === "ended_late";
     const rule = isLate ? t("Bidding was extended after a technical delay") : extensionS && !isSilent ? t("A late bid extends bidding by up to {time}", { time: exactly(extensionS) }) : t("Fixed closing time");
-    write(at("lot-end"), isOpen ? `${t("Ends {time}", { time: moment(now.ends_at, grid.serverNow()) })} · ${rule}` : "");
+    const time = moment(now.ends_at, grid.serverNow());
+    const liveEnd = isCalled(now) ? t("On the block") : t("Planned for about {time}. You can leave an absentee bid until the auctioneer opens the lot.", { time });
+    write(at("lot-end"), !isOpen ? "" : now.live ? liveEnd : `${t("Ends {time}", { time })} · ${rule}`);
     const own = sale.ownLots.get(now.lot);
     const [kind, text] = standingText(now, { paddle: sale.paddle, own, isSilent, isCurrent: sale.isCurrent });
     write(at("offer-bar-price"), price);

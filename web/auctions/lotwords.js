@@ -31,7 +31,18 @@ const EVENTS = {
   changed: () => t("Catalogue entry amended"),
   unpaid: () => t("Not paid"),
   second_offer: (who) => t("After-sale offer accepted: {who}", { who }),
+  called: () => t("Lot opened"),
+  skipped: () => t("Lot postponed"),
+  ask_changed: () => t("Next bid changed"),
+  fair_warning: () => t("Fair warning"),
+  paused: () => t("Bidding is paused"),
+  resumed: () => t("Bidding resumed"),
+  undone: () => t("Last step undone"),
+  reopened: () => t("Lot reopened"),
 };
+
+/** @param {LotEvent} event @param {string} who the paddle that the step concerns */
+export const eventText = (event, who) => EVENTS[event](who);
 
 /** @param {number | undefined} paddle @param {number | undefined} own */
 const nameOf = (paddle, own) => (paddle !== undefined && paddle === own ? t("You") : t("Paddle {number}", { number: paddle ?? "" }));

@@ -33,7 +33,7 @@ function noteOf({ lot, maximum, promoter }, isLeading) {
     return "";
   }
   const values = { money: money(maximum) };
-  const own = isLeading && lot.closing === "timed" ? t("Your maximum bid: {money}", values) : t("Your bid: {money}", values);
+  const own = isLeading && lot.closing !== "silent" ? t("Your maximum bid: {money}", values) : t("Your bid: {money}", values);
   return promoter ? `${own} · ${t("The promoter adds {money}", { money: money(promoter) })}` : own;
 }
 

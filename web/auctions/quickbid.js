@@ -6,13 +6,14 @@
  * @property {() => unknown} onBid
  * @property {() => Promise<boolean>} [register] without it, an unregistered bidder goes to the lot's page
  */
-import { lotAddress } from "./addresses.js";
+import { lotAddress, ringAddress } from "./addresses.js";
 import { bidResultText, leastBid, mayBidIn, minor, placeBid, typoWarning } from "./bidding.js";
 import { opensLater } from "./cards.js";
 import { isNothing } from "./costs.js";
 import { costTable } from "./costtable.js";
 import { moneyField } from "./fields.js";
 import { t } from "./language.js";
+import { isCalled } from "./lots.js";
 import { digitsOf, show as money } from "./money.js";
 import { at, failureText, grid, make, Said, say, sayForNow, show } from "./page.js";
 import { askFirst } from "./question.js";
@@ -83,6 +84,10 @@ async function askBid(own, lot) {
 async function bid(sale_id, lot, { onBid, register }) {
   const read = () => Promise.all([grid.call("my_sale", { sale_id }), grid.call("lot", { sale_id, lot })]);
   let [own, page] = await read();
+  if (page.now.live && isCalled(page.now)) {
+    location.assign(ringAddress("live", sale_id, page.now.live.ring));
+    return;
+  }
   if (opensLater(own.sale) || page.now.state !== "open" || (!mayBidIn(own) && !register)) {
     location.assign(lotAddress(sale_id, lot));
     return;

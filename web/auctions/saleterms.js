@@ -102,10 +102,10 @@ function promoterLines({ terms: { promoter, promoter_weights: weights = [] }, pr
 
 let shownAs = "";
 
-/** @param {SaleHead} sale */
-export function showTerms(sale) {
+/** @param {SaleHead} sale @param {boolean} hasLiveLots */
+export function showTerms(sale, hasLiveLots) {
   const { terms } = sale;
-  const wanted = JSON.stringify([terms, sale.promotion]);
+  const wanted = JSON.stringify([terms, sale.promotion, hasLiveLots]);
   if (wanted === shownAs) {
     return;
   }
@@ -115,7 +115,7 @@ export function showTerms(sale) {
   const parts = [
     [t("Buyer's premium"), [...premiumLines(terms), fee]],
     [t("Tax"), [...taxLines(terms), terms.tax_note ?? "", t("Some lots have their own terms. Each lot shows its total cost before you bid.")]],
-    [t("Closing time"), endLines(terms)],
+    [t("Closing time"), [hasLiveLots ? t("The auctioneer opens and closes live lots. The following times apply only to the other lots.") : "", ...endLines(terms)]],
     [t("Bids"), biddingLines(terms)],
     [terms.deposit ? t("Deposit") : t("Registration"), [terms.deposit ? money(terms.deposit) : "", depositText(terms)]],
     [t("Payment"), [t("After the sale you are invoiced for your lots. Payment period: {time}.", { time: exactly(terms.pay_s ?? 0) }), terms.bank ? t("You can pay online or by bank transfer.") : ""]],

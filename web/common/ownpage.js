@@ -7,6 +7,8 @@ import { at, failureText, grid, make, say, startPage } from "./page.js";
 const AS_MANAGER = "manager";
 let actsAsManager = false;
 
+export const isStatedManager = () => actsAsManager;
+
 export const isManager = () => actsAsManager || hasRole("manager") || hasRole("admin");
 
 const isBelieved = async () => !hasLogin() && (await description()).mode === "trusted";

@@ -96,6 +96,8 @@ const BY_CODE = {
   bid_binds: t("In a lot's last hour, only the auction house can withdraw a bid."),
   invoice_not_open: t("This invoice is paid or cancelled already."),
   confirmation_needed: NOT_NOW,
+  stale_step: NOT_NOW,
+  grace_time: NOT_NOW,
   obligations_open: t("You still have open bids, invoices or debts. Please settle them first."),
   price_changed: t("The price has changed. Please check the new total."),
   whole_table: t("This table can only be booked or returned as a whole. Please select all of its seats."),

@@ -29,6 +29,7 @@ const NAMES = {
   hammer_owed_by: t("Who remits the tax on the hammer price"),
   margin_goods: t("Goods under the margin scheme"),
   ends_at: t("Closing time"),
+  ring: t("Auction ring"),
 };
 
 /** With the importer's further fields. @type {Map<string, string>} */

@@ -4,7 +4,7 @@
  * @import { Unit } from "./fields.js"
  * @import { Office } from "./office.js"
  */
-import { beside, choiceField, folded, moneyField, textField, timeField } from "./fields.js";
+import { beside, choiceField, folded, moneyField, textField, timeField, wholeField } from "./fields.js";
 import { Mistake } from "./forms.js";
 import { t } from "./language.js";
 import { lotFieldName } from "./lotfields.js";
@@ -20,6 +20,7 @@ import { asEdit, checkVatNumber, CODE_LETTERS_MAX, DESCRIPTION_LETTERS_MAX, rate
 
 const LABEL_LETTERS_MAX = 20;
 const CONDITION_LETTERS_MAX = 2_000;
+const RINGS_MAX = 8;
 
 /** @param {Partial<NewLot>} lot @param {() => Unit} unit */
 function descriptionPart(lot, unit) {
@@ -43,7 +44,12 @@ function biddingPart(lot, unit, now) {
   const isFixed = hasBids || hasClosed;
   const start = moneyField("start", t("Starting bid"), lot.start, unit, { isFixed });
   const reserve = moneyField("reserve", t("Reserve"), lot.reserve, unit, { isFixed: hasClosed || (hasBids && !lot.reserve) });
-  const closing = choiceField("closing", t("Type of bidding"), lot.closing, { timed: t("Timed lot"), silent: t("Silent lot") }, { isFixed });
+  const closing = choiceField("closing", t("Type of bidding"), lot.closing, { timed: t("Timed lot"), silent: t("Silent lot"), live: t("Live lot") }, { isFixed });
+  const ring = wholeField("ring", t("Auction ring"), lot.ring ?? undefined, [1, RINGS_MAX], { isFixed: hasClosed, hint: t("Leave empty for ring 1.") });
+  const showRing = () => show(ring.element, closing.read() === "live");
+  closing.input.addEventListener("change", showRing);
+  showRing();
+  const liveRing = { read: () => (closing.read() === "live" ? ring.read() : undefined) };
   const end = timeField("ends-at", t("Closing time"), now?.ends_at, { isFixed: hasClosed, hint: now ? undefined : t("Leave empty to close in catalogue order.") });
   const shipping = moneyField("shipping", t("Shipping"), lot.shipping, unit, { isFixed, hint: t("Leave empty for collection only.") });
   const hint = t("Leave empty to use the sale's.");
@@ -58,8 +64,8 @@ function biddingPart(lot, unit, now) {
     now && end.needed();
   };
   const taxFields = { hammer_tax: taxes.hammer, premium_tax: taxes.premium, commission_tax: taxes.commission, hammer_owed_by: taxes.owedBy, margin_goods: taxes.goods };
-  const more = [folded(t("Closing and shipping"), closing.element, end.element, shipping.element), folded(t("Premium and tax of this lot"), premium.element, fee.element, beside(tax, rule), ...taxes.parts)];
-  return { prices: beside(start, reserve), more, fields: { start, reserve, closing, ends_at: end, shipping, premium, fee, tax, tax_rule: rule, ...taxFields }, check };
+  const more = [folded(t("Closing and shipping"), closing.element, ring.element, end.element, shipping.element), folded(t("Premium and tax of this lot"), premium.element, fee.element, beside(tax, rule), ...taxes.parts)];
+  return { prices: beside(start, reserve), more, fields: { start, reserve, closing, ring: liveRing, ends_at: end, shipping, premium, fee, tax, tax_rule: rule, ...taxFields }, check };
 }
 
 /** @param {Partial<NewLot>} lot @param {Office} office */

@@ -14,13 +14,14 @@
  * @property {() => Promise<void>} readSellers
  * @property {(question: () => Promise<boolean>) => void} run opens a dialog, and shows its result
  */
-import { catalogueAddress } from "./addresses.js";
+import { catalogueAddress, ringAddress } from "./addresses.js";
 import { isNothing } from "./costs.js";
 import { refill } from "./elements.js";
+import { askFloorBidder } from "./floorbidder.js";
 import { t } from "./language.js";
 import { askLot } from "./lotform.js";
 import { askImport } from "./lotimport.js";
-import { isUnfinished } from "./lots.js";
+import { isUnfinished, ringsOf } from "./lots.js";
 import { digitsOf, less, show as money, sum } from "./money.js";
 import { send } from "./officecalls.js";
 import { invoiceListing } from "./officeinvoices.js";
@@ -159,6 +160,13 @@ function showSums() {
   show(at("office-sums"), sale.stage !== "draft");
 }
 
+function showRings() {
+  const rings = office.isStaff() && account.sale.stage === "open" ? ringsOf([...lots.values()].map(({ lot }) => lot.now)) : [];
+  const name = (/** @type {number} */ number) => [t("Clerk's console"), rings.length > 1 && t("Ring {number}", { number })].filter(Boolean).join(" · ");
+  refill(at("office-rings"), rings.map((ring) => make("a", { class: "button primary", href: withRole(ringAddress("clerk", saleId, ring)) }, name(ring))));
+  [at("office-rings"), at("add-floor-bidder")].forEach((part) => show(part, rings.length > 0));
+}
+
 function showLots() {
   lots = new Map();
   for (const row of data.lots.rows) {
@@ -167,6 +175,7 @@ function showLots() {
   }
   tab === "lots" && lists.lots.take([...lots.values()]);
   showSums();
+  showRings();
 }
 
 function showHead() {
@@ -320,6 +329,7 @@ async function startOffice() {
   at("cancel-sale").addEventListener("click", () => office.run(askCancel));
   at("import-lots").addEventListener("click", () => office.run(() => askImport(office)));
   at("add-lot").addEventListener("click", () => office.run(() => askLot(office)));
+  at("add-floor-bidder").addEventListener("click", () => void askFloorBidder(saleId, at("office-registered")).then(poll));
   at("change-terms").addEventListener("click", () => office.run(() => askTerms(account.sale, office.unit())));
   at("postpone").addEventListener("click", () => office.run(() => askPostpone(saleId, nextEnd())));
   for (const name of TABS) {

@@ -83,6 +83,8 @@ export function paddleListing(office) {
         name: t("Bidder"),
         cell: ({ paddle, billing, is_manager: isManager }) => [
           ...[make("b", {}, String(paddle.paddle)), " ", make("bdi", {}, billing?.name ?? ""), " "],
+          paddle.kind === "desk" && badgeOf(["", t("Floor bidder")]),
+          paddle.kind === "room" && aside(t("Floor bids without a paddle")),
           isManager && badgeOf(["", t("Manager")]),
           paddle.exemption && badgeOf(["", EXEMPTIONS[paddle.exemption]]),
           aside([billing?.address.replace(/\s*\n\s*/g, ", "), billing?.tax_id].filter(Boolean).join(" · ")),

@@ -19,6 +19,8 @@ import { bankFields, COMMISSION_PERCENT_MAX, DESCRIPTION_LETTERS_MAX, increments
 const STAFF_MAX = 50;
 const TAX_NOTE_LETTERS_MAX = 500;
 const COUNT_MAX = 1_000_000;
+const GRACE_S_MAX = 60;
+const SECOND_MS = 1_000;
 
 /** @param {Partial<SaleTerms>} terms */
 function descriptionPart(terms) {
@@ -49,13 +51,15 @@ function schedulePart(terms) {
   const opens = timeField("opens", t("Bidding opens"), terms.opens_at, { hint: t("Leave empty to open on publication.") });
   const pace = wholeField("pace", t("Seconds between lots"), terms.pace_s ?? 30, [0, DAY_S]);
   const extension = wholeField("extension", t("Extension after a late bid, in seconds"), terms.extension_s ?? 120, [0, 3_600]);
+  const graceHint = t("For live lots: the least time from fair warning to the hammer.");
+  const grace = wholeField("grace", t("Grace time, in seconds"), Math.ceil((terms.grace_ms ?? 0) / SECOND_MS), [0, GRACE_S_MAX], { hint: graceHint });
   const check = () => {
     const end = Date.parse(firstEnd.needed());
     end > grid.serverNow() || firstEnd.refuse(t("Please choose a time in the future."));
     Date.parse(opens.read() ?? "") >= end && opens.refuse(t("This must be before the first lot closes."));
   };
-  const readers = { first_end: () => firstEnd.read(), opens_at: () => opens.read(), pace_s: () => pace.needed(), extension_s: () => extension.needed() };
-  return { firstEnd, parts: [opens.element, beside(pace, extension)], readers, check };
+  const readers = { first_end: () => firstEnd.read(), opens_at: () => opens.read(), pace_s: () => pace.needed(), extension_s: () => extension.needed(), grace_ms: () => (grace.read() ?? 0) * SECOND_MS };
+  return { firstEnd, parts: [opens.element, beside(pace, extension), grace.element], readers, check };
 }
 
 /** @param {Partial<SaleTerms>} terms @param {() => Unit} unit */

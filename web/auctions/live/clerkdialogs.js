@@ -1,0 +1,72 @@
+/** The console's dialogs: a message, a lot by its catalogue number, and the sources of the video. */
+/** @import { Ring } from "./ring.js" */
+import { textField } from "./fields.js";
+import { t } from "./language.js";
+import { at, grid, Said } from "./page.js";
+import { readVideoKey } from "./publisher.js";
+import { askFirst } from "./question.js";
+import { staffCall } from "./staffcall.js";
+import { when } from "./times.js";
+
+const CATALOGUE_PAGE_MAX = 500;
+const URL_LETTERS_MAX = 1_000;
+
+/** Opens a dialog with the focus in a field, so that the clerk can type at once. @param {HTMLElement} input @param {Parameters<typeof askFirst>[0]} question */
+function askAt(input, question) {
+  const answer = askFirst(question);
+  input.focus();
+  input instanceof HTMLInputElement && input.select();
+  return answer;
+}
+
+/** The lot's number in the sale. @param {Ring} ring @param {string} label the number that the catalogue prints */
+export async function findLot({ sale }, label) {
+  for (let skip = 0; ; ) {
+    const { lots, total } = await grid.call("catalogue", { sale_id: sale.id, skip, limit: CATALOGUE_PAGE_MAX });
+    const found = lots.find((line) => line.label.toLowerCase() === label.toLowerCase());
+    skip += lots.length;
+    if (found) {
+      return found.now.lot;
+    }
+    if (lots.length === 0 || skip >= total) {
+      throw new Said(t("No lot has this number."));
+    }
+  }
+}
+
+/** For catalogue numbers with letters, which the console would take for keys. Returns 0 if the clerk cancels. @param {Ring} ring */
+export async function askLotLabel(ring) {
+  const label = textField("jump", t("Lot number"), "");
+  let lot = 0;
+  await askAt(label.input, { title: t("Jump to a lot"), parts: [label.element], yes: t("Continue"), deed: async () => (lot = await findLot(ring, label.needed())) });
+  return lot;
+}
+
+export const askEndSale = () => askFirst({ title: t("End the sale"), text: t("The buyers are invoiced, and no lot can be reopened."), yes: t("End the sale"), deed: async () => {} });
+
+/** @param {Ring} ring */
+export function askMessage({ sale, number, notices }) {
+  const text = textField("message", t("Message to bidders"), notices.message?.text, { hint: t("Leave empty to remove it.") });
+  const deed = async () => staffCall("announce", { sale_id: sale.id, ring: number, text: text.read() });
+  return askAt(text.input, { title: t("Message to bidders"), parts: [text.element], yes: t("Send"), deed });
+}
+
+/** @param {Ring} ring */
+export function askStream({ sale, number, notices }) {
+  const url = textField("stream", t("URL"), notices.stream_url, { max: URL_LETTERS_MAX, hint: t("Leave empty to remove it.") });
+  const deed = async () => {
+    /^(https:\/\/[^\s\\]+)?$/.test(url.read() ?? "") || url.refuse(t("Please enter an address that begins with https://."));
+    await staffCall("set_stream", { sale_id: sale.id, ring: number, url: url.read() });
+  };
+  const text = t("Bidders see this stream instead of yours: an HLS playlist (.m3u8), or a player that can be embedded. It is not recorded.");
+  return askAt(url.input, { title: t("External stream"), text, parts: [url.element], yes: t("Save"), deed });
+}
+
+/** @param {Ring} ring */
+export async function showEncoderKey(ring) {
+  const { rtmp_server: server, rtmp_key: key, expires_at: expiry } = await readVideoKey(ring);
+  at("encoder-server").value = server;
+  at("encoder-key").value = key;
+  at("encoder-expiry").textContent = t("Keep the key secret. It is valid until {time}.", { time: when(expiry) });
+  at("encoder-dialog").showModal();
+}

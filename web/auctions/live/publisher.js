@@ -1,0 +1,132 @@
+/** Publishes the console's camera, or a test picture, by WHIP. It reconnects until it is stopped. */
+/**
+ * @import { Ring } from "./ring.js"
+ * @typedef {{stream: MediaStream, stop?: () => void}} Source
+ */
+import { t } from "./language.js";
+import { at, failureText, grid, Said, say, show } from "./page.js";
+import { staffCall } from "./staffcall.js";
+import { startTestPicture } from "./testpicture.js";
+import { MediaSession, pause, retryMs } from "./webrtc.js";
+
+const RETRY_MS_MAX = 5_000;
+const CHECK_MS = 250;
+const CAMERA = { width: { ideal: 1_280 }, height: { ideal: 720 }, frameRate: { ideal: 25 } };
+/** Echo cancellation and noise suppression are made for calls, and would swallow the room. */
+const MICROPHONE = { echoCancellation: false, noiseSuppression: false };
+/** The codecs that MediaMTX can record, best first. VP8, which browsers prefer, is not among them. */
+const RECORDABLE = ["video/H264", "video/VP9", "video/AV1"];
+
+/** A failure that a retry would not fix. */
+class Hopeless extends Said {}
+
+/** @param {Ring} ring */
+export async function readVideoKey({ sale, number }) {
+  const which = { sale_id: sale.id, ring: number };
+  if (!(await grid.call("video", which)).server) {
+    throw new Hopeless(t("There is no video, because no media server is set up. You can still show an external stream."));
+  }
+  return staffCall("video_key", which);
+}
+
+/** @returns {Promise<Source>} */
+async function openCamera() {
+  if (!navigator.mediaDevices) {
+    throw new Hopeless(t("The browser does not allow the camera. Please check its permissions."));
+  }
+  const open = (/** @type {MediaTrackConstraints | false} */ audio) => navigator.mediaDevices.getUserMedia({ video: CAMERA, audio });
+  try {
+    return { stream: await open(MICROPHONE).catch(() => open(false)) };
+  } catch (error) {
+    const isDenied = error instanceof DOMException && error.name === "NotAllowedError";
+    throw isDenied ? new Hopeless(t("The browser does not allow the camera. Please check its permissions.")) : new Said(t("The camera has dropped out. Reconnecting…"));
+  }
+}
+
+/** @param {RTCPeerConnection} peer @param {MediaStream} stream */
+async function addTracks(peer, stream) {
+  for (const track of stream.getTracks()) {
+    const transceiver = peer.addTransceiver(track, { direction: "sendonly" });
+    if (track.kind === "video") {
+      const codecs = RTCRtpSender.getCapabilities("video")?.codecs ?? [];
+      transceiver.setCodecPreferences?.(RECORDABLE.flatMap((type) => codecs.filter(({ mimeType }) => mimeType === type)));
+      // Each change of resolution would split the recording.
+      await transceiver.sender.setParameters({ ...transceiver.sender.getParameters(), degradationPreference: "maintain-resolution" }).catch(() => {});
+    }
+  }
+}
+
+export class Publisher {
+  /** @param {Ring} ring */
+  constructor(ring) {
+    this.ring = ring;
+    /** Null while nothing is published. @type {AbortController | null} */
+    this.control = null;
+    this.failures = 0;
+    addEventListener("beforeunload", (event) => this.control && event.preventDefault());
+  }
+
+  /** @param {"camera" | "test"} kind */
+  start(kind) {
+    this.stop();
+    this.control = new AbortController();
+    this.failures = 0;
+    show(at("publish-stop"), true);
+    say(at("publish-state"), "info", t("Connecting…"));
+    // It ends only by being stopped.
+    this.run(kind, this.control.signal).catch(() => {});
+  }
+
+  stop() {
+    this.control?.abort();
+    this.control = null;
+    show(at("publish-stop"), false);
+    show(at("publish-preview"), false);
+    say(at("publish-state"), "info", "");
+  }
+
+  /** @param {"camera" | "test"} kind @param {AbortSignal} signal */
+  async run(kind, signal) {
+    for (;;) {
+      const error = await this.publish(kind, signal).catch((/** @type {unknown} */ failure) => failure);
+      signal.throwIfAborted();
+      error instanceof Hopeless && this.stop();
+      say(at("publish-state"), "error", error instanceof Said ? failureText(error) : t("The video is interrupted. Reconnecting…"));
+      await pause(retryMs(this.failures++, RETRY_MS_MAX), signal);
+    }
+  }
+
+  /** Returns or throws when the camera or the connection is lost. @param {"camera" | "test"} kind @param {AbortSignal} signal */
+  async publish(kind, signal) {
+    const { whip_url: url } = await readVideoKey(this.ring);
+    /** @type {Source} */
+    const { stream, stop } = kind === "camera" ? await openCamera() : startTestPicture();
+    const session = new MediaSession();
+    try {
+      signal.throwIfAborted();
+      at("publish-preview").srcObject = stream;
+      show(at("publish-preview"), true);
+      await session.open(url, (peer) => addTracks(peer, stream), signal);
+      this.failures = 0;
+      const [picture] = stream.getVideoTracks();
+      while (session.isConnected) {
+        if (picture.readyState === "ended") {
+          throw new Said(t("The camera has dropped out. Reconnecting…"));
+        }
+        this.showState(kind === "camera" && picture.muted);
+        await pause(CHECK_MS, signal);
+      }
+    } finally {
+      session.close();
+      stream.getTracks().forEach((track) => track.stop());
+      stop?.();
+    }
+  }
+
+  /** @param {boolean} isFrozen whether the camera is connected but delivers no frames */
+  showState(isFrozen) {
+    const onAir = this.ring.notices.stream_url ? t("On air, but bidders see the external stream.") : t("On air");
+    const text = isFrozen ? t("The camera has dropped out. Reconnecting…") : onAir;
+    at("publish-state").textContent === text || say(at("publish-state"), isFrozen ? "error" : "good", text);
+  }
+}
