@@ -26,7 +26,7 @@ pub(crate) fn euros(minor: u64) -> Value {
     json!({"amount": decimal(minor), "currency": "EUR"})
 }
 
-fn party() -> Value {
+pub(crate) fn party() -> Value {
     json!({"name": "grid load", "address": "Here"})
 }
 
@@ -40,6 +40,14 @@ pub(crate) struct LotNow {
     pub(crate) leader: Option<u32>,
     #[serde(deserialize_with = "milliseconds")]
     pub(crate) ends_at: i64,
+    pub(crate) ask: Option<Money>,
+    pub(crate) live: Option<LiveStatus>,
+}
+
+/// The part of the state that only a live lot has.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct LiveStatus {
+    pub(crate) phase: String,
 }
 
 fn milliseconds<'de, D: serde::Deserializer<'de>>(text: D) -> Result<i64, D::Error> {
@@ -118,17 +126,27 @@ impl<'a> Sale<'a> {
 
     /// Adds one lot for each end time. Returns the number of the first.
     pub(crate) async fn add(&mut self, ends: &[Timestamp]) -> anyhow::Result<u32> {
+        let lot = |end: &Timestamp| json!({"ends_at": format!("{end:.3}")});
+        self.add_lots(ends.iter().map(lot).collect()).await
+    }
+
+    /// Adds a lot that a clerk opens and closes.
+    pub(crate) async fn add_live(&mut self) -> anyhow::Result<()> {
+        let lots = vec![json!({"closing": "live"})];
+        self.add_lots(lots).await.map(drop)
+    }
+
+    async fn add_lots(&mut self, mut lots: Vec<Value>) -> anyhow::Result<u32> {
         let first = self.lots + 1;
-        let lot = |(number, end): (u32, &Timestamp)| {
-            json!({
-                "label": number.to_string(), "title": format!("Lot {number}"), "start": euros(STEP_MINOR),
-                "ends_at": format!("{end:.3}"), "consignor": (self.consignor_of)(number),
-            })
-        };
-        let lots: Vec<Value> = (first..).zip(ends).map(lot).collect();
+        for (number, lot) in (first..).zip(&mut lots) {
+            lot["label"] = json!(number.to_string());
+            lot["title"] = json!(format!("Lot {number}"));
+            lot["start"] = euros(STEP_MINOR);
+            lot["consignor"] = json!((self.consignor_of)(number));
+        }
         self.command("saleroom/set-lots", json!({"lots": lots}))
             .await?;
-        self.lots += u32::try_from(ends.len())?;
+        self.lots += u32::try_from(lots.len())?;
         Ok(first)
     }
 
@@ -158,6 +176,11 @@ impl<'a> Sale<'a> {
             .await
     }
 
+    pub(crate) async fn connect(&self, user: Uuid) -> anyhow::Result<Client> {
+        let gateways = Gateways::new(self.api.gateways())?;
+        Ok(Client::connect_within(gateways, user, DEADLINE).await?)
+    }
+
     /// Registers a user for a paddle. The deposit is requested from their wallet, and may still be pending.
     pub(crate) async fn register(&self, user: Uuid) -> anyhow::Result<Bidder> {
         #[derive(Deserialize)]
@@ -165,8 +188,7 @@ impl<'a> Sale<'a> {
             paddle: u32,
             deposit: String,
         }
-        let gateways = Gateways::new(self.api.gateways())?;
-        let mut client = Client::connect_within(gateways, user, DEADLINE).await?;
+        let mut client = self.connect(user).await?;
         let order = json!({"sale_id": self.id, "billing": party()});
         let Registered { paddle, deposit } = client.call("register_to_bid", &order).await?;
         ensure!(

@@ -5,6 +5,7 @@ mod closing;
 mod common;
 mod desk;
 mod edits;
+mod live;
 mod neighbours;
 mod payments;
 mod pump_loads;
@@ -37,6 +38,7 @@ use closing::ClosingArgs;
 use common::{CommonArgs, chosen_event, positive};
 use desk::DeskArgs;
 use edits::EditsArgs;
+use live::LiveArgs;
 use neighbours::NeighboursArgs;
 use payments::PaymentsArgs;
 use pump_loads::{DatabaseAwayArgs, PumpFaultsArgs, PumpLagArgs};
@@ -85,6 +87,9 @@ pub(crate) enum LoadCommand {
     /// Bid with deposits while repeatedly killing the sale's leader (kill -9) in the last second of a lot. Checks for
     /// lost bids, wrong closing times and unreleased deposits (needs the sandbox of `grid up --demo`)
     Closing(ClosingArgs),
+    /// Conduct a live sale before many watchers, and with --kills kill its leader (kill -9) between fair warning and
+    /// hammer. Measures the delay of each step, and checks for missed steps, lost bids and wrong winners
+    Live(LiveArgs),
     /// Sell seats during a rolling restart of all nodes
     Restart(RestartArgs),
     /// Sell seats while one node joins the grid and another is removed. The new node stays afterwards
@@ -205,7 +210,7 @@ impl LoadCommand {
             Self::Idle(_) | Self::Rush(_) | Self::Watch(_) | Self::Storm(_) => 1,
             Self::Neighbours(_) | Self::Transfers(_) | Self::Desk(_) | Self::Year(_) => 1,
             Self::Closing(_) | Self::WatchSale(_) | Self::Watchers(_) | Self::BareWriter(_) => 1,
-            Self::Edits(_) | Self::Visitors(_) | Self::Units(_) => 1,
+            Self::Edits(_) | Self::Visitors(_) | Self::Units(_) | Self::Live(_) => 1,
             Self::Snapshot(args) => args.common.threads,
             Self::Recovery(args) => args.threads,
             Self::PumpLag(args) => args.common.threads,
@@ -232,6 +237,7 @@ pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Resu
         LoadCommand::Payments(args) => payments::run(context, args).await,
         LoadCommand::Desk(args) => desk::run(context, args).await,
         LoadCommand::Closing(args) => closing::run(context, args).await,
+        LoadCommand::Live(args) => live::run(context, args).await,
         LoadCommand::Faults(args) => scenarios::faults(context, args).await,
         LoadCommand::Restart(args) => scenarios::restart(context, args).await,
         LoadCommand::Scale(args) => scenarios::scale(context, args).await,

@@ -105,6 +105,8 @@ pub(crate) struct WatchersArgs {
 pub(crate) struct BareWriterArgs {
     #[arg(long)]
     sockets: usize,
+    #[arg(long, default_value_t = 0)]
+    bytes: u16,
 }
 
 impl RoomArgs {
@@ -117,14 +119,8 @@ impl RoomArgs {
             at => at.to_vec(),
         };
         Ok(WatchPlan {
-            gateways,
-            watchers: self.watchers as usize,
             rate: self.rate,
-            duration: Duration::ZERO,
-            burst: 0,
-            bare: false,
-            peers: Vec::new(),
-            spread: Duration::ZERO,
+            ..WatchPlan::of_watchers(gateways, self.watchers as usize)
         })
     }
 }
@@ -194,5 +190,5 @@ pub(crate) async fn watchers(args: &WatchersArgs) -> anyhow::Result<()> {
 
 /// Is the other one.
 pub(crate) fn bare_writer(args: &BareWriterArgs) -> anyhow::Result<()> {
-    bare::run(args.sockets)
+    bare::run(args.sockets, args.bytes)
 }

@@ -15,17 +15,16 @@ mod model;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, ensure};
+use anyhow::ensure;
 use futures_util::future::try_join_all;
 use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::json;
-use tokio::process::Command;
 use uuid::Uuid;
 
 use crate::api::{Api, random_uuid};
+use crate::auctions::history::{grid, steps_of};
 use crate::auctions::lots::{LAST_LOT, Sale, euros};
-use crate::beside::GRID;
 use crate::context::Context;
 use crate::harness::fault::{kill_until_back, leader_of};
 use crate::output::{Output, grouped};
@@ -34,7 +33,7 @@ use crate::rolling::{BACK_WAIT, await_whole};
 use crate::sequence::Sequence;
 use accounts::Expected;
 use bidders::{DEPOSIT_MINOR, Floor, Method, Paid, Person, WALLET_MINOR};
-use model::{EXTENSION_MS, GOES_ON_MS, Step, judge};
+use model::{EXTENSION_MS, GOES_ON_MS, judge};
 
 /// From adding a lot to its planned end.
 const LOT_TIME: Duration = Duration::from_secs(2);
@@ -166,32 +165,6 @@ async fn strike(
     }
     floor.close();
     Ok(kills)
-}
-
-/// Runs `grid` on the same grid. Returns whether the command succeeded, and its output.
-async fn grid(context: &Context, words: &[&str]) -> anyhow::Result<(bool, String)> {
-    let mut command = Command::new(GRID.find()?);
-    let done = command.args(context.arguments()).args(words).output().await;
-    let done = done.context("cannot start `grid`")?;
-    let text = if done.stdout.is_empty() {
-        &done.stderr
-    } else {
-        &done.stdout
-    };
-    Ok((
-        done.status.success(),
-        String::from_utf8_lossy(text).into_owned(),
-    ))
-}
-
-async fn steps_of(context: &Context, sale_id: Uuid) -> anyhow::Result<Vec<Step>> {
-    let (succeeded, text) =
-        grid(context, &["replay", &sale_id.to_string(), "--format=json"]).await?;
-    ensure!(succeeded, "`grid replay {sale_id}` fails: {text}");
-    let steps = text
-        .lines()
-        .filter(|line| line.starts_with(r#"{"type":"lot_step""#));
-    Ok(steps.map(serde_json::from_str).collect::<Result<_, _>>()?)
 }
 
 /// Runs the sale, and checks its steps and its money.

@@ -3,9 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
-
-use crate::auctions::lots::{LotNow, STEP_MINOR};
+use crate::auctions::history::Step;
+use crate::auctions::lots::STEP_MINOR;
 
 /// A lot ends no sooner than this after its last bid, in ms. While bids come it is therefore always in its last second.
 pub(super) const EXTENSION_MS: i64 = 1_000;
@@ -29,20 +28,6 @@ pub(super) struct Accepted {
     pub(super) paddle: u32,
     pub(super) minor: u64,
     pub(super) is_maximum: bool,
-}
-
-/// A `lot_step` as watchers get it.
-#[derive(Clone, Debug, Deserialize)]
-pub(super) struct Step {
-    pub(super) timestamp: i64,
-    pub(super) data: StepData,
-}
-
-#[derive(Clone, Debug, Deserialize)]
-pub(super) struct StepData {
-    event: String,
-    paddle: Option<u32>,
-    pub(super) now: LotNow,
 }
 
 #[derive(Debug, Default)]

@@ -26,8 +26,8 @@ pub(crate) struct WriteAck {
 }
 
 /// Accepts `sockets` connections, then writes to all of them for every line `write OFFSET_MS ROUNDS` on standard
-/// input.
-pub(crate) fn run(sockets: usize) -> anyhow::Result<()> {
+/// input. Shorter frames are padded to `bytes`.
+pub(crate) fn run(sockets: usize, bytes: u16) -> anyhow::Result<()> {
     // The parent process parses the output, so it is always JSON.
     let output = Output { json: true };
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
@@ -53,7 +53,7 @@ pub(crate) fn run(sockets: usize) -> anyhow::Result<()> {
         };
         for round in 0..rounds {
             number += 1;
-            let frame = bid_frame(number, offset_ms + round);
+            let frame = bid_frame(number, offset_ms + round, bytes);
             for stream in &mut accepted {
                 write(stream, &frame)?;
             }

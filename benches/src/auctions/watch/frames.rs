@@ -29,7 +29,7 @@ pub(super) enum WatcherMessage<'a> {
     Ping,
     /// The upgrade succeeded.
     Switched,
-    /// The upgrade was rejected, with this status line.
+    /// The upgrade was rejected with this status line, or the subscription with this error code.
     Refused(&'a str),
     /// The server is about to close the connection, for this reason.
     Goodbye(&'a str),
@@ -179,6 +179,10 @@ fn read(text: &str, head: usize) -> WatcherMessage<'_> {
         let reason = after(text, r#""reason":""#).and_then(quoted);
         return WatcherMessage::Goodbye(reason.unwrap_or_default());
     }
+    if kind.starts_with("error") {
+        let code = after(text, r#""code":""#).and_then(quoted);
+        return WatcherMessage::Refused(code.unwrap_or_default());
+    }
     if kind.starts_with("resumed") {
         return WatcherMessage::Opened {
             cursor: None,
@@ -217,8 +221,8 @@ pub(super) fn masked(payload: &[u8]) -> Vec<u8> {
     frame
 }
 
-/// A frame with a bid event as a gateway sends it, for baselines without a gateway.
-pub(super) fn bid_frame(number: u64, offset_ms: u64) -> Vec<u8> {
+/// A frame with a bid event as a gateway sends it, for baselines without a gateway. Spaces pad it to `bytes_min`.
+pub(super) fn bid_frame(number: u64, offset_ms: u64, bytes_min: u16) -> Vec<u8> {
     let minor = FIRST_AMOUNT + offset_ms;
     let money = format!(
         r#"{{"amount":"{}.{:02}","currency":"EUR"}}"#,
@@ -229,6 +233,9 @@ pub(super) fn bid_frame(number: u64, offset_ms: u64) -> Vec<u8> {
     let text = format!(
         r#"{{"type":"bid_placed","auction_id":"{id}","data":{{"bid_id":"{id}","user_id":"bidder-1","amount":{money},"current_price":{money},"minimum_next":{money},"bids":{number},"reserve_met":true}},"cursor":"2:{number}:0","timestamp":1790000000000}}"#
     );
+    // The frame's header takes four bytes.
+    let width = usize::from(bytes_min.saturating_sub(4));
+    let text = format!("{text:width$}");
     let mut frame = vec![0x81, 126];
     frame.extend_from_slice(&(text.len() as u16).to_be_bytes());
     frame.extend_from_slice(text.as_bytes());
@@ -245,7 +252,7 @@ mod tests {
         let resumed = br#"{"type":"resumed","data":{"mode":"replayed"}}"#;
         bytes.extend_from_slice(&[0x81, resumed.len() as u8]);
         bytes.extend_from_slice(resumed);
-        bytes.extend_from_slice(&bid_frame(7, 1_234));
+        bytes.extend_from_slice(&bid_frame(7, 1_234, 500));
         bytes.extend_from_slice(&[0x89, 0]);
         for piece in [1, 3, 50, bytes.len()] {
             let mut frames = Frames::after_upgrade();
@@ -266,7 +273,7 @@ mod tests {
 
     #[test]
     fn a_frame_of_nats_holds_several_messages() {
-        let bid = bid_frame(7, 1_234);
+        let bid = bid_frame(7, 1_234, 0);
         let bid = std::str::from_utf8(&bid[4..]).expect("text");
         let text = format!("PONG\r\nMSG updates 1 300\r\n{bid}\r\nMSG updates 1 300\r\n{bid}\r\n");
         let mut frame = vec![0x82, 126];

@@ -12,6 +12,7 @@
 //!
 //! A run fails if an event is missed or duplicated, or if a watcher cannot connect. Latency is only reported.
 
+pub(crate) mod audience;
 pub(crate) mod bare;
 mod crew;
 mod frames;
@@ -36,13 +37,14 @@ use crate::harness::usage::Usage;
 use crate::output::Output;
 use crew::Crew;
 use publisher::Publisher;
+pub(crate) use report::Latency;
 use report::{Cost, Phase, Rounds, Watched, latency_ms};
 pub(crate) use rivals::Peer;
 use rivals::Rival;
 use watchers::Greeting;
 
 /// Watchers per process; stays below the limit of 20,000 open files.
-const WATCHERS_PER_PROCESS_MAX: usize = 18_000;
+pub(crate) const WATCHERS_PER_PROCESS_MAX: usize = 18_000;
 /// Time for the gateways to become idle after all watchers have connected.
 const SETTLE: Duration = Duration::from_millis(1_500);
 /// The timeout for a burst to arrive.
@@ -77,6 +79,20 @@ pub(crate) struct WatchPlan {
 }
 
 impl WatchPlan {
+    /// A plan that only connects watchers.
+    pub(crate) fn of_watchers(gateways: Vec<String>, watchers: usize) -> Self {
+        Self {
+            gateways,
+            watchers,
+            rate: 0.0,
+            duration: Duration::ZERO,
+            burst: 0,
+            bare: false,
+            peers: Vec::new(),
+            spread: Duration::ZERO,
+        }
+    }
+
     fn addresses(&self) -> Result<Vec<SocketAddr>, Failure> {
         let address = |url: &String| {
             let authority = url.trim_start_matches("http://").trim_end_matches('/');

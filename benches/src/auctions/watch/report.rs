@@ -119,9 +119,9 @@ impl Rounds {
 /// The median, the 99th percentile and the maximum, in ms.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(crate) struct Latency {
-    p50_ms: f64,
-    p99_ms: f64,
-    max_ms: f64,
+    pub(crate) p50_ms: f64,
+    pub(crate) p99_ms: f64,
+    pub(crate) max_ms: f64,
 }
 
 /// Computes the percentiles from unsorted pairs of latency in µs and count.

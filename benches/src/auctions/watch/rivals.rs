@@ -72,16 +72,23 @@ pub(super) struct Rival {
 impl Rival {
     /// Starts the bare write loop, with as many sockets as one gateway has.
     pub(super) async fn bare(room: &Room, plan: &WatchPlan) -> anyhow::Result<Self> {
-        let sockets = sockets(room, plan);
-        let mut writer = crew::start(&["bare-writer".to_owned(), format!("--sockets={sockets}")])?;
+        Self::bare_to(plan, (sockets(room, plan), 0), room.publisher.epoch_ms()).await
+    }
+
+    /// Starts the bare write loop, with messages of at least `bytes`.
+    pub(super) async fn bare_to(
+        plan: &WatchPlan,
+        (sockets, bytes): (usize, u64),
+        epoch_ms: u64,
+    ) -> anyhow::Result<Self> {
+        let mut writer = crew::start(&[
+            "bare-writer".to_owned(),
+            format!("--sockets={sockets}"),
+            format!("--bytes={bytes}"),
+        ])?;
         let listening: Listening = writer.answer().await?;
-        let mut rival = Self::join(
-            "bare loop",
-            writer,
-            &listening,
-            (room, plan, Greeting::Nothing),
-        )
-        .await?;
+        let watchers = (sockets, Greeting::Nothing, epoch_ms);
+        let mut rival = Self::join("bare loop", writer, &listening, plan, watchers).await?;
         // The writer has accepted all connections.
         let _: Listening = rival.writer.answer().await?;
         Ok(rival)
@@ -93,22 +100,27 @@ impl Rival {
             .answer()
             .await
             .with_context(|| format!("{}: see what it says above", peer.name))?;
-        Self::join(&peer.name, writer, &listening, (room, plan, peer.greeting)).await
+        let watchers = (
+            sockets(room, plan),
+            peer.greeting,
+            room.publisher.epoch_ms(),
+        );
+        Self::join(&peer.name, writer, &listening, plan, watchers).await
     }
 
     async fn join(
         name: &str,
         writer: Worker,
         listening: &Listening,
-        (room, plan, greeting): (&Room, &WatchPlan, Greeting),
+        plan: &WatchPlan,
+        (sockets, greeting, epoch_ms): (usize, Greeting, u64),
     ) -> anyhow::Result<Self> {
-        let sockets = sockets(room, plan);
         let at = SocketAddr::from((Ipv4Addr::LOCALHOST, listening.port));
         let plan = WatchPlan {
             watchers: sockets,
             ..plan.clone()
         };
-        let mut crew = plan.crew(&[at], (greeting, Uuid::nil()), room.publisher.epoch_ms())?;
+        let mut crew = plan.crew(&[at], (greeting, Uuid::nil()), epoch_ms)?;
         let opened = crew.connect().await?;
         anyhow::ensure!(
             opened.connected == sockets,
@@ -135,7 +147,7 @@ impl Rival {
         Ok((phase, cost))
     }
 
-    async fn hand_out(
+    pub(super) async fn hand_out(
         &mut self,
         offset_ms: u64,
         rounds: u64,

@@ -36,6 +36,7 @@ const WATCHERS_PER_ADDRESS_MAX: usize = 3_000;
 const CONNECTING_MAX: usize = 64;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 const CONNECT_ATTEMPTS_MAX: u32 = 8;
+/// The pause after the first failed attempt. It grows by as much with each further one, to outlast an election.
 const CONNECT_PAUSE: Duration = Duration::from_millis(250);
 /// How long a process waits for all its watchers to resume.
 const RESUME_WAIT: Duration = Duration::from_secs(60);
@@ -101,9 +102,43 @@ pub(crate) struct WatcherStats {
     pub(crate) last_us: u64,
     /// Pairs of latency in µs and count.
     pub(crate) latencies: Vec<(u64, u64)>,
+    /// The arrival times of a sale's steps. A step does not say when it was requested, so the parent process computes its delay.
+    pub(crate) arrivals: Vec<Arrivals>,
+}
+
+/// Consecutive arrivals of one step within a millisecond.
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
+pub(crate) struct Arrivals {
+    pub(crate) step: u64,
+    /// In ms since the epoch of the run, rounded up.
+    pub(crate) at_ms: u64,
+    pub(crate) count: u64,
 }
 
 impl WatcherStats {
+    /// Counts an event. `last` is the highest number that its watcher has received.
+    pub(super) fn count(&mut self, last: &mut Option<u64>, number: u64) {
+        self.delivered += 1;
+        match last.map(|last| number.cmp(&(last + 1))) {
+            Some(std::cmp::Ordering::Less) => self.doubled += 1,
+            Some(std::cmp::Ordering::Greater) => self.missed += 1,
+            _ => {}
+        }
+        *last = Some(number.max(last.unwrap_or(0)));
+    }
+
+    pub(super) fn note_arrival(&mut self, step: u64, at_us: u64) {
+        let at_ms = at_us.div_ceil(1_000);
+        match self.arrivals.last_mut() {
+            Some(run) if (run.step, run.at_ms) == (step, at_ms) => run.count += 1,
+            _ => self.arrivals.push(Arrivals {
+                step,
+                at_ms,
+                count: 1,
+            }),
+        }
+    }
+
     /// Merges the statistics of another process, or of a later report.
     pub(super) fn add(&mut self, other: Self) {
         self.delivered += other.delivered;
@@ -122,6 +157,7 @@ impl WatcherStats {
         };
         self.last_us = self.last_us.max(other.last_us);
         self.latencies.extend(other.latencies);
+        self.arrivals.extend(other.arrivals);
     }
 }
 
@@ -283,7 +319,9 @@ impl Watcher {
                 tokio::time::timeout(CONNECT_TIMEOUT, self.try_open(shared, attempt)).await;
             match opened {
                 Ok(Ok(stream)) => return Ok(stream),
-                _ if attempt < CONNECT_ATTEMPTS_MAX => tokio::time::sleep(CONNECT_PAUSE).await,
+                _ if attempt < CONNECT_ATTEMPTS_MAX => {
+                    tokio::time::sleep(CONNECT_PAUSE * attempt).await
+                }
                 Ok(Err(error)) => return Err(error),
                 Err(_) => return Err(io::ErrorKind::TimedOut.into()),
             }
@@ -339,13 +377,14 @@ impl Watcher {
             (0xf4_u128 << 96) | u128::from(watching.local.to_bits()) << 64 | self.number as u128,
         );
         let path = format!("/v1/ws?user_id={user}");
+        let from = Some(self.cursor.as_str()).filter(|cursor| !cursor.is_empty());
         if watching.greeting == Greeting::Saleroom {
-            let subscribe = json!({"type": "subscribe", "id": 1, "topic": "saleroom", "topic_id": watching.auction});
+            let subscribe = json!({"type": "subscribe", "id": 1, "topic": "saleroom", "topic_id": watching.auction, "from": from});
             return (path, subscribe.to_string());
         }
         let subscribe = Request::Subscribe {
             topic: Topic::Auction(watching.auction),
-            from: Some(self.cursor.as_str()).filter(|cursor| !cursor.is_empty()),
+            from,
             epoch: None,
             updates_per_s: None,
         };
@@ -433,16 +472,13 @@ impl Watcher {
                     cursor: at,
                     bytes,
                 } => {
-                    seen.delivered += 1;
+                    seen.count(last, number);
                     seen.bytes += bytes as u64;
                     seen.first_us.get_or_insert(now_us);
                     seen.last_us = now_us;
-                    match last.map(|last| number.cmp(&(last + 1))) {
-                        Some(std::cmp::Ordering::Less) => seen.doubled += 1,
-                        Some(std::cmp::Ordering::Greater) => seen.missed += 1,
-                        _ => {}
+                    if shared.watching.greeting == Greeting::Saleroom {
+                        seen.note_arrival(number, now_us);
                     }
-                    *last = Some(number.max(last.unwrap_or(0)));
                     at.clone_into(cursor);
                     let latency_us = now_us.saturating_sub(offset_ms * 1_000);
                     counts.latencies.saturating_record(latency_us);

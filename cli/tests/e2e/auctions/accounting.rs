@@ -316,3 +316,37 @@ async fn sales_are_watched_outlive_their_leader_and_add_up_in_the_books() {
     }
     grid.stop().await;
 }
+
+/// The exit code of `grid load live` covers its checks. The assertions show that the run had something to check.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_live_sale_reaches_its_watchers_and_outlives_kills_before_the_hammer() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let grid = Grid::up(folder.path());
+    let report = measure(
+        &grid,
+        &[
+            "load",
+            "live",
+            "--watchers=30",
+            "--lots=1",
+            "--pace=20ms",
+            "--kills=2",
+        ],
+    );
+    println!("{report:#}");
+    assert_eq!(
+        report["kill_to_hammer_ms"].as_array().map(Vec::len),
+        Some(2)
+    );
+    assert!(report["lots_sold"].as_u64() >= Some(3));
+    assert!(report["online_bids"]["accepted"].as_u64() >= Some(9));
+    assert!(report["watchers"]["delivered"].as_u64() >= Some(3 * 9 * 30));
+    assert!(report["watchers"]["resumed"].as_u64() > Some(0));
+    for delay in ["clerk_to_watchers", "online_bid_to_clerk", "bare_loop"] {
+        assert!(
+            report["delays"][delay]["p50_ms"].as_f64() > Some(0.0),
+            "{delay}"
+        );
+    }
+    grid.stop().await;
+}
