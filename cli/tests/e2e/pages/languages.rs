@@ -84,6 +84,15 @@ impl Visitor {
         led.lead(self.user).await;
         let run = sale(self.user).await;
         run.lead(person(1)).await;
+        let live = async |host, bidder| {
+            let sale = Sale::open(grid, host, json!({}), json!({"closing": "live"})).await;
+            sale.lead(bidder).await;
+            let open = json!({"action": "open", "step": 0});
+            sale.staff_call("run-ring", open).await;
+            sale.id
+        };
+        let attended = live(person(99), self.user).await;
+        let conducted = live(self.user, person(1)).await;
         let own = Evening::announce(grid, self.user).await;
         won.wait_for_invoice(self.user).await;
         let pages: Vec<Value> = serde_json::from_str(&read("web/common/pages.json")).expect("JSON");
@@ -94,6 +103,8 @@ impl Visitor {
                 Some("catalogue") => &led.id,
                 Some("invoice") => &won.id,
                 Some("selling") => &run.id,
+                Some("live" | "screen" | "clip") => &attended,
+                Some("clerk" | "auctioneer") => &conducted,
                 Some("artist") => &own.artist,
                 Some("organiser" | "sale") => &own.event,
                 _ => &self.event,

@@ -1,5 +1,6 @@
 //! Browser tests of the auction pages.
 
 pub(crate) mod bidding;
+mod live;
 pub(crate) mod office;
 pub(crate) mod saleroom;

@@ -16,6 +16,12 @@ pub(super) fn euros(amount: &str) -> Value {
     json!({"amount": amount, "currency": "EUR"})
 }
 
+fn joined(mut known: Value, more: &Value) -> Value {
+    let fields = known.as_object_mut().expect("an object");
+    fields.extend(more.as_object().expect("an object").clone());
+    known
+}
+
 /// Three lots: an astrolabe that can be sent, a sextant without a picture, and a silent globe.
 pub(crate) struct Sale<'a> {
     grid: &'a Grid,
@@ -26,33 +32,32 @@ pub(crate) struct Sale<'a> {
 impl<'a> Sale<'a> {
     /// `more` are further terms, and `first` is said of the first lot besides.
     pub(crate) async fn open(grid: &'a Grid, host: Uuid, more: Value, first: Value) -> Self {
-        let joined = |mut known: Value, more: Value| {
-            let fields = known.as_object_mut().expect("an object");
-            fields.extend(more.as_object().expect("an object").clone());
-            known
-        };
-        let terms = json!({
-            "title": "Instruments of navigation", "place": "Whitby", "currency": "EUR",
-            "first_end": in_hours(2), "commission": "10", "tax": "20", "limit": euros("2000.00"),
-            "premium": [{"from": euros("0.00"), "percent": "25"}],
-            "issuer": {"name": "Hall & Sons", "address": "1 Quay Street\nWhitby"}
-        });
-        let terms = json!({"terms": joined(terms, more)});
-        let made = grid.post("/v1/saleroom/create", host, terms).await;
-        let id = text(&made["sale_id"]).to_owned();
-        let sale = Self { grid, host, id };
         let astrolabe = json!({
             "label": "1", "title": "A brass <b>astrolabe</b>", "category": "Astrolabes", "section": "Sky",
             "description": "Signed on the back.", "condition": "The rule is a replacement.",
             "start": euros("100.00"), "shipping": euros("10.00"),
             "estimate_low": euros("200.00"), "estimate_high": euros("400.00")
         });
-        let lots = json!({"lots": [
-            joined(astrolabe, first),
+        let lots = json!([
+            joined(astrolabe, &first),
             {"label": "2", "title": "A sextant", "section": "Sea", "start": euros("50.00")},
             {"label": "3", "title": "A globe", "section": "Sea", "start": euros("20.00"), "closing": "silent"}
-        ]});
-        sale.call("set-lots", host, lots).await;
+        ]);
+        Self::with_lots(grid, host, more, lots).await
+    }
+
+    pub(crate) async fn with_lots(grid: &'a Grid, host: Uuid, more: Value, lots: Value) -> Self {
+        let terms = json!({
+            "title": "Instruments of navigation", "place": "Whitby", "currency": "EUR",
+            "first_end": in_hours(2), "commission": "10", "tax": "20", "limit": euros("2000.00"),
+            "premium": [{"from": euros("0.00"), "percent": "25"}],
+            "issuer": {"name": "Hall & Sons", "address": "1 Quay Street\nWhitby"}
+        });
+        let terms = json!({"terms": joined(terms, &more)});
+        let made = grid.post("/v1/saleroom/create", host, terms).await;
+        let id = text(&made["sale_id"]).to_owned();
+        let sale = Self { grid, host, id };
+        sale.call("set-lots", host, json!({"lots": lots})).await;
         sale.call("publish", host, json!({})).await;
         sale
     }
@@ -61,6 +66,10 @@ impl<'a> Sale<'a> {
         body["sale_id"] = json!(self.id);
         let path = format!("/v1/saleroom/{name}");
         self.grid.post(&path, user, body).await
+    }
+
+    pub(crate) async fn staff_call(&self, name: &str, body: Value) -> Value {
+        self.call(name, self.host, body).await
     }
 
     async fn run(&self, lot: u32, act: &str) {

@@ -1,0 +1,185 @@
+//! A live sale in browsers, with MediaMTX: a clerk at the keyboard, a bidder on a phone, and the clips afterwards.
+
+use serde_json::{Value, json};
+
+use super::saleroom::{Sale, euros};
+use crate::pages::languages::{open, user_of};
+use crate::pages::ticketing::tickets::{click, fill, pay_there};
+use crate::pages::{
+    Browser, DESKTOP, Grid, PHONE, Page, assert_usable, chromium, node_count, says,
+};
+use crate::support::{has_media_server, kill_at_once, text};
+
+/// How far a clip's picture may be from the log's time.
+const OFFSET_MS_MAX: f64 = 500.0;
+/// MediaMTX writes its recording once a second, so a kill loses less than this.
+const UNWRITTEN_MS: i64 = 2_500;
+/// A function of a video element's ID: the Unix time in ms that the test picture's bar code shows, or `NaN` without a picture.
+const PICTURE_TIME: &str = "((id) => {
+    const video = document.getElementById(id);
+    const canvas = new OffscreenCanvas(640, 360).getContext('2d', {willReadFrequently: true});
+    if (video.hidden || video.readyState < video.HAVE_CURRENT_DATA) return NaN;
+    canvas.drawImage(video, 0, 0, 640, 360);
+    const row = canvas.getImageData(0, 340, 640, 1).data;
+    const code = Array.from({length: 32}, (_, bit) => row[(bit * 20 + 10) * 4 + 1] > 127 ? 1 : 0).join('');
+    const ageMs = (Date.now() - parseInt(code, 2)) >>> 0;
+    return ageMs < 3600000 ? Date.now() - ageMs : NaN;
+})";
+
+async fn look(page: &mut Page, name: &str) {
+    assert_usable(page).await;
+    page.picture(&format!("live-{name}.png")).await;
+}
+
+/// Types digits and a key on the console, until the element `id` has these words.
+async fn act(clerk: &mut Page, keys: &str, (id, words): (&str, &str)) {
+    let (is_done, is_unsent) = (says(id, words), says("clerk-said", "Not sent"));
+    loop {
+        clerk
+            .until("document.getElementById('clerk-keys').dataset.state === 'ready'")
+            .await;
+        for key in keys.chars() {
+            let event = json!({"type": "keyDown", "key": key, "text": key});
+            clerk.call("Input.dispatchKeyEvent", event).await;
+        }
+        // On a busy machine the console may doubt its connection at the moment of the key press.
+        clerk.until(&format!("{is_done} || {is_unsent}")).await;
+        if clerk.eval(&is_done).await == true {
+            return;
+        }
+    }
+}
+
+/// Waits until the bidder's video shows a picture that was drawn at least `later_ms` from now.
+async fn sees_picture(bidder: &mut Page, later_ms: i64) {
+    let wanted = jiff::Timestamp::now().as_millisecond() + later_ms;
+    let is_shown = format!("{PICTURE_TIME}('player-video') >= {wanted}");
+    bidder.until(&is_shown).await;
+}
+
+async fn register(bidder: &mut Page) {
+    bidder.until(&says("room-bid", "Register to bid")).await;
+    click(bidder, "#room-bid").await;
+    fill(bidder, "enrol-mail", "ann@example.com").await;
+    fill(bidder, "enrol-name", "Ann Lee").await;
+    fill(bidder, "enrol-address", "2 Low Road\nYork").await;
+    click(bidder, "#enrol-go").await;
+    bidder.until(&says("paddle-title", "Your paddle")).await;
+}
+
+async fn outbid_the_floor(clerk: &mut Page, bidder: &mut Page) {
+    act(clerk, "n", ("ring-lot", "A brass <b>astrolabe</b>")).await;
+    act(clerk, "99f", ("clerk-said", "No bidder has this paddle")).await;
+    act(clerk, "100b", ("ring-leader", "Floor bid")).await;
+    bidder.until(&says("room-bid", "Bid €110.00")).await;
+    let press = "(button => button.ariaDisabled === 'false' && (button.click(), true))(document.getElementById('room-bid'))";
+    bidder.until(press).await;
+    bidder.until(&says("room-standing", "You lead")).await;
+    clerk.until(&says("ring-alert", "Online bid: €110")).await;
+    act(clerk, "w", ("ring-phase", "Fair warning")).await;
+    bidder.until(&says("ring-phase", "Fair warning")).await;
+    look(clerk, "1-console").await;
+    look(bidder, "2-leading").await;
+    act(clerk, "s", ("ring-phase", "Sold")).await;
+    let sold = says("room-standing", "Sold to you for €110.00");
+    bidder.until(&sold).await;
+    look(bidder, "3-won").await;
+}
+
+/// The media server dies during the lot. The bidding goes on, and the console and the room reconnect by themselves.
+async fn sell_across_an_interruption(grid: &Grid, clerk: &mut Page, bidder: &mut Page) {
+    act(clerk, "n", ("ring-lot", "A sextant")).await;
+    sees_picture(bidder, UNWRITTEN_MS).await;
+    let pid = std::fs::read_to_string(text(&grid.ready["video"]["pid_file"]));
+    kill_at_once(pid.expect("a file").parse().expect("a process ID"));
+    act(clerk, "1t", ("ring-leader", "Phone bid")).await;
+    bidder.until(&says("ring-leader", "Phone bid")).await;
+    sees_picture(bidder, 0).await;
+    act(clerk, "s", ("ring-phase", "Sold")).await;
+}
+
+/// Winds a lot's clip to its hammer. Returns how far the picture's clock is from the log's time, in ms.
+async fn hammer_offset(page: &mut Page, sale: &Sale<'_>, lot: u32) -> f64 {
+    open(page, &format!("/clip/{}?lot={lot}", sale.id)).await;
+    page.until(&format!("{PICTURE_TIME}('clip-video')")).await;
+    // A busy machine drops frames, so the age of the frame that is shown does not count as an error.
+    let offset = format!(
+        "(async () => {{
+            const [video, row] = ['#clip-video', '[data-event=ended]'].map((one) => document.querySelector(one));
+            let mediaTime = 0;
+            const note = (_, frame) => {{ mediaTime = frame.mediaTime; video.requestVideoFrameCallback(note); }};
+            video.requestVideoFrameCallback(note);
+            const seeked = new Promise((done) => video.addEventListener('seeked', done));
+            row.querySelector('button').click();
+            await seeked;
+            while (mediaTime === 0) await new Promise(requestAnimationFrame);
+            const shown = {PICTURE_TIME}('clip-video') + (video.currentTime - mediaTime) * 1000;
+            return shown - Date.parse(row.querySelector('time').dateTime);
+        }})()"
+    );
+    let offset = page.eval(&offset).await;
+    page.until(&says("clip-step", "Sold to paddle")).await;
+    look(page, &format!("5-clip-{lot}")).await;
+    offset.as_f64().expect("a picture with a clock")
+}
+
+fn live_lot(label: &str, title: &str, start: &str) -> Value {
+    json!({"label": label, "title": title, "start": euros(start), "closing": "live"})
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_bidder_outbids_the_floor_pays_and_watches_the_hammer_in_the_clip() {
+    let Some(program) = chromium().filter(|_| has_media_server()) else {
+        return;
+    };
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let arguments = ["--no-database", "--video", node_count()];
+    let (grid, _sandbox) = Grid::up_with_sandbox(&folder.path().join("data"), &arguments).await;
+    let loopback = ["--allow-loopback-in-peer-connection".to_owned()];
+    let browser = Browser::start_with(&program, &loopback);
+    let mut clerk = browser.page(grid.gateway(0), DESKTOP).await;
+    let lots = [
+        live_lot("1", "A brass <b>astrolabe</b>", "100.00"),
+        live_lot("2", "A sextant", "50.00"),
+    ];
+    let sale = Sale::with_lots(&grid, user_of(&mut clerk).await, json!({}), json!(lots)).await;
+    let desk = json!({"billing": {"name": "Ben Okri", "address": "3 High Road\nYork"}});
+    sale.staff_call("register-floor-bidder", desk).await;
+
+    open(&mut clerk, &format!("/clerk/{}", sale.id)).await;
+    clerk.tab_to("publish-test").await;
+    clerk.press("Enter").await;
+    clerk.until(&says("publish-state", "On air")).await;
+    let room = format!("{}/live/{}", grid.gateway(0), sale.id);
+    let mut bidder = browser.page(&room, PHONE).await;
+    register(&mut bidder).await;
+    sees_picture(&mut bidder, 0).await;
+    outbid_the_floor(&mut clerk, &mut bidder).await;
+    sell_across_an_interruption(&grid, &mut clerk, &mut bidder).await;
+    act(&mut clerk, "e", ("main", "no lot can be reopened")).await;
+    clerk.tab_to("question-yes").await;
+    clerk.press("Enter").await;
+
+    click(&mut bidder, "#room-won a[href^='/invoice']").await;
+    bidder
+        .until("document.getElementById('pay-provider').checkVisibility()")
+        .await;
+    click(&mut bidder, "#pay-provider").await;
+    pay_there(&mut bidder).await;
+    bidder.until(&says("invoice-state", "Paid")).await;
+    look(&mut bidder, "4-paid").await;
+
+    for lot in [1, 2] {
+        let offset = hammer_offset(&mut bidder, &sale, lot).await;
+        println!("lot {lot}: the clip is {offset:.0} ms from the log");
+        assert!(offset.abs() <= OFFSET_MS_MAX, "lot {lot}: {offset} ms");
+    }
+    let gap = says("clip-steps", "The video was interrupted");
+    assert_eq!(bidder.eval(&gap).await, true);
+    for mut page in [clerk, bidder] {
+        // Requests to the media server failed while it was down.
+        page.forgive("network");
+        page.assert_clean();
+    }
+    grid.stop().await;
+}
