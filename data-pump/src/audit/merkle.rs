@@ -41,39 +41,33 @@ impl Frontier {
     }
 }
 
-/// The inclusion path of a leaf: the sibling hashes from the leaf up to the root. Returns `None` if `index` is out of range.
-pub(crate) fn path(leaves: &[Hash], index: usize) -> Option<Vec<Hash>> {
-    if index >= leaves.len() {
-        return None;
-    }
-    let (mut leaves, mut index) = (leaves, index);
-    let mut path = Vec::new();
-    while leaves.len() > 1 {
-        let (left, right) = leaves.split_at(split(leaves.len()));
-        if index < left.len() {
-            path.push(root(right));
-            leaves = left;
-        } else {
-            path.push(root(left));
-            index -= left.len();
-            leaves = right;
+/// A Merkle tree with all its nodes, so that many paths cost no more hashing than one.
+#[derive(Debug)]
+pub(crate) struct Tree {
+    /// From the leaves up to the root. A last node without a sibling moves up unchanged.
+    levels: Vec<Vec<Hash>>,
+}
+
+impl Tree {
+    pub(crate) fn new(leaves: Vec<Hash>) -> Self {
+        let mut levels = vec![leaves];
+        while let Some(level) = levels.last().filter(|level| level.len() > 1) {
+            let parents = level.chunks(2).map(|pair| match pair {
+                [left, right] => node(left, right),
+                alone => alone[0],
+            });
+            levels.push(parents.collect());
         }
+        Self { levels }
     }
-    path.reverse();
-    Some(path)
-}
 
-/// The largest power of two below `leaves`, which must be at least 2.
-fn split(leaves: usize) -> usize {
-    leaves.next_power_of_two() / 2
-}
-
-fn root(leaves: &[Hash]) -> Hash {
-    let mut tree = Frontier::default();
-    for leaf in leaves {
-        tree.push(*leaf);
+    /// The inclusion path of a leaf: the sibling hashes from the leaf up to the root. Returns `None` if `index` is out of range.
+    pub(crate) fn path(&self, index: usize) -> Option<Vec<Hash>> {
+        self.levels.first()?.get(index)?;
+        let levels = self.levels.iter().enumerate();
+        let siblings = levels.filter_map(|(height, level)| level.get((index >> height) ^ 1));
+        Some(siblings.copied().collect())
     }
-    tree.root()
 }
 
 /// Computes the root from an inclusion path (RFC 9162, 2.1.3.2). Returns `None` if the path does not fit a tree of this size.
@@ -115,7 +109,7 @@ mod tests {
             [] => sha256(&[]),
             [leaf] => *leaf,
             _ => {
-                let (left, right) = leaves.split_at(split(leaves.len()));
+                let (left, right) = leaves.split_at(leaves.len().next_power_of_two() / 2);
                 node(&defined(left), &defined(right))
             }
         }
@@ -146,9 +140,14 @@ mod tests {
         fn every_leaf_has_a_path_and_only_its_own(count in 1_usize..70, other in any::<prop::sample::Index>()) {
             let leaves = leaves(count);
             let root = defined(&leaves);
-            prop_assert_eq!(super::root(&leaves), root);
+            let mut frontier = Frontier::default();
+            for leaf in &leaves {
+                frontier.push(*leaf);
+            }
+            prop_assert_eq!(frontier.root(), root);
+            let tree = Tree::new(leaves.clone());
             for index in 0..count {
-                let path = path(&leaves, index).expect("there");
+                let path = tree.path(index).expect("there");
                 let found = root_of_path(leaves[index], index as u64, count as u64, &path);
                 prop_assert_eq!(found, Some(root));
                 let elsewhere = other.index(count);
@@ -159,7 +158,7 @@ mod tests {
                     prop_assert_ne!(found, Some(root));
                 }
             }
-            prop_assert_eq!(path(&leaves, count), None);
+            prop_assert_eq!(tree.path(count), None);
         }
     }
 }

@@ -3,25 +3,19 @@
 //! A proof is a JSON document with the change's fields, the Merkle path from its leaf to the root, and the signed statement.
 //! Checking it needs SHA-256 and Ed25519, but no database.
 
-use async_recursion::async_recursion as boxed;
 use serde::{Deserialize, Serialize};
-use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
-use super::block::Block;
-use super::canonical::canonical_json;
 use super::change::AuditedChange;
 use super::hash::{Hash, from_hex, to_hex};
 use super::key::AuditPublicKey;
-use super::merkle::{path, root_of_path};
+use super::merkle::root_of_path;
 use super::statement::{SignedRoot, Statement};
-use super::tables::{Micros, blocks_after, root_of_block};
-use crate::columns::partition_number;
-use crate::database::{Address, explain};
+use crate::database::explain;
 use crate::pump::ChangePlace;
 
 /// The value of a proof's `format` field.
-const FORMAT: &str = "spacegrid-proof-1";
+pub(super) const FORMAT: &str = "spacegrid-proof-1";
 /// A longer path would imply a tree of more than 2^64 leaves.
 const PATH_MAX: usize = 64;
 
@@ -253,154 +247,4 @@ impl Proof {
             key_id: root.public_key.id(),
         })
     }
-}
-
-/// Builds an inclusion proof from the rows, blocks and roots in the database.
-///
-/// # Errors
-/// See [`ProofError`].
-#[boxed]
-pub async fn prove(database_url: &str, subject: Subject) -> Result<Proof, ProofError> {
-    let address = Address::parse(database_url)?;
-    let mut connection = address.connect("spacegrid-audit").await?;
-    let proof = prove_over(&mut connection, subject).await;
-    connection.close().await?;
-    proof
-}
-
-async fn prove_over(connection: &mut PgConnection, subject: Subject) -> Result<Proof, ProofError> {
-    let place = find(connection, subject)
-        .await?
-        .ok_or(ProofError::Unknown)?;
-    let fact = read_change(connection, place)
-        .await?
-        .ok_or(ProofError::Unknown)?;
-    let number: Option<i64> = sqlx::query_scalar(
-        "SELECT number FROM audit_block
-         WHERE partition = $1 AND last_index >= $2 AND first_index <= $2
-         ORDER BY last_index LIMIT 1",
-    )
-    .bind(fact.partition)
-    .bind(fact.log_index)
-    .fetch_optional(&mut *connection)
-    .await?;
-    let number = number.ok_or(ProofError::NoBlock(place))?;
-    let (_, _, root) = root_of_block(connection, fact.partition, number)
-        .await?
-        .ok_or(ProofError::NotSigned(place))?;
-    let root = root.ok_or(ProofError::Broken(place, "its root is damaged"))?;
-    let statement = &root.statement;
-    let mut leaves: Vec<Hash> = Vec::new();
-    let mut index = None;
-    let mut next = statement.first_block;
-    while next <= statement.last_block {
-        let page = blocks_after(connection, fact.partition, next - 1).await?;
-        let Some(first) = page.first() else {
-            return Err(ProofError::Broken(place, "blocks are missing"));
-        };
-        if first.block.number != next {
-            return Err(ProofError::Broken(place, "blocks are missing"));
-        }
-        for stored in page {
-            if stored.block.number > statement.last_block {
-                break;
-            }
-            if stored.block.number == number {
-                index = place_in(&stored.block, &fact).map(|within| leaves.len() + within);
-            }
-            leaves.extend(stored.block.hashes());
-            next = stored.block.number + 1;
-        }
-    }
-    let index = index.ok_or(ProofError::Broken(place, "its block does not list it"))?;
-    let path = path(&leaves, index).ok_or(ProofError::Broken(place, "its block is damaged"))?;
-    let proof = Proof {
-        format: FORMAT.to_owned(),
-        fact,
-        leaf_index: i64::try_from(index).unwrap_or(i64::MAX),
-        path: path.iter().map(|hash| to_hex(hash)).collect(),
-        root: ProofRoot::from(&root),
-    };
-    match proof.check(&[root.public_key]) {
-        Ok(_) => Ok(proof),
-        Err(_) => Err(ProofError::Broken(
-            place,
-            "the row is not as it was written",
-        )),
-    }
-}
-
-/// The change's index among the block's leaves.
-fn place_in(block: &Block, fact: &ProofChange) -> Option<usize> {
-    let places = block.places()?;
-    places
-        .iter()
-        .position(|place| *place == (fact.log_index, fact.seq))
-}
-
-async fn find(
-    connection: &mut PgConnection,
-    subject: Subject,
-) -> Result<Option<ChangePlace>, sqlx::Error> {
-    let query = match subject {
-        Subject::Change(place) => return Ok(Some(place)),
-        Subject::Bid(bid) => sqlx::query_as(
-            "SELECT a.partition, b.log_index, b.seq FROM bids b JOIN auctions a USING (auction_id)
-             WHERE b.bid_id = $1",
-        )
-        .bind(bid),
-        Subject::Ticket(ticket) => sqlx::query_as(
-            "SELECT e.partition, t.log_index, t.seq FROM tickets t JOIN events e USING (event_id)
-             WHERE t.ticket_id = $1",
-        )
-        .bind(ticket),
-    };
-    let found: Option<(i32, i64, i32)> = query.fetch_optional(connection).await?;
-    Ok(found.map(|(partition, log_index, seq)| ChangePlace {
-        partition: u32::try_from(partition).unwrap_or(u32::MAX),
-        log_index: u64::try_from(log_index).unwrap_or(u64::MAX),
-        seq: u32::try_from(seq).unwrap_or(u32::MAX),
-    }))
-}
-
-read_by_name! {
-    struct StoredChangeRow {
-        at: Micros,
-        kind: String,
-        entity: Uuid,
-        payload: String,
-    }
-}
-
-/// Reads the change at `place` from `changes` or the dead-letter tables.
-async fn read_change(
-    connection: &mut PgConnection,
-    place: ChangePlace,
-) -> Result<Option<ProofChange>, sqlx::Error> {
-    let partition = partition_number(place.partition);
-    let log_index = i64::try_from(place.log_index).unwrap_or(i64::MAX);
-    let seq = i32::try_from(place.seq).unwrap_or(i32::MAX);
-    let row: Option<StoredChangeRow> = sqlx::query_as(
-        "SELECT at, kind, entity, payload::text AS payload FROM changes
-         WHERE partition = $1 AND log_index = $2 AND seq = $3
-         UNION ALL SELECT at, kind, entity, payload FROM dead_letter
-         WHERE partition = $1 AND log_index = $2 AND seq = $3
-         UNION ALL SELECT at, kind, entity, payload FROM dead_letter_dropped
-         WHERE partition = $1 AND log_index = $2 AND seq = $3
-         LIMIT 1",
-    )
-    .bind(partition)
-    .bind(log_index)
-    .bind(seq)
-    .fetch_optional(connection)
-    .await?;
-    Ok(row.map(|row| ProofChange {
-        partition,
-        log_index,
-        seq,
-        at_ms: row.at.0 / 1_000,
-        kind: row.kind,
-        entity: row.entity,
-        payload: canonical_json(&row.payload).unwrap_or(row.payload),
-    }))
 }

@@ -32,6 +32,10 @@ struct Document<'a> {
 
 /// Checks it.
 pub(super) fn run(context: &Context, args: &CheckArgs) -> anyhow::Result<()> {
+    if args.file.is_dir() {
+        let text = "this is a folder: verify a dispute's folder with docs/audit/verify_dispute.py";
+        return Err(Failure::Usage(text.to_owned()).into());
+    }
     let keys = args.key.keys(context)?;
     if keys.is_empty() {
         let text = "whom to trust? Give the grid's public key with --key";

@@ -4,6 +4,7 @@
 //! These commands need at most the database; no node has to be running.
 
 mod check;
+mod dispute;
 mod key;
 mod proof;
 mod root;
@@ -28,6 +29,8 @@ pub(crate) enum AuditCommand {
     Root(root::RootArgs),
     /// Create a proof of one bid, ticket or change, which its owner can verify independently
     Proof(proof::ProofArgs),
+    /// Export a lot's bids, clerk actions, proofs and video into a folder that can be verified offline
+    Dispute(dispute::DisputeArgs),
     /// Verify a proof offline
     Check(check::CheckArgs),
     /// Show the grid's public key, which verifies roots and proofs
@@ -105,12 +108,12 @@ fn time(at_ms: i64) -> String {
         .map_or_else(|_| format!("{at_ms} ms"), |time| time.to_string())
 }
 
-/// Carries one out.
 pub(crate) async fn run(context: &Context, command: AuditCommand) -> anyhow::Result<()> {
     match command {
         AuditCommand::Verify(args) => verify::run(context, args).await,
         AuditCommand::Root(args) => root::run(context, &args).await,
         AuditCommand::Proof(args) => proof::run(context, &args).await,
+        AuditCommand::Dispute(args) => dispute::run(context, &args).await,
         AuditCommand::Check(args) => check::run(context, &args),
         AuditCommand::Key => key::run(context),
     }

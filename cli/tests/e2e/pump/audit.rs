@@ -7,7 +7,7 @@ use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
 use crate::support::{Grid, grid, person, text, wait_for};
 
-async fn database(folder: &std::path::Path) -> PgConnection {
+pub(super) async fn database(folder: &std::path::Path) -> PgConnection {
     let file = std::fs::read_to_string(folder.join("grid.json")).expect("written");
     let file: Value = serde_json::from_str(&file).expect("JSON");
     PgConnection::connect(text(&file["database_url"]))

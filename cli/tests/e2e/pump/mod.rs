@@ -2,6 +2,7 @@
 
 pub(crate) mod audit;
 pub(crate) mod commands;
+pub(crate) mod disputes;
 pub(crate) mod faults;
 pub(crate) mod loads;
 pub(crate) mod refills;

@@ -1,0 +1,417 @@
+//! A live lot in SQL, in `grid replay` and in `grid audit dispute`, whose folder is verified offline and then tampered with.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use jiff::{SignedDuration, Timestamp};
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+use sqlx::AssertSqlSafe;
+
+use super::audit::database;
+use crate::support::{Grid, Outcome, person, text, wait_for};
+
+const HOST: u128 = 1;
+/// The absentee bidder, with paddle 1.
+const ANN: u128 = 2;
+/// The online bidder, with paddle 2.
+const BEN: u128 = 3;
+/// Ann's maximum, which no bid reaches.
+const MAXIMUM: &str = "7777.00";
+const OTHER_LOTS_BID: &str = "5555.00";
+const SEGMENT: &str = "video/ring-1-kept.mp4";
+
+/// A folder's files by their relative names.
+type Files = BTreeMap<String, Vec<u8>>;
+
+fn euros(amount: &str) -> Value {
+    json!({"amount": amount, "currency": "EUR"})
+}
+
+fn sha256(content: &[u8]) -> String {
+    format!("{:x}", Sha256::digest(content))
+}
+
+fn assert_has_in_order(whole: &str, parts: &[&str]) {
+    let mut rest = whole;
+    for part in parts {
+        let found = rest.split_once(part);
+        rest = found.unwrap_or_else(|| panic!("no {part} in:\n{whole}")).1;
+    }
+}
+
+struct Sale<'a> {
+    grid: &'a Grid,
+    id: String,
+}
+
+impl<'a> Sale<'a> {
+    async fn publish(grid: &'a Grid) -> Self {
+        let party = |name: &str| json!({"name": name, "address": "Harbour Lane"});
+        let terms = json!({"title": "Evening sale", "currency": "EUR", "first_end": "2099-01-01T00:00:00Z", "issuer": party("Hall")});
+        let created = grid.post("/v1/saleroom/create", person(HOST), json!({"terms": terms}));
+        let id = text(&created.await["sale_id"]).to_owned();
+        let sale = Self { grid, id };
+        let lots = [("11", "Clock"), ("12a", "Vase \"Ming\" {}"), ("13", "Map")].map(
+            |(label, title)| json!({"label": label, "title": title, "start": euros("100.00"), "closing": "live"}),
+        );
+        sale.post(HOST, "set-lots", json!({"lots": lots})).await;
+        sale.post(HOST, "publish", json!({})).await;
+        for (user, path) in [
+            (ANN, "register"),
+            (BEN, "register"),
+            (HOST, "register-floor-bidder"),
+        ] {
+            let billing = json!({"billing": party("A bidder")});
+            sale.post(user, path, billing).await;
+        }
+        sale
+    }
+
+    async fn post(&self, user: u128, path: &str, mut body: Value) -> Value {
+        body["sale_id"] = json!(self.id);
+        let path = format!("/v1/saleroom/{path}");
+        self.grid.post(&path, person(user), body).await
+    }
+
+    /// Sends each action with the ring's current step. Returns the last step.
+    async fn clerk<const N: usize>(&self, actions: [Value; N]) -> Value {
+        let rings = format!("/v1/saleroom/rings?sale_id={}", self.id);
+        let mut step = self.grid.get(&rings, person(HOST)).await["rings"][0]["step"].take();
+        for mut action in actions {
+            action["step"] = step;
+            step = self.post(HOST, "run-ring", action).await["step"].take();
+        }
+        step
+    }
+
+    /// Sells the first lot to the floor, and the second to Ann after bids on every channel and a reopening.
+    async fn conduct(&self) {
+        let act = |action: &str| json!({"action": action});
+        let online = async |amount: &str, step: &Value, outcome: &str| {
+            let bid = json!({"lot": 2, "amount": euros(amount), "step": step});
+            assert_eq!(self.post(BEN, "bid-live", bid).await["outcome"], outcome);
+        };
+        let absentee = json!({"lot": 2, "maximum": euros(MAXIMUM)});
+        self.post(ANN, "bid", absentee).await;
+        let other = json!({"action": "floor_bid", "paddle": 3, "amount": euros(OTHER_LOTS_BID)});
+        let opened = self.clerk([act("open"), other, act("sell"), act("open")]);
+        let opened = opened.await;
+        let message = json!({"text": "The rim is chipped"});
+        self.post(HOST, "announce", message).await;
+        let phone = json!({"action": "phone_bid", "paddle": 3, "amount": euros("200.00")});
+        let seen = self.clerk([act("floor_bid"), phone]).await;
+        online("110.00", &opened, "below_ask").await;
+        online("300.00", &seen, "accepted").await;
+        self.clerk([act("floor_bid"), act("undo")]).await;
+        let warned = self.clerk([act("fair_warning")]).await;
+        self.clerk([act("sell")]).await;
+        online("400.00", &warned, "not_open").await;
+        self.clerk([act("reopen"), act("sell")]).await;
+    }
+
+    /// Logs five segments, of which only `kept.mp4` is of the lot and unchanged on the disk.
+    fn record(&self, data_dir: &Path) {
+        let hour = SignedDuration::from_hours(1);
+        let now = Timestamp::from_second(Timestamp::now().as_second()).expect("in range");
+        for (ring, file, middle, on_disk) in [
+            (1, "earlier.mp4", now - hour * 3, Some("frames")),
+            (2, "elsewhere.mp4", now, Some("frames")),
+            (1, "expired.mp4", now, None),
+            (1, "edited.mp4", now, Some("other frames")),
+            (1, "kept.mp4", now, Some("frames")),
+        ] {
+            let folder = data_dir.join(format!("video/recordings/{}_{ring}", self.id));
+            fs::create_dir_all(&folder).expect("created");
+            if let Some(content) = on_disk {
+                fs::write(folder.join(file), content).expect("written");
+            }
+            let segment = json!({
+                "ring": ring, "file": file, "started_at": middle - hour, "ended_at": middle + hour,
+                "sale_id": self.id, "bytes": 6, "sha256": sha256(b"frames"),
+            });
+            let call = ["call", "log_recording", "--with", &segment.to_string()];
+            self.grid.run(&call).done();
+        }
+    }
+
+    fn export(&self, out: &Path, options: &[&str]) -> Outcome {
+        let out = out.to_str().expect("a plain path");
+        let command = ["audit", "dispute", &self.id, "--out", out];
+        self.grid.run(&[&command[..], options].concat())
+    }
+}
+
+async fn sql_has_the_live_lot(data_dir: &Path) {
+    let mut sql = database(data_dir).await;
+    let cases = [
+        (
+            "concat_ws(' ', paddle, amount, outcome, seen_step < found_step, received_at IS NOT NULL) FROM live_bids ORDER BY log_index",
+            "2 110.00 below_ask t t, 2 300.00 accepted f t, 2 400.00 not_open t t",
+        ),
+        (
+            "concat_ws(' ', ring, action, paddle, amount, seen_step < step) FROM clerk_actions WHERE lot = 1 ORDER BY step",
+            "1 open t, 1 floor_bid 3 5555.00 t, 1 sell t",
+        ),
+        (
+            "concat_ws(' ', event, phase, leader, channel, price) FROM live_steps WHERE lot = 1 ORDER BY step",
+            "called open, bid open 3 floor 5555.00, ended closed 3 floor 5555.00",
+        ),
+        (
+            "concat_ws(' ', ring, phase, channel, ask) FROM live_lots ORDER BY lot",
+            "1 closed floor, 1 closed absentee, 1 waiting 100.00",
+        ),
+        (
+            "concat_ws(' ', paddle, kind) FROM floor_paddles ORDER BY paddle",
+            "3 desk, 4 room",
+        ),
+        (
+            "concat_ws(' ', file, bytes, ended_at - started_at, length(sha256)) FROM video_segments WHERE ring = 2",
+            "elsewhere.mp4 6 02:00:00 64",
+        ),
+        ("paddles::text FROM report_sale_results", "3"),
+    ];
+    for (query, expected) in cases {
+        let rows = sqlx::query_scalar(AssertSqlSafe(format!("SELECT {query}")));
+        let rows: Vec<String> = rows.fetch_all(&mut sql).await.expect(query);
+        assert_eq!(rows.join(", "), expected, "{query}");
+    }
+}
+
+fn the_replay_describes_it(sale: &Sale<'_>, folder: &Path) {
+    let replay = |options: &[&str]| {
+        let out = folder.join("replay.txt").display().to_string();
+        let command = ["replay", &sale.id, "--format=text", "--out", &out];
+        sale.grid.run(&[&command[..], options].concat()).done();
+        fs::read_to_string(out).expect("written")
+    };
+    let (whole, private) = (replay(&[]), replay(&["--lot=2", "--private"]));
+    let parts = [
+        "message in ring 1: The rim is chipped",
+        "the clerk of ring 1 entered a phone bid of 200.00 EUR",
+        "offers 110.00 EUR online: rejected, below the ask",
+        "the hammer falls",
+        "ring 2 was recorded",
+    ];
+    assert_has_in_order(&whole, &parts);
+    let clerk = format!("(clerk {})", person(HOST));
+    assert!(private.contains(&clerk) && !whole.contains(&clerk));
+    assert!(!private.contains(OTHER_LOTS_BID), "{private}");
+}
+
+fn read_folder(folder: &Path) -> Files {
+    let entries = ["", "proofs", "video"]
+        .into_iter()
+        .flat_map(|part| fs::read_dir(folder.join(part)).into_iter().flatten());
+    let paths = entries.map(|entry| entry.expect("listed").path());
+    let read = |path: std::path::PathBuf| {
+        let name = path.strip_prefix(folder).expect("inside").display();
+        (name.to_string(), fs::read(&path).expect("read"))
+    };
+    paths.filter(|path| path.is_file()).map(read).collect()
+}
+
+fn content(files: &Files, name: &str) -> String {
+    String::from_utf8(files[name].clone()).expect("text")
+}
+
+/// Returns the verifier's exit code and output.
+fn verify(files: &Files, key: &str) -> (Option<i32>, String) {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    for (name, content) in files {
+        let path = folder.path().join(name);
+        fs::create_dir_all(path.parent().expect("inside")).expect("created");
+        fs::write(path, content).expect("written");
+    }
+    let script = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../docs/audit/verify_dispute.py"
+    );
+    let mut python = Command::new("python3");
+    let output = python.args(["-B", script]).arg(folder.path()).arg(key);
+    let output = output.output().expect("Python is installed");
+    let printed = [output.stdout, output.stderr].concat();
+    (
+        output.status.code(),
+        String::from_utf8_lossy(&printed).into_owned(),
+    )
+}
+
+fn replace(files: &mut Files, name: &str, from: &str, to: &str) {
+    let before = content(files, name);
+    assert!(before.contains(from), "{from} in {name}");
+    files.insert(name.to_owned(), before.replace(from, to).into_bytes());
+}
+
+/// The first line of the timeline that has `part`, and the name of its proof.
+fn line_with(files: &Files, part: &str) -> (String, String) {
+    let timeline = content(files, "timeline.txt");
+    let line = timeline.lines().find(|line| line.contains(part));
+    let line = line.expect(part);
+    let place = line.split_whitespace().nth(1).expect("a position");
+    (format!("{line}\n"), format!("proofs/{place}.json"))
+}
+
+/// Removes a line of the timeline together with its proof.
+fn omit(files: &mut Files, part: &str) {
+    let (line, proof) = line_with(files, part);
+    replace(files, "timeline.txt", &line, "");
+    files.remove(&proof);
+}
+
+/// Rewrites the checksums, as a careful forger would.
+fn resealed(mut files: Files) -> Files {
+    files.remove("SHA256SUMS");
+    let lines = files
+        .iter()
+        .map(|(name, content)| format!("{}  {name}\n", sha256(content)));
+    let checksums = lines.collect::<String>();
+    files.insert("SHA256SUMS".to_owned(), checksums.into_bytes());
+    files
+}
+
+fn tampering_is_found(files: &Files, other_lot: &Files, key: &str) {
+    let edited = |edit: &dyn Fn(&mut Files)| {
+        let mut files = files.clone();
+        edit(&mut files);
+        files
+    };
+    let forged = |edit: &dyn Fn(&mut Files)| resealed(edited(edit));
+    let set = |files: &mut Files, name: &str| drop(files.insert(name.to_owned(), b"x".to_vec()));
+    let (_, rejected) = line_with(files, "below ask");
+    let (_, foreign) = line_with(other_lot, "catalogue entry");
+    let cases = [
+        (
+            edited(&|it| set(it, "README.txt")),
+            "README.txt was changed",
+        ),
+        (edited(&|it| set(it, "note.txt")), "note.txt is extra"),
+        (
+            edited(&|it| drop(it.remove(SEGMENT))),
+            "kept.mp4 is missing",
+        ),
+        (
+            forged(&|it| set(it, SEGMENT)),
+            "differs from its logged hash",
+        ),
+        (forged(&|it| set(it, "video/more.mp4")), "more.mp4 is extra"),
+        (forged(&|it| set(it, &rejected)), "is no proof"),
+        (
+            forged(&|it| replace(it, "timeline.txt", "below ask", "accepted")),
+            "disagrees with the proofs",
+        ),
+        (
+            forged(&|it| replace(it, &rejected, "below_ask", "accepted")),
+            "not under the root",
+        ),
+        (
+            forged(&|it| drop(it.insert(foreign.clone(), other_lot[&foreign].clone()))),
+            "several lots",
+        ),
+        (forged(&|it| omit(it, "absentee bid")), "a bid before step"),
+        (forged(&|it| omit(it, ": accepted")), "that caused step"),
+        (forged(&|it| omit(it, "clerk: fair")), "that caused step"),
+        (forged(&|it| omit(it, ": undone")), "refers to"),
+    ];
+    for (tampered, reason) in cases {
+        let (code, printed) = verify(&tampered, key);
+        assert_eq!(code, Some(1), "{reason}: {printed}");
+        assert_has_in_order(&printed, &["INVALID: ", reason]);
+    }
+    let (code, printed) = verify(files, &"11".repeat(32));
+    assert!(
+        code == Some(1) && printed.contains("another key"),
+        "{printed}"
+    );
+}
+
+fn the_folder_has_the_lot_and_no_secret(files: &Files) {
+    let timeline = [
+        r#"label "12a", title "Vase \"Ming\" {}""#,
+        "registration of paddle 2",
+        "absentee bid of paddle 1",
+        "clerk: open",
+        "The rim is chipped",
+        "kind room",
+        "clerk: floor bid",
+        "clerk: phone bid, paddle 3, amount 200.00 EUR",
+        "online bid of paddle 2 for 110.00 EUR: below ask; received at 20",
+        "the bidder had seen step",
+        "300.00 EUR: accepted",
+        "clerk: undo",
+        "ended; the lot is sold, phase closed, paddle 1 leads (absentee)",
+        "400.00 EUR: not open",
+        "clerk: reopen",
+        "video segment \"kept.mp4\"",
+    ];
+    assert_has_in_order(&content(files, "timeline.txt"), &timeline);
+    let readme = [
+        "expired.mp4 is left out: it was recorded, but its file is gone",
+        "edited.mp4 is left out: its file was CHANGED",
+        "s into video/ring-1-kept.mp4",
+    ];
+    assert_has_in_order(&content(files, "README.txt"), &readme);
+    let videos = files.keys().filter(|name| name.starts_with("video/"));
+    assert_eq!(videos.collect::<Vec<_>>(), [SEGMENT]);
+    let all: String = files.keys().map(|name| content(files, name)).collect();
+    let ann = person(ANN).to_string();
+    let secrets = [
+        MAXIMUM,
+        OTHER_LOTS_BID,
+        &ann,
+        "Harbour Lane",
+        "earlier.mp4",
+        "elsewhere.mp4",
+    ];
+    for secret in secrets {
+        assert!(!all.contains(secret), "{secret}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_disputed_lot_is_exported_and_verified_offline() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let (folder, data_dir) = (folder.path(), folder.path().join("data"));
+    let signing = [("SPACEGRID_PUMP__AUDIT_ROOT_INTERVAL_S", "1")];
+    let grid = Grid::up_under(&data_dir, &["--nodes=1"], &signing);
+    if !grid.has_database() {
+        return;
+    }
+    let sale = Sale::publish(&grid).await;
+    sale.conduct().await;
+    sale.record(&data_dir);
+    let out = folder.join("vase");
+    let exported = wait_for("the last segment is under a signed root", async || {
+        // An earlier attempt may have exported only the part that the pump had written.
+        let _ = fs::remove_dir_all(&out);
+        let exported = sale.export(&out, &["--label=012A", "--paddle=2"]);
+        assert!(exported.code == 0 || !out.exists(), "{exported:?}");
+        (exported.json["segments"] == 1).then_some(exported.json)
+    })
+    .await;
+    let unopened = sale.export(&folder.join("map"), &["--lot=3"]).done();
+    assert_has_in_order(text(&unopened["video_notes"][0]), &["There is no video"]);
+    assert_eq!(sale.export(&out, &["--lot=2"]).code, 2, "the folder exists");
+    for unknown in [&["--lot=4"][..], &["--label=2"], &["--lot=2", "--paddle=9"]] {
+        let rejected = sale.export(&folder.join("none"), unknown);
+        assert_eq!(rejected.code, 1, "{rejected:?}");
+    }
+    sql_has_the_live_lot(&data_dir).await;
+    the_replay_describes_it(&sale, folder);
+    let own = grid.run(&["person", "export", &person(BEN).to_string()]);
+    let own_bids = own.done()["database"]["live_bids"].take();
+    assert_eq!(own_bids.as_array().map(Vec::len), Some(3));
+    let key = text(&grid.run(&["audit", "key"]).done()["public_key"]).to_owned();
+    grid.stop().await;
+
+    let (files, other_lot) = (read_folder(&out), read_folder(&folder.join("map")));
+    the_folder_has_the_lot_and_no_secret(&files);
+    let (code, printed) = verify(&files, &key);
+    assert_eq!(code, Some(0), "{printed}");
+    let missing = "expired.mp4 was recorded, but is not in the folder";
+    assert_has_in_order(&printed, &[missing, text(&exported["fingerprint"])]);
+    assert_eq!(verify(&other_lot, &key).0, Some(0));
+    tampering_is_found(&files, &other_lot, &key);
+}

@@ -1,0 +1,229 @@
+//! Builds inclusion proofs from the rows, blocks and roots in the database.
+
+use std::collections::BTreeMap;
+
+use async_recursion::async_recursion as boxed;
+use sqlx::{Connection, PgConnection};
+use uuid::Uuid;
+
+use super::block::Block;
+use super::canonical::canonical_json;
+use super::hash::to_hex;
+use super::merkle::Tree;
+use super::proof::{FORMAT, Proof, ProofChange, ProofError, ProofRoot, Subject};
+use super::statement::SignedRoot;
+use super::tables::{Micros, blocks_after, root_of_block};
+use crate::columns::partition_number;
+use crate::database::Address;
+use crate::pump::ChangePlace;
+
+/// Builds one inclusion proof.
+///
+/// # Errors
+/// See [`ProofError`].
+#[boxed]
+pub async fn prove(database_url: &str, subject: Subject) -> Result<Proof, ProofError> {
+    let mut prover = Prover::connect(database_url).await?;
+    let proof = prover.prove(subject).await;
+    prover.close().await?;
+    proof
+}
+
+/// Builds many proofs over one connection. It keeps the latest root's tree, so request the changes in log order.
+#[derive(Debug)]
+pub struct Prover {
+    connection: PgConnection,
+    latest: Option<RootTree>,
+}
+
+/// The changes under one signed root.
+#[derive(Debug)]
+struct RootTree {
+    root: SignedRoot,
+    /// By block number: the block, and the index of its first leaf in the tree.
+    blocks: BTreeMap<i64, (Block, usize)>,
+    tree: Tree,
+}
+
+impl Prover {
+    /// Connects to the database.
+    ///
+    /// # Errors
+    /// [`ProofError::Database`].
+    #[boxed]
+    pub async fn connect(database_url: &str) -> Result<Self, ProofError> {
+        let address = Address::parse(database_url)?;
+        Ok(Self {
+            connection: address.connect("spacegrid-audit").await?,
+            latest: None,
+        })
+    }
+
+    /// Closes the connection.
+    ///
+    /// # Errors
+    /// [`ProofError::Database`].
+    pub async fn close(self) -> Result<(), ProofError> {
+        Ok(self.connection.close().await?)
+    }
+
+    /// Builds a proof, and checks it against the key that signed it.
+    ///
+    /// # Errors
+    /// See [`ProofError`].
+    #[boxed]
+    pub async fn prove(&mut self, subject: Subject) -> Result<Proof, ProofError> {
+        let connection = &mut self.connection;
+        let place = find(connection, subject)
+            .await?
+            .ok_or(ProofError::Unknown)?;
+        let fact = read_change(connection, place)
+            .await?
+            .ok_or(ProofError::Unknown)?;
+        let number: Option<i64> = sqlx::query_scalar(
+            "SELECT number FROM audit_block
+             WHERE partition = $1 AND last_index >= $2 AND first_index <= $2
+             ORDER BY last_index LIMIT 1",
+        )
+        .bind(fact.partition)
+        .bind(fact.log_index)
+        .fetch_optional(&mut *connection)
+        .await?;
+        let number = number.ok_or(ProofError::NoBlock(place))?;
+        let kept = self.latest.take().filter(|kept| {
+            kept.root.statement.partition == fact.partition && kept.blocks.contains_key(&number)
+        });
+        let RootTree { root, blocks, tree } = self.latest.insert(match kept {
+            Some(kept) => kept,
+            None => RootTree::read(connection, place, number).await?,
+        });
+        let index = blocks
+            .get(&number)
+            .and_then(|(block, first)| place_in(block, &fact).map(|within| first + within))
+            .ok_or(ProofError::Broken(place, "its block does not list it"))?;
+        let path = tree
+            .path(index)
+            .ok_or(ProofError::Broken(place, "its block is damaged"))?;
+        let proof = Proof {
+            format: FORMAT.to_owned(),
+            fact,
+            leaf_index: i64::try_from(index).unwrap_or(i64::MAX),
+            path: path.iter().map(|hash| to_hex(hash)).collect(),
+            root: ProofRoot::from(&*root),
+        };
+        match proof.check(&[root.public_key]) {
+            Ok(_) => Ok(proof),
+            Err(_) => Err(ProofError::Broken(
+                place,
+                "the row is not as it was written",
+            )),
+        }
+    }
+}
+
+impl RootTree {
+    /// Reads the root that covers the block `number`, which has the change at `place`.
+    async fn read(
+        connection: &mut PgConnection,
+        place: ChangePlace,
+        number: i64,
+    ) -> Result<Self, ProofError> {
+        let partition = partition_number(place.partition);
+        let (_, _, root) = root_of_block(connection, partition, number)
+            .await?
+            .ok_or(ProofError::NotSigned(place))?;
+        let root = root.ok_or(ProofError::Broken(place, "its root is damaged"))?;
+        let (mut leaves, mut blocks) = (Vec::new(), BTreeMap::new());
+        let (mut next, last) = (root.statement.first_block, root.statement.last_block);
+        while next <= last {
+            let page = blocks_after(connection, partition, next - 1).await?;
+            if page.first().is_none_or(|first| first.block.number != next) {
+                return Err(ProofError::Broken(place, "blocks are missing"));
+            }
+            let page = page.into_iter().map(|stored| stored.block);
+            for block in page.take_while(|block| block.number <= last) {
+                let first = leaves.len();
+                leaves.extend(block.hashes());
+                next = block.number + 1;
+                blocks.insert(block.number, (block, first));
+            }
+        }
+        let tree = Tree::new(leaves);
+        Ok(Self { root, blocks, tree })
+    }
+}
+
+/// The change's index among the block's leaves.
+fn place_in(block: &Block, fact: &ProofChange) -> Option<usize> {
+    let places = block.places()?;
+    places
+        .iter()
+        .position(|place| *place == (fact.log_index, fact.seq))
+}
+
+async fn find(
+    connection: &mut PgConnection,
+    subject: Subject,
+) -> Result<Option<ChangePlace>, sqlx::Error> {
+    let query = match subject {
+        Subject::Change(place) => return Ok(Some(place)),
+        Subject::Bid(bid) => sqlx::query_as(
+            "SELECT a.partition, b.log_index, b.seq FROM bids b JOIN auctions a USING (auction_id)
+             WHERE b.bid_id = $1",
+        )
+        .bind(bid),
+        Subject::Ticket(ticket) => sqlx::query_as(
+            "SELECT e.partition, t.log_index, t.seq FROM tickets t JOIN events e USING (event_id)
+             WHERE t.ticket_id = $1",
+        )
+        .bind(ticket),
+    };
+    let found: Option<(i32, i64, i32)> = query.fetch_optional(connection).await?;
+    Ok(found.map(|(partition, log_index, seq)| ChangePlace {
+        partition: u32::try_from(partition).unwrap_or(u32::MAX),
+        log_index: u64::try_from(log_index).unwrap_or(u64::MAX),
+        seq: u32::try_from(seq).unwrap_or(u32::MAX),
+    }))
+}
+
+read_by_name! {
+    struct StoredChangeRow {
+        at: Micros,
+        kind: String,
+        entity: Uuid,
+        payload: String,
+    }
+}
+
+/// Reads the change at `place` from `changes` or the dead-letter tables.
+async fn read_change(
+    connection: &mut PgConnection,
+    place: ChangePlace,
+) -> Result<Option<ProofChange>, sqlx::Error> {
+    let partition = partition_number(place.partition);
+    let log_index = i64::try_from(place.log_index).unwrap_or(i64::MAX);
+    let seq = i32::try_from(place.seq).unwrap_or(i32::MAX);
+    let row: Option<StoredChangeRow> = sqlx::query_as(
+        "SELECT at, kind, entity, payload::text AS payload FROM changes
+         WHERE partition = $1 AND log_index = $2 AND seq = $3
+         UNION ALL SELECT at, kind, entity, payload FROM dead_letter
+         WHERE partition = $1 AND log_index = $2 AND seq = $3
+         UNION ALL SELECT at, kind, entity, payload FROM dead_letter_dropped
+         WHERE partition = $1 AND log_index = $2 AND seq = $3
+         LIMIT 1",
+    )
+    .bind(partition)
+    .bind(log_index)
+    .bind(seq)
+    .fetch_optional(connection)
+    .await?;
+    Ok(row.map(|row| ProofChange {
+        partition,
+        log_index,
+        seq,
+        at_ms: row.at.0 / 1_000,
+        kind: row.kind,
+        entity: row.entity,
+        payload: canonical_json(&row.payload).unwrap_or(row.payload),
+    }))
+}

@@ -1,0 +1,327 @@
+#!/usr/bin/env python3
+"""Verifies a folder of `grid audit dispute` offline. It needs only Python and verify_proof.py beside it.
+
+    python3 verify_dispute.py FOLDER PUBLIC_KEY [PUBLIC_KEY...]
+
+A PUBLIC_KEY is 64 hexadecimal digits, as `grid audit key` shows it. Get it from a source that you trust, not from the
+folder. Give several if the operator has changed the key. The exit code is 0 if the folder is valid, and 1 if not.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import re
+import sys
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from itertools import zip_longest
+from pathlib import Path
+from typing import Any
+
+from verify_proof import wrong_with
+
+FORMAT = "spacegrid-dispute-1"
+CHECKSUMS = "SHA256SUMS"
+TEXTS = ("README.txt", "timeline.txt")
+EPOCH = datetime(1970, 1, 1)
+# A shorter time between two segments is no interruption.
+GAP_MIN = timedelta(seconds=1)
+# The steps of a live lot that only a clerk can cause.
+CLERK_EVENTS = ("called", "skipped", "ask_changed", "paused", "resumed", "undone", "reopened", "ended")
+
+# For each type of change: the templates of its line, with the paths of their values. `{text}` is quoted free text.
+PHRASES = {
+    "Listed": [
+        ("catalogue entry of lot number {}", "lot"),
+        (": label {text}", "about/label"),
+        (", title {text}", "about/title"),
+        (", starting price {}", "about/start"),
+        (", closing {}", "about/closing"),
+    ],
+    "Opened": [("the sale is published: ask {}", "now/ask")],
+    "Step": [
+        ("step {}", "now/step"),
+        (": {}", "event"),
+        (" of paddle {}", "paddle"),
+        (" for {}", "amount"),
+        ("; the lot is {}", "now/state"),
+        (", phase {}", "now/live/phase"),
+        (", paddle {} leads", "now/leader"),
+        (" ({})", "now/live/channel"),
+        (" at {}", "now/price"),
+        (", price rule: {}", "now/why"),
+        (", reserve met: {}", "now/reserve_met"),
+        (", ask {}", "now/ask"),
+        (", no hammer before {}", "now/live/hammer_from"),
+    ],
+    "LiveBid": [
+        ("online bid of paddle {}", "paddle"),
+        (" for {}", "amount"),
+        (": {}", "outcome"),
+        ("; received at {}", "received_at"),
+        (", the bidder had seen step {}", "seen_step"),
+        (", the lot was at step {}", "found_step"),
+    ],
+    "Clerk": [
+        ("clerk: {}", "request/action"),
+        (", paddle {}", "request/paddle"),
+        (", amount {}", "request/amount"),
+        ("; caused step {}", "step"),
+        (", the clerk had seen step {}", "request/step"),
+        (", user {}", "by"),
+    ],
+    "Paddle": [
+        ("registration of paddle {}", "paddle"),
+        (": user {}", "user"),
+        (", kind {}", "kind"),
+        (", limit {}", "limit"),
+        (", deposit {}", "deposit"),
+    ],
+    "Ring": [("auctioneer's message: {text}", "notices/message/text")],
+    "Recorded": [
+        ("video segment {text}", "file"),
+        (" of ring {}", "ring"),
+        (" from {}", "started_at"),
+        (" to {}", "ended_at"),
+        (", SHA-256 {}", "sha256"),
+    ],
+}
+# The path of the lot's number, for the types of change that belong to one lot.
+LOT_PATHS = {"Listed": "lot", "Opened": "now/lot", "Step": "now/lot", "LiveBid": "lot", "Clerk": "lot"}
+
+
+class InvalidError(Exception):
+    """The folder fails verification, for the reasons in `args`."""
+
+
+@dataclass
+class Change:
+    """The content of a valid proof."""
+
+    place: tuple[int, int, int]
+    at: datetime
+    sale_id: str
+    type: str
+    body: dict[str, Any]
+
+    @property
+    def name(self) -> str:
+        return "-".join(map(str, self.place))
+
+    def get(self, path: str) -> Any:
+        value: Any = self.body
+        for key in path.split("/"):
+            value = value.get(key) if isinstance(value, dict) else None
+        return value
+
+
+def require_none(problems: list[str]) -> None:
+    if problems:
+        raise InvalidError(*problems)
+
+
+def hash_file(path: Path) -> str:
+    digest = hashlib.sha256()
+    with path.open("rb") as file:
+        while block := file.read(1 << 20):
+            digest.update(block)
+    return digest.hexdigest()
+
+
+def format_time(at: datetime) -> str:
+    return at.isoformat(timespec="milliseconds") + "Z"
+
+
+def parse_time(text: str) -> datetime:
+    return datetime.fromisoformat(text.removesuffix("Z"))
+
+
+def check_files(folder: Path) -> dict[str, str]:
+    """Compares the folder with its list of checksums. Returns the hash of each file by its name."""
+    paths = {path.relative_to(folder).as_posix(): path for path in folder.rglob("*")}
+    # A link could show other content later, and a device might never end.
+    odd = [name for name, path in paths.items() if path.is_symlink() or not (path.is_file() or path.is_dir())]
+    require_none([f"{name} is not a regular file" for name in odd])
+    found = {name: hash_file(path) for name, path in paths.items() if path.is_file()}
+    if found.pop(CHECKSUMS, None) is None:
+        raise InvalidError(f"{CHECKSUMS} is missing from {folder}")
+    lines = (folder / CHECKSUMS).read_text(encoding="utf-8").splitlines()
+    listed = {name: digest for digest, _, name in (line.partition("  ") for line in lines)}
+    problems = []
+    for name in sorted({*found, *listed, *TEXTS}):
+        if name not in found:
+            problems.append(f"{name} is missing")
+        elif name not in listed or not (name in TEXTS or name.startswith(("proofs/", "video/"))):
+            problems.append(f"{name} is extra")
+        elif found[name] != listed[name]:
+            problems.append(f"{name} was changed")
+    require_none(problems)
+    return found
+
+
+def read_proof(folder: Path, name: str, keys: list[bytes]) -> Change:
+    try:
+        proof = json.loads((folder / name).read_bytes())
+        signer = bytes.fromhex(proof["root"]["public_key"])
+        if wrong := wrong_with(proof, signer if signer in keys else keys[0]):
+            raise InvalidError(f"{name}: {wrong}")
+        fact = proof["fact"]
+        ((change_type, body),) = json.loads(fact["payload"])["Domain"]["Saleroom"].items()
+        place = (int(fact["partition"]), int(fact["log_index"]), int(fact["seq"]))
+        change = Change(place, EPOCH + timedelta(milliseconds=fact["at_ms"]), fact["entity"], change_type, body)
+    except (ValueError, KeyError, TypeError, AttributeError) as error:
+        raise InvalidError(f"{name} is no proof of a sale's change: {error!r}") from error
+    if change.type not in PHRASES or name != f"proofs/{change.name}.json":
+        raise InvalidError(f"{name} is extra")
+    return change
+
+
+def check_subject(changes: list[Change]) -> None:
+    lots = {change.get(LOT_PATHS[change.type]) for change in changes if change.type in LOT_PATHS}
+    if not any(change.type == "Listed" for change in changes):
+        raise InvalidError("the proof of the lot's catalogue entry is missing")
+    if len(lots) > 1 or len({change.sale_id for change in changes}) > 1:
+        raise InvalidError("the proofs are of several lots or sales")
+
+
+def words(value: Any) -> str:
+    if isinstance(value, bool):
+        return "yes" if value else "no"
+    if isinstance(value, dict):
+        return f"{value['amount']} {value['currency']}"
+    return str(value).replace("_", " ")
+
+
+def is_absentee_bid(change: Change) -> bool:
+    return bool(change.get("event") == "bid" and change.get("now/live/phase") == "waiting")
+
+
+def line_of(change: Change) -> str:
+    line = f"{format_time(change.at)}  {change.name:<12}  "
+    for template, path in PHRASES[change.type]:
+        value = "absentee_bid" if path == "event" and is_absentee_bid(change) else change.get(path)
+        if value is not None and "{text}" in template:
+            line += template.replace("{text}", json.dumps(value, ensure_ascii=False))
+        elif value is not None:
+            line += template.replace("{}", words(value))
+    return line
+
+
+def check_timeline(folder: Path, changes: list[Change]) -> None:
+    expected = [f"{FORMAT}, sale {changes[0].sale_id}", "", *map(line_of, changes), ""]
+    lines = (folder / "timeline.txt").read_bytes().decode(errors="replace").split("\n")
+    for number, (line, proved) in enumerate(zip_longest(lines, expected), 1):
+        if line != proved:
+            raise InvalidError(f"line {number} of timeline.txt disagrees with the proofs, which say: {proved or '-'}")
+
+
+def omissions(changes: list[Change]) -> Iterator[str]:
+    """Finds the changes that others refer to, and that have no proof."""
+    steps = {0} | {change.get("now/step") for change in changes if change.type in ("Opened", "Step")}
+    caused = {change.get("step") for change in changes if change.type == "Clerk"}
+    # An online bid and its step have the same log index.
+    accepted = {change.place[:2] for change in changes if change.get("outcome") == "accepted"}
+    placed = {change.place[:2] for change in changes if change.get("event") == "bid"}
+    bids, previous = 0, None
+    for change in changes:
+        named = []
+        if change.type == "LiveBid":
+            named = [change.get("found_step")]
+            if change.get("outcome") == "accepted" and change.place[:2] not in placed:
+                yield f"the step of the accepted bid {change.name} is missing"
+        elif change.type == "Clerk":
+            # Before these actions, the ring may have shown another lot.
+            is_opening = change.get("request/action") == "open" or change.get("request/lot")
+            named = [change.get("step")] + ([] if is_opening else [change.get("request/step")])
+        elif change.type == "Step":
+            step, event = change.get("now/step"), change.get("event")
+            is_live_bid = event == "bid" and not is_absentee_bid(change)
+            # After an outage, the grid itself repeats a fair warning.
+            is_first_warning = event == "fair_warning" and previous != event
+            needs_cause = change.get("now/live") and (is_live_bid or is_first_warning or event in CLERK_EVENTS)
+            if needs_cause and step not in caused and change.place[:2] not in accepted:
+                yield f"the clerk's action or online bid that caused step {step} is missing"
+            if change.get("now/bids") > bids + (event == "bid"):
+                yield f"a bid before step {step} is missing"
+            bids, previous = change.get("now/bids"), event
+        yield from (f"step {step} is missing, which {change.name} refers to" for step in named if step not in steps)
+
+
+def open_times(changes: list[Change]) -> Iterator[tuple[int, datetime, datetime]]:
+    """Yields the ring, start and end of each time during which the lot was open."""
+    opened = None
+    steps = [change for change in changes if change.type == "Step"]
+    for step in steps:
+        is_open = step.get("now/live/phase") in ("open", "fair_warning", "paused")
+        if is_open and not opened:
+            opened = step
+        if opened and (not is_open or step is steps[-1]):
+            yield opened.get("now/live/ring"), opened.at, step.at
+            opened = None
+
+
+def check_video(hashes: dict[str, str], changes: list[Change]) -> list[str]:
+    """Compares the video files with their logged hashes. Returns notes on the video that the folder lacks."""
+    notes = []
+    logged: dict[str, Change] = {}
+    for change in (change for change in changes if change.type == "Recorded"):
+        name = f"video/ring-{change.get('ring')}-{change.get('file')}"
+        if logged.setdefault(name, change).get("sha256") != change.get("sha256"):
+            notes.append(f"{name} was logged again with another hash; the first one counts")
+    files = [name for name in hashes if name.startswith("video/")]
+    require_none([f"{name} is extra: no proof has its hash" for name in files if name not in logged])
+    require_none(
+        [f"{name} differs from its logged hash" for name in files if hashes[name] != logged[name].get("sha256")]
+    )
+    notes += [f"{name} was recorded, but is not in the folder" for name in logged if name not in hashes]
+    for ring, begin, end in open_times(changes):
+        reached = begin
+        segments = (logged[name] for name in files if logged[name].get("ring") == ring)
+        covered = sorted((parse_time(it.get("started_at")), parse_time(it.get("ended_at"))) for it in segments)
+        for start, stop in [*covered, (end, end)]:
+            if min(start, end) - reached >= GAP_MIN:
+                notes.append(f"there is no video from {format_time(reached)} to {format_time(min(start, end))}")
+            reached = max(reached, stop)
+    return notes
+
+
+def verify(folder: Path, keys: list[bytes]) -> list[str]:
+    """Returns the report on a valid folder, or raises InvalidError."""
+    hashes = check_files(folder)
+    proofs = (read_proof(folder, name, keys) for name in sorted(hashes) if name.startswith("proofs/"))
+    changes = sorted(proofs, key=lambda change: change.place)
+    check_subject(changes)
+    require_none(list(omissions(changes)))
+    check_timeline(folder, changes)
+    notes = check_video(hashes, changes)
+    latest = {change.type: change for change in changes}
+    segments = sum(name.startswith("video/") for name in hashes)
+    return [
+        f"VALID: {len(changes)} proofs, the timeline and {segments} video segments of sale {changes[0].sale_id}",
+        *(line_of(latest[change_type]) for change_type in ("Listed", "Step") if change_type in latest),
+        *(f"NOTE: {note}" for note in notes),
+        f"Fingerprint: {hash_file(folder / CHECKSUMS)}",
+        "This does not prove that the folder is complete: rejected bids, messages, edits or the end could be left out.",
+    ]
+
+
+def main(arguments: list[str]) -> int:
+    if len(arguments) < 3 or not all(re.fullmatch("[0-9a-fA-F]{64}", key.strip()) for key in arguments[2:]):
+        print(__doc__)
+        return 2
+    try:
+        code, report = 0, verify(Path(arguments[1]), [bytes.fromhex(key) for key in arguments[2:]])
+    except InvalidError as error:
+        code, report = 1, [f"INVALID: {problem}" for problem in error.args]
+    except (OSError, UnicodeError) as error:
+        code, report = 1, [f"INVALID: the folder cannot be read: {error}"]
+    # File names and titles must not send commands to the terminal.
+    printable = ("".join(letter if letter.isprintable() else "?" for letter in line) + "\n" for line in report)
+    sys.stdout.write("".join(printable))
+    return code
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv))
