@@ -113,7 +113,7 @@ fn describe(span: &Span, segments: &[&Recording]) -> Vec<String> {
             notes.push(format!("The hammer is about {seconds}.{tenths} s into {name}."));
         }
         None if span.ends_with_hammer => notes.push(
-            "No segment shows the hammer. A segment is logged about a minute after its start, so a later export may have it."
+            "No segment shows the hammer. A segment is logged when it has ended, so a later export may have it."
                 .to_owned(),
         ),
         None => {}
