@@ -19,6 +19,7 @@ use crate::random::Random;
 use crate::requests::{Operation, Request, Result as Ended, Ticket};
 
 mod halls;
+mod live;
 mod market;
 pub(crate) mod parking;
 mod shows;

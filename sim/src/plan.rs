@@ -21,7 +21,7 @@ pub struct Plan {
     pub feed_bytes_max: usize,
     /// Whether a pump reads the feeds and the log is kept for it.
     pub has_pump: bool,
-    /// Whether clients also use sales with lots, accounts, archiving and small byte budgets. Every fifth seed does.
+    /// Whether clients also use timed and live sales, accounts, archiving and small byte budgets. Every fifth seed does.
     pub has_market: bool,
     /// Whether clients also deploy and call the parking example. Every seed that ends in 3 does.
     pub has_unit: bool,

@@ -39,13 +39,23 @@ fn seeds_that_once_failed_pass() {
 }
 
 #[test]
-fn the_market_reaches_budgets_invoices_logins_and_the_archive() {
+fn the_market_reaches_budgets_invoices_live_lots_logins_and_the_archive() {
     let runs = ["5", "10", "15"].map(|seed| {
         let (passed, text) = simulate(&["run", "--seed", seed, "--json"]);
         assert!(passed, "{text}");
         serde_json::from_str::<serde_json::Value>(&text).expect("one line of JSON")
     });
-    for outcome in ["full", "invoices", "logins", "archived", "brought_back"] {
+    for outcome in [
+        "full",
+        "invoices",
+        "logins",
+        "archived",
+        "brought_back",
+        "live_bids",
+        "live_bids_late",
+        "live_lots_sold",
+        "stale_steps",
+    ] {
         assert!(
             runs.iter().any(|run| run[outcome].as_u64() > Some(0)),
             "no {outcome}: {runs:?}"

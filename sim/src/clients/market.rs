@@ -1,4 +1,4 @@
-//! The further workload of some seeds: sales with lots, logins, archiving, and byte budgets that are small enough to be reached.
+//! The further workload of some seeds: timed and live sales, logins, archiving, and byte budgets that are small enough to be reached.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,14 @@ use processing_unit::accounts::handle::{self, Act, Code, Shown};
 use processing_unit::accounts::person::{AccountCommand, Enter, Identifier, Proof, Session};
 use processing_unit::archive::ended::{self, Away, Digest};
 use processing_unit::auctions::auction::{self, Actor};
-use processing_unit::auctions::saleroom;
+use processing_unit::auctions::saleroom::{self, LiveBidOutcome, LotState};
 use processing_unit::budget::{self, SetBudget};
 use processing_unit::domains::{self, Domains, Done, Rejection};
 use processing_unit::{Answer, AuctionId, Command, ItemId, Moment, Named, Query, Reply, UserId};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::live;
 use super::shows::{self, HOST, Shows, create_auction};
 use crate::history::History;
 use crate::random::Random;
@@ -22,6 +23,8 @@ use crate::random::Random;
 const SALES: u128 = 2;
 const AUCTIONS: u128 = 2;
 const LOTS_MAX: u64 = 4;
+/// The live sale's share of the commands.
+const LIVE_PERCENT: u64 = 30;
 /// Auctions end early, so that there is time to archive them and bring them back.
 const AUCTION_MS: u64 = 3_000;
 /// A lowered budget leaves room for a few commands at most.
@@ -34,6 +37,14 @@ pub struct Reached {
     pub full: u64,
     /// Invoices that were corrected or paid.
     pub invoices: u64,
+    /// Online bids on live lots that were accepted.
+    pub live_bids: u64,
+    /// Online bids that lost a race against another bid or the hammer.
+    pub live_bids_late: u64,
+    /// Replies to a clerk that showed a sold lot.
+    pub live_lots_sold: u64,
+    /// Clerks' actions that were rejected with `stale_step`.
+    pub stale_steps: u64,
     /// Login codes that were accepted.
     pub logins: u64,
     /// Auctions that were archived.
@@ -50,6 +61,18 @@ impl Reached {
         match result {
             Err(Rejection::Budget(budget::Rejection::EntityFull {})) => self.full += 1,
             Ok(Done::Saleroom(saleroom::Done::Invoice(_))) => self.invoices += 1,
+            Ok(Done::Saleroom(saleroom::Done::LiveBid(bid))) => match bid.outcome {
+                LiveBidOutcome::Accepted => self.live_bids += 1,
+                LiveBidOutcome::BelowAsk | LiveBidOutcome::NotOpen => self.live_bids_late += 1,
+                _ => {}
+            },
+            Ok(Done::Saleroom(saleroom::Done::Ring(ring))) => {
+                self.live_lots_sold +=
+                    u64::from(ring.now.is_some_and(|now| now.state == LotState::Sold));
+            }
+            Err(Rejection::Saleroom(saleroom::Rejection::StaleStep { .. })) => {
+                self.stale_steps += 1
+            }
             Ok(Done::Handle(handle)) if handle.owner.is_some() => self.logins += 1,
             Ok(Done::Ended(ended::Done::Left)) => self.archived += 1,
             Ok(Done::Ended(ended::Done::Back)) => self.brought_back += 1,
@@ -71,7 +94,11 @@ fn issued(user: UserId, command: domains::Command) -> Command {
     shows::issued(Actor::new(user, user == HOST), command)
 }
 
-fn euros(cents: u64) -> Value {
+pub(super) fn party() -> Value {
+    json!({"name": "Ann Lee", "address": "1 High Street"})
+}
+
+pub(super) fn euros(cents: u64) -> Value {
     json!({"amount": format!("{}.{:02}", cents / 100, cents % 100), "currency": "EUR"})
 }
 
@@ -97,9 +124,15 @@ impl Market {
     }
 
     pub(super) fn creations(&self) -> impl Iterator<Item = (Uuid, Command)> {
-        self.auctions
+        let auctions = self
+            .auctions
             .iter()
-            .map(|(item, id)| (item.0, create_auction(*item, *id, AUCTION_MS)))
+            .map(|(item, id)| (item.0, create_auction(*item, *id, AUCTION_MS)));
+        let sales = self
+            .sales
+            .iter()
+            .map(|(id, ends_at)| (*id, saleroom_command(*id, sale_creation(*ends_at))));
+        auctions.chain(sales)
     }
 
     /// A command and its routing key.
@@ -109,6 +142,10 @@ impl Market {
         user: UserId,
         (shows, history): (&Shows, &History),
     ) -> (Uuid, Command) {
+        if random.chance(LIVE_PERCENT) {
+            let log = history.get(self.layout.partition_of(live::SALE_ID));
+            return (live::SALE_ID, live::command(random, user, log));
+        }
         let sale = self.sales[random.next() as usize % self.sales.len()];
         let (_, auction_id) = self.auctions[random.next() as usize % self.auctions.len()];
         match random.between(0, 99) {
@@ -119,7 +156,13 @@ impl Market {
                 self.auction_command(random, (user, auction_id), history),
             ),
             _ => {
-                let entities = [sale.0, auction_id.0, user.0, shows.any_event(random).0];
+                let entities = [
+                    sale.0,
+                    live::SALE_ID,
+                    auction_id.0,
+                    user.0,
+                    shows.any_event(random).0,
+                ];
                 let entity = entities[random.next() as usize % entities.len()];
                 let bytes = self
                     .domains_of(entity, history)
@@ -190,19 +233,20 @@ impl Market {
     }
 }
 
+fn sale_creation(ends_at: Timestamp) -> Draft {
+    let terms = json!({"title": "Sale", "currency": "EUR", "first_end": Moment(ends_at), "pace_s": 0, "extension_s": 0, "issuer": party()});
+    (HOST, "Create", json!({"terms": terms, "seed": vec![7; 32]}))
+}
+
 /// Any command of a sale's life. Many come at the wrong time and are rejected.
 fn sale_command(
     random: &mut Random,
     bidder: UserId,
     (sale_id, ends_at): (Uuid, Timestamp),
 ) -> Command {
-    let party = json!({"name": "Ann Lee", "address": "1 High Street"});
     let (lot, number) = (random.between(1, LOTS_MAX), random.between(1, 2 * LOTS_MAX));
-    let (user, name, mut fields) = match random.between(0, 99) {
-        0..8 => {
-            let terms = json!({"title": "Sale", "currency": "EUR", "first_end": Moment(ends_at), "pace_s": 0, "extension_s": 0, "issuer": party});
-            (HOST, "Create", json!({"terms": terms, "seed": vec![7; 32]}))
-        }
+    let draft = match random.between(0, 99) {
+        0..8 => sale_creation(ends_at),
         8..20 => {
             let lot = |label: u64| json!({"label": label.to_string(), "title": "Vase", "start": euros(10)});
             (
@@ -212,7 +256,7 @@ fn sale_command(
             )
         }
         20..30 => (HOST, "Publish", json!({})),
-        30..48 => (bidder, "Enrol", json!({"billing": party})),
+        30..48 => (bidder, "Enrol", json!({"billing": party()})),
         48..72 => (
             bidder,
             "Bid",
@@ -235,15 +279,24 @@ fn sale_command(
             json!({"number": number, "pay_with": if random.chance(50) { "wallet" } else { "provider" }}),
         ),
     };
+    saleroom_command(sale_id, draft)
+}
+
+/// The sender, the name and the fields of a command to a sale.
+pub(super) type Draft = (UserId, &'static str, Value);
+
+/// Adds the sale's ID, and the fields that a gateway adds.
+pub(super) fn saleroom_command(sale_id: Uuid, (user, name, mut fields): Draft) -> Command {
     fields["sale_id"] = json!(sale_id);
+    if name == "BidLive" {
+        fields =
+            json!({"sent": fields, "received_at": Moment(Timestamp::from_millis(WALL_EPOCH_MS))});
+    }
     if name == "Enrol" {
         fields = json!({"sent": fields, "reputation": processing_unit::auctions::reputation::ReputationCounts::default()});
     }
     let command = serde_json::from_value(json!({"Saleroom": {name: fields}}));
-    issued(
-        user,
-        command.expect("the fields above are those of the command"),
-    )
+    issued(user, command.expect("a draft has its command's fields"))
 }
 
 /// One step of a login by a mailed code.

@@ -8,6 +8,7 @@ mod check;
 mod domain_state;
 mod durability;
 mod linearizable;
+mod live_lots;
 mod money;
 mod node_failures;
 mod once;
@@ -49,6 +50,7 @@ impl Invariants {
             Box::new(rejected_commands::RejectedCommands::default()),
             Box::new(once::Once),
             Box::new(seats_and_bids::SeatsAndBids::default()),
+            Box::new(live_lots::LiveLots::default()),
             Box::new(prices::Prices::default()),
             Box::new(linearizable::Linearizable::default()),
             Box::new(change_feed::ChangeFeed::default()),
