@@ -168,12 +168,13 @@ export class ClerkKeys {
     await this.send({ action: "reopen", lot: label ? await findLot(this.ring, label) : undefined });
   }
 
-  /** The reason why an action must not be sent now, or the empty text. @param {ClerkAction} action */
-  obstacle(action) {
+  /** The reason why an action must not be sent now, or the empty text. @param {Request} request */
+  obstacle({ action, paddle, amount }) {
     if (!this.ring.isCurrent) {
       return t("Not sent: the console is reconnecting.");
     }
-    if (action === this.lastPress.action && performance.now() - this.lastPress.atMs < DOUBLE_PRESS_MS) {
+    // The first press empties the field, so a press with a number is no repeat.
+    if (paddle === undefined && !amount && action === this.lastPress.action && performance.now() - this.lastPress.atMs < DOUBLE_PRESS_MS) {
       return t("A double key press was ignored.");
     }
     if (this.held) {
@@ -191,7 +192,7 @@ export class ClerkKeys {
   /** Sends an action for the step on the screen. A rejected action is never sent again by itself. @param {Request} request */
   async send(request) {
     const { ring } = this;
-    const obstacle = this.obstacle(request.action);
+    const obstacle = this.obstacle(request);
     say(at("clerk-said"), "error", obstacle);
     if (obstacle) {
       return;
