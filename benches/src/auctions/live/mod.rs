@@ -63,10 +63,10 @@ struct LiveSale<'a> {
 impl<'a> LiveSale<'a> {
     async fn open(context: &'a Context, api: &'a Api, watchers: usize) -> anyhow::Result<Self> {
         let sale = Sale::open_with(api, json!({"grace_ms": GRACE_MS}), |_| None).await?;
-        let (gateways, start) = (api.gateways(), (sale.id, sale.look().await?.0));
-        let watchers = Audience::connect(gateways, start, watchers).await?;
-        // The consoles subscribe last, so that the order of subscription does not favour them.
-        let consoles = Audience::connect(gateways, start, gateways.len()).await?;
+        let start = (sale.id, sale.look().await?.0);
+        let watchers = Audience::connect(api.gateways(), start, watchers).await?;
+        // The worst case for a clerk, whose user ID can sort anywhere.
+        let consoles = watchers.connect_last_in_line().await?;
         Ok(Self {
             ring: Ring::new(&sale, context.user).await?,
             context,

@@ -1,6 +1,7 @@
 //! The watchers of a live sale, and the bare write loop that they are compared with.
 
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -10,7 +11,7 @@ use uuid::Uuid;
 use super::crew::Crew;
 use super::report::{Latency, latency_ms};
 use super::rivals::Rival;
-use super::watchers::{Arrivals, Greeting, WatcherStats};
+use super::watchers::{Arrivals, Greeting, WatcherStats, addresses_of};
 use super::{WatchPlan, arrived};
 
 /// The interval for polling whether all watchers have the latest step.
@@ -23,6 +24,7 @@ pub(crate) type SendTimes = BTreeMap<u64, u64>;
 pub(crate) struct Audience {
     plan: WatchPlan,
     crew: Crew,
+    sale_id: Uuid,
     /// The sale's step when they subscribed.
     first_step: u64,
     seen: WatcherStats,
@@ -73,13 +75,28 @@ fn delays<'a>(arrivals: impl Iterator<Item = &'a Arrivals>, sent: &SendTimes) ->
 }
 
 impl Audience {
-    /// Subscribes to a sale that stays at `first_step` meanwhile.
+    /// Subscribes to a sale that stays at the given step meanwhile.
     pub(crate) async fn connect(
         gateways: &[String],
-        (sale_id, first_step): (Uuid, u64),
+        start: (Uuid, u64),
         watchers: usize,
     ) -> anyhow::Result<Self> {
-        let plan = WatchPlan::of_watchers(gateways.to_vec(), watchers);
+        Self::open(WatchPlan::of_watchers(gateways.to_vec(), watchers), start).await
+    }
+
+    /// Connects one more subscriber to each gateway. A gateway writes in the order of user IDs, and theirs come last.
+    pub(crate) async fn connect_last_in_line(&self) -> anyhow::Result<Self> {
+        let used = u32::try_from(addresses_of(self.plan.watchers))?;
+        let plan = WatchPlan {
+            watchers: self.plan.gateways.len(),
+            first_local: Ipv4Addr::from_bits(self.plan.first_local.to_bits() + used),
+            ..self.plan.clone()
+        };
+        Self::open(plan, (self.sale_id, self.first_step)).await
+    }
+
+    async fn open(plan: WatchPlan, (sale_id, first_step): (Uuid, u64)) -> anyhow::Result<Self> {
+        let watchers = plan.watchers;
         let mut crew = plan.crew(&plan.addresses()?, (Greeting::Saleroom, sale_id), 0)?;
         let opened = crew.connect().await?;
         anyhow::ensure!(
@@ -91,6 +108,7 @@ impl Audience {
         Ok(Self {
             plan,
             crew,
+            sale_id,
             first_step,
             seen: WatcherStats::default(),
         })

@@ -76,6 +76,8 @@ pub(crate) struct WatchPlan {
     pub(crate) peers: Vec<Peer>,
     /// Disconnected watchers spread their reconnects over this time.
     pub(crate) spread: Duration,
+    /// The first source address. The watchers' user IDs grow with it.
+    pub(crate) first_local: Ipv4Addr,
 }
 
 impl WatchPlan {
@@ -90,6 +92,7 @@ impl WatchPlan {
             bare: false,
             peers: Vec::new(),
             spread: Duration::ZERO,
+            first_local: FIRST_LOCAL,
         }
     }
 
@@ -105,7 +108,7 @@ impl WatchPlan {
         self.gateways.iter().map(address).collect()
     }
 
-    /// Starts the watcher processes. Each has its own source addresses, from 127.0.0.2 on.
+    /// Starts the watcher processes. Each has its own source addresses, from `first_local` on.
     fn crew(
         &self,
         at: &[SocketAddr],
@@ -119,7 +122,7 @@ impl WatchPlan {
             let extra = usize::from(number < self.watchers % processes);
             let watching = self.watchers / processes + extra;
             let first = number * watchers::addresses_of(WATCHERS_PER_PROCESS_MAX);
-            let local = Ipv4Addr::from_bits(FIRST_LOCAL.to_bits() + u32::try_from(first)?);
+            let local = Ipv4Addr::from_bits(self.first_local.to_bits() + u32::try_from(first)?);
             let greeting = greeting.to_possible_value();
             let greeting = greeting.context("every greeting has a name")?;
             crew::start(&[
