@@ -98,29 +98,26 @@ async fn sell_across_an_interruption(grid: &Grid, clerk: &mut Page, bidder: &mut
     act(clerk, "s", ("ring-phase", "Sold")).await;
 }
 
-/// Winds a lot's clip to its hammer. Returns how far the picture's clock is from the log's time, in ms.
-async fn hammer_offset(page: &mut Page, sale: &Sale<'_>, lot: u32) -> f64 {
+/// Winds a lot's clip to its hammer, and compares the picture's clock with the log's time.
+async fn check_hammer_in_clip(page: &mut Page, sale: &Sale<'_>, lot: u32) {
     open(page, &format!("/clip/{}?lot={lot}", sale.id)).await;
-    page.until(&format!("{PICTURE_TIME}('clip-video')")).await;
-    // A busy machine drops frames, so the age of the frame that is shown does not count as an error.
-    let offset = format!(
-        "(async () => {{
-            const [video, row] = ['#clip-video', '[data-event=ended]'].map((one) => document.querySelector(one));
-            let mediaTime = 0;
-            const note = (_, frame) => {{ mediaTime = frame.mediaTime; video.requestVideoFrameCallback(note); }};
-            video.requestVideoFrameCallback(note);
-            const seeked = new Promise((done) => video.addEventListener('seeked', done));
-            row.querySelector('button').click();
-            await seeked;
-            while (mediaTime === 0) await new Promise(requestAnimationFrame);
-            const shown = {PICTURE_TIME}('clip-video') + (video.currentTime - mediaTime) * 1000;
-            return shown - Date.parse(row.querySelector('time').dateTime);
-        }})()"
+    let picture_time = format!("{PICTURE_TIME}('clip-video')");
+    page.until(&picture_time).await;
+    click(page, "[data-event=ended] button").await;
+    let video = "document.getElementById('clip-video')";
+    let at_hammer = says("clip-step", "Sold to paddle");
+    let is_wound = format!("{video}.currentTime > 0 && !{video}.seeking && {at_hammer}");
+    page.until(&format!("{is_wound} && {picture_time}")).await;
+    let measured = format!(
+        "[{picture_time} - Date.parse(document.querySelector('[data-event=ended] time').dateTime),
+          {video}.currentTime * 1000 - new VideoFrame({video}).timestamp / 1000]"
     );
-    let offset = page.eval(&offset).await;
-    page.until(&says("clip-step", "Sold to paddle")).await;
-    look(page, &format!("5-clip-{lot}")).await;
-    offset.as_f64().expect("a picture with a clock")
+    let measured = page.eval(&measured).await;
+    let [offset, frame_age] = [0, 1].map(|place| measured[place].as_f64().expect("a time"));
+    println!("lot {lot}: the picture is {offset:.0} ms from the log, and {frame_age:.0} ms old");
+    // A busy machine draws fewer frames, which is no error of the clip.
+    assert!((offset + frame_age).abs() <= OFFSET_MS_MAX, "lot {lot}");
+    look(page, &format!("4-clip-{lot}")).await;
 }
 
 fn live_lot(label: &str, title: &str, start: &str) -> Value {
@@ -167,12 +164,9 @@ async fn a_bidder_outbids_the_floor_pays_and_watches_the_hammer_in_the_clip() {
     click(&mut bidder, "#pay-provider").await;
     pay_there(&mut bidder).await;
     bidder.until(&says("invoice-state", "Paid")).await;
-    look(&mut bidder, "4-paid").await;
 
     for lot in [1, 2] {
-        let offset = hammer_offset(&mut bidder, &sale, lot).await;
-        println!("lot {lot}: the clip is {offset:.0} ms from the log");
-        assert!(offset.abs() <= OFFSET_MS_MAX, "lot {lot}: {offset} ms");
+        check_hammer_in_clip(&mut bidder, &sale, lot).await;
     }
     let gap = says("clip-steps", "The video was interrupted");
     assert_eq!(bidder.eval(&gap).await, true);
