@@ -395,10 +395,11 @@ impl Page {
         keep(name, data);
     }
 
-    /// Leaves out what the console said of an address that may well answer "no".
+    /// Ignores the console's errors for an address that may reject a request, whatever its query.
     pub(crate) fn forgive(&mut self, address_end: &str) {
-        let wanted = format!("{address_end}\"");
-        self.faults.retain(|fault| !fault.contains(&wanted));
+        for wanted in [format!("{address_end}\""), format!("{address_end}?")] {
+            self.faults.retain(|fault| !fault.contains(&wanted));
+        }
     }
 
     /// The page did nothing that its console or its policy complains of.

@@ -55,6 +55,8 @@ pub(crate) async fn a_show_is_found_shared_and_bought(grid: &Grid, browser: &Bro
     click(&mut page, ".told-artist").await;
     page.until(&shows("#artist-dates li", 2)).await;
     who_was_moved_gets_everything_back(grid, &mut page, &evening.event).await;
+    // A ticket can be refunded after the page has listed it and before it reads its terms.
+    page.forgive("/v1/tickets/return-terms");
     page.assert_clean();
 }
 
