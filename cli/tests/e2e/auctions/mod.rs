@@ -3,5 +3,5 @@
 pub(crate) mod accounting;
 pub(crate) mod live_sale;
 pub(crate) mod pictures;
-pub(crate) mod whole_sale;
 mod video;
+pub(crate) mod whole_sale;
