@@ -12,7 +12,7 @@ use crate::common::named::is_default;
 use crate::domain::message::rejections;
 use crate::money::Money;
 
-/// The reply to a [`Command`].
+/// The reply to a [`Command`](super::Command).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Done {
