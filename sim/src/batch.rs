@@ -1,5 +1,5 @@
-//! Many seeds: each in a process of its own, since some randomness beneath tokio is seeded once a
-//! process, and a run that panics or hangs must not take others with it.
+//! Runs many seeds, each in its own process: tokio seeds some of its randomness once per process, and a run that panics or hangs
+//! must not affect the others.
 
 use std::io;
 use std::process::{Command, Output, Stdio};
@@ -12,9 +12,9 @@ use grid_sim::{Outcome, Plan, run};
 use crate::arguments::{Run, Same};
 use crate::report;
 
-/// A seed takes a second or two; one that takes this long goes round in circles, and is killed.
+/// A seed normally takes a second or two. One that takes this long is stuck, and is killed.
 const SEED_TIME_MAX: Duration = Duration::from_secs(240);
-/// How often a seed's process is looked after.
+/// The interval at which a seed's process is polled for its exit.
 const CHILD_PERIOD: Duration = Duration::from_millis(30);
 
 /// Runs one seed in this process.
@@ -29,7 +29,7 @@ pub(crate) fn run_here(arguments: &Run, seed: u64) -> io::Result<bool> {
     plan.partitions = arguments.partitions.unwrap_or(plan.partitions);
     if let Some(bug) = &arguments.bug {
         plant(bug)?;
-        // The planted bugs are in consensus and messaging, which the other commands load harder.
+        // The planted bugs are in consensus and messaging, which the basic workload exercises harder.
         plan.has_market = false;
         plan.has_unit = false;
     }
@@ -94,14 +94,14 @@ fn child(seed: u64, arguments: &[&str]) -> io::Result<Output> {
 fn seeds(arguments: &Run) -> Vec<u64> {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
     let base = since.unwrap_or_default().as_nanos() as u64;
-    // Short enough to be typed; and first, lest time run out before them.
+    // Random seeds are short enough to type. They run first, so that the time limit does not skip them.
     let fresh = (0..arguments.fresh).map(|number| base.wrapping_add(number) % 1_000_000_000_000);
     fresh
         .chain(arguments.seeds.clone().into_iter().flatten())
         .collect()
 }
 
-/// The seeds that nobody chose; they come first.
+/// The random seeds, which are at the start of `seeds`.
 fn fresh_of<'a>(arguments: &Run, seeds: &'a [u64]) -> &'a [u64] {
     let count = usize::try_from(arguments.fresh).unwrap_or(usize::MAX);
     &seeds[..count.min(seeds.len())]
@@ -115,7 +115,7 @@ struct Tally {
     error: Option<io::Error>,
 }
 
-/// Runs many seeds, some at a time.
+/// Runs many seeds in parallel; returns whether all passed.
 pub(crate) fn run_many(arguments: &Run) -> io::Result<bool> {
     let seeds = seeds(arguments);
     if seeds.is_empty() {
@@ -192,7 +192,7 @@ fn lock(tally: &Mutex<Tally>) -> std::sync::MutexGuard<'_, Tally> {
         .unwrap_or_else(std::sync::PoisonError::into_inner)
 }
 
-/// Runs a seed twice.
+/// Runs a seed twice; returns whether the traces are equal.
 pub(crate) fn run_twice(arguments: &Same) -> io::Result<bool> {
     let mut traces = Vec::new();
     for _ in 0..2 {

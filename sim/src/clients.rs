@@ -1,5 +1,5 @@
-//! Buyers and bidders: each does one thing after another, tries again under the same key when it does
-//! not know what became of it, and now and then gives up.
+//! Simulated buyers and bidders. Each sends one request at a time, retries with the same idempotency key when the outcome is
+//! unknown, and sometimes gives up.
 
 use std::collections::BTreeMap;
 
@@ -29,32 +29,32 @@ pub use market::Reached;
 use parking::Parking;
 use shows::{HeldSeats, OwedRefund, Shows};
 
-/// Pauses between requests of one client, in simulated milliseconds.
+/// The longest pause between two requests of one client, in simulated milliseconds.
 const PAUSE_MS_MAX: u64 = 60;
 /// In a run with a market, this share of the commands goes to it.
 const MARKET_PERCENT: u64 = 60;
-/// Pauses before a retry.
+/// The longest pause before a retry.
 const RETRY_MS_MAX: u64 = 300;
-/// Of a hundred clients that do not know what became of a command, so many leave it at that.
+/// The chance that a client gives up on a command with an unknown outcome.
 const GIVE_UP_PERCENT: u64 = 15;
-/// Of a hundred commands that were answered, so many are sent again all the same.
+/// The chance that a command is sent again although it has received a reply.
 const REPEAT_PERCENT: u64 = 10;
-/// Of a hundred commands of a run with duplicates, so many reach a second node as well.
+/// In a run with duplicates, the chance that a command is also sent to a second node.
 const ECHO_PERCENT: u64 = 25;
 
-/// What a check of a fact gives.
+/// The result of checking a run event against the invariants.
 pub(crate) type Checked = Result<(), Violation>;
 
-/// Something that a client wants done.
+/// A client's operation, with the state that it keeps across retries.
 #[derive(Clone, Debug)]
 struct Job {
     partition: PartitionId,
     operation: Operation,
-    /// What was acknowledged to anybody when it was first asked.
+    /// The highest log index acknowledged to any client before the first attempt.
     floor: u64,
-    /// Whether each attempt so far was refused for certain.
+    /// Whether every attempt so far was definitely not executed.
     is_certain: bool,
-    /// It is tried until it is done.
+    /// Retry until it succeeds; never give up.
     must_succeed: bool,
     is_repeat: bool,
 }
@@ -67,7 +67,7 @@ impl Job {
         }
     }
 
-    /// What its reply says, where it is a command's.
+    /// The run event for a command's reply; `None` if the job is not a command.
     fn executed<'a>(&self, executed: &'a Executed<Reply>) -> Option<RunEvent<'a>> {
         Some(RunEvent::Executed {
             partition: self.partition,
@@ -84,7 +84,7 @@ enum State {
     Retry { job: Job, at_ms: u64 },
 }
 
-/// The first one of an event, as the log has it.
+/// An event's first failed refund in the reference state.
 fn owed(history: &History, layout: SlotLayout, event_id: EventId) -> Option<OwedRefund> {
     let log = history.get(layout.partition_of(event_id.0))?;
     let orders = &log.state().space().domains().orders;
@@ -106,7 +106,6 @@ struct Client {
     last_seen: BTreeMap<PartitionId, u64>,
 }
 
-/// Figures of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Counts {
     pub(crate) commands: u64,
@@ -115,7 +114,6 @@ pub(crate) struct Counts {
     pub(crate) reached: Reached,
 }
 
-/// All clients of a run.
 pub(crate) struct Clients {
     random: Random,
     shows: Shows,
@@ -123,12 +121,11 @@ pub(crate) struct Clients {
     parking: Option<Parking>,
     clients: Vec<Client>,
     waiting: BTreeMap<Ticket, usize>,
-    /// Requests that were sent to a second node as well; nobody waits for their answers, which must be
-    /// right all the same.
+    /// Duplicate requests sent to a second node. No client waits for their replies, but the replies are still checked.
     echoes: BTreeMap<Ticket, Job>,
-    /// Of a hundred commands, so many reach two nodes.
+    /// The chance that a command is sent to two nodes.
     echo_percent: u64,
-    /// Commands given up without knowing.
+    /// Abandoned commands, whose outcome is unknown.
     given_up: Vec<Job>,
     to_create: Vec<Job>,
     next_ticket: Ticket,
@@ -181,7 +178,7 @@ impl Clients {
         clients
     }
 
-    /// From now on nothing new is begun, and what is unknown is asked for until it is known.
+    /// Stops the random workload. From now on, commands with an unknown outcome are retried until they get a reply.
     pub(crate) fn close(&mut self) {
         self.is_closing = true;
         for (partition, event) in self.shows.last_words(self.layout) {
@@ -190,7 +187,7 @@ impl Clients {
         }
     }
 
-    /// Whether every command's fate is known.
+    /// Whether the outcome of every command is known.
     pub(crate) fn is_settled(&self) -> bool {
         let idle = |client: &Client| matches!(client.state, State::Idle { .. });
         self.clients.iter().all(idle) && self.given_up.is_empty() && self.to_create.is_empty()
@@ -202,7 +199,7 @@ impl Clients {
     }
 
     fn command(&mut self, partition: PartitionId, command: Command, floor: u64) -> Job {
-        // Spread over all residues, as the keys of real clients are.
+        // Consecutive keys cover all residues, as the keys of real clients do.
         let key = IdempotencyKey(self.next_key);
         self.next_key += 1;
         Job {
@@ -219,7 +216,7 @@ impl Clients {
         }
     }
 
-    /// Lets every client that may do something do it.
+    /// Sends the next request of every client that is due.
     pub(crate) fn act(&mut self, cluster: &mut Cluster<'_>, history: &History, now_ms: u64) {
         for number in 0..self.clients.len() {
             let client = &mut self.clients[number];
@@ -250,14 +247,14 @@ impl Clients {
                 self.waiting.insert(ticket, number);
                 self.clients[number].state = State::Waiting(job);
             } else {
-                // Nobody was there: a connection refused.
+                // The node is down, as if it had refused the connection.
                 let at_ms = now_ms + self.random.between(5, RETRY_MS_MAX);
                 self.clients[number].state = State::Retry { job, at_ms };
             }
         }
     }
 
-    /// Sends a command to a node that the client does not wait for.
+    /// Sometimes sends a duplicate of a command to a random node, without waiting for its reply.
     fn echo(&mut self, cluster: &mut Cluster<'_>, job: &mut Job) {
         if job.key().is_none() || !self.random.chance(self.echo_percent) {
             return;
@@ -271,7 +268,7 @@ impl Clients {
             operation: job.operation.clone(),
         };
         if cluster.submit(node, request) {
-            // Whatever the node that is waited for says, the other may have carried it out.
+            // The duplicate may be executed even if the original is definitely rejected.
             job.is_certain = false;
             self.echoes.insert(self.next_ticket, job.clone());
             self.next_ticket += 1;
@@ -330,7 +327,7 @@ impl Clients {
         Some(self.command(partition, command, floor))
     }
 
-    /// Takes in what came of a request.
+    /// Handles the result of a request.
     pub(crate) fn ended(
         &mut self,
         ticket: Ticket,
@@ -397,7 +394,7 @@ impl Clients {
         Ok(())
     }
 
-    /// Takes in what came of a request that nobody waits for.
+    /// Handles the result of a duplicate request.
     fn echoed(
         &mut self,
         ticket: Ticket,
@@ -491,7 +488,7 @@ impl Clients {
     }
 }
 
-/// Seats go on under another number where some were added to them or left.
+/// Tracks a client's holds, which get a new ID when seats are added or removed.
 fn remember_order(holds: &mut Vec<HeldSeats>, operation: &domains::Command, done: &order::Done) {
     match (operation, done) {
         (domains::Command::Tickets(OrderCommand::Checkout(_)), order::Done::Order(order)) => {

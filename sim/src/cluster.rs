@@ -1,4 +1,4 @@
-//! The nodes, the network between them, and the handles by which faults get hold of them.
+//! The simulated nodes and network, with the controls that inject faults.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,19 +15,18 @@ use crate::plan::Plan;
 use crate::provider::Book;
 use crate::requests::{FeedBatch, Request, Result, Ticket};
 
-/// How far the simulation goes at a time, in milliseconds.
+/// The length of a simulation step, in milliseconds.
 pub(crate) const STEP_MS: u64 = 2;
-/// How long a message takes at most when nothing is wrong.
+/// The highest message latency without faults.
 const LATENCY_MAX: Duration = Duration::from_millis(6);
 const LATENCY_MIN: Duration = Duration::from_millis(1);
 
-/// How long a message takes when only that is asked for.
+/// The fixed latency of a link after its delay fault has ended.
 const LATENCY_USUAL: Duration = Duration::from_millis(2);
 
 /// The size of WAL segments in a run with a deployed unit, whose entries carry modules.
 const UNIT_SEGMENT_BYTES: u64 = 4 << 20;
 
-/// A running cluster.
 pub(crate) struct Cluster<'a> {
     plan: Plan,
     sim: turmoil::Sim<'a>,
@@ -40,7 +39,6 @@ pub(crate) struct Cluster<'a> {
 }
 
 impl Cluster<'_> {
-    /// Starts all nodes of a plan.
     pub(crate) fn start(plan: &Plan) -> Self {
         simulation::begin(plan.seed);
         if plan.has_unit {
@@ -69,11 +67,11 @@ impl Cluster<'_> {
         cluster
     }
 
-    /// Switches a new node on. One that is not of the first asks those to let it in.
+    /// Starts a new node. A node that is not a founding member asks the founders to join.
     pub(crate) fn add(&mut self, node: u64) {
         simulation::trace_note(&format!("add {node}"));
         if self.plan.nodes == 1 {
-            // Whoever founded the grid alone must name those who came later, or it founds another.
+            // A sole founder needs the later nodes as seeds, or it would found a second grid after losing its disk.
             for shared in self.nodes.values() {
                 shared.borrow_mut().seeds.push(node::address(node));
             }
@@ -90,12 +88,12 @@ impl Cluster<'_> {
         self.up.insert(node);
     }
 
-    /// What the payment provider knows, which all nodes ask.
+    /// The records of the payment provider, which all nodes share.
     pub(crate) fn provider(&self) -> Rc<RefCell<Book>> {
         Rc::clone(&self.provider)
     }
 
-    /// Goes on by [`STEP_MS`].
+    /// Advances the simulation by [`STEP_MS`].
     pub(crate) fn step(&mut self) -> std::result::Result<(), String> {
         self.sim
             .step()
@@ -114,12 +112,12 @@ impl Cluster<'_> {
         maps.max_by_key(|map| map.epoch)
     }
 
-    /// The cluster map as a running node has it.
+    /// A node's copy of the cluster map, if the node is running.
     pub(crate) fn map_of(&self, node: u64) -> Option<Arc<ClusterMap>> {
         self.client(node)?.cluster_map().borrow().clone()
     }
 
-    /// The running nodes that lead a partition, as they see it.
+    /// The running nodes that believe they lead a partition.
     pub(crate) fn leaders(&self) -> Vec<u64> {
         let leads = |node: &u64| {
             let status = self.client(*node).map(|client| client.status());
@@ -131,12 +129,10 @@ impl Cluster<'_> {
         self.up.iter().copied().filter(leads).collect()
     }
 
-    /// All nodes' numbers.
     pub(crate) fn node_ids(&self) -> Vec<u64> {
         self.nodes.keys().copied().collect()
     }
 
-    /// The nodes that are switched on.
     pub(crate) fn up(&self) -> Vec<u64> {
         self.up.iter().copied().collect()
     }
@@ -146,7 +142,7 @@ impl Cluster<'_> {
         self.nodes.get(&node)?.borrow().client.clone()
     }
 
-    /// Hands a request to a node; `false` when it is not there to take it.
+    /// Submits a request to a node; `false` if the node is not running.
     pub(crate) fn submit(&mut self, node: u64, request: Request) -> bool {
         let Some(shared) = self.nodes.get(&node) else {
             return false;
@@ -163,7 +159,7 @@ impl Cluster<'_> {
         true
     }
 
-    /// What came of requests since the last call.
+    /// The results of requests since the last call.
     pub(crate) fn take_results(&mut self) -> Vec<(Ticket, Result)> {
         let mut results = std::mem::take(&mut self.lost);
         for (node, shared) in &self.nodes {
@@ -177,7 +173,7 @@ impl Cluster<'_> {
         results
     }
 
-    /// What the nodes' feeds gave since the last call.
+    /// The batches that the nodes' change feeds delivered since the last call.
     pub(crate) fn take_fed(&mut self) -> Vec<(u64, FeedBatch)> {
         let take = |(node, shared): (&u64, &Rc<RefCell<Shared>>)| {
             let fed = std::mem::take(&mut shared.borrow_mut().fed);
@@ -194,18 +190,18 @@ impl Cluster<'_> {
         self.nodes.iter().filter_map(stopped).collect()
     }
 
-    /// Switches a node off.
+    /// Powers a node off. `loss` decides how much unsynced data is lost.
     pub(crate) fn crash(&mut self, node: u64, loss: CrashLoss) {
         if !self.up.remove(&node) {
             return;
         }
         simulation::trace_note(&format!("crash {node} {loss:?}"));
-        // The disk first: what is dropped with the software must not reach it.
+        // Crash the disk first, so that writes from the node's destructors do not reach it.
         simulation::crash_disk(node, loss);
         self.sim.crash(host_name(node));
         if let Some(shared) = self.nodes.get(&node) {
             let mut shared = shared.borrow_mut();
-            // What the node said before it went off still arrives; feeds and results alike.
+            // Results and feed batches that the node produced before the crash are still delivered.
             shared.client = None;
             shared.stopped = None;
             shared.inbox.clear();
@@ -221,7 +217,7 @@ impl Cluster<'_> {
         }
     }
 
-    /// Switches a node on again, with a sound disk.
+    /// Restarts a node and clears its disk faults.
     pub(crate) fn restart(&mut self, node: u64) {
         if self.up.insert(node) {
             simulation::trace_note(&format!("restart {node}"));
@@ -230,19 +226,19 @@ impl Cluster<'_> {
         }
     }
 
-    /// Cuts the way from one node to another.
+    /// Cuts the link between two nodes in one direction.
     pub(crate) fn cut(&mut self, from: u64, to: u64) {
         simulation::trace_note(&format!("cut {from} {to}"));
         self.sim.partition_oneway(host_name(from), host_name(to));
     }
 
-    /// Mends it.
+    /// Restores a link that was cut.
     pub(crate) fn heal(&mut self, from: u64, to: u64) {
         simulation::trace_note(&format!("mend {from} {to}"));
         self.sim.repair_oneway(host_name(from), host_name(to));
     }
 
-    /// Sets how long messages between two nodes take; `None` for the usual.
+    /// Sets the latency between two nodes; `None` restores the default.
     pub(crate) fn delay(&mut self, a: u64, b: u64, delay: Option<Duration>) {
         simulation::trace_note(&format!("delay {a} {b} {delay:?}"));
         let (a, b) = (host_name(a), host_name(b));
@@ -250,8 +246,8 @@ impl Cluster<'_> {
             .set_link_latency(a, b, delay.unwrap_or(LATENCY_USUAL));
     }
 
-    /// Lets each message between two nodes take up to so long, each its own time, so that they overtake
-    /// each other; `None` for the usual. A delay of these two ends with it: the least would exceed the most.
+    /// Gives each message between two nodes a random latency of up to `most`, which reorders them; `None` restores the default.
+    /// Also ends any delay on the link, because its minimum latency could exceed the new maximum.
     pub(crate) fn jitter(&mut self, a: u64, b: u64, most: Option<Duration>) {
         simulation::trace_note(&format!("jitter {a} {b} {most:?}"));
         let (a, b) = (host_name(a), host_name(b));
@@ -260,13 +256,13 @@ impl Cluster<'_> {
         self.sim.set_link_max_message_latency(a, b, most);
     }
 
-    /// Keeps all messages between two nodes back.
+    /// Holds back all messages between two nodes.
     pub(crate) fn hold(&mut self, a: u64, b: u64) {
         simulation::trace_note(&format!("hold {a} {b}"));
         self.sim.hold(host_name(a), host_name(b));
     }
 
-    /// Lets them all go at once.
+    /// Delivers the held messages at once.
     pub(crate) fn release(&mut self, a: u64, b: u64) {
         simulation::trace_note(&format!("release {a} {b}"));
         self.sim.release(host_name(a), host_name(b));

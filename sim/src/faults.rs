@@ -1,15 +1,13 @@
-//! What breaks, when, and for how long.
+//! Fault injection: the kinds of faults, their timing and their duration.
 //!
-//! Every so often one of the run's kinds of fault strikes and is undone some time later; several may
-//! be at work at once. Orders about the members ([`orders`]) come beside them and are not undone. Some runs have a
-//! story ([`stories`]) in place of all that.
+//! At random intervals, one of the run's kinds of fault is injected, and healed some time later; several may be active at once.
+//! Membership changes ([`orders`]) run alongside them and are not undone. Some runs have a scripted scenario ([`stories`]) instead.
 //!
-//! Only what the grid promises to stand is done to it. Of flipped bits and of lost disks: at most one
-//! node a run, since a second damaged copy may be the last one. Of wrong clocks: fewer than half.
+//! Only faults that the grid promises to tolerate are injected. Bit flips and lost disks hit at most one node per run, since a
+//! second damaged copy may be the last one. Fewer than half of the clocks are wrong at a time.
 //!
-//! On the wire only what TCP permits happens: within a connection nothing is lost, doubled or out of
-//! order, but whole connections are late, and overtake each other. A request that comes twice is
-//! therefore a client's doing (`clients`).
+//! The network behaves like TCP: within a connection nothing is lost, duplicated or reordered, but connections can be delayed and
+//! overtake each other. Duplicate requests therefore come from the clients (`clients`).
 
 mod clocks;
 mod orders;
@@ -31,9 +29,9 @@ use stories::StoryProgress;
 const PAUSE_MS: (u64, u64) = (150, 2_500);
 /// How long a fault lasts.
 const LASTS_MS: (u64, u64) = (100, 5_000);
-/// Of a hundred faults of one node's clock or disk, so many are of a node that leads something.
+/// The chance that a clock or disk fault targets a partition leader.
 const LEADER_PERCENT: u64 = 60;
-/// Disk errors are not yet seen by the node when they are undone; so long it is excused after.
+/// A node may notice a disk error only after the fault is healed, so it may still stop for this long.
 const EXCUSE_MS: u64 = 2_000;
 
 enum FaultKind {
@@ -46,11 +44,11 @@ enum FaultKind {
     },
     Slow(u64, u64),
     Jitter(u64, u64),
-    /// Messages between these are kept back.
+    /// Messages between these pairs of nodes are held back.
     Held(Vec<(u64, u64)>),
-    /// Its disk fails: it may stop.
+    /// The node's disk fails, so the node may stop.
     Disk(u64),
-    /// Its disk is full or slow, which is no reason to stop.
+    /// The node's disk is full or slow; the node must keep running.
     DiskDegraded(u64),
     Clock(u64),
 }
@@ -60,13 +58,12 @@ struct Active {
     what: FaultKind,
 }
 
-/// The faults of a run.
 pub(crate) struct Faults {
     random: Random,
     mix: FaultMix,
     next_ms: u64,
     active: Vec<Active>,
-    /// The node whose files were tampered with, if one was.
+    /// The node whose files were corrupted, if any.
     flipped: Option<u64>,
     /// The node that has lost its disk, if one has.
     wiped: Option<u64>,
@@ -86,7 +83,7 @@ impl Faults {
         Self {
             random: Random::new(plan.seed, 3),
             mix: plan.faults,
-            // The cluster may come up in peace, mostly.
+            // Usually enough for the cluster to start before the first fault.
             next_ms: 1_500,
             active: Vec::new(),
             flipped: None,
@@ -100,17 +97,17 @@ impl Faults {
         }
     }
 
-    /// How many have struck, orders included.
+    /// The number of faults injected, including membership changes.
     pub(crate) fn count(&self) -> u64 {
         self.count + self.orders.count()
     }
 
-    /// Whether the grid was told to let a node go.
+    /// Whether the node's removal or replacement was requested.
     pub(crate) fn has_ordered_out(&self, node: u64) -> bool {
         self.orders.has_ordered_out(node)
     }
 
-    /// Undoes what is over and does what is due.
+    /// Heals expired faults, and injects the next one if it is due.
     pub(crate) fn act(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         let (over, active) = std::mem::take(&mut self.active)
             .into_iter()
@@ -171,14 +168,14 @@ impl Faults {
         }
     }
 
-    /// Undoes everything; nodes whose files are damaged stay down.
+    /// Heals all faults; nodes with damaged files stay down.
     pub(crate) fn heal(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         for fault in std::mem::take(&mut self.active) {
             self.undo(cluster, fault.what, now_ms);
         }
     }
 
-    /// A node stopped by itself: whether its disk gave it reason to.
+    /// Whether a disk fault justifies that the node stopped by itself.
     pub(crate) fn excuses(&self, node: u64, now_ms: u64) -> bool {
         let at_work = |fault: &Active| matches!(fault.what, FaultKind::Disk(of) if of == node);
         self.flipped == Some(node)
@@ -190,8 +187,7 @@ impl Faults {
                 .any(|(of, until_ms)| *of == node && now_ms <= *until_ms)
     }
 
-    /// Switches a node off that stopped by itself; for good if its files are damaged or the grid has
-    /// removed it.
+    /// Powers off a node that stopped by itself; permanently if its files are damaged or the grid has removed it.
     pub(crate) fn retire(
         &mut self,
         cluster: &mut Cluster<'_>,
@@ -249,7 +245,7 @@ impl Faults {
         self.random.pick(&cluster.up()).copied()
     }
 
-    /// A node that is up, rather one that leads.
+    /// A random running node, preferably a leader.
     fn leader_mostly(&mut self, cluster: &Cluster<'_>) -> Option<u64> {
         let leaders = cluster.leaders();
         if !leaders.is_empty() && self.random.chance(LEADER_PERCENT) {
@@ -292,7 +288,7 @@ impl Faults {
         }
     }
 
-    /// Splits the nodes in two, one way or both, once or again and again.
+    /// Partitions the network in two: one-way or both ways, steady or flapping.
     fn partition(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         let (mut left, mut right) = (Vec::new(), Vec::new());
         for node in cluster.node_ids() {
@@ -349,8 +345,8 @@ impl Faults {
         }
     }
 
-    /// Keeps a node's messages back in both directions, and then lets them go at once: what it was told before it
-    /// stood still reaches it after another may have taken its place.
+    /// Holds back a node's messages in both directions, then delivers them at once. The node thus receives stale messages after
+    /// another node may have taken over as leader.
     fn freeze(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         let Some(node) = self.leader_mostly(cluster) else {
             return;
@@ -366,8 +362,8 @@ impl Faults {
         self.keep(FaultKind::Held(pairs), now_ms);
     }
 
-    /// Takes a node's disk away, as when it is replaced by an empty one. Only when all others are
-    /// there: what a minority has promised may rest on this copy.
+    /// Replaces a node's disk with an empty one. Only when all other nodes are up, because a quorum for acknowledged writes may
+    /// depend on this copy.
     fn wipe(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         let up = cluster.up();
         let is_whole = up.len() + self.gone.len() == cluster.node_ids().len()

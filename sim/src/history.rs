@@ -1,5 +1,5 @@
-//! The truth as the simulation knows it: each partition's log, as the first replica applied it, and
-//! what the rules make of it.
+//! The simulation's oracle: each partition's log as the first replica applied it, and the reference state that results from
+//! applying it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,51 +12,48 @@ use processing_unit::ticketing::box_office::{self, TicketEnd};
 use processing_unit::units::{self, UnitStatus};
 use processing_unit::{Change, Reply, Unit};
 
-/// An entry of the log with what it brought about.
+/// A log entry with the results of applying it.
 #[derive(Clone, Debug)]
 pub(crate) struct Committed {
-    /// The partition.
     pub(crate) partition: PartitionId,
-    /// The log index.
     pub(crate) index: u64,
     /// The node that applied it first.
     pub(crate) by: u64,
-    /// Its bytes; `None` for one that carries nothing for the space.
+    /// The encoded entry; `None` for a blank entry, which has no payload for the state machine.
     pub(crate) entry: Option<Vec<u8>>,
     /// The state's time after it.
     pub(crate) clock: Timestamp,
     /// The true time when it was first seen to be applied.
     pub(crate) seen_at: Timestamp,
-    /// The state hash that the node had after it.
+    /// The node's state hash after this entry.
     pub(crate) hash: StateHash,
-    /// The state hash by the rules.
+    /// The reference state's hash after this entry.
     pub(crate) reference_hash: StateHash,
-    /// The commands with what the rules say to them, in order.
+    /// Each command's idempotency key and outcome in the reference state, in order.
     pub(crate) outcomes: Vec<(IdempotencyKey, Outcome<Reply>)>,
     /// The changes; `None` where there are none.
     pub(crate) batch: Option<Arc<ChangeBatch<Change>>>,
 }
 
-/// One partition's truth.
+/// One partition's reference log and state.
 #[derive(Debug)]
 pub(crate) struct Log {
-    /// Its entries from the first.
+    /// All entries, by log index.
     pub(crate) entries: BTreeMap<u64, Committed>,
-    /// Where each key stands, in order.
+    /// The log indexes at which each idempotency key appears, in order.
     pub(crate) places: BTreeMap<u128, Vec<u64>>,
-    /// The highest index that a client was given in a reply or an answer.
+    /// The highest index returned to any client, for a command or a query.
     pub(crate) acknowledged: u64,
     reference: PartitionState<Unit>,
 }
 
-/// All partitions' truth.
+/// The reference logs of all partitions.
 #[derive(Debug, Default)]
 pub(crate) struct History {
     logs: BTreeMap<PartitionId, Log>,
 }
 
 impl History {
-    /// A partition's log.
     pub(crate) fn log(&mut self, partition: PartitionId) -> &mut Log {
         self.logs.entry(partition).or_insert_with(|| Log {
             entries: BTreeMap::new(),
@@ -66,18 +63,17 @@ impl History {
         })
     }
 
-    /// A partition's log, if anything is in it.
+    /// A partition's log; `None` if nothing was recorded for it yet.
     #[must_use]
     pub(crate) fn get(&self, partition: PartitionId) -> Option<&Log> {
         self.logs.get(&partition)
     }
 
-    /// All logs.
     pub(crate) fn logs(&self) -> impl Iterator<Item = (&PartitionId, &Log)> {
         self.logs.iter()
     }
 
-    /// How many sales have lost their seats to an edit.
+    /// The number of purchases that lost their seats to a hall edit.
     pub(crate) fn displaced(&self) -> u64 {
         let entries = self.logs.values().flat_map(|log| log.entries.values());
         let batches = entries.filter_map(|entry| entry.batch.as_ref());
@@ -94,10 +90,10 @@ impl History {
         changes.filter(is_displaced).count() as u64
     }
 
-    /// Takes in that a node applied an entry; returns it when no node had applied it before.
+    /// Records that a node applied an entry. Returns the entry if no node had applied it before.
     ///
     /// # Errors
-    /// When the rules cannot apply it or entries before it are missing.
+    /// If the reference state cannot apply the entry, or earlier entries are missing.
     pub(crate) fn applied(
         &mut self,
         seen_at: Timestamp,
@@ -154,13 +150,12 @@ pub(crate) fn is_transient(outcome: &Outcome<Reply>) -> bool {
 }
 
 impl Log {
-    /// What the rules make of it.
+    /// The reference state after the last entry.
     #[must_use]
     pub(crate) fn state(&self) -> &PartitionState<Unit> {
         &self.reference
     }
 
-    /// The last index.
     #[must_use]
     pub(crate) fn last_index(&self) -> u64 {
         self.entries.keys().next_back().copied().unwrap_or(0)
@@ -191,7 +186,7 @@ impl Log {
         })
     }
 
-    /// Everything that the rules say to a key at an index: a retry may be in the same batch.
+    /// All outcomes of a key at an index. There may be several, since a retry can be in the same batch.
     pub(crate) fn outcomes_at(
         &self,
         index: u64,

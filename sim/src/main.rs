@@ -1,4 +1,4 @@
-//! `grid-sim`: runs seeds, each in a process of its own, and says which fail and how to see it again.
+//! `grid-sim`: runs seeds, each in its own process, and prints those that fail with a command to reproduce them.
 
 mod arguments;
 mod batch;

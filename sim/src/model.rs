@@ -1,5 +1,5 @@
-//! Who holds which seat and who bid what, after each entry: told from the changes alone, without a
-//! line of the rules' own code.
+//! A model of seat holders and bids after each entry. It is built from change events alone, and shares no code with the business
+//! logic.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub(crate) enum Holder {
         until: Timestamp,
     },
     Sold,
-    /// The house: it is held back, or taken out.
+    /// The seat is held back, or taken out of the hall.
     Organiser,
 }
 
@@ -46,7 +46,6 @@ impl<T: Copy> Timeline<T> {
     }
 }
 
-/// Where an auction stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct AuctionState {
     pub(crate) bids: u32,
@@ -64,23 +63,23 @@ pub(crate) struct Model {
 }
 
 impl Model {
-    /// Takes in the changes of an entry.
+    /// Applies the change events of an entry.
     ///
     /// # Errors
-    /// What in them is impossible.
+    /// A description of the first invalid change.
     pub(crate) fn take(&mut self, batch: &ChangeBatch<Change>) -> Result<(), String> {
         for change in &batch.changes {
             match change {
                 Change::BoxOffice(change) => self.take_seats(batch, change)?,
                 Change::Auction(change) => self.take_auction(batch, change)?,
-                // The workloads make no rooms; money has an invariant of its own.
+                // The workloads create no waiting rooms, and money has its own invariant.
                 Change::WaitingRoom(_) | Change::Domain(_) => {}
             }
         }
         Ok(())
     }
 
-    /// The seats of a change's event, with those that it brings.
+    /// The seats of a change's event, including any that the change adds.
     fn seats_after(
         &mut self,
         index: u64,

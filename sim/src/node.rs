@@ -1,5 +1,4 @@
-//! One node's side of the simulation: the software of a turmoil host, and what it shares with the
-//! driver.
+//! A simulated node: the software of a turmoil host, and the state that it shares with the driver.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -21,31 +20,30 @@ use crate::plan::Plan;
 use crate::provider::Book;
 use crate::requests::{FeedBatch, Operation, REQUEST_TIMEOUT_MS, Request, Result, Ticket};
 
-/// The port that nodes listen on.
 const PORT: u16 = 7_000;
-/// How often a node looks for requests.
+/// How often a node polls for requests.
 const INBOX_PERIOD: Duration = Duration::from_millis(2);
-/// How often a node looks for partitions that it follows not yet.
+/// How often a node checks for partitions whose change feed it does not follow yet.
 const FOLLOW_PERIOD: Duration = Duration::from_millis(20);
-/// How often payments are looked after.
+/// How often a node runs its outbox jobs.
 const PROVIDE_PERIOD: Duration = Duration::from_millis(100);
-/// The pause before a feed that cannot go on is followed again.
+/// The pause before resubscribing to a feed that failed.
 const FEED_PAUSE: Duration = Duration::from_millis(200);
 
 /// Why a node stopped by itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Stopped {
-    /// It would not start: its files are damaged.
+    /// It failed to start because its files are damaged.
     Damaged(String),
-    /// It would not start for another reason.
+    /// It failed to start for another reason.
     NotStarted(String),
-    /// It ran, and gave up.
+    /// It started, and failed later.
     Failed(String),
     /// The grid has removed it.
     Removed,
 }
 
-/// What the driver and a node's software share.
+/// The state shared between the driver and a node.
 #[derive(Default)]
 pub(crate) struct Shared {
     pub(crate) inbox: VecDeque<Request>,
@@ -54,18 +52,16 @@ pub(crate) struct Shared {
     /// Set while the node runs.
     pub(crate) client: Option<GridClient<Unit>>,
     pub(crate) stopped: Option<Stopped>,
-    /// Nodes to ask at the next start besides the first ones.
+    /// Further seed addresses for the next start, besides the founding members.
     pub(crate) seeds: Vec<String>,
-    /// Outside, and the same for all.
+    /// The external payment provider, shared by all nodes.
     pub(crate) provider: Rc<RefCell<Book>>,
 }
 
-/// A node's name as a host.
 pub(crate) fn host_name(node: u64) -> String {
     format!("node-{node}")
 }
 
-/// Where a node listens.
 pub(crate) fn address(node: u64) -> String {
     format!("{}:{PORT}", host_name(node))
 }
@@ -167,7 +163,7 @@ async fn serve(client: GridClient<Unit>, request: Request, shared: Rc<RefCell<Sh
             Result::Answered(client.query(partition, query, read, deadline).await)
         }
         Operation::Pumped(index) => {
-            // A checkpoint that is lost comes again with the next one.
+            // If this checkpoint is lost, the next one covers it.
             let _ = client.record_pumped(partition, index, deadline).await;
             Result::Pumped
         }
@@ -183,7 +179,8 @@ async fn serve(client: GridClient<Unit>, request: Request, shared: Rc<RefCell<Sh
     shared.borrow_mut().results.push((ticket, result));
 }
 
-/// Does what a payment provider and a mail server do, for the partitions that the node leads. What it says may come twice.
+/// Runs the outbox jobs of the partitions that the node leads, in place of the payment provider and the mail server. A job's result
+/// may be reported twice.
 async fn provide(client: GridClient<Unit>, provider: Rc<RefCell<Book>>) {
     loop {
         tokio::time::sleep(PROVIDE_PERIOD).await;
@@ -204,7 +201,7 @@ async fn provide(client: GridClient<Unit>, provider: Rc<RefCell<Book>>) {
                 let number = job.number;
                 let deadline = Instant::now() + Duration::from_millis(REQUEST_TIMEOUT_MS);
                 let update = JobUpdate::Done { number, result };
-                // What is lost is said again.
+                // If the update is lost, the job runs again.
                 let _ = client
                     .update_job(partition, update, deadline.into_std())
                     .await;
@@ -234,8 +231,8 @@ async fn follow_held(client: GridClient<Unit>, shared: Rc<RefCell<Shared>>) {
     }
 }
 
-/// Follows a partition from its beginning, or from where the log begins, until the node no longer
-/// holds it.
+/// Follows a partition's change feed from index 0, or from the applied index if the log is truncated, until the node no longer
+/// holds the partition.
 async fn feed(
     client: GridClient<Unit>,
     partition: PartitionId,
@@ -259,12 +256,12 @@ async fn feed(
                 }
                 Err(FeedError::CursorTooOld) => {
                     let present = client.inspect(partition, |state| state.applied_index());
-                    // A replica that is behind what another node's has told is waited for.
+                    // Wait if the local replica is behind the position that another node's replica has delivered.
                     let Some(present) = present.filter(|present| *present > from.index) else {
                         break;
                     };
                     from = Cursor::after_entry(partition, present);
-                    // Said at once: where nothing is written any more, no slice will say it.
+                    // Report the new position now: an idle partition would deliver no slice that carries it.
                     shared.borrow_mut().fed.push(FeedBatch {
                         partition,
                         feed: number,

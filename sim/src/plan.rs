@@ -1,23 +1,23 @@
-//! What a seed decides before the run begins.
+//! The parameters of a run, derived from its seed.
 
 use crate::random::Random;
 
-/// The shape of one run.
+/// The cluster size, workload and faults of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
-    /// The seed it came from.
+    /// The seed that the plan was derived from.
     pub seed: u64,
     /// How many nodes the grid begins with: 1, 3 or 5.
     pub nodes: u64,
-    /// How many partitions.
+    /// The number of partitions.
     pub partitions: u32,
-    /// Clients that each have one request under way.
+    /// The number of clients, each with at most one request in flight.
     pub clients: usize,
-    /// How long things break, in simulated milliseconds.
+    /// The length of the fault injection phase, in simulated milliseconds.
     pub safety_ms: u64,
     /// A replica takes a snapshot after this many entries.
     pub snapshot_every_entries: u64,
-    /// What a replica's feed keeps in memory; when little, feeds are replayed from the log.
+    /// The size of a replica's in-memory feed buffer. When it is small, feeds are replayed from the log.
     pub feed_bytes_max: usize,
     /// Whether a pump reads the feeds and the log is kept for it.
     pub has_pump: bool,
@@ -25,23 +25,23 @@ pub struct Plan {
     pub has_market: bool,
     /// Whether clients also deploy and call the parking example. Every seed that ends in 3 does.
     pub has_unit: bool,
-    /// What goes wrong in one order only, in place of faults by chance.
+    /// A scripted scenario that replaces the random faults.
     pub story: Option<Story>,
-    /// Which faults happen. Each run has a part of them only: together they would hide each other.
+    /// The kinds of faults to inject. Each run has only a subset, because together they would mask each other.
     pub faults: FaultMix,
 }
 
-/// Faults that follow each other.
+/// A scripted sequence of faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Story {
-    /// A node comes back with an older copy of its disk, while others have missed what was sold last.
+    /// A node restarts with an older copy of its disk, while another node has missed the latest writes.
     OldDisk,
     /// A grid begins with one node, grows, and the first node loses its disk.
     WipedFounder,
 }
 
 impl Story {
-    /// Of a hundred runs, some have one.
+    /// Each story is chosen for 8% of the seeds.
     fn of(seed: u64) -> Option<Self> {
         match Random::new(seed, 5).between(0, 99) {
             0..8 => Some(Self::OldDisk),
@@ -51,42 +51,42 @@ impl Story {
     }
 }
 
-/// How long a run with a story lasts until it is healed.
+/// The length of the fault injection phase in a run with a story.
 const STORY_MS: u64 = 25_000;
 
 /// Which kinds of faults a run has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FaultMix {
-    /// Single nodes stop and start again, with or without a part of what was not synced.
+    /// Single nodes crash and restart, losing none, some or all of their unsynced writes.
     pub crashes: bool,
-    /// All nodes stop at once and lose all that was not synced.
+    /// All nodes crash at once and lose all unsynced writes.
     pub power_cuts: bool,
-    /// Groups of nodes lose each other; also in one direction only, also again and again.
+    /// The network is partitioned, possibly one-way or flapping.
     pub partitions: bool,
-    /// Messages between two nodes take long.
+    /// The latency between two nodes is high.
     pub delays: bool,
-    /// Messages overtake each other, or are kept back and come all at once.
+    /// Messages are reordered, or held back and delivered at once.
     pub reordering: bool,
     /// A request reaches two nodes.
     pub duplicates: bool,
     /// A node's wall clock jumps by up to an hour, on leaders mostly; it may stay wrong to the end.
     pub clock_jumps: bool,
-    /// Syncs take long, on leaders as on others.
+    /// Syncs are slow, on leaders and followers.
     pub slow_disks: bool,
     /// Writes or syncs fail.
     pub failing_disks: bool,
     /// Disks are full for a while.
     pub full_disks: bool,
-    /// A bit of an older file flips while the node is down; at most one node a run.
+    /// A bit of an older file flips while the node is down; at most one node per run.
     pub bit_flips: bool,
     /// Nodes join, drain, are removed and replaced.
     pub membership: bool,
-    /// A node loses its disk and comes back with an empty one; at most one node a run.
+    /// A node restarts with an empty disk; at most one node per run.
     pub wiped_disks: bool,
 }
 
 impl Plan {
-    /// The plan of a seed.
+    /// Derives the plan from a seed.
     #[must_use]
     pub fn of(seed: u64) -> Self {
         let mut random = Random::new(seed, 1);
@@ -105,7 +105,7 @@ impl Plan {
             membership: random.chance(35),
             wiped_disks: random.chance(20),
         };
-        // Each takes a node's copy away; only one a run may go, since the next could be the last.
+        // Each of these faults removes a replica. A run may lose only one, since the next could be the last.
         if faults.membership || faults.wiped_disks {
             faults.bit_flips = false;
         }
@@ -147,7 +147,7 @@ impl Plan {
     /// How many nodes' clocks may be wrong at a time.
     #[must_use]
     pub fn wrong_clocks_max(&self) -> usize {
-        // The grid never has fewer nodes than three, and may shrink to them.
+        // Membership changes may shrink the grid to three nodes, but no further.
         let nodes = if self.faults.membership {
             3
         } else {

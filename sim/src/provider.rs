@@ -1,6 +1,5 @@
-//! The payment provider of the simulation: somebody outside, who keeps a book. What becomes of a payment or a refund
-//! follows from the number of the errand that began it, so that a seed gives the same run. Whoever checks the money
-//! afterwards reads the book.
+//! The simulated payment provider. The outcome of a payment or refund is derived from the idempotency key of the outbox job that
+//! started it, so a seed always gives the same run. The `tickets` invariant compares the orders with the provider's records.
 
 use std::collections::BTreeMap;
 
@@ -10,44 +9,43 @@ use processing_unit::payments::payment::{
 };
 use uuid::Uuid;
 
-/// What people and their banks do, one of these for each payment.
+/// The behaviour of the buyer and the bank, drawn once per payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate {
     Paid,
     Declined,
     Lapsed,
-    /// The bank takes its time, and then pays, ...
+    /// The payment is pending at the bank, and then succeeds.
     PaidLater,
-    /// ... or does not.
+    /// The payment is pending at the bank, and then fails.
     DeclinedLater,
-    /// The page cannot be closed. Nobody pays there, ...
+    /// The checkout page cannot be closed, and the buyer never pays.
     Left,
-    /// ... or somebody does when it is too late.
+    /// The checkout page cannot be closed, and the buyer pays after the deadline.
     PaidTooLate,
 }
 
-/// What becomes of a refund.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum RefundOutcome {
     Sent,
     Refused,
-    /// A bank has it, and then it is made, ...
+    /// The refund is pending at the bank, and then succeeds.
     SentLater,
-    /// ... or comes back.
+    /// The refund is pending at the bank, and then fails.
     ComesBack,
-    /// There is too little of the house's money at first.
+    /// The operator's balance is too low at the first attempt.
     NoFunds,
 }
 
-/// What happens to a payment that the grid has no part in.
+/// An event in a payment's life that the grid did not initiate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Incident {
     None,
-    /// Somebody sends what is left of it back at the provider's own page.
+    /// The remaining amount is refunded from the provider's dashboard.
     SentElsewhere,
-    /// A bank wants it back, and gets it, ...
+    /// A dispute that ends in a chargeback.
     Lost,
-    /// ... or does not.
+    /// A dispute that the operator wins.
     Won,
 }
 
@@ -89,36 +87,35 @@ const INCIDENTS: [Incident; 8] = [
     Incident::None,
     Incident::None,
 ];
-/// Of those who leave a page that is closed while they could have paid, every so many have paid just then.
+/// When the grid closes the checkout page of a buyer who would have paid, one in this many has paid just before.
 const PAID_JUST_THEN: u128 = 4;
-/// Of the holds that are to be taken, every so many have lapsed by then.
+/// One in this many card authorisations has expired when it is captured.
 const HOLD_LAPSED: u128 = 8;
 
-/// One of a table, always the same for a number.
+/// Picks an element deterministically by `number`.
 fn drawn<T: Copy>(table: &[T], number: Uuid) -> T {
     table[(number.as_u128() % table.len() as u128) as usize]
 }
 
-/// A payment in the book.
 #[derive(Clone, Debug)]
 pub(crate) struct Payment {
-    /// What it is for, in the grid's words.
+    /// The grid's ID for the payment.
     pub(crate) payment_id: Uuid,
     money: Money,
-    /// Whether a card only holds what is paid.
+    /// Whether the card is only authorised, to be captured later.
     is_hold: bool,
-    /// What was said of it for certain: it stays so, but for a hold.
+    /// The final result once reported. Only an authorisation can change it afterwards.
     end: Option<TaskResult>,
-    /// By the grid's number: how much, and how far it is.
+    /// The amount and state of each refund, by the grid's refund ID.
     refunds: BTreeMap<Uuid, (Money, SentBackState)>,
     elsewhere: Option<Money>,
     dispute: Option<(Money, DisputeState)>,
-    /// What was said to errands that change something: who repeats one gets the same.
+    /// The results of mutating jobs by idempotency key, so that a retry gets the same result.
     said: BTreeMap<Uuid, TaskResult>,
 }
 
 impl Payment {
-    /// What the house has of it, in minor units, as long as no bank has decided otherwise.
+    /// The operator's net amount after refunds and lost disputes, in minor units. Includes amounts in open disputes.
     pub(crate) fn kept(&self) -> i64 {
         let refunds = self.refunds.values();
         let refunds = refunds.filter(|(_, state)| *state != SentBackState::Failed);
@@ -133,20 +130,20 @@ impl Payment {
         }
     }
 
-    /// What could be sent back of it: nothing that a bank wants back.
+    /// The refundable amount, which excludes amounts in open disputes.
     fn left(&self) -> i64 {
         let disputed = self.dispute;
         let disputed = disputed.filter(|(_, state)| *state == DisputeState::Open);
         self.kept() - disputed.map_or(0, |(money, _)| money.minor)
     }
 
-    /// Whether a refund is made.
+    /// Whether the refund has succeeded.
     pub(crate) fn has_sent(&self, refund_id: Uuid) -> bool {
         let refund = self.refunds.get(&refund_id);
         refund.is_some_and(|(_, state)| *state == SentBackState::Sent)
     }
 
-    /// Says how it ends, and keeps to that.
+    /// Sets the final result unless there already is one, and returns the stored result.
     fn end(&mut self, end: TaskResult) -> TaskResult {
         let end = match end {
             TaskResult::Paid if self.is_hold => TaskResult::Held,
@@ -155,7 +152,7 @@ impl Payment {
         self.end.get_or_insert(end).clone()
     }
 
-    /// Takes what its card holds, or lets that go.
+    /// Captures or releases the card authorisation.
     fn end_hold(&mut self, reference: Uuid, is_taken: bool) -> TaskResult {
         let has_lapsed = (reference.as_u128() / 256).is_multiple_of(HOLD_LAPSED);
         if self.end == Some(TaskResult::Held) {
@@ -164,7 +161,8 @@ impl Payment {
         self.end(TaskResult::Lapsed)
     }
 
-    /// How it stands. `has_until`: its page is to be closed; `is_promised`: that a bank takes its time is no news.
+    /// The payment's status. `has_until`: the checkout page has a deadline. `is_promised`: the grid already knows that the payment
+    /// is pending at the bank.
     fn watched(&mut self, reference: Uuid, has_until: bool, is_promised: bool) -> TaskResult {
         match drawn(&FATES, reference) {
             Fate::Paid => self.end(TaskResult::Paid),
@@ -188,14 +186,14 @@ impl Payment {
         match drawn(&FATES, reference) {
             Fate::Left | Fate::PaidTooLate => self.watched(reference, true, false),
             Fate::Paid if is_just_paid => self.end(TaskResult::Paid),
-            // What a bank has cannot be taken from it.
+            // A payment that is pending at the bank cannot be cancelled.
             Fate::PaidLater => self.end(TaskResult::Paid),
             Fate::DeclinedLater => self.end(TaskResult::Declined),
             _ => self.end(TaskResult::Lapsed),
         }
     }
 
-    /// Sends money back; the same number never sends it twice.
+    /// Refunds money, at most once per refund ID.
     fn send_back(
         &mut self,
         job_key: Uuid,
@@ -222,7 +220,7 @@ impl Payment {
         said
     }
 
-    /// What became of a refund that a bank had.
+    /// Resolves a refund that was pending at the bank.
     fn followed(&mut self, job_key: Uuid, refund_id: Uuid) -> TaskResult {
         let Some((_, state)) = self.refunds.get_mut(&refund_id) else {
             return TaskResult::Declined;
@@ -239,7 +237,7 @@ impl Payment {
         }
     }
 
-    /// Lets happen what the grid has no part in, and tells all that went back.
+    /// Advances the payment's [`Incident`], and returns all its refunds and disputes.
     fn reviewed(&mut self, reference: Uuid) -> Gone {
         let left = Money {
             minor: self.left(),
@@ -282,18 +280,17 @@ impl Payment {
     }
 }
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct Book(BTreeMap<Uuid, Payment>);
 
 impl Book {
-    /// All payments that were opened under a number of the grid's.
+    /// All payments that were opened for one of the grid's payment IDs.
     pub(crate) fn payments_of(&self, payment_id: Uuid) -> impl Iterator<Item = &Payment> {
         let payments = self.0.values();
         payments.filter(move |payment| payment.payment_id == payment_id)
     }
 
-    /// What the provider says when it is asked; `job_key` is the same each time that it is asked the same.
+    /// The provider's response to a task. `job_key` is the idempotency key, which is the same for every retry.
     pub(crate) fn answer(&mut self, job_key: Uuid, task: &Task) -> TaskResult {
         if let Task::Open {
             payment_id,
@@ -329,7 +326,7 @@ impl Book {
         else {
             return TaskResult::Paid;
         };
-        // A payment that it does not know was never made.
+        // An unknown payment is reported as declined.
         let reference = Uuid::try_parse(reference).unwrap_or_default();
         let Some(payment) = self.0.get_mut(&reference) else {
             return TaskResult::Declined;

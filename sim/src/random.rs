@@ -1,12 +1,10 @@
-//! The simulation's own randomness: SplitMix64, one stream a purpose, so that a change in what clients
-//! do does not move the faults.
+//! The simulation's random numbers: SplitMix64 with one stream per purpose, so that a change to the workload does not shift the
+//! faults.
 
-/// A stream of random numbers.
 #[derive(Clone, Debug)]
 pub(crate) struct Random(u64);
 
 impl Random {
-    /// The stream of a seed for a purpose.
     pub(crate) fn new(seed: u64, purpose: u64) -> Self {
         let mut random = Self(seed ^ purpose.wrapping_mul(0xd134_2543_de82_ef95));
         random.next();
@@ -25,12 +23,12 @@ impl Random {
         low + self.next() % (high - low + 1)
     }
 
-    /// True in so many of a hundred cases.
+    /// True with a probability of `percent` in 100.
     pub(crate) fn chance(&mut self, percent: u64) -> bool {
         self.next() % 100 < percent
     }
 
-    /// One of them; `None` when there are none.
+    /// A random element; `None` if the slice is empty.
     pub(crate) fn pick<'a, T>(&mut self, from: &'a [T]) -> Option<&'a T> {
         if from.is_empty() {
             return None;

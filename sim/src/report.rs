@@ -1,4 +1,4 @@
-//! What the command prints.
+//! The output of `grid-sim`.
 #![expect(clippy::print_stdout, reason = "a command line's output")]
 
 use grid_sim::{Outcome, Plan, Summary};
@@ -25,7 +25,7 @@ fn words(summary: &Summary) -> String {
     )
 }
 
-/// One seed's end.
+/// Prints the outcome of one seed.
 pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, changes: &[String], json: bool) {
     let (summary, violation) = match outcome {
         Outcome::Passed(summary) => (summary, None),
@@ -78,25 +78,24 @@ pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, changes: &[String], json: 
     }
 }
 
-/// A seed whose process ended without a word.
+/// Reports a seed whose process exited without an outcome.
 pub(crate) fn died(seed: u64, how: &str, changes: &[String]) {
     println!("seed {seed} FAILED: its process ended: {how}");
     println!("  again: {}", repeat_command(seed, changes));
 }
 
-/// The seeds that nobody chose, before they are run: whatever happens, they can be run again.
+/// Prints the random seeds before they run, so that they can be reproduced even after a crash.
 pub(crate) fn fresh(seeds: &[u64], changes: &[String]) {
     for seed in seeds {
         println!("fresh seed {seed}: {}", repeat_command(*seed, changes));
     }
 }
 
-/// A child's own words.
 pub(crate) fn print_child_output(text: &str) {
     print!("{text}");
 }
 
-/// The end of many seeds.
+/// Prints the summary of a batch of seeds.
 pub(crate) fn total(passed: usize, failed: &[u64], left_out: usize, seconds: f64) {
     let left_out = match left_out {
         0 => String::new(),
@@ -111,13 +110,13 @@ pub(crate) fn total(passed: usize, failed: &[u64], left_out: usize, seconds: f64
     }
 }
 
-/// Whether two runs were the same.
+/// Prints the trace hashes of a seed's runs.
 pub(crate) fn same(seed: u64, traces: &[u64]) {
     let words: Vec<String> = traces.iter().map(|trace| format!("{trace:016x}")).collect();
     println!("seed {seed}: traces {}", words.join(" "));
 }
 
-/// Why the command itself could not be done.
+/// Prints an error that prevented the command from running.
 pub(crate) fn problem(error: &std::io::Error) {
     println!("grid-sim: {error}");
 }

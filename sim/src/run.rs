@@ -1,4 +1,4 @@
-//! One run: things break, then all is healed and must converge.
+//! One run: inject faults, then heal them all and check that the cluster converges.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -17,37 +17,37 @@ use crate::node::Stopped;
 use crate::plan::Plan;
 use crate::requests::{Operation, Request};
 
-/// How often nodes are asked where they stand, in steps.
+/// The interval between checks of the nodes' status, in steps.
 const STATUS_EVERY: u64 = 25;
-/// How often their states are looked through, in steps.
+/// The interval between checks of the domains' invariants on each replica, in steps.
 const INSPECT_EVERY: u64 = 250;
-/// How often the pump notes how far it is, in steps.
+/// The interval between the pump's checkpoints, in steps.
 const PUMP_EVERY: u64 = 150;
 /// How long a healed cluster may take to converge, in simulated milliseconds.
 const CONVERGE_MS_MAX: u64 = 60_000;
-/// Tickets from here on are the pump's, which waits for nothing.
+/// Request IDs from here on belong to the pump, which ignores the results.
 const PUMP_TICKETS: u64 = 1 << 60;
 
-/// Figures of a run.
+/// Statistics of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Summary {
-    /// The seed.
+    /// The seed that reproduces the run.
     pub seed: u64,
-    /// Stands for everything that happened, step by step.
+    /// A hash of every step of the run.
     pub trace: u64,
     /// Simulated time, in milliseconds.
     pub simulated_ms: u64,
-    /// Entries of all logs.
+    /// The number of entries in all partitions' logs.
     pub entries: u64,
     /// Commands that were answered.
     pub commands: u64,
     /// Queries that were answered.
     pub queries: u64,
-    /// Commands of which a client gave up without knowing.
+    /// Commands that a client abandoned with an unknown outcome.
     pub unknown: u64,
-    /// Faults that struck.
+    /// Faults that were injected.
     pub faults: u64,
-    /// Sales whose seats were taken out of their hall: they were moved, or refunded.
+    /// Purchases that were moved or refunded because their seats were taken out of the hall.
     pub displaced: u64,
     /// The rare outcomes of a run with a market.
     pub reached: Reached,
@@ -58,13 +58,13 @@ pub struct Summary {
 /// How a run ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// Nothing was wrong.
+    /// All invariants held.
     Passed(Summary),
-    /// Something was.
+    /// An invariant was violated.
     Failed {
-        /// What.
+        /// The first violation.
         violation: Violation,
-        /// How far the run had come.
+        /// The statistics up to the violation.
         summary: Summary,
     },
 }
@@ -78,7 +78,7 @@ fn watch_panics() {
     std::panic::set_hook(Box::new(|info| {
         PANIC.with_borrow_mut(|panic| {
             panic.get_or_insert_with(|| {
-                // A second panic while the first unwinds ends the process before anybody asks.
+                // Print it now: a second panic during unwinding aborts the process before the first is reported.
                 eprintln!("{info}");
                 info.to_string()
             });
@@ -93,13 +93,13 @@ struct Run<'a> {
     history: History,
     invariants: Invariants,
     unit_counts: Rc<Cell<UnitCounts>>,
-    /// How far each node's feed is.
+    /// The index up to which each node's feed has delivered.
     fed: BTreeMap<(u64, PartitionId), u64>,
     steps: u64,
     plan: Plan,
 }
 
-/// Carries out a plan.
+/// Runs the simulation that a plan describes.
 #[must_use]
 pub fn run(plan: &Plan) -> Outcome {
     watch_panics();
@@ -198,7 +198,7 @@ impl Run<'_> {
 
     fn step(&mut self) -> Result<(), Violation> {
         self.steps += 1;
-        // A panic of a task ends its runtime, and comes out here.
+        // A task's panic shuts down its runtime and propagates to here.
         let cluster = std::panic::AssertUnwindSafe(&mut self.cluster);
         let stepped = std::panic::catch_unwind(|| {
             let cluster = cluster;
@@ -283,7 +283,7 @@ impl Run<'_> {
                     index,
                     hash,
                 })?,
-                // A feed that went on from another node meanwhile stands where it stood.
+                // Leave `fed` unchanged: the feed may have continued from another node meanwhile.
                 Observation::Opened { node, partition } => {
                     self.check(&RunEvent::Opened { node, partition })?;
                 }
@@ -351,7 +351,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Notes with each leader how far its own node's feed is, as a pump beside it would.
+    /// Sends each leader the position of its own node's feed as a checkpoint, as the data pump would.
     fn pump(&mut self) {
         for node in self.cluster.node_ids() {
             let Some(client) = self.cluster.client(node) else {
@@ -373,7 +373,7 @@ impl Run<'_> {
         }
     }
 
-    /// What of the membership is not yet as it must be at the end.
+    /// Describes why the membership has not converged yet, if it has not.
     fn unsettled_members(&self) -> Option<String> {
         let Some(map) = self.cluster.latest_map() else {
             return Some("the grid is not founded".to_owned());
@@ -385,7 +385,7 @@ impl Run<'_> {
         let copies = eligible.len().min(map.replicas as usize);
         for (partition, group) in &map.groups {
             let placed = group.replicas.iter().filter(|node| eligible.contains(node));
-            // A node that is down for good cannot be moved away from without an order.
+            // Replicas stay on a permanently failed node unless its removal is requested.
             if placed.count() != copies || group.replicas.len() != copies {
                 return Some(format!("partition {partition} is not in place: {group:?}"));
             }
@@ -418,7 +418,7 @@ impl Run<'_> {
         (held != wanted).then(|| format!("node {node} holds {held:?} and should {wanted:?}"))
     }
 
-    /// What is not yet as it must be at the end.
+    /// Describes why the cluster has not converged yet, if it has not.
     fn unsettled(&self) -> Option<String> {
         if let Some(what) = self.unsettled_members() {
             return Some(what);

@@ -1,4 +1,4 @@
-//! A few seeds, and the same one twice: that the machinery works. Many seeds are `scripts/simulate`'s.
+//! Smoke tests of the simulator: a few seeds, and determinism. `scripts/simulate` runs large batches.
 
 use std::process::Command;
 

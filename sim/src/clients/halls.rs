@@ -1,4 +1,4 @@
-//! The halls of a run's events, and how their host edits them while they sell.
+//! The halls of a run's events, and the host's edits to them during the on-sale.
 
 use processing_unit::ticketing::box_office::{Row, RowKind, RowPlan, RowSeats, SeatUse, Section};
 use processing_unit::ticketing::show::{Displaced, EditHall, HallEdit, SeatChange};
@@ -8,7 +8,7 @@ use crate::random::Random;
 
 const SECTION: &str = "A";
 const ROWS: u64 = 2;
-/// With those that are added.
+/// Includes the rows that edits add.
 const ROWS_MAX: u64 = 4;
 const SEATS: u64 = 5;
 const PRICE: i64 = 1_000;
@@ -25,12 +25,12 @@ fn row(number: u64) -> Row {
     }
 }
 
-/// Rows and nothing else, as every build knows them.
+/// A hall of plain rows, which every build supports.
 pub(super) fn plain() -> Vec<Section> {
     vec![section(SECTION, PRICE, (1..=ROWS).map(row).collect())]
 }
 
-/// The same rows with an aisle, a dearer seat and one that is held back, and places to stand.
+/// The same rows with an aisle, a more expensive seat and a held-back seat, plus a standing section.
 pub(super) fn planned() -> Vec<Section> {
     let seated = |number| Row {
         seats: RowSeats::from(RowPlan {
@@ -56,13 +56,14 @@ pub(super) fn planned() -> Vec<Section> {
     ]
 }
 
-/// The label of a seat that both halls begin with.
+/// The label of a random seat that both halls have from the start.
 pub(super) fn seat(random: &mut Random) -> String {
     let (row, seat) = (random.between(1, ROWS), random.between(1, SEATS));
     format!("{SECTION}-{row}-{seat}")
 }
 
-/// Reprices, holds back, takes out or adds a row. Rows come back more often than they go, so that the sale goes on.
+/// Reprices, holds back, takes out or adds a row. Rows go back on sale more often than they are withdrawn, so that seats stay
+/// available.
 pub(super) fn edit(random: &mut Random, event_id: EventId, currency: Currency) -> EditHall {
     let mut change = SeatChange {
         section: SECTION.to_owned(),

@@ -86,7 +86,7 @@ pub(super) struct Market {
     /// Each sale's ID, and when its lots end.
     sales: Vec<(Uuid, Timestamp)>,
     auctions: Vec<(ItemId, AuctionId)>,
-    /// Stands for the archive in the database.
+    /// Simulates the archive in the database.
     packs: BTreeMap<[u8; 32], Vec<u8>>,
 }
 

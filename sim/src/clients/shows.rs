@@ -1,4 +1,4 @@
-//! What is on offer, and what clients ask about it.
+//! The events and auctions of a run, and the clients' commands and queries about them.
 
 use grid::simulation::WALL_EPOCH_MS;
 use grid_core::{PartitionId, Slot, SlotLayout, Timestamp};
@@ -24,10 +24,10 @@ use crate::random::Random;
 pub(super) const HOST: UserId = UserId(Uuid::from_u128(0x99));
 const EVENTS: u128 = 2;
 const AUCTIONS: u128 = 3;
-/// Events begin so long after the run, whose clocks jump by an hour: no sale comes to its end.
+/// Events begin this long after the run starts, so that no on-sale ends even when clocks jump by an hour.
 const EVENTS_IN_MS: u64 = 86_400_000;
 
-/// Of a hundred commands, so many are about what is the buyer's own.
+/// The share of commands that concern the buyer's own wallet or profile.
 const OWN_PERCENT: u64 = 35;
 
 /// Seats that a client holds, or has ordered.
@@ -48,7 +48,7 @@ pub(super) fn issued(by: Actor, command: domains::Command) -> Command {
     Command::Domain(Named(domains::Issued { by, command }))
 }
 
-/// Pays into one's wallet, sends money to one of some people, or says where mails go.
+/// Tops up the user's wallet, transfers money to another user, or sets the email address.
 fn own_order(random: &mut Random, user: UserId) -> Command {
     let money = Money {
         minor: random.between(1, 500) as i64,
@@ -77,7 +77,8 @@ fn own_order(random: &mut Random, user: UserId) -> Command {
     issued(Actor::new(user, false), order)
 }
 
-/// Pays for a hold by the grid's own provider, looks after it, chooses other seats, or has it all given back.
+/// A random order command: checkout with the built-in provider, refresh, return, dropping a seat, handling a failed refund, or
+/// changing the payment settings.
 fn order(
     random: &mut Random,
     (user, holds): (UserId, &[HeldSeats]),
@@ -122,8 +123,8 @@ fn order(
     issued(Actor::new(user, true), domains::Command::Tickets(order))
 }
 
-/// Begins to pay; sometimes for what is held besides, also where a payment for one of them is open, and sometimes in part
-/// from the wallet.
+/// Starts a checkout. It sometimes includes a second hold, even one with an open payment, and sometimes pays partly from the
+/// wallet.
 fn check_out(random: &mut Random, held: &HeldSeats, holds: &[HeldSeats]) -> Checkout {
     let is_another =
         |other: &&HeldSeats| other.event_id == held.event_id && other.hold_id != held.hold_id;
@@ -152,7 +153,7 @@ fn check_out(random: &mut Random, held: &HeldSeats, holds: &[HeldSeats]) -> Chec
 #[derive(Clone, Debug)]
 pub(super) struct Shows {
     events: Vec<EventId>,
-    /// Each with its item, which decides where it lives.
+    /// Each auction with its item, whose ID is the partition key.
     auctions: Vec<(ItemId, AuctionId)>,
     hold_ms: u64,
     auction_ms: u64,
@@ -212,7 +213,7 @@ impl Shows {
         }
     }
 
-    /// The commands that make them, each with its partition key.
+    /// The commands that create the events and auctions, each with its partition key.
     pub(super) fn creations(&self) -> Vec<(Uuid, Command)> {
         let events = self
             .events
@@ -224,7 +225,7 @@ impl Shows {
         events.chain(auctions).collect()
     }
 
-    /// The event with a hall as halls are. The others stay as they are made.
+    /// The event whose hall has a detailed plan and is edited. The other halls never change.
     fn edited(&self) -> EventId {
         self.events[self.events.len() - 1]
     }
@@ -263,11 +264,11 @@ impl Shows {
         self.events[random.next() as usize % self.events.len()]
     }
 
-    /// A last command to each partition, so that each is seen to work.
+    /// A final command for each partition, to check that it is available.
     pub(super) fn last_words(&self, layout: SlotLayout) -> Vec<(PartitionId, Command)> {
         let mut at_partition = Vec::new();
         for partition in layout.iter() {
-            // A refusal is as good as any other reply.
+            // A rejection proves availability as well as a success does.
             let command = Command::BoxOffice(box_office::Command::HoldBestAvailable {
                 event_id: self.events[0],
                 buyer: HOST,
@@ -279,7 +280,7 @@ impl Shows {
         at_partition
     }
 
-    /// A question, with its partition key.
+    /// A random query, with its partition key.
     pub(super) fn query(&self, random: &mut Random) -> (Uuid, Query) {
         if random.chance(60) {
             let event_id = self.any_event(random);
@@ -356,7 +357,7 @@ impl Shows {
             return (self.edited().0, self.edit_hall(random));
         }
         let (item, auction_id) = self.auctions[random.next() as usize % self.auctions.len()];
-        // Most are too low once an auction has run for a while, some are not.
+        // Most bids are too low once an auction has run for a while, but some are accepted.
         let reach = 10 * (1 + random.next() % 60) as i64;
         let command = auction::Command::PlaceBid {
             auction_id,

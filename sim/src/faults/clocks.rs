@@ -1,5 +1,5 @@
-//! Wall clocks that jump. Never more of them are wrong at a time than the grid promises to stand: fewer
-//! than half; and a clock that was set right counts as wrong until nobody remembers what it said.
+//! Wall clock jumps. Fewer than half of the clocks are wrong at a time, which is the limit that the grid tolerates. A corrected
+//! clock counts as wrong until the other nodes have discarded its earlier readings.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,20 +8,19 @@ use grid::simulation;
 use crate::plan::Plan;
 use crate::random::Random;
 
-/// How far a clock jumps at most: an hour, as when somebody gets summer time wrong.
+/// The largest jump: an hour, as with a daylight saving mistake.
 const JUMP_MS_MAX: u64 = 3_600_000;
-/// A small jump.
 const SMALL_MS_MAX: u64 = 60_000;
-/// Of a hundred clocks that jump, so many stay wrong to the end of the run.
+/// The chance that a clock stays wrong until the end of the run.
 const STAY_PERCENT: u64 = 30;
-/// How long other nodes go by what a clock said, and some more.
+/// How long other nodes use a clock's reading, plus a margin.
 const REMEMBERED_MS: u64 = 12_000;
 
-/// The clocks of a run that are, or lately were, wrong.
+/// The clocks that are wrong, or were recently.
 pub(super) struct Clocks {
     wrong_max: usize,
     may_stay: bool,
-    /// Until when each counts as wrong.
+    /// The time until which each node's clock counts as wrong.
     wrong: BTreeMap<u64, u64>,
     stay: BTreeSet<u64>,
 }
@@ -30,14 +29,14 @@ impl Clocks {
     pub(super) fn new(plan: &Plan) -> Self {
         Self {
             wrong_max: plan.wrong_clocks_max(),
-            // With a node that is gone for good, a wrong clock is one of two.
+            // If a bit flip takes a node down permanently, one wrong clock may be half of the remaining clocks.
             may_stay: !plan.faults.bit_flips,
             wrong: BTreeMap::new(),
             stay: BTreeSet::new(),
         }
     }
 
-    /// Lets a node's clock jump, if it may; whether it did.
+    /// Makes a node's clock jump, unless too many clocks would be wrong; returns whether it jumped.
     pub(super) fn jump(&mut self, random: &mut Random, node: u64, now_ms: u64) -> bool {
         self.wrong.retain(|_, until_ms| *until_ms > now_ms);
         if !self.wrong.contains_key(&node) && self.wrong.len() >= self.wrong_max {
@@ -58,7 +57,7 @@ impl Clocks {
         true
     }
 
-    /// Sets a node's clock right, unless it is to stay wrong.
+    /// Corrects a node's clock, unless it was chosen to stay wrong.
     pub(super) fn set_right(&mut self, node: u64, now_ms: u64) {
         if self.stay.contains(&node) {
             return;

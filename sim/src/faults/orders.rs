@@ -1,9 +1,7 @@
-//! Orders about the members, given while clients buy and things break: nodes join, drain, are taken
-//! back, removed and replaced, and the replica count changes. Each order is only given; the grid carries it out, refuses it, or loses
-//! it with the node that was asked.
+//! Membership changes during the workload and the faults: nodes join, drain, are reactivated, removed and replaced, and the replica
+//! count changes. Requests are not retried: the grid executes or rejects each one, or loses it with the node that received it.
 //!
-//! Three nodes are left at the least: fewer would not hold three copies, and the grid refuses them
-//! anyway.
+//! At least three nodes remain: fewer could not hold three replicas, and the grid would reject the change.
 
 use std::collections::BTreeSet;
 
@@ -16,21 +14,19 @@ use crate::plan::Plan;
 use crate::random::Random;
 use crate::requests::{Operation, Request};
 
-/// The time between two orders, in simulated milliseconds.
+/// The time between two membership changes, in simulated milliseconds.
 const PAUSE_MS: (u64, u64) = (800, 4_000);
-/// Nodes that join a run at most.
+/// The most nodes that join during a run.
 const JOINING_MAX: u64 = 3;
-/// Nodes that are left at the least.
 const NODES_MIN: usize = 3;
-/// The share of runs in which the replica count changes, and of the orders in such a run that change it, in percent.
+/// The share of runs in which the replica count changes, and the share of membership changes in such a run that change it.
 const RESIZING_RUNS_PERCENT: u64 = 25;
 const RESIZING_ORDERS_PERCENT: u64 = 40;
 /// The counts that a run alternates between. With one replica, the other faults would lose data by design.
 const REPLICAS: (u32, u32) = (3, 5);
-/// Tickets from here on are orders, whose answers only the trace is told.
+/// Request IDs from here on belong to membership changes, whose responses appear only in the trace.
 const TICKETS: u64 = 1 << 61;
 
-/// The orders of a run.
 pub(super) struct Orders {
     random: Random,
     /// A separate stream, so that the other runs keep their faults; `None` in those runs.
@@ -39,7 +35,7 @@ pub(super) struct Orders {
     first: u64,
     newest: u64,
     given: u64,
-    /// Nodes that the grid was told to let go.
+    /// Nodes whose removal or replacement was requested.
     ordered_out: BTreeSet<u64>,
 }
 
@@ -57,17 +53,17 @@ impl Orders {
         }
     }
 
-    /// How many were given, joins included.
+    /// The number of membership changes requested, including joins.
     pub(super) fn count(&self) -> u64 {
         self.given
     }
 
-    /// Whether the grid was told to let a node go.
+    /// Whether the node's removal or replacement was requested.
     pub(super) fn has_ordered_out(&self, node: u64) -> bool {
         self.ordered_out.contains(&node)
     }
 
-    /// Gives an order when one is due.
+    /// Requests a membership change if one is due.
     pub(super) fn act(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         if now_ms < self.next_ms {
             return;

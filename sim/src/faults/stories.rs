@@ -1,4 +1,5 @@
-//! What goes wrong in one order only, which chance would hardly find. A run with a story has no other faults.
+//! Scripted scenarios ("stories"): sequences of faults that random injection would rarely produce. A run with a story has no other
+//! faults.
 
 use grid::simulation::{self, CrashLoss};
 
@@ -8,23 +9,22 @@ use crate::plan::Story;
 
 /// When a story begins, in simulated milliseconds.
 const BEGIN_MS: u64 = 2_000;
-/// How long a node is off that is switched on again at once.
+/// The downtime of a quick restart.
 const OFF_MS: u64 = 300;
-/// Within this time every node has told the others how far its disk has come, and they have stored it.
+/// Within this time every node has reported its disk's progress to the others, and they have stored it.
 const PROPAGATION_MS: u64 = 12_000;
-/// How long buyers go on buying while one node stands still.
+/// How long one node is down, and misses writes, while the clients continue.
 const MISSED_MS: u64 = 1_500;
-/// How long the node stays away that knows all of that.
+/// How long the node that has all those writes stays down.
 const AWAY_MS: u64 = 5_000;
-/// How long messages to the node take that gets the whole log.
+/// The latency to the node that receives the whole log.
 const SLOW_MS: u64 = 120;
 
-/// How far a story is.
 pub(super) struct StoryProgress {
     story: Option<Story>,
     step: u32,
     next_ms: u64,
-    /// The node that came back with an old disk, until it has noticed.
+    /// The node that restarted with an outdated disk, until it detects that.
     outdated: Option<u64>,
 }
 
@@ -38,12 +38,12 @@ impl StoryProgress {
         }
     }
 
-    /// Whether this node has an old disk, and is right to stop.
+    /// Whether the node has an outdated disk, and so is expected to stop.
     pub(super) fn is_outdated(&self, node: u64) -> bool {
         self.outdated == Some(node)
     }
 
-    /// Empties the disk of a node that has noticed that it is old.
+    /// Wipes the disk of a node that has detected that the disk is outdated.
     pub(super) fn empty(&mut self, node: u64) {
         if self.is_outdated(node) {
             self.outdated = None;
@@ -54,7 +54,7 @@ impl StoryProgress {
 }
 
 impl Faults {
-    /// Goes on with the run's story when its next step is due and possible.
+    /// Runs the story's next step if it is due and its precondition holds.
     pub(super) fn advance_story(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         let Some(story) = self.story_progress.story else {
             return;
@@ -79,8 +79,8 @@ impl Faults {
         self.keep_until(FaultKind::Down(node), until_ms);
     }
 
-    /// A copy of node 1's disk is put back some time later, while node 2 has missed what was sold last, and
-    /// node 3, which knows it, is away. Returns the pause until the next step, or nothing if this one must wait.
+    /// Restores an earlier copy of node 1's disk, while node 2 has missed the latest writes and node 3, which has them, is down.
+    /// Returns the pause until the next step, or `None` if this step must wait.
     fn old_disk(&mut self, cluster: &mut Cluster<'_>, step: u32, now_ms: u64) -> Option<u64> {
         match step {
             0 if is_whole(cluster) => {
@@ -104,7 +104,7 @@ impl Faults {
         }
     }
 
-    /// A grid that began with one node has grown to three, and the first loses its disk.
+    /// A grid founded by one node grows to three, and then the founder loses its disk.
     fn wiped_founder(&mut self, cluster: &mut Cluster<'_>, step: u32, now_ms: u64) -> Option<u64> {
         match step {
             0 => {
@@ -128,7 +128,7 @@ impl Faults {
     }
 }
 
-/// Whether all nodes are up, know the map, and hold a copy of everything.
+/// Whether all nodes are up, have the cluster map, and hold a replica of every partition.
 fn is_whole(cluster: &Cluster<'_>) -> bool {
     let nodes = cluster.node_ids();
     let is_known = |node: &u64| cluster.map_of(*node).is_some();

@@ -9,10 +9,9 @@ use grid_core::PartitionId;
 use super::check::{Invariant, RunEvent};
 use crate::history::History;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct ChangeFeed {
-    /// Each node's present feed, and up to where it has given everything.
+    /// For each node and partition: the current feed's number, and the index up to which it has delivered.
     covered: BTreeMap<(u64, PartitionId), (u64, u64)>,
 }
 
@@ -27,9 +26,9 @@ impl Invariant for ChangeFeed {
                 let partition = fed.partition;
                 let place = format!("node {node} partition {partition}");
                 let covered = self.covered.get(&(*node, partition));
-                // A replica that has gone and come back has a feed of its own.
+                // A replica that was removed and added again has a new feed.
                 let covered = covered.filter(|(feed, _)| *feed == fed.feed);
-                // A feed that was told that the log is gone began anew further on.
+                // A feed whose cursor was older than the retained log restarted at a later index.
                 let after = covered.map_or(0, |(_, upto)| *upto).max(fed.began_after);
                 let upto = fed.slice.upto_index;
                 if upto < after {

@@ -3,7 +3,6 @@
 use super::check::{Invariant, RunEvent};
 use crate::history::History;
 
-/// See the module.
 pub(super) struct DomainState;
 
 impl Invariant for DomainState {

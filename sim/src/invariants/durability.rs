@@ -6,7 +6,6 @@ use grid_core::Outcome;
 use super::check::{Invariant, RunEvent};
 use crate::history::History;
 
-/// See the module.
 pub(super) struct Durability;
 
 impl Invariant for Durability {

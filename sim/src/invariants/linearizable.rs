@@ -1,6 +1,5 @@
-//! Linearizable: what was acknowledged to anybody before a request began lies at or before the
-//! request's position, and a read shows the seats and bids as they stand at its position. A stale read
-//! may lie further back, but shows one position all the same.
+//! Invariant `linearizable`: every write acknowledged before a request began is at or before the request's log position, and a read
+//! returns the seats and bids as of its position. A stale read may be at an earlier position, but must still match that position.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +13,6 @@ use super::check::{Invariant, RunEvent};
 use crate::history::{History, Log};
 use crate::model::{Holder, Model};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Linearizable {
     models: BTreeMap<PartitionId, Model>,
@@ -83,7 +81,7 @@ impl Invariant for Linearizable {
         match run_event {
             RunEvent::Committed(entry) => {
                 if let Some(batch) = &entry.batch {
-                    // Whether the changes are possible is another invariant's.
+                    // The invariant `seats_and_bids` checks that the changes are valid.
                     let _ = self.models.entry(entry.partition).or_default().take(batch);
                 }
                 Ok(())
@@ -95,7 +93,7 @@ impl Invariant for Linearizable {
                 floor,
             } => {
                 let index = executed.position.index;
-                // A repeated command has its position of this attempt.
+                // A retried command reports the position of this attempt, not of the first.
                 if index <= *floor {
                     return Err(format!(
                         "partition {partition} key {:032x} is at {index}, not after {floor}",

@@ -1,5 +1,5 @@
-//! Money is neither made nor lost: what has left one wallet and not reached another is on its way, after every entry
-//! of any partition. In the end nothing is.
+//! Invariant `money`: money is conserved. After every entry of any partition, the amount that has left one wallet and not reached
+//! another equals the amount in undelivered messages. At the end of the run that amount is zero.
 
 use grid_core::{PartitionId, SlotLayout};
 use processing_unit::domains::Notice;
@@ -8,13 +8,12 @@ use processing_unit::payments::wallet::{self, Account, Books};
 use super::check::{Invariant, RunEvent};
 use crate::history::History;
 
-/// See the module.
 pub(super) struct Money {
     pub(super) layout: SlotLayout,
 }
 
 impl Money {
-    /// What letters carry that nobody has taken.
+    /// The total in cross-partition messages that have not been delivered yet.
     fn on_its_way(&self, history: &History) -> Result<i128, String> {
         let mut sum = 0;
         for (from, log) in history.logs() {
@@ -59,7 +58,7 @@ impl Money {
     }
 }
 
-/// A partition whose letters do not fit another's.
+/// A sender and a receiver that disagree about the messages between them.
 fn disagreement(history: &History) -> Option<(PartitionId, PartitionId)> {
     history.logs().find_map(|(from, log)| {
         let (to, _) = log.state().post().messages().disagreements().next()?;

@@ -6,7 +6,6 @@ use grid::GridError;
 use super::check::{Invariant, RunEvent};
 use crate::history::History;
 
-/// See the module.
 pub(super) struct NodeFailures;
 
 impl Invariant for NodeFailures {

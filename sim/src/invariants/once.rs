@@ -8,7 +8,6 @@ use grid_core::Outcome;
 use super::check::{Invariant, RunEvent};
 use crate::history::{History, is_transient};
 
-/// See the module.
 pub(super) struct Once;
 
 impl Invariant for Once {

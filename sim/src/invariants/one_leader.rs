@@ -1,4 +1,4 @@
-//! One leader a term; and no running replica goes back to an earlier one.
+//! Invariant `one_leader`: each term has at most one leader, and a running replica's term never decreases.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,6 @@ use grid_core::PartitionId;
 use super::check::{Invariant, RunEvent};
 use crate::history::History;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct OneLeader {
     leaders: BTreeMap<(PartitionId, u64), u64>,
@@ -24,12 +23,12 @@ impl Invariant for OneLeader {
         let (node, status) = match run_event {
             RunEvent::Status { node, status } => (node, status),
             RunEvent::Crashed { node } => {
-                // A term that was not yet on disk may be forgotten.
+                // A term that was not yet synced may be lost in the crash.
                 self.terms.retain(|(of, _), _| of != node);
                 return Ok(());
             }
             RunEvent::Opened { node, partition } => {
-                // The replica was not here for a while: it comes back as one that knows nothing.
+                // A replica that was removed and added again starts without state.
                 self.terms.remove(&(*node, *partition));
                 return Ok(());
             }

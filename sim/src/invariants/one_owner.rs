@@ -1,6 +1,5 @@
-//! Each slot has one owner an epoch: every node that knows the cluster map of an epoch knows the same
-//! one, in it each slot is one partition's and each partition is held by one set of nodes; and at the
-//! end exactly those hold it.
+//! Invariant `one_owner`: each slot has one owner per epoch. All nodes have the same cluster map for an epoch; in it, each slot
+//! belongs to one partition and each partition to one set of nodes. At the end of the run only those nodes hold the partition.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,16 +9,15 @@ use grid_core::{PartitionId, SLOT_COUNT, Slot, SlotLayout};
 use super::check::{Invariant, ReplicaState, RunEvent};
 use crate::history::History;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct OneOwner {
-    /// The map of each epoch, as the first node that had it showed it.
+    /// The map of each epoch, as first reported by a node.
     maps: BTreeMap<u64, ClusterMap>,
-    /// The holders of each partition in each of its own epochs.
+    /// The replica set of each partition, by the partition's own epoch.
     holders: BTreeMap<(PartitionId, u64), Vec<u64>>,
-    /// The partition that each slot belonged to in each epoch of the slots.
+    /// The partition of each slot, by slot epoch.
     owners: BTreeMap<(u64, u16), PartitionId>,
-    /// The epoch that each running node has.
+    /// The map epoch of each running node.
     epochs: BTreeMap<u64, u64>,
 }
 
@@ -56,7 +54,7 @@ impl OneOwner {
         Ok(())
     }
 
-    /// At rest a node holds what the latest map says, and nothing else.
+    /// At the end of the run, a node holds only the replicas that the latest map assigns to it.
     fn check_held(&self, replicas: &[ReplicaState]) -> Result<(), String> {
         let Some((epoch, map)) = self.maps.last_key_value() else {
             return Ok(());
@@ -100,7 +98,7 @@ impl Invariant for OneOwner {
         match run_event {
             RunEvent::Map { node, map } => self.take(*node, map),
             RunEvent::Crashed { node } => {
-                // A map that was not yet on disk may be forgotten.
+                // A map that was not yet synced may be lost in the crash.
                 self.epochs.remove(node);
                 Ok(())
             }

@@ -1,4 +1,5 @@
-//! Nobody pays another price than their hold's, however the hall's list changes meanwhile: told from changes and replies alone.
+//! Invariant `prices`: a buyer pays the prices fixed by the hold, even if the hall's price list changes meanwhile. Checked from
+//! change events and replies alone.
 
 use std::collections::BTreeMap;
 
@@ -11,22 +12,21 @@ use crate::history::{Committed, History};
 
 type SeatPrices = BTreeMap<SeatIndex, i64>;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Prices {
     lists: BTreeMap<EventId, Vec<i64>>,
-    /// Ended ones too: their payments may come late.
+    /// Includes ended holds, because their payments may arrive late.
     holds: BTreeMap<(EventId, UserId), BTreeMap<HoldId, SeatPrices>>,
 }
 
-/// What one entry has said so far.
+/// The prices seen so far in one log entry.
 #[derive(Default)]
 struct EntryPrices {
-    /// The totals that buyers were told of their new holds.
+    /// The totals in the replies to new holds.
     shown: BTreeMap<HoldId, i64>,
-    /// Of seats that were let go: they may go on in a hold with more or fewer seats.
+    /// The prices of released seats, which may carry over to a hold with more or fewer seats.
     let_go: BTreeMap<(EventId, SeatIndex), i64>,
-    /// Of the tickets that get other seats with the next hold.
+    /// The prices of the tickets that the next hold moves to other seats.
     moved: Vec<i64>,
 }
 
@@ -48,7 +48,7 @@ impl EntryPrices {
         }
     }
 
-    /// What a new hold must cost; `None` for one that sells seats whose payment came after their hold had ended.
+    /// The expected prices of a new hold; `None` if it sells seats whose payment arrived after their hold had ended.
     fn prices(
         &mut self,
         (event_id, hold_id): (EventId, HoldId),
@@ -79,7 +79,8 @@ impl EntryPrices {
     }
 }
 
-/// `holds` are the buyer's. A late payment is shared out among its seats, so only its sum is known.
+/// Whether the tickets cost the prices of their hold. `holds` are the buyer's. A late payment is split among its seats, so only its
+/// sum is compared.
 fn is_as_held(holds: &BTreeMap<HoldId, SeatPrices>, hold_id: HoldId, tickets: &[SoldSeat]) -> bool {
     let paid: SeatPrices = tickets.iter().map(|sold| (sold.seat, sold.price)).collect();
     let is_its_sum = |held: &SeatPrices| {

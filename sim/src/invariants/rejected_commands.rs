@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use super::check::{Invariant, RunEvent};
 use crate::history::History;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct RejectedCommands {
     refused: BTreeSet<u128>,

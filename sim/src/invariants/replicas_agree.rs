@@ -1,5 +1,5 @@
-//! One log: whatever a replica applies at an index is what every other one applied there, and gives
-//! the same state. No replica skips or repeats an entry.
+//! Invariant `replicas_agree`: all replicas apply the same entry at each index, and reach the same state. No replica skips or
+//! repeats an entry.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,6 @@ use grid_core::PartitionId;
 use super::check::{Invariant, RunEvent};
 use crate::history::History;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct ReplicasAgree {
     /// The last index that each running replica applied.

@@ -1,5 +1,5 @@
-//! No seat has two holders, no hold ends before its time, no bid is below the rule, the highest bid
-//! wins: told from the changes alone.
+//! Invariant `seats_and_bids`: no seat has two holders, no hold expires early, no bid is below the minimum, and the highest bid
+//! wins. Checked from change events alone.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,6 @@ use super::check::{Invariant, RunEvent};
 use crate::history::History;
 use crate::model::Model;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct SeatsAndBids {
     models: BTreeMap<PartitionId, Model>,

@@ -8,14 +8,12 @@ use grid_core::{PartitionId, Timestamp};
 use super::check::{Invariant, RunEvent};
 use crate::history::History;
 
-/// How far a stamp may be ahead of the true time: half of the longest question that one node asks
-/// another about its clock.
+/// How far a timestamp may be ahead of true time: half the longest round trip of a clock probe between nodes.
 const EARLY_MS_MAX: u64 = 600;
-/// How far the last command's stamp may be behind it, at the end: a stamp is some retries old when it is
-/// seen.
+/// How far the last command's timestamp may be behind true time at the end of the run. Retries may delay an entry after it is
+/// stamped.
 const LATE_MS_MAX: u64 = 20_000;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct StateTime {
     clocks: BTreeMap<PartitionId, Timestamp>,

@@ -1,5 +1,5 @@
-//! Whoever has paid has seats or money, and nobody has both: at rest, the orders of events are as the payment provider's
-//! book says, and so are their buyers' copies.
+//! Invariant `tickets`: every buyer who has paid has either the seats or a refund, never both. At the end of the run, each order
+//! matches the payment provider's records, and the buyer's copy matches the order.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -12,13 +12,12 @@ use super::check::{Invariant, RunEvent};
 use crate::history::History;
 use crate::provider::{Book, Payment};
 
-/// See the module.
 pub(super) struct Tickets {
     pub(super) layout: SlotLayout,
     pub(super) provider: Rc<RefCell<Book>>,
 }
 
-/// What the buyer has got, or is to get, of refunds that are so.
+/// The total of the order's refunds that match `is_so`, in minor units.
 fn sum(order: &Order, is_so: impl Fn(&Refund) -> bool) -> i64 {
     let refunds = order.refunds.iter().filter(|refund| is_so(refund));
     refunds.map(|refund| refund.money.minor).sum()
@@ -27,32 +26,32 @@ fn sum(order: &Order, is_so: impl Fn(&Refund) -> bool) -> i64 {
 fn check(order: &Order, book: &Book) -> Result<(), String> {
     let payments: Vec<&Payment> = book.payments_of(order.order_id.0).collect();
     let at_provider: i64 = payments.iter().map(|payment| payment.kept()).sum();
-    // Of a purchase that did not come about, the wallet keeps its part.
+    // The wallet's share is only spent if the order was paid.
     let from_wallet = match order.stage {
         Stage::Paid => order.from_wallet.map_or(0, |money| money.minor),
         _ => 0,
     };
-    // Refunds wait where a bank has not decided whose the money is.
+    // Refunds wait while a dispute is open.
     let waits = |refund: &Refund| {
         let mut disputes = order.disputes.iter();
         refund.detail == Some(RefundDetail::Disputed)
             && disputes.any(|dispute| dispute.state == DisputeState::Open)
     };
-    // What was not sent stays owed, unless it went another way.
+    // Refunds missing from the provider's records: those still owed, and those paid by hand or into the wallet.
     let is_beside = |refund: &Refund| {
         let ways = [Some(RefundDetail::ByHand), Some(RefundDetail::ToWallet)];
         refund.stage != RefundStage::Sent || ways.contains(&refund.detail)
     };
     let kept = (at_provider + from_wallet - sum(order, is_beside)).max(0);
     let prices = order.tickets.iter().map(|ticket| ticket.price.minor);
-    // No door takes those whose money went back without them.
+    // Tickets are invalid at check-in once their whole payment has been refunded or charged back.
     let prices: i64 = match order.is_unpaid() {
         true => 0,
         false => prices.sum(),
     };
     let matches_provider = |refund: &Refund| match (refund.stage, refund.detail) {
         (RefundStage::UnderWay, _) => waits(refund),
-        // What the provider says of refunds that others sent is compared by the sum.
+        // Refunds that the grid did not send through the provider are only compared as part of the total.
         (RefundStage::Sent, Some(_)) => true,
         (stage, _) => {
             let is_sent = |payment: &&Payment| payment.has_sent(refund.refund_id);
@@ -82,7 +81,7 @@ impl Invariant for Tickets {
                 check(&order, &book)?;
                 let home = history.get(self.layout.partition_of(order.buyer.0));
                 let own = home.map(|log| log.state().space().domains().orders.own(order.buyer));
-                // Old ones are forgotten there.
+                // The buyer's partition drops its copies of old orders.
                 let copy = own.and_then(|own| {
                     let mut copies = own.orders.into_iter();
                     copies.find(|copy| copy.order_id == order.order_id)
