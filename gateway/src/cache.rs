@@ -1,12 +1,12 @@
-//! A bounded cache of immutable facts.
+//! A bounded cache with approximate LRU eviction.
 
 use std::hash::Hash;
 
 use grid_core::FixedHashMap;
 use parking_lot::Mutex;
 
-/// Keeps at most `capacity` values in two generations. Values that were used since the last turn are young, and when the
-/// young fill half of the capacity, the old are dropped. Nothing is ordered or timed.
+/// Keeps at most `capacity` values in two generations. Values used since the last rotation are young. When the young generation
+/// reaches half of the capacity, it replaces the old one. Entries have no order or expiry.
 #[derive(Debug)]
 pub(crate) struct Cache<K, V> {
     half: usize,

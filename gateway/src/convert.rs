@@ -1,5 +1,5 @@
-//! Single values where domain types and wire types meet: money, times, states. Whole resources are in the folder of
-//! their domain.
+//! Converts scalar values between domain types and wire types: money, times and states. Whole resources are converted in their
+//! domain's folder.
 
 use grid_core::Timestamp;
 use processing_unit::Currency;
@@ -16,7 +16,7 @@ pub(crate) fn money(minor: i64, currency: Currency) -> MoneyView {
     }
 }
 
-/// The system's clock.
+/// The system's wall-clock time.
 pub(crate) fn now() -> Timestamp {
     let now_ms = jiff::Timestamp::now().as_millisecond();
     Timestamp::from_millis(u64::try_from(now_ms).unwrap_or(0))
@@ -54,7 +54,7 @@ pub(crate) fn status_from(text: &str) -> Result<Status, Failure> {
     }
 }
 
-/// A letter of the grid's compact seat states as a word.
+/// Expands the grid's one-byte seat state to its API name.
 pub(crate) fn seat_state(letter: u8) -> &'static str {
     match letter {
         b'h' => "held",
@@ -63,7 +63,7 @@ pub(crate) fn seat_state(letter: u8) -> &'static str {
     }
 }
 
-/// An amount in minor units of the currency that the auction or event fixes.
+/// Parses an amount into minor units. `currency` is that of the auction or event; any other is rejected.
 pub(crate) fn minor(amount: &AmountText, currency: Currency) -> Result<i64, Failure> {
     if let Some(code) = &amount.currency
         && code != currency.code()
@@ -105,7 +105,7 @@ pub(crate) fn seconds_to_ms(seconds: u64, field: &str) -> Result<u64, Failure> {
         .ok_or_else(|| Failure::bad_request(format!("`{field}` is too long")))
 }
 
-/// Bytes as lower-case hexadecimal digits.
+/// Encodes bytes as lower-case hexadecimal.
 pub(crate) fn hex(bytes: &[u8]) -> String {
     use std::fmt::Write as _;
 
@@ -117,7 +117,7 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
     text
 }
 
-/// Hexadecimal digits of either case as bytes.
+/// Decodes exactly `N` bytes from hexadecimal of either case.
 pub(crate) fn from_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     let digits = text.as_bytes();
     if digits.len() != 2 * N {
@@ -132,14 +132,14 @@ pub(crate) fn from_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     Some(bytes)
 }
 
-/// A time in a zone, as the templates of emails take it.
+/// Formats a zoned time for email templates.
 pub(crate) fn zoned_text(at: processing_unit::Moment, zone: &jiff::tz::TimeZone) -> String {
     let at_ms = i64::try_from(at.0.as_millis()).unwrap_or(i64::MAX);
     let at = jiff::Timestamp::from_millisecond(at_ms).unwrap_or_default();
     at.to_zoned(zone.clone()).to_string()
 }
 
-/// An amount, as the templates of emails take it.
+/// Formats an amount for email templates.
 pub(crate) fn money_text(amount: processing_unit::Money) -> String {
     amount.to_string()
 }

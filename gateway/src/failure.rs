@@ -1,4 +1,4 @@
-//! A refusal or an error on its way to a client, free of HTTP and WebSocket. What domains refuse is in their folders.
+//! The transport-independent error that clients receive. Domain rejections are converted in their domain's folder.
 
 use std::borrow::Cow;
 
@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use crate::protocol::code::ErrorCode;
 
-/// What a program needs beside the code.
+/// Machine-readable fields that accompany an error code.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub(crate) enum Detail {
@@ -43,17 +43,17 @@ pub(crate) enum Detail {
     Reason {
         reason: &'static str,
     },
-    /// As a domain that is declared once has it.
+    /// The fields of a declared domain's rejection.
     OfDomain(serde_json::Value),
 }
 
-/// Why a request was not carried out. The text may be shown; it holds nothing internal.
+/// The reason why a request failed. The message contains no internal details, so it is safe to show to users.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Failure {
     pub(crate) code: ErrorCode,
     pub(crate) message: Cow<'static, str>,
     pub(crate) detail: Option<Detail>,
-    /// The code of a domain that is declared once, in place of `refused`.
+    /// A declared domain's specific code, which clients get instead of `refused`.
     pub(crate) own_code: Option<&'static str>,
 }
 
@@ -67,7 +67,7 @@ impl Failure {
         }
     }
 
-    /// One after which the same request may succeed, so much later.
+    /// A retryable error with a suggested delay.
     pub(crate) fn later(
         code: ErrorCode,
         message: impl Into<Cow<'static, str>>,
@@ -76,7 +76,7 @@ impl Failure {
         Self::new(code, message).with(Detail::RetryAfter { retry_after_ms })
     }
 
-    /// One of a domain, with a code of its own.
+    /// A domain's rejection, with its specific code.
     pub(crate) fn refused(code: &'static str, message: String) -> Self {
         Self {
             own_code: Some(code),
@@ -102,7 +102,7 @@ impl Failure {
         Self::new(ErrorCode::NotFound, message)
     }
 
-    /// An operator's request to a gateway that is no node's.
+    /// The error for an admin request to a standalone gateway.
     pub(crate) fn wrong_gateway() -> Self {
         Self::new(
             ErrorCode::WrongGateway,
@@ -110,7 +110,7 @@ impl Failure {
         )
     }
 
-    /// The grid answered something that does not fit the question: a bug, or mixed versions.
+    /// Logs that the grid's response does not match the request, which means a bug or mixed versions.
     pub(crate) fn unexpected(what: &'static str) -> Self {
         tracing::error!(what, "the grid's answer does not fit the question");
         Self::new(ErrorCode::Internal, "the grid gave an unexpected answer")
@@ -123,8 +123,8 @@ impl Failure {
         )
     }
 
-    /// The same of what the grid does not know yet: it follows older rules than this build, until its upgrade is
-    /// ended. `what` came with newer ones.
+    /// Turns an `internal` error into a hint to finish the upgrade. Until then the grid runs at a lower feature level than this
+    /// build, and cannot decode newer commands. `what` names the newer feature.
     pub(crate) fn too_new(self, what: &str) -> Self {
         if self.code != ErrorCode::Internal {
             return self;
@@ -132,7 +132,7 @@ impl Failure {
         Self::needs_upgrade(what)
     }
 
-    /// See [`Self::too_new`].
+    /// The error for a feature that needs a higher feature level than the grid's.
     pub(crate) fn needs_upgrade(what: &str) -> Self {
         let text =
             format!("the grid follows rules without {what}: end its upgrade (grid upgrade finish)");

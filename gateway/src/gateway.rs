@@ -1,4 +1,4 @@
-//! Starting and stopping a gateway, and what it and the rest of its process tell each other.
+//! Starts and stops a gateway, and connects it to the rest of its process.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -41,78 +41,78 @@ use crate::shared::{Shared, time_zone};
 use crate::tasks::Tasks;
 use crate::topics::Hub;
 
-/// A gateway that others replace sends about so many clients away a second...
+/// The target rate at which a draining gateway disconnects clients.
 const SENT_AWAY_PER_S: u64 = 1_000;
-/// ... and all of them within this time, some every [`SEND_AWAY_PAUSE_MS`].
+/// The limit on the total time for draining. The rate rises to meet it.
 const SEND_AWAY_MS_MAX: u64 = 2_000;
-/// See [`SEND_AWAY_MS_MAX`].
+/// The pause between two batches of disconnections.
 const SEND_AWAY_PAUSE_MS: u64 = 10;
-/// All connections together get this long to end when the gateway stops.
+/// How long shutdown waits for all connections to close.
 const SHUTDOWN_TIMEOUT_MS: u64 = 5_000;
 
-/// Where a gateway lives.
+/// Whether a gateway is embedded in a node or standalone.
 #[derive(Debug)]
 pub enum Home {
-    /// In a node's process. Operators reach the node, and by it the grid, through it.
+    /// Embedded in a node's process. It also serves the admin routes.
     Node {
-        /// The way to the node, and by it to the grid.
+        /// The client for the local node, and through it for the grid.
         client: GridClient<Unit>,
-        /// What operators must show.
+        /// The token that admin routes require.
         admin_token: AdminToken,
     },
-    /// In a process of its own. It serves clients only: operators are refused, whatever they show.
+    /// A standalone process. It serves only clients, and rejects all admin requests.
     Alone {
-        /// The way to the grid.
+        /// The client that routes requests to the grid's nodes.
         client: RoutingClient<Unit>,
     },
 }
 
-/// What a gateway needs to start.
+/// The arguments of [`Gateway::start`].
 #[derive(Debug)]
 pub struct GatewayOptions {
     /// The bound socket for clients.
     pub listener: std::net::TcpListener,
-    /// Another one for those who speak TLS.
+    /// An optional second listener for TLS.
     pub tls: Option<TlsOptions>,
-    /// The grid, and the gateway's place in it.
+    /// The connection to the grid, embedded or standalone.
     pub home: Home,
-    /// Its settings.
+    /// The `[gateway]` section of the settings.
     pub settings: GatewaySettings,
     /// The secret Ed25519 key that ticket codes are signed with; the same on all gateways of a grid.
     pub ticket_key: [u8; 32],
-    /// See [`Mode`].
+    /// How callers are authenticated.
     pub mode: Mode,
-    /// The pages that it serves.
+    /// The web pages and assets to serve.
     pub web_files: WebFiles,
 }
 
 /// Why a gateway did not start. Nothing is running; the operator must correct it.
 #[derive(Debug, thiserror::Error)]
 pub enum GatewayError {
-    /// Mode `trusted` believes whoever connects.
+    /// Mode `trusted` does not authenticate callers, so it must not listen on a public address.
     #[error("mode `trusted` listens on loopback only, not on {0}")]
     NotLoopback(SocketAddr),
-    /// The keys that tokens are checked with.
+    /// The keys for verifying identity tokens cannot be loaded.
     #[error(transparent)]
     Keys(#[from] KeysError),
-    /// The certificate that clients are shown.
+    /// The TLS certificate or its key cannot be loaded.
     #[error(transparent)]
     Tls(#[from] TlsError),
-    /// The file of `gateway.metrics_token_file` has no token.
+    /// The file `gateway.metrics_token_file` is unreadable or has no valid token.
     #[error("{}: {why}", path.display())]
     MetricsToken {
-        /// The file.
+        /// The configured path of the token file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The reason why the file is unusable.
         why: String,
     },
-    /// The accounts for passes in the wallets of phones.
+    /// The issuer accounts for wallet passes are misconfigured.
     #[error("gateway.passes: {0}")]
     Passes(String),
-    /// The operating system said no.
+    /// A system call failed.
     #[error("{what}: {source}")]
     Io {
-        /// What was tried.
+        /// The resource that was being accessed.
         what: &'static str,
         /// The system's error.
         source: std::io::Error,
@@ -128,7 +128,7 @@ pub struct Gateway {
 }
 
 impl Gateway {
-    /// Starts to serve. To be called inside a tokio runtime.
+    /// Starts serving. Must be called inside a tokio runtime.
     ///
     /// # Errors
     /// See [`GatewayError`].
@@ -225,13 +225,13 @@ impl Gateway {
         })
     }
 
-    /// Where clients connect.
+    /// The bound address of the plaintext listener.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Where those connect who speak TLS.
+    /// The bound address of the TLS listener, if there is one.
     #[must_use]
     pub fn tls_address(&self) -> Option<SocketAddr> {
         self.tls_address
@@ -244,22 +244,22 @@ impl Gateway {
         partitions.all(|partition| self.shared.is_ready_for(partition))
     }
 
-    /// Has `/ready` say that it is not, for as long as something else is to be found out; it serves all the same.
+    /// Makes `/ready` report "not ready" while `is_held` is set, for example during a startup check. Requests are still served.
     pub fn hold_back(&self, is_held: bool) {
         let held_back = &self.shared.readiness.held_back;
         held_back.store(is_held, Ordering::Relaxed);
     }
 
-    /// Says on `/ready` that it is about to stop, so that nobody is sent here any more. It still serves
-    /// everybody.
+    /// Makes `/ready` report that the gateway is about to stop, so that load balancers stop routing to it. Requests are still
+    /// served.
     pub fn announce_stop(&self) {
         let leaving = &self.shared.readiness.leaving;
         leaving.store(true, Ordering::Relaxed);
     }
 
-    /// Lets nobody in any more and sends the clients away one after the other, so that the gateways they go
-    /// to take them as they come and nobody waits for the others. Whoever has not been asked yet is served.
-    /// For a stop that the other gateways do not share; [`Gateway::shutdown`] must follow.
+    /// Stops accepting connections and disconnects clients gradually, so that their reconnections do not overload the other
+    /// gateways. Each client is served until its turn. Use this when the other gateways keep running; [`Gateway::shutdown`] must
+    /// follow.
     #[boxed]
     pub async fn send_away(&self) {
         self.shared.tasks.closing.cancel();
@@ -270,8 +270,8 @@ impl Gateway {
         }
     }
 
-    /// Stops: accepts nothing more, finishes what is under way, says goodbye to every client, and
-    /// returns when all are gone or after five seconds.
+    /// Stops accepting connections, finishes requests in flight, and sends `goodbye` to every client. Returns when all
+    /// connections have closed, or after five seconds.
     #[boxed]
     pub async fn shutdown(self) {
         let tasks = &self.shared.tasks;
@@ -290,13 +290,14 @@ impl Gateway {
         self.shared.metrics_text.set(write);
     }
 
-    /// How clients' requests were served since the start, for whoever asks, also when the gateway has ended.
+    /// Returns a function that reads the request totals since the start. It keeps working after shutdown.
     pub fn served(&self) -> impl Fn() -> Vec<ServedRequests> + Send + Sync + 'static {
         let served = Arc::clone(&self.shared.metrics.served);
         move || served.read()
     }
 
-    /// Takes the notes of purchases since the last time. Whoever asks for this must go on taking them.
+    /// Enables the purchase log, and returns a function that drains it. The caller must call that function regularly, or the
+    /// buffer fills and notes are lost.
     pub fn purchases(&self) -> impl Fn() -> Vec<PurchaseNote> + Send + Sync + 'static {
         let shared = Arc::clone(&self.shared);
         shared.purchases.keep();
@@ -306,19 +307,19 @@ impl Gateway {
         }
     }
 
-    /// Says that the grid takes payments itself: pages lead buyers there, and providers' news are heard.
+    /// Enables built-in payments: pages lead buyers to the checkout, and provider webhooks are accepted.
     pub fn takes_payments(&self, how: TakesPayments) {
-        // Who takes them does not change while it runs.
+        // Only the first call counts: the providers do not change at run time.
         let _ = self.shared.payments.set(how);
     }
 
     /// Sets the source of the outbox progress that admin routes show.
     pub fn set_job_progress(&self, how: JobProgressSource) {
-        // Who carries them out does not change while it runs.
+        // Only the first call counts: the outbox runner does not change at run time.
         let _ = self.shared.job_progress.set(how);
     }
 
-    /// Has Google told of events, so that the links to its wallet are short.
+    /// Sets the function that registers events with Google Wallet, which keeps the wallet links short.
     pub fn introduces_events(&self, how: IntroducesEvents) {
         self.shared.google.set(how);
     }
@@ -350,7 +351,7 @@ impl Gateway {
         }
     }
 
-    /// Forgets devices that cannot be told any more.
+    /// Returns a function that unregisters devices that no longer accept wallet pass updates.
     pub fn forgets_phones(
         &self,
     ) -> impl Fn(Vec<Uuid>) -> BoxFuture<'static, ()> + Send + Sync + 'static {
@@ -367,7 +368,7 @@ fn code_on_error<T>(returned: Result<T, Failure>) -> Result<T, String> {
     returned.map_err(|failure| failure.name().to_owned())
 }
 
-/// Starts what runs beside the requests.
+/// Spawns the gateway's background tasks.
 fn run(shared: &Arc<Shared>) {
     shared.hub.follow_all();
     let tasks = &shared.tasks;
@@ -400,7 +401,7 @@ fn open(
     }
 }
 
-/// What printed tickets have in common.
+/// Builds the settings that all ticket documents share.
 fn ticket_issuer(
     settings: &GatewaySettings,
     ticket_key: &[u8; 32],
@@ -413,7 +414,7 @@ fn ticket_issuer(
     })?;
     let zone = TimeZone::get(&time_zone(settings)).ok();
     let public_url = settings.public_url.as_deref();
-    // Phones ask nowhere else.
+    // Wallet apps contact a pass web service only over HTTPS.
     let public_url = public_url.filter(|url| url.starts_with("https://"));
     let service = public_url.map(|url| {
         let url = format!("{}/passes", url.trim_end_matches('/'));
@@ -432,7 +433,7 @@ fn read_metrics_token(path: &Path) -> Result<AdminToken, GatewayError> {
         .map_err(|_| unusable("a token for metrics has 64 hexadecimal digits".to_owned()))
 }
 
-/// How many of so many clients are sent away at a time.
+/// The batch size for disconnecting `clients` connections.
 fn sent_at_once(clients: usize) -> usize {
     let at_leisure = SENT_AWAY_PER_S * SEND_AWAY_PAUSE_MS / 1_000;
     let in_time = (clients as u64).div_ceil(SEND_AWAY_MS_MAX / SEND_AWAY_PAUSE_MS);

@@ -1,6 +1,6 @@
-//! The way to the partitions: commands, questions, and what of the answers never changes.
+//! Sends commands and queries to the partitions, and caches immutable results.
 //!
-//! What it deliberately does not do: know who asks, or how the answer leaves.
+//! This module knows nothing about authorisation or client transports.
 
 mod archived;
 mod command_key;
@@ -25,16 +25,16 @@ use crate::failure::Failure;
 pub(crate) use command_key::{CommandKey, CommandKeys};
 pub(crate) use known_halls::Document;
 
-/// Auctions whose currency is remembered.
+/// Auctions whose currency is cached.
 const AUCTIONS_CACHED_MAX: usize = 65_536;
-/// And events.
+/// Events whose currency is cached.
 const EVENTS_CACHED_MAX: usize = 16_384;
 
-/// What an answer of the grid reflects.
+/// The log position and staleness of a query result.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Reflected {
     pub(crate) position: Cursor,
-    /// Of a stale read with a bound: it lacks nothing acknowledged longer ago.
+    /// For a read with bounded staleness: the result includes every write that was acknowledged at least this long ago.
     pub(crate) age: Option<Duration>,
 }
 
@@ -42,7 +42,7 @@ pub(crate) struct Reflected {
 pub(crate) struct Grid {
     pub(crate) client: RoutingClient<Unit>,
     pub(crate) layout: SlotLayout,
-    /// Stands for the grid's history, without which a cursor means nothing.
+    /// Identifies the grid's history. A cursor is valid only within its epoch.
     pub(crate) epoch: String,
     keys: CommandKeys,
     request_timeout: Duration,
@@ -69,7 +69,7 @@ impl Grid {
         }
     }
 
-    /// The time by which a request that begins now is answered.
+    /// The deadline of a request that starts now.
     pub(crate) fn deadline(&self) -> Instant {
         Instant::now() + self.request_timeout
     }
@@ -83,7 +83,7 @@ impl Grid {
         self.keys.make(self.client.feature_level(), user, key)
     }
 
-    /// Carries a command out and returns the domain's reply, refusals included. While it waits, only its bytes are kept.
+    /// Executes a command and returns the domain's reply, which may be a rejection. The future holds only the encoded command.
     pub(crate) fn execute(
         &self,
         class: CommandClass,
@@ -102,7 +102,7 @@ impl Grid {
             key,
             fingerprint,
             class,
-            // Nothing is no command either, and the grid says so.
+            // If encoding fails, the body is empty, and the grid rejects it as malformed.
             body: self
                 .client
                 .encode_command(command)
@@ -119,9 +119,8 @@ impl Grid {
         }
     }
 
-    /// Asks a partition. What a replica does not have that may be behind is asked of the leader too, before
-    /// anybody is told that it is not there: it may have been made a moment ago, by way of another gateway.
-    /// That is one more question at most, for a request that the usual limits count.
+    /// Queries a partition. If a possibly stale read finds nothing, the query is repeated as a linearizable read: the entity may
+    /// just have been created through another gateway. That costs at most one more query per rate-limited request.
     pub(crate) async fn query(
         &self,
         partition: PartitionId,
@@ -140,7 +139,7 @@ impl Grid {
         }
     }
 
-    /// The same for whoever tells nobody that something is not there.
+    /// [`Self::query`] without the second read, for callers that do not report "not found" to a client.
     pub(crate) async fn query_once(
         &self,
         partition: PartitionId,
@@ -161,7 +160,6 @@ impl Grid {
         Ok((answer, reflected))
     }
 
-    /// Asks the box office.
     pub(crate) async fn query_box_office(
         &self,
         partition: PartitionId,
@@ -174,7 +172,6 @@ impl Grid {
         }
     }
 
-    /// Asks the auction space.
     pub(crate) async fn query_auctions(
         &self,
         partition: PartitionId,
@@ -187,7 +184,7 @@ impl Grid {
         }
     }
 
-    /// An auction.
+    /// Reads an auction, and caches its currency.
     pub(crate) async fn auction(
         &self,
         auction_id: AuctionId,
@@ -207,7 +204,7 @@ impl Grid {
         }
     }
 
-    /// The currency of an auction that somebody has asked for before.
+    /// An auction's currency, if it is cached.
     pub(crate) fn known_currency(&self, auction_id: AuctionId) -> Option<Currency> {
         self.currencies.get(auction_id)
     }
@@ -224,7 +221,7 @@ impl Grid {
         Ok(view.terms.currency)
     }
 
-    /// The currency of an event that somebody has asked for before.
+    /// An event's currency, if it is cached.
     pub(crate) fn known_event_currency(&self, event_id: EventId) -> Option<Currency> {
         self.event_currencies.get(event_id)
     }
@@ -259,12 +256,12 @@ fn unless_full(reply: Reply) -> Result<Reply, Failure> {
     }
 }
 
-/// What is answered about an id that no event has.
+/// The `not_found` error for an unknown event ID.
 pub(crate) fn no_event() -> Failure {
     Failure::not_found("there is no such event")
 }
 
-/// Whether an answer says that what was asked about is not there.
+/// Whether an answer means "not found".
 fn is_nothing(answer: &Answer) -> bool {
     use processing_unit::ticketing::waiting_room;
 
@@ -285,7 +282,7 @@ fn is_nothing(answer: &Answer) -> bool {
                 | box_office::Answer::Tickets(None)
                 | box_office::Answer::Holds(None)
         ),
-        // A person without anything has nothing everywhere.
+        // An empty result is normal for a domain query, such as for a user without data.
         Answer::Domain(_) | Answer::Away(_) | Answer::Prepared => false,
         Answer::WaitingRoom(answer) => match answer {
             waiting_room::Answer::Marker(room) => room.is_none(),
@@ -296,7 +293,7 @@ fn is_nothing(answer: &Answer) -> bool {
     }
 }
 
-/// A short name for a grid: one that was made again from a backup or from SQL is another grid.
+/// A short hash of the grid ID. A grid that was restored from a backup or from SQL has a new ID, and so a new epoch.
 fn epoch(grid_id: u128) -> String {
     format!("{:016x}", xxh3::xxh3_64(&grid_id.to_le_bytes()))
 }

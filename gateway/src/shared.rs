@@ -1,4 +1,4 @@
-//! All parts of a gateway, for what serves requests. No part knows this: each is given what it needs.
+//! All components of a gateway, for request handlers. Components do not import this module: each receives its own dependencies.
 
 use std::sync::{Arc, OnceLock};
 
@@ -27,20 +27,20 @@ use crate::quotas::Quotas;
 use crate::tasks::Tasks;
 use crate::topics::Hub;
 
-/// One a gateway, behind an `Arc`.
+/// One instance per gateway, behind an `Arc`.
 #[derive(Debug)]
 pub(crate) struct Shared {
     pub(crate) web_files: WebFiles,
     pub(crate) settings: GatewaySettings,
     pub(crate) grid: Arc<Grid>,
-    /// Who watches what.
+    /// Subscriptions and their fan-out.
     pub(crate) hub: Arc<Hub>,
-    /// Who waits in waiting rooms.
+    /// This gateway's users in waiting rooms.
     pub(crate) lobby: Lobby,
     pub(crate) identity: Identity,
-    /// What one address and one user may do.
+    /// Rate limits per address and per user.
     pub(crate) edge: Arc<Edge>,
-    /// What the gateway as a whole takes in.
+    /// The gateway-wide limit on work in flight.
     pub(crate) admission: Arc<Admission>,
     pub(crate) body_budget: BodyBudget,
     pub(crate) quotas: Quotas,
@@ -48,27 +48,27 @@ pub(crate) struct Shared {
     pub(crate) readiness: Readiness,
     pub(crate) tasks: Tasks,
     pub(crate) metrics: Arc<Metrics>,
-    /// Writes the process's metrics, once there is somebody who can.
+    /// Renders the process's metrics, once a source is set.
     pub(crate) metrics_text: MetricsText,
-    /// What whoever collects metrics shows, where they do not have the admin token.
+    /// The token for metrics scrapers that do not have the admin token.
     pub(crate) metrics_token: Option<AdminToken>,
-    /// Who wanted to buy what.
+    /// The purchase log.
     pub(crate) purchases: Purchases,
-    /// Who lets operators in, where there is a node for them.
+    /// `None` in a standalone gateway.
     pub(crate) admin: Option<AdminAccess>,
     /// The progress of outbox jobs, once their runner has started.
     pub(crate) job_progress: OnceLock<JobProgressSource>,
-    /// Who takes payments, once that is known; unset where buyers pay elsewhere.
+    /// Set once payment providers are configured; unset if buyers pay outside the grid.
     pub(crate) payments: OnceLock<TakesPayments>,
     pub(crate) google: GoogleWallet,
-    /// What printed tickets have in common.
+    /// The settings that all ticket documents share.
     pub(crate) house: Arc<Issuer>,
     pub(crate) signer: TicketSigner,
-    /// Names mail addresses without having them.
+    /// Derives IDs from email addresses by a keyed hash, so that the addresses need not be stored.
     pub(crate) mailboxes: Mailboxes,
-    /// Names what people log in by, once the grid has told its key.
+    /// Derives handles from login identifiers. Initialised once its key has been read from the grid.
     pub(crate) naming: tokio::sync::OnceCell<Naming>,
-    /// Where passwords wait for their turn.
+    /// The queue for password hashing.
     pub(crate) hashing: Hashing,
     /// Queues uploaded pictures for processing.
     pub(crate) picture_uploads: PictureUploads,
@@ -77,10 +77,10 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    /// The node that operators ask.
+    /// The local node, for admin routes.
     ///
     /// # Errors
-    /// `wrong_gateway` where there is none.
+    /// `wrong_gateway` in a standalone gateway.
     pub(crate) fn node(&self) -> Result<&GridClient<Unit>, Failure> {
         Ok(&self.admin()?.node)
     }
@@ -90,15 +90,15 @@ impl Shared {
         self.admin.as_ref().ok_or_else(Failure::wrong_gateway)
     }
 
-    /// Whether clients of a partition can be served. A gateway of its own begins with nothing, so it also
-    /// waits for its place in the feed.
+    /// Whether clients of a partition can be served. A standalone gateway starts without state, so it must also know its position
+    /// in the partition's change feed.
     pub(crate) fn is_ready_for(&self, partition: PartitionId) -> bool {
         let is_placed = self.hub.is_placed(partition) || self.admin.is_some();
         self.grid.client.is_ready_for(partition) && is_placed
     }
 }
 
-/// The time zone of the house: the settings', else this machine's.
+/// The operator's time zone: from the settings, or else this machine's.
 pub(crate) fn time_zone(settings: &GatewaySettings) -> String {
     let own = TimeZone::system();
     let name = settings.time_zone.as_deref().or(own.iana_name());

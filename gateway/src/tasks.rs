@@ -1,4 +1,4 @@
-//! What runs for the gateway, and how it ends.
+//! Tracks the gateway's tasks, and ends them at shutdown.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use tokio_util::task::TaskTracker;
 /// Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Tasks {
-    /// Cancelled when nobody is let in any more.
+    /// Cancelled when the gateway stops accepting connections.
     pub(crate) closing: CancellationToken,
     /// Cancelled when the gateway stops.
     pub(crate) stopping: CancellationToken,
@@ -16,12 +16,12 @@ pub(crate) struct Tasks {
 }
 
 impl Tasks {
-    /// Runs something to its end.
+    /// Spawns a task that runs to completion.
     pub(crate) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
         self.running.spawn(work);
     }
 
-    /// Runs something until the gateway stops.
+    /// Spawns a task that is cancelled when the gateway stops.
     pub(crate) fn spawn_until_stop(&self, work: impl Future<Output = ()> + Send + 'static) {
         let stopping = self.stopping.clone();
         self.running.spawn(async move {
@@ -29,7 +29,7 @@ impl Tasks {
         });
     }
 
-    /// Waits for what runs, but no longer than that. Returns how many have not ended.
+    /// Waits up to `timeout` for all tasks. Returns the number still running.
     pub(crate) async fn end(&self, timeout: Duration) -> usize {
         self.running.close();
         let ended = tokio::time::timeout(timeout, self.running.wait()).await;

@@ -13,19 +13,19 @@ use tokio::sync::Semaphore;
 use super::token::AdminToken;
 use crate::people::Bearer;
 
-/// Histories that one node reads for operators at a time; the next is asked to come again.
+/// History requests that one node serves concurrently. Further requests are rejected with `overloaded`.
 const HISTORIES_MAX: usize = 1;
 
-/// Refusals are logged at most this often; all are counted.
+/// The minimum interval between logged rejections. The metric counts all of them.
 const LOG_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(crate) struct AdminAccess {
     pub(crate) node: GridClient<Unit>,
     token: AdminToken,
-    /// When a request without it was last logged.
+    /// When a rejected request was last logged.
     last_logged: Mutex<Option<Instant>>,
-    /// Whose turn it is to read a history.
+    /// One permit per concurrent history request.
     pub(super) history_turn: Arc<Semaphore>,
 }
 
@@ -39,13 +39,13 @@ impl AdminAccess {
         }
     }
 
-    /// Whether a request shows the token.
+    /// Whether the request's bearer token is the admin token.
     pub(crate) fn admits(&self, headers: &HeaderMap) -> bool {
         let shown = Bearer::of(headers).token();
         shown.is_some_and(|token| self.token.matches(token))
     }
 
-    /// Counts and logs a request that was refused.
+    /// Counts a rejected request, and logs it at most once per [`LOG_INTERVAL`].
     pub(super) fn refused(&self, reason: &'static str, request: &Request) {
         metrics::counter!("gateway_admin_refused_total", "reason" => reason).increment(1);
         let now = Instant::now();
@@ -55,7 +55,7 @@ impl AdminAccess {
         }
         *last = Some(now);
         drop(last);
-        // The address is the stranger's text: `?` keeps it on one line.
+        // The path is untrusted input: `?` escapes it, so that it stays on one log line.
         tracing::warn!(
             reason,
             method = %request.method(),

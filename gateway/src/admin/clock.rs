@@ -1,4 +1,4 @@
-//! An operator says that the clock is right, where the grid does not believe it.
+//! The admin route with which an operator confirms a clock that the grid distrusts.
 
 use std::sync::Arc;
 
@@ -12,14 +12,14 @@ use crate::shared::Shared;
 
 #[derive(Serialize)]
 struct Confirmed {
-    /// Those that answered.
+    /// The nodes that responded.
     nodes: Vec<NodeClock>,
 }
 
 #[derive(Serialize)]
 struct NodeClock {
     node_id: NodeId,
-    /// The time that it has taken up, in milliseconds since the Unix epoch; `null` where it did not doubt its clock.
+    /// The time that the node accepted, in milliseconds since the Unix epoch; `null` if it already trusted its clock.
     clock_ms: Option<u64>,
 }
 

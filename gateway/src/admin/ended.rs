@@ -1,4 +1,4 @@
-//! Events and auctions that have ended: which there are in memory, and having them archived.
+//! Admin routes that list the ended events and auctions still in memory, and archive them.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -22,7 +22,7 @@ use crate::failure::Failure;
 use crate::protocol::page::{After, Page};
 use crate::shared::Shared;
 
-/// How long one order to archive may take.
+/// The timeout of one archive request.
 const ARCHIVE_WAIT: Duration = Duration::from_secs(120);
 
 #[derive(Deserialize)]
@@ -43,7 +43,7 @@ fn check_upgraded(shared: &Shared) -> Result<(), Failure> {
     }
 }
 
-/// The ids of a partition's events or auctions that have ended, by slots.
+/// Lists the IDs of a partition's ended events or auctions, paginated by slot.
 pub(super) async fn list(
     State(shared): State<Arc<Shared>>,
     Path(partition): Path<String>,
@@ -53,7 +53,7 @@ pub(super) async fn list(
     let asked: EndedQuery = Sent::Query(&uri).read()?;
     let age_ms = asked.older_than_s.saturating_mul(1_000);
     let by_ms = match (asked.kind, age_ms) {
-        // Also those that were closed before their time.
+        // Includes auctions that were closed before their end time.
         (Kind::Auction, 0) => u64::MAX,
         _ => now().as_millis().saturating_sub(age_ms),
     };
@@ -93,7 +93,7 @@ struct Archived {
     staying: Vec<UnarchivedEntity>,
 }
 
-/// Has events and auctions leave memory, as far as they can. It bears repeating.
+/// Archives events and auctions, and lists those that must stay in memory, with the reason. Idempotent.
 pub(super) async fn archive(
     State(shared): State<Arc<Shared>>,
     known: AuthenticatedCaller,

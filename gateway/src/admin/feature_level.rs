@@ -12,7 +12,7 @@ use crate::shared::Shared;
 
 #[derive(Serialize)]
 struct Followed {
-    /// What the grid follows now.
+    /// The grid's feature level after the request.
     rules: u16,
 }
 

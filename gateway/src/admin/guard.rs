@@ -1,4 +1,4 @@
-//! Lets in who has the admin token.
+//! Middleware that requires the admin token on admin routes.
 
 use std::sync::Arc;
 
@@ -13,8 +13,8 @@ use crate::people::{Bearer, PeerAddress};
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
-/// Answers `401 unauthenticated` to a request for an admin address without the token, and `421 wrong_gateway`
-/// to every one where there is no node to ask.
+/// Rejects an admin request with `401 unauthenticated` if it lacks the token. A standalone gateway rejects all admin requests
+/// with `421 wrong_gateway`.
 pub(crate) async fn guard(
     State(shared): State<Arc<Shared>>,
     request: Request,

@@ -1,8 +1,7 @@
-//! Everything that happened to one auction, event, sale with lots or entity of a deployed unit, from the log, as it comes.
+//! Streams the change events of one auction, event, sale with lots or entity of a deployed unit from the log.
 //!
-//! The log is read on a thread that gives way to all others, by one request a node at a time; the next
-//! is asked to come again. What has been read waits for the client in a few chunks, and a client that
-//! takes nothing is let go of.
+//! A low-priority thread reads the log, for one request per node at a time; further requests get `overloaded`. Only a few chunks
+//! are buffered, and the stream is aborted if the client stops reading.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,16 +27,16 @@ use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
-/// A history is sent in pieces of about this size.
+/// The approximate size of a response chunk.
 const HISTORY_CHUNK_BYTES: usize = 64 << 10;
-/// Pieces of a history that wait for the client; reading then rests.
+/// Chunks that are buffered for the client before reading pauses.
 const HISTORY_CHUNKS_MAX: usize = 4;
-/// A client that takes nothing of its history for this long gets no more of it.
+/// The stream is aborted if the client reads nothing for this long.
 const HISTORY_STALL_TIMEOUT_MS: u64 = 30_000;
 
-/// Tells the changes of the auction or event after the log entry `?after=`, or from the first on. With `?facts=all` those
-/// of its orders, doors and rules are among them. With `?of=unit` the ID is the partition key of a unit's entity, which
-/// need not exist any more.
+/// Streams the change events of an auction or event after the log index `?after=`, or from the start. `?facts=all` includes those
+/// of its orders, check-ins and sale rules. With `?of=unit` the ID is the partition key of a unit's entity, which need not exist
+/// any more.
 pub(super) async fn history(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
@@ -113,7 +112,7 @@ async fn position_of(grid: &Grid, id: Uuid, is_of_unit: bool) -> Result<Cursor, 
         return Ok(reflected.position);
     }
     let mut head = saleroom::Query::from(saleroom::QueryKind::Head { sale_id: id });
-    // Operators are told of drafts too.
+    // Operators can see drafts too.
     head.by.is_manager = true;
     match calls::answer(grid, id, head.into(), read).await? {
         (domains::Answer::Saleroom(saleroom::Answer::Head(_)), position) => Ok(position),
@@ -126,19 +125,19 @@ fn concerns(change: &Change, (id, has_all): (Uuid, bool)) -> bool {
         Change::Auction(change) => change.auction_id() == Some(AuctionId(id)),
         Change::BoxOffice(change) => change.event_id() == EventId(id),
         Change::Domain(fact) => has_all && fact.0.kind().entity == id,
-        // A history tells the sale; how people came to it is the waiting room's to tell.
+        // A history covers the on-sale itself, not the queue before it.
         Change::WaitingRoom(_) => false,
     }
 }
 
-/// Lines on their way to the client.
+/// Buffers lines and sends them to the client in chunks.
 struct Chunks {
     sender: mpsc::Sender<Bytes>,
     lines: Vec<u8>,
 }
 
 impl Chunks {
-    /// `None` when the client takes nothing any more.
+    /// Returns `None` if the client has disconnected or stalled.
     async fn line(&mut self, line: &HistoryLine) -> Option<()> {
         if let Err(error) = serde_json::to_writer(&mut self.lines, line) {
             tracing::error!(%error, "a line of a history cannot be serialised");
@@ -158,7 +157,7 @@ impl Chunks {
     }
 }
 
-/// Writes the lines; `None` when the client takes nothing any more.
+/// Returns `None` if the client has disconnected or stalled.
 async fn write_lines(
     shared: &Shared,
     about: (Uuid, bool),

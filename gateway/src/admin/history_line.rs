@@ -1,12 +1,10 @@
-//! The lines in which a gateway tells operators the changes of one auction or event.
+//! The wire format of the history of one auction or event.
 //!
-//! `GET /admin/v1/history/{id}` answers with one JSON document a line: [`HistoryLine::Begin`], then the
-//! changes in the log's order with a word now and then on how far the log has been read, then
-//! [`HistoryLine::End`]. An answer without an end was cut off: ask again from the last place that was
-//! covered.
+//! `GET /admin/v1/history/{id}` returns one JSON document per line: [`HistoryLine::Begin`], then the change events in log order
+//! with periodic progress markers, then [`HistoryLine::End`]. A response without an end line was truncated: resume from the last
+//! covered index.
 //!
-//! What it deliberately does not do: hide anything. Changes hold user ids, reserves and payment
-//! references, so only holders of the admin token get them.
+//! Nothing is redacted. Change events contain user IDs, reserves and payment references, so the route requires the admin token.
 
 use grid_core::PartitionId;
 use processing_unit::Change;
@@ -17,38 +15,38 @@ use uuid::Uuid;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum HistoryLine {
-    /// Always the first.
+    /// The first line, which identifies the source and the range of log entries.
     Begin {
-        /// Whose history it is.
+        /// The grid whose log is read.
         grid_id: Uuid,
-        /// Where the auction or event lives.
+        /// The partition that owns the auction or event.
         partition: PartitionId,
-        /// The log entries after this one are told...
+        /// The log index after which the history starts.
         after_index: u64,
-        /// ... up to this one, which was the last when the request came.
+        /// The last log index of the history: the partition's position when the request arrived.
         upto_index: u64,
     },
-    /// Something happened to the auction or event.
+    /// A change event of the auction or event.
     Change(Box<HistoryChange>),
-    /// Every change up to this entry has been told.
+    /// A progress marker: all change events up to and including this entry have been sent.
     Covered {
-        /// Its number in the log.
+        /// The log index to resume after.
         index: u64,
     },
-    /// Always the last.
+    /// The last line, which says whether the history is complete.
     End(HistoryEnd),
 }
 
-/// A change with its place in the log and its time.
+/// A change event with its log position and time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryChange {
-    /// The log entry.
+    /// The index of the log entry that produced the change.
     pub index: u64,
-    /// Its place among the entry's changes.
+    /// The position among that entry's changes, from 0.
     pub seq: u32,
     /// The entry's time, in milliseconds since the Unix epoch.
     pub at_ms: u64,
-    /// What happened.
+    /// The change event, including its private fields.
     pub change: Change,
 }
 
@@ -56,16 +54,16 @@ pub struct HistoryChange {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum HistoryEnd {
-    /// All that was asked for has been told.
+    /// The whole requested range was sent.
     Complete,
-    /// The node's log begins later than what was asked for. Ask the database, or for later entries.
+    /// The node's log no longer has the start of the requested range. Query the database, or request later entries.
     LogTooShort,
-    /// The node's replica ended or cannot be reached. Ask again from the last place covered.
+    /// The node's replica stopped or is unreachable. Retry from the last covered index.
     Stopped,
 }
 
 impl HistoryEnd {
-    /// Whether asking again, from the last place covered, may succeed.
+    /// Whether a retry from the last covered index may succeed.
     #[must_use]
     pub fn is_retryable(self) -> bool {
         matches!(self, Self::Stopped)

@@ -5,20 +5,20 @@ use std::time::Duration;
 
 use grid_core::PartitionId;
 
-/// How an errand goes.
+/// The retry state of an outbox job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JobProgress {
-    /// How often it was tried, since this node leads its partition.
+    /// The number of attempts since this node became the partition's leader.
     pub tries: u32,
-    /// What kept it the last time.
+    /// The error of the last failed attempt.
     pub last_error: Option<String>,
-    /// How long until it is tried again; `None` while it is being tried.
+    /// The time until the next attempt; `None` while an attempt is running.
     pub next_in: Option<Duration>,
 }
 
-/// Tells how the errand of a partition and a number goes; nothing of one that it does not carry out.
+/// Looks up the progress of an outbox job. The function returns `None` for a job that this node does not run.
 pub struct JobProgressSource(
-    /// Given the partition and the errand's number.
+    /// Takes the job's partition and number.
     pub Box<dyn Fn(PartitionId, u64) -> Option<JobProgress> + Send + Sync>,
 );
 

@@ -40,18 +40,18 @@ struct Members {
 struct NodeView {
     node_id: NodeId,
     state: NodeState,
-    /// Whether the node that moves replicas reaches it.
+    /// Whether the reconciler's node can reach it.
     reachable: bool,
     zone: String,
     peer_address: String,
     gateway_address: String,
     /// Identifies its disk.
     incarnation: String,
-    /// Whether it has come back with another disk and is not let in yet.
+    /// Whether it has returned with a new disk that is not admitted yet.
     returning: bool,
     remove_when_empty: bool,
     replaced_by: Option<NodeId>,
-    /// How many replicas it is to hold.
+    /// The number of replicas assigned to it.
     replicas: usize,
     /// The highest feature level that its build supports.
     rules: u16,

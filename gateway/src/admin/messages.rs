@@ -17,14 +17,14 @@ use crate::shared::Shared;
 
 #[derive(Serialize)]
 struct Disagreement {
-    /// Whose letters wait.
+    /// The sender, whose delivery is suspended.
     partition: PartitionId,
-    /// Who has taken others.
+    /// The receiver, whose received messages do not match those sent.
     with: PartitionId,
 }
 
-/// Partitions that write to each other no more, since one of them was restored to another moment: those that this node
-/// leads.
+/// Lists the pairs of partitions between which delivery is suspended, because one was restored to a different point in time.
+/// Covers only senders that this node leads.
 pub(super) async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
     let node = shared.node()?;
     let partitions = node.local_partitions();
@@ -37,7 +37,7 @@ pub(super) async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, 
     ok(&all)
 }
 
-/// Lets letters go on between the two.
+/// Resumes delivery between two such partitions.
 pub(super) async fn settle(
     State(shared): State<Arc<Shared>>,
     Path((partition, with)): Path<(String, String)>,
@@ -52,14 +52,14 @@ pub(super) async fn settle(
 #[derive(Serialize)]
 struct Unread {
     partition: PartitionId,
-    /// By sender.
+    /// Grouped by sending partition.
     unread: Vec<UnreadMessages>,
 }
 
-/// How long partitions may take. One that does not answer is left out: others say what is wrong with it.
+/// The timeout for all partitions. One that does not respond is omitted; other routes report its outage.
 const WAIT: Duration = Duration::from_secs(2);
 
-/// Letters that partitions keep until they can read them, by the replicas that are nearest.
+/// Lists the messages that partitions keep until they can decode them. Uses stale reads from the nearest replicas.
 pub(super) async fn unread(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
     let deadline = Instant::now() + WAIT;
     let asked = shared.grid.layout.iter().map(async |partition| {

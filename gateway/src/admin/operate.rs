@@ -1,4 +1,4 @@
-//! This node's own state, and the orders that rebuild a replica, take a snapshot or fetch one.
+//! Admin routes for this node's status, and for rebuilding a replica and taking or downloading a snapshot.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -17,9 +17,9 @@ use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
-/// How long an operator's order may take before its outcome is no longer waited for.
+/// How long a request waits for the outcome of an operation.
 const OPERATION_TIMEOUT_MS: u64 = 120_000;
-/// A snapshot is sent in pieces of this size.
+/// The chunk size of a snapshot download.
 const SNAPSHOT_CHUNK_BYTES: usize = 256 << 10;
 
 const SNAPSHOT_INDEX: &str = "x-snapshot-index";
@@ -57,7 +57,7 @@ fn refused(error: &OperationError) -> Failure {
     Failure::new(code, error.to_string())
 }
 
-/// The replica that an order is about: the partition's in the address, on the node of the body.
+/// Parses the target replica: the partition from the path, and the node from the body.
 async fn replica(partition: &str, body: http::Body) -> Result<(PartitionId, NodeId), Failure> {
     let partition = http::partition(partition)?;
     let Target { node } = body.json().await?;
@@ -68,7 +68,7 @@ fn deadline() -> Instant {
     Instant::now() + Duration::from_millis(OPERATION_TIMEOUT_MS)
 }
 
-/// What this node says of itself; asks nobody else, so it answers also when the node is cut off.
+/// This node's own status. It contacts no peers, so it also works when the node is isolated.
 pub(super) async fn node(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
     let node = shared.node()?;
     ok(&OwnNode {
@@ -77,7 +77,7 @@ pub(super) async fn node(State(shared): State<Arc<Shared>>) -> Result<Response, 
     })
 }
 
-/// Makes a replica anew from its leader.
+/// Rebuilds a replica from its leader.
 pub(super) async fn rebuild(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
@@ -92,7 +92,7 @@ pub(super) async fn rebuild(
     ok(&rebuilt)
 }
 
-/// Takes a snapshot of a replica, unless there is one at its present position.
+/// Takes a snapshot of a replica, unless one exists at its current position.
 pub(super) async fn take_snapshot(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
@@ -118,7 +118,7 @@ pub(super) struct Moment {
     at: Option<u64>,
 }
 
-/// A snapshot of this node's own replica, as it lies on its disk: the newest, or the one of a moment.
+/// Downloads a snapshot file of this node's replica: the newest, or the one for the time `?at=`.
 pub(super) async fn fetch_snapshot(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
@@ -154,7 +154,7 @@ pub(super) async fn fetch_snapshot(
     Ok(response)
 }
 
-/// A file in pieces, read as they are sent.
+/// Streams a file in chunks, which are read on demand.
 fn chunks(
     file: tokio::fs::File,
 ) -> impl futures_util::Stream<Item = std::io::Result<bytes::Bytes>> + Send {

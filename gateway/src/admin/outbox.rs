@@ -15,33 +15,33 @@ use crate::convert;
 use crate::failure::Failure;
 use crate::shared::Shared;
 
-/// The most errands of a partition that are listed; the oldest are.
+/// The limit on listed jobs per partition. The oldest are listed.
 const LISTED_MAX: usize = 1_000;
 
 #[derive(Serialize)]
 struct OpenJob {
     partition: PartitionId,
     number: u64,
-    /// Whose it is.
+    /// The entity that created the job.
     entity: Uuid,
     opened_at: String,
-    /// Why nobody tries it any more.
+    /// The reason why the job failed permanently.
     #[serde(skip_serializing_if = "Option::is_none")]
     given_up: Option<String>,
-    /// Whether it waits for an operator, since the grid is a copy of the one that opened it.
+    /// Whether the job waits for an operator's release, because this grid is a copy of the one that created it.
     is_held: bool,
     kind: JobKind,
-    /// How often it was tried, since this node leads its partition.
+    /// The number of attempts since this node became the partition's leader.
     tries: u32,
-    /// What kept it the last time.
+    /// The error of the last failed attempt.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_error: Option<String>,
-    /// When it is tried next; nothing while it is being tried, and where nobody tries it.
+    /// The time of the next attempt. Absent while an attempt is running, or if none is scheduled.
     #[serde(skip_serializing_if = "Option::is_none")]
     next_try_at: Option<String>,
 }
 
-/// Those of the partitions that this node leads.
+/// Lists the open jobs of the partitions that this node leads.
 pub(super) async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
     let node = shared.node()?;
     let now_ms = convert::now().as_millis();
@@ -78,7 +78,7 @@ pub(super) async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, 
     ok(&all)
 }
 
-/// Has one tried again, or dropped; or lets go of all that a copied grid holds (`release`).
+/// Retries or drops one job, or releases all jobs that a copied grid holds in the partition.
 pub(super) async fn step(
     State(shared): State<Arc<Shared>>,
     Path((partition, number, step)): Path<(String, u64, String)>,

@@ -1,4 +1,5 @@
-//! Who is behind seats, bids and items, which others see as states and aliases. `grid pump resync` compares SQL with it.
+//! Admin routes that list the users behind seats, bids and items; public routes show only states and aliases. `grid pump resync`
+//! compares SQL with these lists.
 
 use std::sync::Arc;
 
@@ -34,12 +35,12 @@ struct Bidder {
 struct Holder {
     hold_id: Uuid,
     buyer_id: Uuid,
-    /// Their places in the layout, ascending.
+    /// Indexes into the layout, ascending.
     seats: Vec<SeatIndex>,
-    /// Of a hold that is not paid.
+    /// Set for an unpaid hold.
     #[serde(skip_serializing_if = "Option::is_none")]
     expires_at: Option<String>,
-    /// Of one that is.
+    /// Set for a paid hold.
     #[serde(skip_serializing_if = "Option::is_none")]
     payment_reference: Option<String>,
 }
@@ -62,7 +63,7 @@ pub(super) async fn bidders(
     ok_at(&page, reflected)
 }
 
-/// An event's holds, paid ones too, by their first seat.
+/// An event's holds, including paid ones, ordered by their first seat.
 pub(super) async fn holders(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
@@ -131,7 +132,7 @@ pub(super) async fn items(
     )
 }
 
-/// How something stands in a domain that is declared once, as SQL has it too.
+/// A state record of a declared domain, as also stored in SQL.
 #[derive(Serialize)]
 struct RecordView {
     kind: &'static str,
@@ -169,7 +170,7 @@ impl std::str::FromStr for RecordCursor {
     }
 }
 
-/// A partition's records, by slots.
+/// A partition's records, ordered by slot.
 pub(super) async fn records(
     State(shared): State<Arc<Shared>>,
     Path(partition): Path<String>,

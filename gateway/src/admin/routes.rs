@@ -1,4 +1,4 @@
-//! The verbs of operators.
+//! The table of admin routes.
 
 use std::sync::Arc;
 
@@ -11,12 +11,11 @@ use super::{
 };
 use crate::shared::Shared;
 
-/// Where the verbs are.
 pub(crate) const PREFIX: &str = "/admin/v1";
-/// Addresses that begin so need the token.
+/// Paths with this prefix require the admin token.
 pub(super) const GUARDED: &str = "/admin/";
 
-/// The verbs, without their prefix.
+/// The admin routes, relative to [`PREFIX`].
 pub(crate) fn routes() -> Router<Arc<Shared>> {
     Router::new()
         .route("/status", get(status::status))

@@ -1,4 +1,4 @@
-//! Takes a user's sessions back, on every gateway.
+//! The admin route that revokes a user's sessions on every gateway.
 
 use std::sync::Arc;
 

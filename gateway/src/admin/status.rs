@@ -14,7 +14,7 @@ use crate::shared::Shared;
 
 #[derive(Serialize)]
 struct Nodes {
-    /// Who answers.
+    /// The node that serves this request.
     node_id: NodeId,
     health: GridHealth,
     nodes: Vec<NodeReport>,

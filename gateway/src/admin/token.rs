@@ -1,8 +1,7 @@
-//! The secret that operators show.
+//! The bearer token that authenticates operators.
 
 use subtle::ConstantTimeEq;
 
-/// Hexadecimal digits of a token.
 const DIGITS: usize = 64;
 
 /// 256 random bits, written as 64 hexadecimal digits. Its text is never printed or logged.
@@ -15,16 +14,16 @@ impl std::fmt::Debug for AdminToken {
     }
 }
 
-/// The text is no token: it must be 64 hexadecimal digits. Make a new one or find the right file.
+/// The text is not 64 hexadecimal digits. Generate a new token, or check that the right file was read.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("an admin token has 64 hexadecimal digits")]
 pub struct AdminTokenError;
 
 impl AdminToken {
-    /// A new random token.
+    /// Generates a token from the operating system's random number generator.
     ///
     /// # Errors
-    /// The system has no random bytes to give.
+    /// The random number generator failed.
     pub fn random() -> Result<Self, std::io::Error> {
         let mut bytes = [0; DIGITS / 2];
         getrandom::fill(&mut bytes).map_err(|error| std::io::Error::other(error.to_string()))?;
@@ -36,10 +35,10 @@ impl AdminToken {
         Ok(Self(digits))
     }
 
-    /// Reads a token as a file or a variable has it; white space around it does not count.
+    /// Parses a token from a file or environment variable, ignoring surrounding whitespace.
     ///
     /// # Errors
-    /// [`AdminTokenError`].
+    /// [`AdminTokenError`] if the text is not 64 hexadecimal digits.
     pub fn parse(text: &str) -> Result<Self, AdminTokenError> {
         let mut digits: [u8; DIGITS] = text
             .trim()
@@ -59,15 +58,14 @@ impl AdminToken {
         self.0.iter().copied().map(char::from).collect()
     }
 
-    /// Whether the text is this token. Takes as long for a wrong one as for the right one, so that the
-    /// digits cannot be found one by one.
+    /// Whether the text is this token. The comparison takes constant time, so that timing does not leak the digits.
     #[must_use]
     pub fn matches(&self, text: &str) -> bool {
         Self::parse(text).is_ok_and(|other| self.0.ct_eq(&other.0).into())
     }
 }
 
-/// A half byte's digit.
+/// The hexadecimal digit of a nibble.
 fn digit(half: u8) -> u8 {
     match half {
         0..=9 => b'0' + half,

@@ -25,10 +25,10 @@ fn later() -> Failure {
 }
 
 impl Grid {
-    /// Asks a pump.
+    /// Sends a request to a node's data pump.
     ///
     /// # Errors
-    /// `unavailable` while none reaches the database; `internal` where that has lost the pack.
+    /// `unavailable` while no pump reaches the database; `internal` if the database has lost the archived pack.
     pub(crate) async fn inquire(
         &self,
         inquiry: &Inquiry,

@@ -1,9 +1,9 @@
-//! The keys under which commands are remembered, so that a repeated one is carried out once.
+//! Derives the idempotency keys under which the grid deduplicates commands.
 //!
-//! A client's key is bound to its caller by a secret that the gateways of a grid share: a retry finds the first reply
-//! by way of any of them, and nobody finds a key that hits another caller's. A command without a key gets one that
-//! nobody can guess, for the gateway's own retries. The caller is in the fingerprint too, which the grid keeps and
-//! compares: where a key were another's after all, it says `idempotency_conflict` and gives no reply away.
+//! A client's key is bound to the caller with a secret that all gateways of a grid share. A retry through any gateway therefore
+//! gets the first reply, and an attacker cannot construct a key that collides with another caller's. A command without a key gets
+//! an unguessable one, for the gateway's own retries. The caller is also part of the fingerprint that the grid stores and
+//! compares, so even a collision returns `idempotency_conflict` and leaks no reply.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -16,16 +16,16 @@ use crate::failure::Failure;
 /// The longest idempotency key, in bytes.
 const KEY_BYTES_MAX: usize = 256;
 
-/// A command's key, and whose it is.
+/// A command's idempotency key, with the caller that it is bound to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct CommandKey {
     pub(crate) key: IdempotencyKey,
-    /// `None` while the grid follows rules of builds that do not compare it.
+    /// `None` at feature levels whose builds leave the caller out of the fingerprint.
     caller: Option<UserId>,
 }
 
 impl CommandKey {
-    /// The key of another command that belongs to this one: a retry repeats both.
+    /// Derives the key of a dependent command, so that a retry deduplicates both.
     pub(crate) fn of_part(self, purpose: &[u8]) -> Self {
         let mut input = self.key.0.to_le_bytes().to_vec();
         input.extend_from_slice(purpose);
@@ -33,7 +33,7 @@ impl CommandKey {
         Self { key, ..self }
     }
 
-    /// What the fingerprint of a request under this key begins with.
+    /// Starts the request's fingerprint, seeded with the caller.
     pub(crate) fn fingerprint(self) -> Xxh3 {
         let mut fingerprint = Xxh3::new();
         if let Some(caller) = self.caller {
@@ -51,10 +51,10 @@ pub(crate) struct CommandKeys {
 }
 
 impl CommandKeys {
-    /// `ticket_key` is the grid's, the same at every gateway.
+    /// `ticket_key` must be the same on every gateway of the grid.
     ///
     /// # Errors
-    /// The system has no random bytes to give.
+    /// The operating system's random number generator failed.
     pub(crate) fn new(ticket_key: &[u8; 32]) -> Result<Self, getrandom::Error> {
         let mut seed = [0; 32];
         getrandom::fill(&mut seed)?;
@@ -65,8 +65,8 @@ impl CommandKeys {
         })
     }
 
-    /// The key of a caller's command. Gateways of older builds bind keys in another way, so up to the end of an
-    /// upgrade all do.
+    /// Derives the key of a caller's command. Older builds derive keys differently, so all gateways use the old derivation until
+    /// the upgrade is finished.
     ///
     /// # Errors
     /// `bad_request` for a key that is empty or too long.
@@ -115,7 +115,7 @@ mod tests {
         assert_eq!(key, make(&keys(7), ann));
         assert_ne!(key, make(&keys(7), bob));
         assert_ne!(key, make(&keys(8), ann), "another grid's");
-        // Were it the same after all, their requests would not read alike.
+        // Even with colliding keys, the fingerprints of two callers differ.
         let request = |caller| {
             let key = CommandKey {
                 caller: Some(caller),

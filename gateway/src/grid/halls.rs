@@ -1,7 +1,7 @@
-//! The halls of events as clients are sent them, each written once a version.
+//! Serves the halls of events as client documents, each serialised once per version.
 //!
-//! A hall that is kept here is only ever given to who names its version or an older one, or after the leader has said that it is
-//! still the newest. One request asks at a time; those who came before its question began take its answer.
+//! A cached hall is served only if the request names its version or an older one, or after the leader has confirmed that it is
+//! the newest. One query runs at a time, and requests that arrived before it started share its result.
 
 use std::time::{Duration, Instant};
 
@@ -14,14 +14,14 @@ use super::{Grid, no_event};
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
-/// A replica may tell a watcher of an edit before the leader has applied it. That is waited for so long.
+/// A replica may notify a subscriber of an edit before the leader has applied it. This is the wait before the one retry.
 const LEADER_BEHIND: Duration = Duration::from_millis(250);
 
-/// Makes the document of a hall of a version.
+/// Serialises a hall with its version number.
 type Write = fn(&NewEvent, u32) -> Option<Document>;
 
 impl Grid {
-    /// An event's hall of a version or a later one; without one, the newest.
+    /// An event's hall at `version` or later; without a version, the newest.
     pub(crate) async fn hall(
         &self,
         event_id: EventId,
@@ -30,7 +30,7 @@ impl Grid {
     ) -> Result<Document, Failure> {
         let is_there = |hall: &Hall| version.is_none_or(|version| hall.version >= version);
         let mut hall = match self.hall_or_newest(event_id, version, write).await {
-            // Who names no version is better served by the last one than by none.
+            // A request without a version falls back to the cached hall, even if that is stale.
             Err(failure) if version.is_none() && failure.code != ErrorCode::NotFound => {
                 self.halls.known.get(event_id).ok_or(failure)?
             }
@@ -96,7 +96,7 @@ impl Grid {
             (Answer::Hall(None) | Answer::Layout(None), _) => return Err(no_event()),
             _ => return Err(Failure::unexpected("a hall was asked for")),
         };
-        // The largest take a good part of a second.
+        // Serialising the largest halls takes a large fraction of a second.
         let written = tokio::task::spawn_blocking(move || write(&event, version)).await;
         let document = written.ok().flatten();
         Ok(Hall {

@@ -1,4 +1,4 @@
-//! The halls that a gateway remembers, and whose turn it is to ask for one.
+//! The gateway's cache of halls, and the locks that coalesce concurrent fetches.
 
 use std::time::Instant;
 
@@ -8,18 +8,18 @@ use tokio::sync::Mutex as Turn;
 
 use crate::cache::Cache;
 
-/// Events whose hall is remembered; one of 20,000 seats that are each drawn takes about 300 kB.
+/// Events whose hall is cached. A hall of 20,000 individually drawn seats takes about 300 kB.
 const HALLS_CACHED_MAX: usize = 128;
 /// Their total size, in bytes.
 const HALLS_CACHED_BYTES_MAX: usize = 128 << 20;
-/// Events share so many turns, by their ids: nothing is kept for an id that somebody has made up.
+/// The number of lock stripes. Events share them by ID, so a request for a made-up ID allocates nothing.
 const TURNS: usize = 256;
 
-/// What clients are told of a hall, as it is sent.
+/// A hall, serialised for clients.
 #[derive(Clone, Debug)]
 pub(crate) struct Document {
     pub(crate) json: Bytes,
-    /// The same as gzip, where that is shorter.
+    /// The gzipped JSON, if that is shorter.
     pub(crate) packed: Option<Bytes>,
 }
 
@@ -27,7 +27,7 @@ pub(crate) struct Document {
 pub(super) struct Hall {
     pub(super) version: u32,
     pub(super) document: Document,
-    /// It lacks no edit that was acknowledged before this.
+    /// The hall includes every edit that was acknowledged before this time.
     pub(super) newest_at: Instant,
 }
 

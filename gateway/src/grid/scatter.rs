@@ -126,7 +126,7 @@ struct PartitionRows<T> {
     is_missing: bool,
 }
 
-/// The first `limit` rows over all partitions, plus a few more, unsorted. `ask` returns a partition's first rows in the order
+/// The first `limit` rows over all partitions, plus a few more, unsorted. `query` returns a partition's first rows in the order
 /// of `key`; unordered rows all have the same key. The other partitions fill the page in place of missing ones.
 pub(crate) async fn gather<T, K, F>(
     (partitions, coverage): (impl Iterator<Item = PartitionId>, Coverage),
@@ -224,7 +224,7 @@ mod tests {
 
     use super::*;
 
-    /// Asks partitions that have these rows; returns the page, and how many rows were read for it.
+    /// Gathers a page from partitions with these rows. Returns the page and the number of rows read.
     async fn page(partitions: &[Vec<u32>], limit: usize) -> (Vec<u32>, usize) {
         let read = Cell::new(0);
         let query = |partition: PartitionId, count: usize| {

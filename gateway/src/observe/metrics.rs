@@ -1,4 +1,4 @@
-//! Metrics: handles made once, so that a request pays for an atomic addition only. `docs/reference/metrics.md` has all of them.
+//! Metric handles, registered once so that counting is only an atomic addition. `docs/reference/metrics.md` lists all metrics.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -11,7 +11,7 @@ use super::request_stats::Served;
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
-/// Where the text of `GET /metrics` comes from: whoever installed the recorder. Set once.
+/// The function that renders `GET /metrics`. The code that installed the recorder sets it once.
 #[derive(Default)]
 pub(crate) struct MetricsText(OnceLock<Box<dyn Fn() -> String + Send + Sync>>);
 
@@ -22,27 +22,27 @@ impl std::fmt::Debug for MetricsText {
 }
 
 impl MetricsText {
-    /// Says who writes it. A second one is ignored.
+    /// Only the first call has an effect.
     pub(crate) fn set(&self, write: impl Fn() -> String + Send + Sync + 'static) {
         if self.0.set(Box::new(write)).is_err() {
             tracing::warn!("the metrics have a source already");
         }
     }
 
-    /// The text; `None` without a source.
+    /// Renders the metrics; `None` until a source is set.
     pub(crate) fn read(&self) -> Option<String> {
         self.0.get().map(|write| write())
     }
 }
 
-/// What a client that came back with a cursor was served from; in the order of [`Metrics::resumes`].
+/// The source that served a resuming subscriber, in the order of [`Metrics::resumes`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ResumedFrom {
     /// The gateway's own memory.
     Gateway,
-    /// The grid told the past again.
+    /// A replay from the grid.
     Grid,
-    /// The past could not be told: a snapshot instead.
+    /// A snapshot, because no replay was possible.
     Snapshot,
 }
 
@@ -63,7 +63,6 @@ impl PerKind {
     }
 }
 
-/// The gateway's metrics.
 pub(crate) struct Metrics {
     pub(crate) connections: Gauge,
     pub(crate) slow_disconnects: Counter,
@@ -85,8 +84,8 @@ impl std::fmt::Debug for Metrics {
 }
 
 impl Metrics {
-    /// Binds the handles to the recorder that is installed now. `calls` has their names, and whether each has its series from the
-    /// start: all of them with all codes would be thousands that say 0.
+    /// Binds the handles to the currently installed recorder. `calls` has each call's name, and whether its series are registered
+    /// at startup. The others are registered on first use, to avoid thousands of series that are always 0.
     pub(crate) fn new(objectives: &ObjectiveSettings, calls: &[(&'static str, bool)]) -> Self {
         let kinds = RequestKind::all(calls.iter().map(|(name, _)| *name));
         let per_kind =
@@ -111,14 +110,15 @@ impl Metrics {
         }
     }
 
-    /// Counts a client that came back with a cursor.
+    /// Counts a subscriber that resumed with a cursor.
     pub(crate) fn resumed(&self, from: ResumedFrom) {
         if let Some(counter) = self.resumes.get(from as usize) {
             counter.increment(1);
         }
     }
 
-    /// Counts what a door was told of a ticket. Where it was told to ask again, the ticket is neither good nor bad.
+    /// Counts the outcome of a ticket scan. Errors other than a domain's rejection say nothing about the ticket, and are not
+    /// counted.
     pub(crate) fn scanned(&self, failure: Option<&Failure>) {
         match failure {
             None => self.let_in.increment(1),
@@ -127,7 +127,6 @@ impl Metrics {
         }
     }
 
-    /// Counts a finished request.
     pub(crate) fn finished<T>(
         &self,
         kind: RequestKind,

@@ -1,9 +1,9 @@
-//! What is noted of purchases, for whoever keeps it: who wanted what, from where, and what came of it.
+//! The purchase log: the user, operation, address and outcome of each purchase attempt.
 //!
-//! Nothing is noted before somebody takes the notes. They wait in memory for a second or so. A refusal that comes again within a
-//! minute is counted, and told when that is over; what names no event, hold or ticket that there is counts for all who come from
-//! one address. So whoever asks for nonsense fills no archive. Where there are too many meanwhile, the newest are lost, counted
-//! and said to be.
+//! Nothing is recorded until a consumer is attached. Notes are buffered in memory for about a second. Repeats of a rejection
+//! within a minute are counted, and emitted as one note when that minute ends. Rejections that concern no existing event, hold or
+//! ticket are aggregated per address, so invalid requests cannot fill the archive. When the buffer is full, new notes are dropped
+//! and counted in a metric.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -16,11 +16,11 @@ use crate::failure::Failure;
 use crate::people::Caller;
 use crate::people::authorisation::Action;
 
-/// Notes that wait to be taken.
+/// The capacity of the buffer.
 const NOTES_MAX: usize = 200_000;
-/// For so long the same refusal again is a number and no note of its own, in ms.
+/// The window in which repeats of a rejection are aggregated.
 const REFUSALS_MS: i64 = 60_000;
-/// Refusals that say that there is nothing such: they tell of no purchase.
+/// Error codes of requests that are invalid or name nothing that exists, and so concern no real purchase.
 const OF_NOTHING: [&str; 4] = [
     "bad_request",
     "hold_not_found",
@@ -28,40 +28,40 @@ const OF_NOTHING: [&str; 4] = [
     "not_found",
 ];
 
-/// Somebody wanted to buy, or to give back or away what was bought.
+/// One attempt to buy, or to return or transfer a purchase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PurchaseNote {
-    /// When, in milliseconds since the Unix epoch.
+    /// The time of the attempt, in milliseconds since the Unix epoch.
     pub at_ms: i64,
-    /// What was wanted, such as `check_out`.
+    /// The requested operation, such as `check_out`.
     pub operation: &'static str,
-    /// Whoever wanted it.
+    /// The caller's user ID.
     pub person: Uuid,
-    /// Their address, as far as trusted proxies say it.
+    /// The caller's IP address, taken from forwarding headers only if a trusted proxy set them.
     pub address: IpAddr,
-    /// Of which event.
+    /// The event that the attempt concerns.
     pub event_id: Uuid,
-    /// Which hold, order or ticket.
+    /// The ID of the hold, order or ticket.
     pub subject: Uuid,
-    /// `ok`, or the code of the refusal.
+    /// `ok`, or the error code of the rejection.
     pub outcome: &'static str,
-    /// How often, where it was refused.
+    /// The number of attempts in this note. Only repeated rejections have more than one.
     pub times: u32,
 }
 
-/// What equal refusals have in common: person and event are those of nobody where there was nothing such.
+/// Groups equal rejections: operation, outcome, address, user and event. The last two are nil for the codes in [`OF_NOTHING`].
 type RejectionKey = (&'static str, &'static str, IpAddr, Uuid, Uuid);
 
 #[derive(Debug, Default)]
 struct Notes {
-    /// To be told at once.
+    /// Notes for the next drain.
     new: Vec<PurchaseNote>,
-    /// With how often it came again.
+    /// Recent rejections, with the number of their repeats.
     refused: BTreeMap<RejectionKey, PurchaseNote>,
 }
 
 impl Notes {
-    /// Adds one; `false` where there is no room.
+    /// Returns `false` if the buffer is full and the note was dropped.
     fn add(&mut self, note: PurchaseNote) -> bool {
         let is_full = self.new.len() + self.refused.len() >= NOTES_MAX;
         if note.outcome == "ok" {
@@ -87,7 +87,7 @@ impl Notes {
         !is_full
     }
 
-    /// Takes what is new, and what came again, once its minute is over by then.
+    /// Drains the new notes, and the repeat counts whose window has ended by `now_ms`.
     fn take(&mut self, now_ms: i64) -> Vec<PurchaseNote> {
         let mut taken = std::mem::take(&mut self.new);
         let is_young = |note: &PurchaseNote| note.at_ms + REFUSALS_MS > now_ms;
@@ -134,7 +134,7 @@ impl Purchases {
         }
     }
 
-    /// Notes that somebody wanted what is not for their roles.
+    /// Records a purchase attempt that was rejected because the caller lacks the role.
     pub(crate) fn note_role(
         &self,
         caller: Option<&Caller>,
@@ -149,12 +149,12 @@ impl Purchases {
         }
     }
 
-    /// From now on there is somebody who takes the notes.
+    /// Enables recording, once a consumer is attached.
     pub(crate) fn keep(&self) {
         self.is_kept.store(true, Ordering::Relaxed);
     }
 
-    /// Takes the notes since the last time; what would still be counted too, where it is the last.
+    /// Drains the notes. The last drain also flushes the repeat counts whose window is still open.
     pub(crate) fn take(&self, is_last: bool) -> Vec<PurchaseNote> {
         let now_ms = match is_last {
             true => i64::MAX,
@@ -195,7 +195,7 @@ mod tests {
             returned.sort_unstable();
             returned
         };
-        // One a person who wanted seats, and one for all who wanted nothing that there is.
+        // One note per user who requested seats, and one for all requests for unknown events.
         let refused = [("not_found", 1), ("sold_out", 1), ("sold_out", 1)];
         assert_eq!(
             returned(REFUSALS_MS - 1),

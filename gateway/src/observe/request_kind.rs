@@ -1,25 +1,25 @@
-//! Kinds of requests, as they are counted.
+//! Classifies requests for metrics.
 
-/// Kinds of requests, the label `type`.
+/// The value of the metric label `type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RequestKind {
     Subscribe,
     Unsubscribe,
     Ping,
     Authenticate,
-    /// Several commands at once; each is counted by itself as well.
+    /// A batch of commands. Each command is also counted separately.
     Batch,
     Unreadable,
     HttpRead,
     HttpWrite,
-    /// Of operators and their tools, over HTTP.
+    /// An HTTP request from an operator or an operator's tool.
     HttpOperator,
-    /// A message that is a call, by its place in their table.
+    /// A call sent as a message, by its index in the call table.
     Call(usize),
 }
 
 impl RequestKind {
-    /// Those that are no calls, with their names.
+    /// The kinds other than calls, with their labels.
     const OWN: [(Self, &'static str); 9] = [
         (Self::Subscribe, "subscribe"),
         (Self::Unsubscribe, "unsubscribe"),
@@ -32,7 +32,7 @@ impl RequestKind {
         (Self::HttpOperator, "http_operator"),
     ];
 
-    /// Every kind with its name, where calls have these names.
+    /// Every kind with its label, given the names of the calls.
     pub(crate) fn all(calls: impl Iterator<Item = &'static str>) -> Vec<(Self, &'static str)> {
         let calls = calls
             .enumerate()
@@ -40,7 +40,7 @@ impl RequestKind {
         Self::OWN.into_iter().chain(calls).collect()
     }
 
-    /// Where it stands among [`Self::all`].
+    /// The kind's index in [`Self::all`].
     pub(crate) fn number(self) -> usize {
         match self {
             Self::Call(number) => Self::OWN.len() + number,

@@ -1,10 +1,9 @@
-//! How clients' requests were served, in sums since the gateway's start, for whoever keeps service levels.
+//! Request totals since the gateway's start, for computing service levels.
 //!
-//! A request pays for one atomic addition. Answers are counted by their latency; one of the bounds is the
-//! objective's, so that it is known exactly how many were in time.
+//! Counting a request is one atomic addition. Responses are counted in latency buckets. One bucket bound is the latency
+//! objective, so the number of responses that met it is exact.
 //!
-//! What it deliberately does not do: keep anything by time. Whoever reads the sums again and again knows what
-//! was added in between.
+//! The totals are cumulative, without time windows: the reader polls them and computes the differences.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -14,8 +13,7 @@ use grid_config::ObjectiveSettings;
 use super::request_kind::RequestKind;
 use crate::protocol::code::ErrorCode;
 
-/// The latencies up to which answers are counted together, in milliseconds, besides the objective's. Slower
-/// ones count with the last.
+/// The upper bounds of the latency buckets, to which the objective is added. Slower responses count in the last bucket.
 const BOUNDS_MS: [u32; 28] = [
     1,
     2,
@@ -47,19 +45,19 @@ const BOUNDS_MS: [u32; 28] = [
     ObjectiveSettings::LATENCY_MS_MAX,
 ];
 
-/// What became of the requests of one kind since the gateway's start.
+/// The totals for one kind of request since the gateway's start.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServedRequests {
-    /// Which kind, as in the metrics.
+    /// The kind of request, as in the metric label `type`.
     pub kind: &'static str,
-    /// How many failed by the service's own fault.
+    /// The number of requests that failed through the service's own fault.
     pub failed: u64,
-    /// Answers, refusals among them, by latency: up to so many milliseconds (and longer than the entry before),
-    /// so many. The bounds are always the same.
+    /// A latency histogram of the other responses, including rejections: each bucket's inclusive upper bound in milliseconds, and
+    /// its count. Buckets are not cumulative, and their bounds never change.
     pub answered: Vec<(u32, u64)>,
 }
 
-/// The sums, by kind.
+/// Request totals by kind.
 #[derive(Debug)]
 pub(crate) struct Served {
     bounds_ms: Vec<u32>,
@@ -71,11 +69,11 @@ struct Sums {
     kind: RequestKind,
     name: &'static str,
     failed: AtomicU64,
-    /// One a bound.
+    /// One counter per latency bucket.
     answered: Vec<AtomicU64>,
 }
 
-/// Whether the service promises anything about such requests. Some cannot fail, or are no client's.
+/// Whether service level objectives cover this kind. The excluded kinds cannot fail, or do not come from clients.
 fn has_objective(kind: RequestKind) -> bool {
     !matches!(
         kind,
@@ -124,7 +122,7 @@ impl Served {
         }
     }
 
-    /// The sums so far, always of the same kinds in the same order.
+    /// The totals so far, always for the same kinds in the same order.
     pub(crate) fn read(&self) -> Vec<ServedRequests> {
         let kinds = self.kinds.iter().filter(|sums| has_objective(sums.kind));
         let read = |sums: &Sums| {

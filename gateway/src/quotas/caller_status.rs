@@ -66,7 +66,7 @@ pub(crate) async fn status_of(
     Ok(lookup.get_or_try_init(fetch).await?.0)
 }
 
-/// The rejection for a caller who may have reserved room, but whose lookup was partial. Clients retry it, unlike
+/// The rejection for a caller who may be entitled to reserved capacity, but whose lookup was partial. Clients retry it, unlike
 /// `quota_exceeded`.
 pub(super) fn unknown() -> Failure {
     let text = "the room for new users is used up, and your purchases cannot be looked up right now: try again shortly";
@@ -99,7 +99,7 @@ async fn look_up(shared: &Shared, caller: Caller, desk_id: Uuid) -> CallerStatus
     }
 }
 
-/// Whether a list has a row; `None` if only a missing partition could tell.
+/// Whether a list has a row; `None` if it is empty but partitions are missing.
 fn has_any<T>(rows: Result<scatter::Partial<Vec<T>>, Failure>) -> Option<bool> {
     let rows = rows.ok()?;
     let has_any = !rows.list.is_empty();

@@ -12,10 +12,10 @@ use crate::calls;
 use crate::failure::Failure;
 use crate::shared::Shared;
 
-/// Room comes back only when staff close requests.
+/// Capacity is freed only when staff close requests.
 const RETRY_AFTER_MS: u64 = 3_600_000;
 
-/// Rejects a message, or a new request, for which the caller's class has no room left.
+/// Rejects a message or a new request if the desk is too full for the caller's class.
 pub(super) async fn check(
     shared: &Shared,
     class: Class,

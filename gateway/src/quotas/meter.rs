@@ -22,7 +22,7 @@ const FREE_BYTES: usize = 2 << 10;
 pub(crate) enum Quota {
     /// A query stores nothing, and counts only for the edge's request rates.
     Requests,
-    /// It adds nothing lasting for a stranger, or the domain bounds what it adds.
+    /// The command stores nothing lasting for an unknown caller, or the domain bounds its storage.
     Commands,
     /// One unit per call that succeeds.
     Each(Meter),
@@ -69,7 +69,7 @@ pub(crate) fn metered<'a>(
     .boxed()
 }
 
-/// An exhausted quota rejects right codes too: any other answer would tell a guesser which code is right.
+/// An exhausted quota also rejects valid codes: any other response would reveal which code is valid.
 async fn with_price_code<'a>(
     (shared, caller): (&'a Shared, Caller),
     sent: Sent<'a>,
@@ -79,7 +79,7 @@ async fn with_price_code<'a>(
     let has_none = sent
         .field("code")
         .is_ok_and(|code| code.is_none_or(|code| code.as_str().is_empty()));
-    // A shop's server passes on the codes of all its buyers.
+    // A shop's server forwards the codes of all its buyers.
     if has_none || caller.roles.has(Role::Cashier) {
         return work.await;
     }
@@ -91,7 +91,7 @@ async fn with_price_code<'a>(
     result
 }
 
-/// Looks the caller up first, so that the staff's answers use none of the clients' room.
+/// Looks up the caller's status first, so that staff replies do not use the clients' quota.
 async fn at_desk<'a>(
     (shared, caller): (&'a Shared, Caller),
     (quota, sent): (Quota, Sent<'a>),

@@ -1,12 +1,12 @@
-//! Quotas on what a caller can make the grid store, send or guess. The edge limits requests per second; quotas limit their
+//! Quotas on the storage, messages and guesses that a caller can cause. The edge limits requests per second; quotas limit their
 //! lasting effects per hour or day.
 //!
-//! Each use is counted for the account, the network address, the whole gateway and, for a message, the recipient. The address
-//! and gateway buckets exist once per [`Class`] of caller. Guests cost nothing, so they can only exhaust the room of other
-//! guests.
+//! Each use is counted for the account, the network address, the whole gateway and, for a message, the recipient. The address and
+//! gateway buckets exist once per [`Class`] of caller. Guest identities are free to create, so guests can exhaust only the quota
+//! of other guests.
 //!
-//! A use is charged before the work starts, so that concurrent requests cannot overdraw, and is refunded if nothing came of
-//! it. Counts are in each gateway's memory: a flood that is rejected must not cost a log entry.
+//! A use is charged before the work starts, so that concurrent requests cannot overdraw, and is refunded if the work had no
+//! effect. Counts are in each gateway's memory: a flood that is rejected must not cost a log entry.
 
 mod caller_status;
 mod counters;
@@ -91,7 +91,7 @@ enum Class {
     Staff,
 }
 
-/// Whether everybody with a login is a host. Running an event then proves nothing about a caller.
+/// Whether every logged-in user has the host role. Running an event then proves nothing about a caller.
 fn is_hosting_open(shared: &Shared) -> bool {
     let roles = &shared.settings.identity.default_roles;
     roles.contains(&DefaultRole::Host)
@@ -236,7 +236,7 @@ fn network_of(address: IpAddr) -> u128 {
     }
 }
 
-/// Counts a use. The caller's status in the grid is normally looked up only when the class of their token has no room.
+/// Counts a use. The caller's status in the grid is normally looked up only when the quota of their token's class is exhausted.
 ///
 /// # Errors
 /// `quota_exceeded`, with a time to wait; `rate_limited` while the caller's status cannot be read.

@@ -17,7 +17,7 @@ const CACHED_MAX: usize = 20_000;
 pub(crate) struct CallerStatus {
     /// Is host or staff of an event or of a running sale.
     pub(crate) is_organiser: bool,
-    /// Is staff of the desk that was asked about.
+    /// Is staff of the desk that the lookup names.
     pub(super) is_desk_staff: bool,
     /// Holds a ticket that was not free, or has paid an invoice.
     pub(super) has_paid: bool,

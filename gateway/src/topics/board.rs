@@ -1,4 +1,4 @@
-//! The present state of an event's seats, kept while anybody watches, and when each of them changed.
+//! The current state of an event's seats, with the log index of each seat's last change. Kept for events that have subscribers.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,20 +29,20 @@ impl Counts {
 
 /// All seats of one event at one log position.
 ///
-/// Invariant: the counts are those of the states.
+/// Invariant: `counts` matches `states`.
 #[derive(Debug)]
 pub(crate) struct Board {
     layout: Arc<EventLayout>,
-    /// One ASCII letter a seat: `a`vailable, `h`eld, `s`old.
+    /// One ASCII character per seat: `a`vailable, `h`eld, `s`old.
     states: String,
     counts: Vec<Counts>,
-    /// The index of the log entry that changed each seat last, as far as it was seen here.
+    /// The log index of each seat's last change that this gateway has seen.
     changed_at: Vec<u64>,
-    /// The same of the last edit that only a snapshot can tell: of the name, a section's price, or the number of seats.
+    /// The log index of the last edit that requires a snapshot: of the name, a section's price, or the number of seats.
     redrawn_at: u64,
 }
 
-/// What somebody who has seen a board has to be told.
+/// The changes that a subscriber has missed since its last update.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Unseen {
     Seats(BTreeSet<SeatIndex>),
@@ -60,7 +60,7 @@ fn count(layout: &EventLayout, states: &[u8]) -> Vec<Counts> {
 }
 
 impl Board {
-    /// `None` when the states are not those of the layout's seats.
+    /// Returns `None` if the states do not match the layout's seats.
     pub(crate) fn new(layout: EventLayout, seats: SeatStates) -> Option<Self> {
         if seats.first != 0 || seats.states.len() != layout.len() || !seats.states.is_ascii() {
             return None;
@@ -78,7 +78,7 @@ impl Board {
         &self.layout
     }
 
-    /// Follows the edit at `index`. Seats that it adds are free.
+    /// Applies the edit at `index`. Added seats are available.
     pub(super) fn edit(&mut self, index: u64, event: &NewEvent) {
         if self.layout.fits(event) {
             return;
@@ -92,17 +92,17 @@ impl Board {
         self.redraw(index);
     }
 
-    /// Notes that who has not seen the entry at `index` needs a snapshot.
+    /// Records that subscribers whose cursor is before `index` need a snapshot.
     pub(super) fn redraw(&mut self, index: u64) {
         self.redrawn_at = index.max(self.redrawn_at);
     }
 
-    /// Whether who has seen no entry after `index` needs a snapshot.
+    /// Whether a subscriber whose cursor is at `index` needs a snapshot.
     pub(super) const fn is_redrawn_after(&self, index: u64) -> bool {
         self.redrawn_at > index
     }
 
-    /// What entries after `index` have changed, if anything.
+    /// The changes after `index`, if any.
     pub(super) fn unseen_since(&self, index: u64) -> Option<Unseen> {
         if self.is_redrawn_after(index) {
             return Some(Unseen::Everything);
@@ -111,7 +111,7 @@ impl Board {
         (!seats.is_empty()).then_some(Unseen::Seats(seats))
     }
 
-    /// Notes that the entry at `index` put a seat into the state it has.
+    /// Records `index` as a seat's last change, without changing its state.
     pub(super) fn touch(&mut self, index: u64, seat: SeatIndex) {
         if let Some(changed_at) = self.changed_at.get_mut(seat as usize) {
             *changed_at = index.max(*changed_at);
@@ -127,7 +127,7 @@ impl Board {
             .collect()
     }
 
-    /// Puts a seat into a state, by the entry at `index`.
+    /// Applies the state that the entry at `index` gave a seat.
     pub(crate) fn set(&mut self, index: u64, seat: SeatIndex, state: u8) {
         let place = seat as usize;
         let (Some(&old), Some(section)) = (
@@ -148,7 +148,7 @@ impl Board {
         self.touch(index, seat);
     }
 
-    /// The data of an update about these seats.
+    /// The payload of a `seats_changed` message for these seats.
     pub(crate) fn update(&self, seats: &BTreeSet<SeatIndex>) -> SeatsChangedData<'_> {
         let sections: BTreeSet<usize> = seats
             .iter()
@@ -174,7 +174,7 @@ impl Board {
         }
     }
 
-    /// The data of a snapshot.
+    /// The payload of a `snapshot` message.
     pub(crate) fn snapshot(&self) -> EventSnapshotData<'_> {
         let sections = self.layout.sections.iter().zip(&self.counts);
         EventSnapshotData {

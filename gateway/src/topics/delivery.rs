@@ -1,17 +1,16 @@
-//! Hands each message to everybody who gets it, on as many cores as there are.
+//! Delivers each message to its audience, in parallel on all cores.
 //!
-//! Writing to a socket takes some 15 µs, nearly all of it the system's, so one core needs a quarter of a second
-//! for an audience of 18,000. The audience is cut into runs, and the partition's follower and its helpers take
-//! one after the other until none is left:
+//! A socket write takes about 15 µs, nearly all of it in the kernel, so one core needs a quarter of a second for an audience of
+//! 18,000. The audience is split into runs, which the partition's follower and its helper tasks claim until none is left:
 //!
 //! ```text
 //!   follower ──┬─► run 0      run 3 …
 //!   helper   ──┴─► run 1   run 2   run 4 …      ── all done ──► the next message
 //! ```
 //!
-//! Invariants: nobody gets a message before everybody has the one before it, or has it in their queue, so each
-//! subscriber gets a partition's events in order. The follower never waits for a helper that has not begun:
-//! where all cores are busy it does the work alone. Each of them gives way to other tasks after every run.
+//! Invariants: a message is written or queued for its whole audience before the next one starts, so each subscriber gets a
+//! partition's events in order. The follower never waits for a helper that has not started: if all cores are busy, it does the
+//! work alone. The follower and the helpers yield after every run.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -23,12 +22,12 @@ use super::hub::Hub;
 use super::registry::Dispatch;
 use crate::tasks::Tasks;
 
-/// Whoever delivers gives way to other work after so many deliveries, each of which is at most one write. A larger
-/// audience is shared among the cores, so many at a time.
+/// The length of a run: a task yields after this many deliveries, each of which is at most one write. A larger audience is spread
+/// over the cores.
 const DELIVERIES_PER_TURN_MAX: usize = 64;
 
 impl Hub {
-    /// Delivers messages, one after the other.
+    /// Delivers messages sequentially.
     pub(super) async fn deliver(&self, dispatches: Vec<Dispatch>) {
         for dispatch in dispatches {
             let deliveries = dispatch.audience.len() as u64;
@@ -42,7 +41,7 @@ impl Hub {
     }
 }
 
-/// Delivers one message, with a helper for each other core. Returns for how many it was merged.
+/// Delivers one message, with a helper task for each other core. Returns the number of subscribers for which it was merged.
 async fn spread(dispatch: Dispatch, tasks: &Tasks) -> u64 {
     let round = Arc::new(Round::new(dispatch));
     let workers = Handle::current().metrics().num_workers();
@@ -56,12 +55,12 @@ async fn spread(dispatch: Dispatch, tasks: &Tasks) -> u64 {
 }
 
 impl Dispatch {
-    /// How many runs the audience is cut into.
+    /// The number of runs that the audience is split into.
     fn runs(&self) -> usize {
         self.audience.len().div_ceil(DELIVERIES_PER_TURN_MAX)
     }
 
-    /// Delivers to one run of the audience. Returns for how many the message was merged.
+    /// Delivers to one run of the audience. Returns the number of subscribers for which the message was merged.
     fn push(&self, run: usize) -> u64 {
         let outlets = self.audience.chunks(DELIVERIES_PER_TURN_MAX).nth(run);
         let outlets = outlets.into_iter().flatten();
@@ -71,12 +70,12 @@ impl Dispatch {
     }
 }
 
-/// One message on its way to a large audience.
+/// The parallel delivery of one message to a large audience.
 struct Round {
     dispatch: Dispatch,
-    /// The first run that nobody has taken.
+    /// The first unclaimed run.
     next: AtomicUsize,
-    /// Runs that are not done.
+    /// The number of unfinished runs.
     left: AtomicUsize,
     merged: AtomicU64,
     last_done: Notify,
@@ -93,7 +92,7 @@ impl Round {
         }
     }
 
-    /// Takes runs until none is left.
+    /// Claims and delivers runs until none is left.
     async fn work(&self) {
         while let Some(run) = self.take() {
             self.deliver(run);
@@ -114,7 +113,7 @@ impl Round {
         }
     }
 
-    /// Waits until everybody has the message.
+    /// Waits until all runs have finished.
     async fn all_done(&self) {
         while self.left.load(Ordering::Acquire) > 0 {
             self.last_done.notified().await;
@@ -172,7 +171,7 @@ mod tests {
         for index in 1..=MESSAGES {
             let merged = spread(dispatch(index, &audience), &tasks).await;
             assert_eq!(merged, 0);
-            // Whoever is told of the next message has had this one, and so has everybody else.
+            // Every outlet has this message before the next delivery starts.
             assert!(
                 audience
                     .iter()

@@ -1,4 +1,4 @@
-//! The last holds of an event that have run out, for their buyers in case they come back.
+//! An event's recently expired holds, kept so that a reconnecting buyer still gets the notification.
 
 use std::collections::VecDeque;
 
@@ -6,10 +6,10 @@ use bytes::Bytes;
 use grid_core::Cursor;
 use processing_unit::UserId;
 
-/// The last holds of an event that ran out, kept for their buyers in case they come back.
+/// The limit per event.
 const EXPIRED_HOLDS_MAX: usize = 1_024;
 
-/// A buyer's hold that has run out, as they are told.
+/// An expired hold, with the notification for its buyer.
 #[derive(Debug)]
 struct Expired {
     cursor: Cursor,
@@ -17,7 +17,7 @@ struct Expired {
     message: Bytes,
 }
 
-/// All those after an index, at most [`EXPIRED_HOLDS_MAX`].
+/// All holds that expired after a log index, at most [`EXPIRED_HOLDS_MAX`].
 #[derive(Debug)]
 pub(super) struct ExpiredHolds {
     holds: VecDeque<Expired>,
@@ -32,12 +32,12 @@ impl ExpiredHolds {
         }
     }
 
-    /// None after this index is missing.
+    /// The log index after which the list is complete.
     pub(super) const fn from(&self) -> u64 {
         self.from
     }
 
-    /// Adds the latest; the oldest goes when there is no room.
+    /// Appends a hold, and evicts the oldest if the list is full.
     pub(super) fn push(&mut self, cursor: Cursor, buyer: UserId, message: Bytes) {
         if self.holds.len() >= EXPIRED_HOLDS_MAX
             && let Some(oldest) = self.holds.pop_front()
@@ -51,14 +51,14 @@ impl ExpiredHolds {
         });
     }
 
-    /// What a buyer was told after a cursor.
+    /// A buyer's notifications after a cursor.
     pub(super) fn of(&self, buyer: UserId, after: Cursor) -> Vec<Bytes> {
         let holds = self.holds.iter();
         let own = holds.filter(|expired| expired.cursor > after && expired.buyer == buyer);
         own.map(|expired| expired.message.clone()).collect()
     }
 
-    /// Adds what was before: all those up to `upto` that `older` has.
+    /// Prepends earlier holds from `older`, which must be complete up to the index `upto`.
     pub(super) fn extend_back(&mut self, older: Self, upto: u64) {
         if upto < self.from || older.from >= self.from {
             return;

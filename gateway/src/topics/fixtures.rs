@@ -1,5 +1,5 @@
-//! What the hub's tests have in common: an auction and an event of one id, two people, changes, and outlets that
-//! keep what they are sent.
+//! Fixtures for the hub's tests: an auction and an event with the same ID, two users, change events, and outlets that record
+//! their messages.
 
 use std::sync::Arc;
 
@@ -74,7 +74,7 @@ pub(super) fn edited(event: NewEvent) -> Change {
     })
 }
 
-/// A subscriber who gets each event at once.
+/// A subscriber that gets each event immediately.
 pub(super) fn at_once(user: UserId, connection: u64) -> (SubscriberKey, Pace) {
     ((user, connection), Pace::AsItComes)
 }
@@ -85,7 +85,7 @@ pub(super) fn taken(outlet: &Outlet) -> Vec<Value> {
         .collect()
 }
 
-/// The outlet of somebody who watches both topics from the beginning.
+/// An outlet that is subscribed to both topics from the start of the log.
 pub(super) fn outlet() -> Arc<Outlet> {
     let outlet = Arc::new(Outlet::detached(16));
     for topic in [Topic::Auction(ID), Topic::Event(ID)] {
@@ -105,7 +105,7 @@ pub(super) fn deliver(registry: &mut Registry) {
     }
 }
 
-/// The hall of two sections, with its seats in these states at a cursor.
+/// A hall of two sections, with these seat states at a cursor.
 pub(super) fn loaded(letters: &str, at: Cursor) -> Loaded {
     Loaded {
         seats: SeatStates {

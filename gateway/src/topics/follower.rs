@@ -1,8 +1,7 @@
-//! Follows every partition's change feed for as long as the gateway runs, and delivers what comes of it.
+//! Follows every partition's change feed while the gateway runs, and delivers the resulting messages.
 //!
-//! One task a partition does both, so that a partition's events reach everybody in its order; others help it
-//! with a large audience (see [`super::delivery`]). It reads the feed no faster than it delivers: the feed waits
-//! meanwhile, in the grid's memory.
+//! One task per partition does both, so subscribers get a partition's events in order; helper tasks share a large audience (see
+//! [`super::delivery`]). The task reads the feed no faster than it delivers, and the backlog stays in the grid's memory.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,14 +14,14 @@ use tokio::time::Instant;
 use super::hub::Hub;
 use crate::protocol::pace::Pace;
 
-/// A stopped feed is followed again after this long.
+/// The delay before a stopped feed is reopened.
 const FEED_RETRY_MS: u64 = 200;
-/// A replica that is behind what was told of its partition for longer than this is of another history.
+/// A replica that stays behind the follower's cursor for longer than this is assumed to have a different history.
 const FEED_AHEAD_MS_MAX: u64 = 5_000;
 
 impl Hub {
-    /// Starts a follower a partition. When this returns, the registry of every partition that this node
-    /// holds knows where its feed begins; the others learn it from the first slice.
+    /// Starts one follower per partition. On return, the registries of this node's own partitions know their feed's start
+    /// position; the others learn it from the first slice.
     pub(crate) fn follow_all(self: &Arc<Self>) {
         for partition in self.grid.layout.iter() {
             let feed = self.grid.client.follow(partition, None);
@@ -45,7 +44,7 @@ impl Hub {
         loop {
             client.bring_home(&mut feed);
             let is_unplaced = feed.is_unplaced();
-            // Dropping the wait for the feed loses nothing of it.
+            // `feed.next()` is cancel-safe.
             let next = tokio::select! {
                 biased;
                 pace = timetable.due() => Err(pace),
@@ -81,7 +80,7 @@ impl Hub {
                         self.note_placed(partition, true);
                     }
                 }
-                // The feed was a faster replica's before: this one will be there in a moment, and nobody need resume.
+                // The cursor came from a faster replica. This one will catch up shortly, so subscribers need not resume.
                 Ok(Err(FeedError::CursorAhead))
                     if is_recent(*ahead_since.get_or_insert_with(Instant::now)) =>
                 {
@@ -100,7 +99,7 @@ impl Hub {
         }
     }
 
-    /// Dispatches a slice and delivers what comes of it at once.
+    /// Dispatches a slice, and delivers its immediate messages after each batch.
     async fn dispatch(&self, partition: PartitionId, slice: &FeedSlice<Change>) {
         for batch in &slice.batches {
             let dispatches = {
@@ -117,7 +116,7 @@ fn is_recent(since: Instant) -> bool {
     since.elapsed() < Duration::from_millis(FEED_AHEAD_MS_MAX)
 }
 
-/// When what merges is told to those of each pace: the first at once, later ones merged to one a pause.
+/// Throttles merged updates for each pace: the first is sent immediately, and later ones at most once per interval.
 struct Timetable([PaceTimer; Pace::COUNT]);
 
 #[derive(Clone, Copy)]
@@ -151,7 +150,7 @@ impl Timetable {
             .get_or_insert_with(|| telling.rests_until.max(Instant::now()));
     }
 
-    /// Waits for the next pace whose time has come; its pause begins.
+    /// Waits until a pace is due, and starts its next interval.
     async fn due(&mut self) -> Pace {
         let times = Pace::all().filter_map(|pace| Some((self.0[pace.place()].next?, pace)));
         let Some((at, pace)) = times.min_by_key(|(at, _)| *at) else {

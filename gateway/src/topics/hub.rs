@@ -1,4 +1,4 @@
-//! The hub itself: the subscribers of each partition, and whose turn it is to ask the grid for them.
+//! The hub's state: each partition's subscribers, and the locks that coalesce their queries to the grid.
 
 use std::sync::Arc;
 
@@ -19,14 +19,14 @@ use crate::observe::Metrics;
 use crate::protocol::topic::Topic;
 use crate::tasks::Tasks;
 
-/// The subscribers of this gateway, and what it takes to tell them.
+/// This gateway's subscribers, and the dependencies for notifying them.
 #[derive(Debug)]
 pub(crate) struct Hub {
     pub(super) grid: Arc<Grid>,
     pub(super) edge: Arc<Edge>,
     pub(super) metrics: Arc<Metrics>,
     pub(super) tasks: Tasks,
-    /// Nobody is told of seats more often.
+    /// The minimum interval between seat updates.
     pub(super) seat_update_interval_ms: u64,
     partitions: Vec<Partition>,
 }
@@ -34,11 +34,11 @@ pub(crate) struct Hub {
 #[derive(Debug)]
 pub(super) struct Partition {
     registry: Mutex<Registry>,
-    /// Whether the place in its feed is known: who subscribes before would have to begin anew.
+    /// Whether the position in the change feed is known. A subscription opened earlier would have to restart.
     pub(super) is_placed: watch::Sender<bool>,
-    /// Whose turn it is to ask the grid on behalf of subscribers.
+    /// Serialises queries to the grid on behalf of subscribers.
     asking: Turn<()>,
-    /// Whose turn it is to have its log read.
+    /// Serialises replays that read the log.
     pub(super) reading_log: Turn<()>,
 }
 
@@ -76,22 +76,21 @@ impl Hub {
         self.registry(self.grid.layout.partition_of(id))
     }
 
-    /// Waits until nobody else asks the grid about the partition's topics: who waited may find the answer
-    /// here.
+    /// Takes the query lock of the topic's partition. Check the cache again afterwards: the previous holder may have filled it.
     pub(super) async fn turn_of(&self, id: Uuid) -> HeldTurn<'_, ()> {
         let partition = self.grid.layout.partition_of(id);
         self.partition(partition).asking.lock().await
     }
 
-    /// Whether the place in a partition's feed is known.
+    /// Whether the position in a partition's change feed is known.
     pub(crate) fn is_placed(&self, partition: PartitionId) -> bool {
         *self.partition(partition).is_placed.borrow()
     }
 
-    /// Waits until the place in the feed of a topic's partition is known. A node takes clients a moment before.
+    /// Waits until the feed position of the topic's partition is known. A node accepts clients shortly before that.
     ///
     /// # Errors
-    /// No replica has told it for as long as a request may take.
+    /// `unavailable` if no replica reports the position within the request timeout.
     pub(super) async fn placed(&self, topic: Topic) -> Result<(), Failure> {
         let partition = self.grid.layout.partition_of(topic.id());
         let mut is_placed = self.partition(partition).is_placed.subscribe();
@@ -102,7 +101,7 @@ impl Hub {
         }
     }
 
-    /// One message about all the seats that a slow subscriber of an event has missed.
+    /// One message with all seat changes that a slow subscriber has missed.
     pub(crate) fn catch_up(&self, topic: Topic, outlet: &Outlet) -> Option<Bytes> {
         match topic {
             Topic::Event(id) => self.registry_of(id).catch_up(id, outlet),

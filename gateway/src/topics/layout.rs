@@ -1,4 +1,4 @@
-//! An event's layout as its watchers need it: from a seat's index to its label and section.
+//! An event's layout for subscriptions: maps a seat index to its label and section.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -6,23 +6,23 @@ use std::ops::Range;
 use processing_unit::Currency;
 use processing_unit::ticketing::box_office::{NewEvent, SeatIndex};
 
-/// A section as clients know it: one for each name.
+/// A section as clients see it: all parts with the same name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SectionLayout {
     pub(crate) name: String,
     pub(crate) price: i64,
-    /// The indexes of its seats. What was added to it lies behind other sections.
+    /// Its ranges of seat indexes. Seats that an edit added come after those of other sections.
     pub(crate) parts: Vec<Range<usize>>,
 }
 
-/// What watchers are told of an event beside its seats' states. All labels share one buffer: a venue of 20,000 seats takes about
-/// 250 kB.
+/// The data that subscribers get about an event, other than seat states. All labels share one buffer: a venue of 20,000 seats
+/// takes about 250 kB.
 #[derive(Clone, Debug)]
 pub(crate) struct EventLayout {
     pub(crate) name: String,
     pub(crate) currency: Currency,
     pub(crate) sections: Vec<SectionLayout>,
-    /// The first seat of each part, ascending, and the place of its section.
+    /// The first seat of each part, ascending, and the index of its section.
     parts: Vec<(usize, usize)>,
     labels: String,
     /// Where each label ends in `labels`.
@@ -61,7 +61,7 @@ impl EventLayout {
         layout
     }
 
-    /// Whether an edit has left all of this as it is. Labels need no look: a seat keeps its own, and none is ever removed.
+    /// Whether this layout is still valid after an edit. Labels need no check: edits never relabel or remove a seat.
     pub(crate) fn fits(&self, edited: &NewEvent) -> bool {
         let mut names = BTreeSet::new();
         let parts = edited.sections.iter();
@@ -94,7 +94,7 @@ impl EventLayout {
         &self.labels[start as usize..end as usize]
     }
 
-    /// The place of a seat's section in [`Self::sections`].
+    /// The index of a seat's section in [`Self::sections`].
     pub(crate) fn section_of(&self, seat: SeatIndex) -> Option<usize> {
         if seat as usize >= self.len() {
             return None;
@@ -152,7 +152,7 @@ pub(crate) mod tests {
         concert(EventId(Uuid::from_u128(1)), sections)
     }
 
-    /// The same with a row more in its first section: the seats 5 and 6.
+    /// [`small_hall`] with another row in its first section: seats 5 and 6.
     pub(crate) fn larger_hall() -> NewEvent {
         let mut event = small_hall();
         let added = section("A", 7_000, &[("3", RowSeats::Count(2))]);

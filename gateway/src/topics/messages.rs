@@ -1,4 +1,4 @@
-//! Changes as the messages that subscribers get.
+//! Converts change events into messages for subscribers.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ use crate::protocol::message::{self, SubscribedHead};
 use crate::protocol::topic::Topic;
 use crate::protocol::view::HoldExpiredData;
 
-/// The event of a change of an auction, for the person it concerns or for everybody else.
+/// The message for an auction's change: the version for the user concerned if `own` is set, or else the public one.
 pub(crate) fn auction_message(
     change: &auction::Change,
     currency: Currency,
@@ -31,8 +31,8 @@ pub(crate) fn auction_message(
     Some(message::topic(kind, topic, &data, cursor, Some(at_ms)))
 }
 
-/// Tells a buyer that their hold has run out, if that is what the change is. It has no cursor: seats may
-/// have changed before it that are told later.
+/// The `hold_expired` notification and its buyer, if the change is an expiry. It has no cursor, because earlier seat changes may
+/// be sent after it.
 pub(crate) fn hold_expired_message(
     change: &box_office::Change,
     layout: &EventLayout,
@@ -56,7 +56,7 @@ pub(crate) fn hold_expired_message(
     Some((*buyer, message))
 }
 
-/// Where these seats stand on the board, which has every change up to the cursor.
+/// The current states of these seats. The board must include every change up to the cursor.
 pub(crate) fn seats_message(
     event_id: Uuid,
     board: &Board,
@@ -70,7 +70,7 @@ pub(crate) fn seats_message(
     message::topic("seats_changed", of, &update, cursor, at_ms)
 }
 
-/// What a watcher has not seen of a board, which has every change up to the cursor of that epoch.
+/// A seat update or snapshot that covers a subscriber's missed changes. The board must include every change up to the cursor.
 pub(crate) fn unseen_message(
     event_id: Uuid,
     board: &Board,
@@ -100,7 +100,7 @@ mod tests {
     use super::*;
     use crate::topics::fixtures::{ANNA, ID};
 
-    /// What clients of released builds get, byte for byte.
+    /// The messages must match those of released builds, byte for byte.
     #[test]
     fn events_of_auctions_are_written_as_ever() {
         let (auction_id, bid_id) = (AuctionId(ID), BidId(ID));

@@ -1,19 +1,18 @@
-//! Where the hub's events leave for one connection: written at once where that is possible, otherwise in a
-//! bounded queue that the connection's own task empties.
+//! The hub's output to one connection. An event is written directly if possible, and otherwise goes into a bounded queue that the
+//! connection's task drains.
 //!
 //! ```text
-//!   hub ── push ──► nothing waits, socket takes it ──────────────► socket   (no task is woken)
+//!   hub ── push ──► queue empty, socket writable ────────────────► socket   (no task is woken)
 //!             └───► queue (bids, results, prices) or "behind" (seats) ──► connection's task ──► socket
 //! ```
 //!
-//! The hub never waits for a connection: where the queue is full, the connection is marked as a slow
-//! consumer and its queue emptied at once, so that memory does not grow with a slow client. Seat updates
-//! are not queued at all: the connection is noted to be behind, and gets one update about everything since,
-//! when it takes messages again. Of an auction's prices only the latest is queued.
+//! The hub never waits for a connection. If the queue is full, the connection is marked as a slow consumer and its queue is
+//! dropped immediately, so a slow client cannot grow memory. Seat updates are never queued: the subscription is marked as behind,
+//! and gets one catch-up update when the client reads again. Only an auction's latest price update is queued.
 //!
-//! Invariant: bytes of two messages never mix. The hub writes only while the connection's task has nothing
-//! in hand ([`State::task_writes`]), and what the socket takes a part of is finished before anything else
-//! is written ([`State::rest`]). Both are looked at and changed under one lock, with the write itself.
+//! Invariant: the bytes of two messages never interleave. The hub writes only while the connection's task does not have write
+//! ownership ([`State::task_writes`]), and a partial write is completed before any other write ([`State::rest`]). One lock covers
+//! both fields and the write itself.
 
 use std::collections::VecDeque;
 use std::io;
@@ -30,19 +29,19 @@ use tokio::net::TcpStream;
 use super::subscription::{Delivery, IfSlow, Subscriptions, Verdict};
 use crate::protocol::topic::Topic;
 
-/// An empty queue that once held more than this many events gives its memory back.
+/// An empty queue with a larger capacity than this frees its buffer.
 const IDLE_CAPACITY_MAX: usize = 32;
 
-/// Why the server ends a connection that did nothing wrong by itself.
+/// Why the server closes a connection without a protocol error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum EndReason {
     /// The gateway stops.
     Draining,
-    /// The client takes its events too slowly.
+    /// The client reads its events too slowly.
     SlowConsumer,
     /// The node's own feed has a gap; the client resumes from its cursor.
     Resync,
-    /// The session was taken back.
+    /// The session was revoked.
     Revoked,
 }
 
@@ -50,9 +49,9 @@ pub(crate) enum EndReason {
 struct State {
     subscriptions: Subscriptions,
     queue: VecDeque<Arc<Delivery>>,
-    /// What the socket has not taken yet of a message that the hub wrote.
+    /// The unwritten remainder of a message that the hub began to write.
     rest: Bytes,
-    /// The connection's task has something to write, or is writing it.
+    /// Whether the connection's task has write ownership: it has data to write, or is writing.
     task_writes: bool,
     ended: Option<EndReason>,
 }
@@ -62,14 +61,14 @@ pub(crate) struct Outlet {
     state: Mutex<State>,
     waker: AtomicWaker,
     queue_max: usize,
-    /// Events in the queues of all connections, kept as they change: nobody has to look through them.
+    /// The total of queued events over all connections, updated incrementally to avoid scanning the queues.
     waiting: Gauge,
-    /// `None` where only the connection's task may write, so that everything waits in the queue.
+    /// `None` if only the connection's task may write, so that every event is queued.
     stream: Option<TcpStream>,
 }
 
 impl Outlet {
-    /// The outlet of a connection. Its task begins with the pen in hand, until [`Self::rest_pen`].
+    /// The connection's task starts with write ownership, until it calls [`Self::rest_pen`].
     pub(crate) fn new(
         stream: TcpStream,
         (subscriptions_max, queue_max): (usize, usize),
@@ -78,7 +77,7 @@ impl Outlet {
         Self::over(Some(stream), (subscriptions_max, queue_max), waiting)
     }
 
-    /// The same without the socket, which is the task's alone.
+    /// An outlet without access to the socket, which only the connection's task writes to.
     pub(crate) fn apart(maxima: (usize, usize), waiting: Gauge) -> Self {
         Self::over(None, maxima, waiting)
     }
@@ -108,8 +107,8 @@ impl Outlet {
         }
     }
 
-    /// Writes or queues an event, or gives the connection up. Returns whether it or an earlier one was left
-    /// out, because the client is behind and gets one about everything later.
+    /// Writes or queues an event, or ends the connection as a slow consumer. Returns whether this event or an earlier one was
+    /// merged into a later update because the client is behind.
     pub(crate) fn push(&self, delivery: &Arc<Delivery>) -> bool {
         let mut guard = self.state.lock();
         let state = &mut *guard;
@@ -128,7 +127,7 @@ impl Outlet {
                     match stream.try_write(wire) {
                         Ok(bytes) if bytes == wire.len() => return false,
                         Ok(bytes) => state.rest = wire.slice(bytes..),
-                        // Nothing of it has gone: the task waits until it can, or finds out why it cannot.
+                        // Nothing was written. The task waits until the socket is writable, or gets the error itself.
                         Err(_) => state.rest = wire.clone(),
                     }
                     state.task_writes = true;
@@ -143,7 +142,7 @@ impl Outlet {
                 }
             },
         }
-        // A longer queue was announced by its first event, which is still there.
+        // If the queue is longer, its first event has already woken the task.
         let is_news = state.queue.len() <= 1 || state.ended.is_some();
         drop(guard);
         if is_news {
@@ -152,20 +151,20 @@ impl Outlet {
         verdict == Verdict::Behind
     }
 
-    /// Events that wait for the connection's task.
+    /// The number of queued events.
     #[cfg(test)]
     pub(crate) fn waiting(&self) -> usize {
         self.state.lock().queue.len()
     }
 
-    /// Nothing more is sent, so nothing waits.
+    /// Ends the connection and drops its queue.
     fn give_up(&self, state: &mut State, reason: EndReason) {
         let left_out = std::mem::take(&mut state.queue);
         self.waiting.decrement(left_out.len() as f64);
         state.ended = Some(reason);
     }
 
-    /// Asks the connection to end; the first reason counts. Nothing is pushed any more.
+    /// Signals the connection to close, and stops further pushes. The first reason wins.
     pub(crate) fn end(&self, reason: EndReason) {
         self.state.lock().ended.get_or_insert(reason);
         self.waker.wake();
@@ -175,7 +174,7 @@ impl Outlet {
         self.state.lock().ended
     }
 
-    /// The connection's task wants to know of the next event.
+    /// Registers the connection's task to be woken by the next event.
     pub(crate) fn register(&self, waker: &Waker) {
         self.waker.register(waker);
     }
@@ -192,8 +191,8 @@ impl Outlet {
         Some(delivery)
     }
 
-    /// The task has written and flushed all it had: the hub may write again, unless something waits.
-    /// Returns whether it may.
+    /// Releases write ownership after the task has written and flushed its data, unless more output is pending. Returns whether
+    /// the hub may write again.
     pub(crate) fn rest_pen(&self) -> bool {
         let mut state = self.state.lock();
         let is_free = state.queue.is_empty()
@@ -209,8 +208,7 @@ impl Outlet {
         self.state.lock().subscriptions.begin(topic)
     }
 
-    /// See [`Subscriptions::opened`]. What is returned is the task's to write, before anything else about
-    /// the topic.
+    /// See [`Subscriptions::opened`]. The task must write the returned events before any others of the topic.
     pub(crate) fn opened(
         &self,
         topic: Topic,
@@ -236,8 +234,8 @@ impl Outlet {
         self.state.lock().subscriptions.contains(topic)
     }
 
-    /// Every subscription with the cursor to resume it from, unless something waits that will not be sent:
-    /// then the client knows better than this side what it has got.
+    /// Every subscription with its resume cursor. The cursors are `None` if queued events will not be sent, because only the
+    /// client then knows its position.
     pub(crate) fn cursors(&self) -> Vec<(Topic, Option<Cursor>)> {
         let state = self.state.lock();
         let mut cursors = state.subscriptions.cursors();
@@ -249,13 +247,13 @@ impl Outlet {
         cursors
     }
 
-    /// A topic with updates that this client was too slow for, if there is one.
+    /// A topic whose updates were skipped because this client was too slow, if any.
     pub(crate) fn behind(&self) -> Option<Topic> {
         self.state.lock().subscriptions.behind()
     }
 
-    /// The topic's updates after the returned index are made up for by what the task writes next, up to
-    /// `cursor`. To be called under the lock that dispatches the topic.
+    /// Marks the topic as caught up to `cursor`. The task must next write an update that covers all changes after the returned
+    /// index. Call this under the lock that dispatches the topic.
     pub(crate) fn catch_up(&self, topic: Topic, cursor: Cursor) -> Option<u64> {
         let mut state = self.state.lock();
         let since = state.subscriptions.catch_up(topic, cursor)?;
@@ -263,14 +261,14 @@ impl Outlet {
         Some(since)
     }
 
-    /// The socket, where this has it.
+    /// The socket, or `NotConnected` for an outlet without one.
     pub(crate) fn stream(&self) -> io::Result<&TcpStream> {
         self.stream
             .as_ref()
             .ok_or_else(|| io::Error::from(io::ErrorKind::NotConnected))
     }
 
-    /// Writes what is left of the hub's last message.
+    /// Completes the hub's partial write, if any.
     pub(crate) fn poll_rest(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         // Without the socket the hub has written nothing.
         let Some(stream) = &self.stream else {
@@ -296,7 +294,7 @@ impl Outlet {
         }
     }
 
-    /// Writes for the task, after what is left of the hub's last message.
+    /// Writes the task's bytes, after completing the hub's partial write.
     pub(crate) fn poll_write(&self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let stream = self.stream()?;
         self.state.lock().task_writes = true;
@@ -312,7 +310,7 @@ impl Outlet {
 }
 
 impl State {
-    /// Puts an event in the place of the last one of its topic, where that gives way to it.
+    /// Replaces the topic's last queued event with this one, if both are [`IfSlow::GiveWay`].
     fn replaces_one_that_waits(&mut self, delivery: &Arc<Delivery>) -> bool {
         if delivery.if_slow != IfSlow::GiveWay {
             return false;
@@ -473,7 +471,7 @@ mod tests {
         let outlet = Arc::new(Outlet::new(near, (16, 64), Gauge::noop()));
         subscribe(&outlet);
         assert!(outlet.rest_pen());
-        // Far more than a socket's buffers take: the hub is cut short in the middle of a message.
+        // Far more than the socket's buffers hold, so the hub's write is partial.
         let text = "x".repeat(8 << 20);
         outlet.push(&delivery(1, &text));
         outlet.push(&delivery(2, "queued"));

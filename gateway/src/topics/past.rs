@@ -1,14 +1,14 @@
-//! What a client that subscribes again has seen, and what has happened since.
+//! Resumes a subscription from a client's cursor, by finding the events that the client has missed.
 //!
 //! ```text
-//!   this gateway's memory ──► the partition's memory ──► its log: a copy of the whole partition, brought forward
-//!                             one asks at a time         one at a time, so many for each address
+//!   this gateway's memory ──► the partition's memory ──► its log, replayed on a copy of the whole partition
+//!                             one query at a time        one at a time, rate-limited per address
 //! ```
 //!
-//! What one was told is kept here, so whoever waited for the same past finds it.
+//! Replayed events are cached in the gateway, so clients that waited for the same range need no replay of their own.
 //!
-//! A client that comes from another gateway may have seen more than this one. It goes on from its own cursor, as
-//! soon as that is known to be of this history, or is asked to come again: it is never told of an older state.
+//! A client from another gateway may be ahead of this one. It continues from its own cursor once that is confirmed to belong to
+//! this history, or gets a retryable error. It never receives an older state.
 
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
@@ -30,37 +30,36 @@ use crate::protocol::topic::Topic;
 
 /// A resuming client's cursor may be at most this many log entries old, else it gets a snapshot.
 const REPLAY_ENTRIES_MAX: u64 = 1_000_000;
-/// A replay that takes longer, with the wait for its turn, gives way to a snapshot.
+/// A replay that takes longer, including the wait for the lock, falls back to a snapshot.
 const REPLAY_TIMEOUT_MS: u64 = 5_000;
-/// A cursor ahead of this gateway is waited for so long at the nearest replica, and then asked about at the
-/// leader for as long.
+/// For a cursor ahead of this gateway: the timeout for the nearest replica to reach it, and then again for querying the leader.
 const CATCH_UP_TIMEOUT_MS: u64 = 2_000;
 
-/// What a client says of what it has seen.
+/// The position from which a client wants to resume.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ResumeRequest {
-    /// A cursor ...
+    /// The last cursor that the client received.
     pub(crate) from: Option<String>,
-    /// ... of this history.
+    /// The epoch that the cursor belongs to.
     pub(crate) epoch: Option<String>,
 }
 
-/// What a subscription begins with.
+/// How a subscription starts.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Past {
-    /// A snapshot.
+    /// With a snapshot, because the client sent no cursor.
     Unasked,
-    /// What has happened since.
+    /// With the events after the client's cursor.
     Since(ClientCursor),
-    /// A snapshot in place of that: the cursor is of another history.
+    /// With a snapshot, because the cursor belongs to another epoch.
     Lost,
 }
 
-/// The cursor that a client comes with.
+/// The parsed cursor of a resuming client.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ClientCursor {
     pub(super) upto: Cursor,
-    /// The client has named this history as the cursor's.
+    /// Whether the client sent this grid's epoch with the cursor.
     is_of_this_history: bool,
 }
 
@@ -87,22 +86,22 @@ impl ResumeRequest {
     }
 }
 
-/// Why the past since a cursor cannot be had.
+/// Why the events after a cursor cannot be replayed.
 #[derive(Debug)]
 pub(super) enum NoReplay {
-    /// It is gone, or too long, or of another history: the client gets a snapshot instead.
+    /// They are gone or too many, or the cursor belongs to another history. The client gets a snapshot instead.
     Lost,
-    /// Memory no longer has it; the log may.
+    /// They are no longer in memory, but may be in the log.
     Forgotten,
-    /// Not now: the client is told so, and when to ask again.
+    /// A temporary failure. The client gets this error, with a retry delay.
     Later(Failure),
 }
 
-/// The messages about what a client has missed, and the cursor after which events follow.
+/// The messages that a client has missed, and the cursor after which live events follow.
 pub(super) type Missed = (Vec<Bytes>, Cursor);
 
 impl Hub {
-    /// Has a client told what has happened since a cursor: as `known` here, or else as `read` from the grid.
+    /// Finds the events after a client's cursor: in the gateway's cache through `known`, or else in the grid through `read`.
     pub(super) async fn recall<F>(
         &self,
         (topic, address): (Topic, IpAddr),
@@ -116,7 +115,7 @@ impl Hub {
         if let Some(known) = known() {
             return Ok(known);
         }
-        // Before any turn: whoever comes with such a cursor keeps nobody else waiting.
+        // Handled before taking a lock, so that a cursor from the future blocks no other client.
         if seen.upto.index > registered.index {
             let live_after = self.catch_up_with(topic, seen).await?;
             self.metrics.resumed(ResumedFrom::Grid);
@@ -138,7 +137,7 @@ impl Hub {
                 .reading_log
                 .lock()
                 .await;
-            // Who waited may find the past here.
+            // The previous lock holder may have cached the range.
             if let Some(known) = known() {
                 return Ok(known);
             }
@@ -150,15 +149,14 @@ impl Hub {
         read.unwrap_or(Err(NoReplay::Lost))
     }
 
-    /// What a client is told that has seen more than can be had here just now. A snapshot would be older than that.
+    /// The retryable error for a client that is ahead of this gateway. A snapshot would move its state backwards.
     fn behind(&self) -> Failure {
         let text = "this gateway does not have yet what you have seen: subscribe again later, or at another";
         let retry_after_ms = self.edge.chance.retry_after_ms();
         Failure::later(ErrorCode::Unavailable, text, retry_after_ms)
     }
 
-    /// The client has seen more than this gateway: finds out whether there is that much, from the nearest replica,
-    /// which may get there while it is waited for, or else from the leader.
+    /// Verifies a cursor that is ahead of this gateway: waits for the nearest replica to reach it, or else queries the leader.
     async fn catch_up_with(&self, topic: Topic, seen: ClientCursor) -> Result<Cursor, NoReplay> {
         let query = match topic {
             Topic::Auction(id) => Query::Auction(auction::Query::Auction {
@@ -181,14 +179,14 @@ impl Hub {
         match query(Read::Linearizable).await {
             Ok((_, reflected)) if reflected.position >= from => Ok(from),
             Ok(_) if !seen.is_of_this_history => Err(NoReplay::Lost),
-            // A leader may apply an entry later than a replica by which the client was told of it.
+            // The leader may apply an entry later than the replica from which the client received it.
             Ok(_) | Err(_) => Err(NoReplay::Later(self.behind())),
         }
     }
 }
 
-/// Shows every change after `from` and up to `registered` to `visit`, until that returns false. Returns the cursor
-/// that has been covered.
+/// Calls `visit` for every change after `from` and up to `registered`, and fails if it returns false. Returns the cursor that has
+/// been covered.
 pub(super) async fn replay(
     grid: &Grid,
     (from, registered): (Cursor, Cursor),

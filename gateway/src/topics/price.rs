@@ -1,7 +1,7 @@
-//! What bids make of an auction, merged: for those who asked for the latest price rather than for each bid.
+//! An auction's merged price update, for subscribers that want the latest price instead of every bid.
 //!
-//! Invariant: a price has the latest of every field that was changed since the last event that is told by
-//! itself. So it says all that the price before it says, and can take its place wherever that waits.
+//! Invariant: a price has the latest value of every field that changed since the last unmergeable event. It therefore supersedes
+//! the previous price, and can replace it in any queue.
 
 use bytes::Bytes;
 use grid_core::{Cursor, Timestamp};
@@ -18,7 +18,7 @@ struct Bids {
     current_minor: Option<i64>,
     minimum_next_minor: i64,
     count: u32,
-    /// A withdrawal does not tell.
+    /// `None` after a withdrawal, whose change event does not include it.
     reserve_met: Option<bool>,
 }
 
@@ -26,13 +26,13 @@ struct Bids {
 pub(super) struct Price {
     currency: Currency,
     bids: Option<Bids>,
-    /// The end, and how often it was put off.
+    /// The end time, and the number of extensions.
     end: Option<(Timestamp, u32)>,
     at_ms: u64,
 }
 
 impl Price {
-    /// What a change makes of it; `None` for changes that are told each, whatever was asked for.
+    /// The price update for a change; `None` for changes that are sent individually at every pace.
     pub(super) fn of(change: &Change, currency: Currency, at_ms: u64) -> Option<Self> {
         let (bids, end) = match change {
             Change::BidPlaced {
@@ -83,7 +83,7 @@ impl Price {
         })
     }
 
-    /// With what an earlier one says of the fields that this one does not change.
+    /// Fills the fields that this update does not change from an earlier one.
     pub(super) fn after(self, earlier: Option<Self>) -> Self {
         Self {
             currency: self.currency,
@@ -93,7 +93,7 @@ impl Price {
         }
     }
 
-    /// The message that tells it; `cursor` is that of the last change in it.
+    /// The `price_changed` message. `cursor` is that of the last merged change.
     pub(super) fn message(&self, of: Topic, cursor: Cursor) -> Bytes {
         let money = |minor| convert::money(minor, self.currency);
         let data = PriceChangedData {

@@ -1,13 +1,11 @@
-//! One partition's subscribers and what its changes are for them.
+//! One partition's subscribers, and the routing of its change events to them.
 //!
-//! All of a registry is behind one lock, taken once a batch: a subscriber that registers knows exactly
-//! which entries were dispatched before it. Dispatching makes [`Dispatch`]s, each a message with those who
-//! get it; delivering them is the follower's, without the lock.
+//! One lock protects the registry and is taken once per batch, so a new subscriber knows exactly which entries were dispatched
+//! before it. Dispatching produces [`Dispatch`]es, each a message with its audience. The follower delivers them outside the lock.
 //!
-//! What merges is told at its time, by [`merged_updates`]. Events with seats have boards, kept by [`seat_boards`].
+//! [`merged_updates`] publishes the throttled updates, and [`seat_boards`] keeps the seat states of events.
 //!
-//! What was watched stays for a while when nobody watches it any more, so that everybody who is cut off at
-//! once and comes back finds the recent past here.
+//! A topic is retained for a while after its last subscriber leaves, so that a wave of reconnections can resume from memory.
 
 mod merged_updates;
 mod seat_boards;
@@ -31,33 +29,32 @@ use super::units::changes_watchers;
 use crate::protocol::pace::Pace;
 use crate::protocol::topic::Topic;
 
-/// Auctions and events of one partition that nobody watches any more and that are kept for those who come
-/// back; the one left longest goes first.
+/// The limit on retained topics without subscribers, per partition. The one that has been idle longest is evicted first.
 const IDLE_TOPICS_MAX: usize = 64;
-/// And for how long they are kept.
+/// How long a topic without subscribers is retained.
 const IDLE_TOPIC_MS_MAX: u64 = 120_000;
 
-/// A message and those who get it.
+/// A message and its audience.
 #[derive(Debug)]
 pub(super) struct Dispatch {
     pub(super) delivery: Arc<Delivery>,
     pub(super) audience: Audience,
 }
 
-/// What has changed since those of each pace were told.
+/// For each pace, the topics that have changed since its last update.
 type PendingUpdates = [BTreeSet<Topic>; Pace::COUNT];
 
 #[derive(Debug)]
 pub(crate) struct Registry {
     partition: PartitionId,
-    /// Of the history that its cursors are of.
+    /// Identifies the history that the cursors belong to.
     epoch: String,
     /// Every entry up to this index has been dispatched.
     position: u64,
     streams: BTreeMap<Topic, Stream>,
     events: BTreeMap<Uuid, EventTopic>,
     untold: PendingUpdates,
-    /// Made, and not yet taken to be delivered.
+    /// Messages that the follower has not yet taken for delivery.
     dispatches: Vec<Dispatch>,
 }
 
@@ -74,7 +71,7 @@ impl Registry {
         }
     }
 
-    /// After everything that has been dispatched.
+    /// The cursor after the last dispatched entry.
     pub(crate) fn cursor(&self) -> Cursor {
         Cursor::after_entry(self.partition, self.position)
     }
@@ -83,7 +80,7 @@ impl Registry {
         self.position = self.position.max(index);
     }
 
-    /// The feed begins elsewhere: every subscriber must resume, nothing of the past can be trusted.
+    /// Resets the registry after a gap in the feed. All cached state is dropped, and every subscriber must resume.
     pub(crate) fn restart(&mut self, index: u64) {
         let streams = std::mem::take(&mut self.streams).into_values();
         let events = std::mem::take(&mut self.events).into_values();
@@ -98,7 +95,8 @@ impl Registry {
         self.position = index;
     }
 
-    /// Returns the cursor after which the subscriber gets every event. Who watches `by_login` need not be of the topic's staff.
+    /// Returns the cursor after which the subscriber gets every event. With `by_login`, the subscriber's own role grants access,
+    /// so it need not be on the topic's staff.
     pub(crate) fn register(
         &mut self,
         (topic, currency): (Topic, Option<Currency>),
@@ -130,14 +128,14 @@ impl Registry {
         };
         subscribers.remove(key);
         match subscribers.idle_since() {
-            // Of people nothing is kept here: how they stand says all that they may have missed.
+            // A user's own topic is not retained: its snapshot covers all missed events.
             Some(_) if topic.is_own() => drop(self.streams.remove(&topic)),
             Some(_) => self.forget_idle(),
             None => {}
         }
     }
 
-    /// Lets go of what nobody has watched for long, and of what was left first where that is too much.
+    /// Evicts topics that have been idle too long, and the longest idle ones beyond [`IDLE_TOPICS_MAX`].
     fn forget_idle(&mut self) {
         let streams = self
             .streams
@@ -164,8 +162,8 @@ impl Registry {
         }
     }
 
-    /// The events of a topic other than an event's seats after a cursor, as that person gets them at that pace, and the cursor up to
-    /// which that is all; `None` when this gateway does not have them all.
+    /// A stream topic's messages after a cursor, for this user and pace, and the cursor up to which they are complete. `None` if
+    /// this gateway does not have them all.
     pub(crate) fn since(
         &self,
         topic: Topic,
@@ -180,7 +178,7 @@ impl Registry {
         Some((as_delivered(ring.since(from)?, (user, pace)), present))
     }
 
-    /// Takes what the grid told of a topic's past: every event after `from` and up to `upto`.
+    /// Caches a replay from the grid, which must have every event of the topic after `from` and up to `upto`.
     pub(super) fn extend_back(
         &mut self,
         topic: Topic,
@@ -192,20 +190,20 @@ impl Registry {
         }
     }
 
-    /// Keeps how a topic stood at a cursor, for the next who subscribes.
+    /// Caches a topic's snapshot for the next subscriber.
     pub(super) fn keep(&mut self, topic: Topic, snapshot: Snapshot, position: Cursor) {
         if let Some(stream) = self.streams.get_mut(&topic) {
             stream.keep(snapshot, position);
         }
     }
 
-    /// How a topic stands at a cursor, if that is known here.
+    /// A topic's cached snapshot and its cursor, if it is still current.
     pub(super) fn snapshot(&self, topic: Topic) -> Option<(Snapshot, Cursor)> {
         let (snapshot, position) = self.streams.get(&topic)?.snapshot()?;
         Some((snapshot, position.max(self.cursor())))
     }
 
-    /// Dispatches a batch. What merges is to be told later (see [`Self::untold`]).
+    /// Dispatches a batch. Mergeable changes are published later (see [`Self::untold`]).
     pub(crate) fn dispatch(&mut self, batch: &ChangeBatch<Change>) {
         if !self.streams.is_empty() || !self.events.is_empty() {
             for (seq, change) in batch.changes.iter().enumerate() {
@@ -224,7 +222,7 @@ impl Registry {
         self.advance(batch.index);
     }
 
-    /// Their clients resume, and so are admitted again.
+    /// Disconnects all subscribers of unit topics. Their clients resume, and so are authorised again.
     fn end_unit_subscriptions(&mut self) {
         let is_of_unit = |topic: &Topic| matches!(topic, Topic::Declared(units::TOPIC, _));
         for (_, stream) in self
@@ -238,7 +236,7 @@ impl Registry {
         }
     }
 
-    /// What is to be delivered, in this order.
+    /// Takes the pending messages, in delivery order.
     pub(super) fn take_dispatches(&mut self) -> Vec<Dispatch> {
         std::mem::take(&mut self.dispatches)
     }
@@ -264,7 +262,7 @@ impl Registry {
         if topic.subscribers.idle_since().is_some() {
             return;
         }
-        // Their own comes first, after which the one for everybody is nothing new to them.
+        // The user's private version goes first. The public one has the same cursor, so that user's subscriptions then skip it.
         if let Some((owner, Some(own))) = &delivered.own {
             self.dispatches.push(Dispatch {
                 delivery: Arc::clone(own),

@@ -24,13 +24,13 @@ use crate::calls::plain;
 use crate::protocol::message;
 use crate::protocol::topic::Topic;
 
-/// The changes do not begin with the one that made the auction or event, so the messages cannot be made.
-/// Bring them from the beginning.
+/// The changes do not start with the creation of the auction or event, so its messages cannot be rebuilt. Supply the history from
+/// its start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the history does not begin with the creation of the auction or event")]
 pub struct NoBeginning;
 
-/// Tells the changes of one auction or event as one of its subscribers got them.
+/// Converts the changes of one auction or event into the messages that a subscriber received.
 #[derive(Debug)]
 pub struct EventReplay {
     viewer: Option<UserId>,
@@ -44,17 +44,17 @@ enum ReplayedEntity {
 }
 
 impl EventReplay {
-    /// As this person got them; without one, as those did whom nothing concerned in person.
+    /// Replays the messages for `viewer`, or only the public messages if that is `None`.
     #[must_use]
     pub fn new(viewer: Option<UserId>) -> Self {
         Self { viewer, of: None }
     }
 
-    /// The messages about one log entry, given all its changes of the auction or event with their places
-    /// among the entry's changes.
+    /// Returns the messages for one log entry. `changes` has all of the entry's changes to the auction or event, each with its
+    /// sequence number within the entry.
     ///
     /// # Errors
-    /// [`NoBeginning`].
+    /// [`NoBeginning`] if the creation of the auction or event has not been replayed.
     pub fn entry<'a>(
         &mut self,
         (partition, index): (PartitionId, u64),
@@ -71,7 +71,7 @@ impl EventReplay {
             };
             match change {
                 Change::Auction(change) => messages.extend(self.auction(change, cursor, at)?),
-                // Those who watch a single auction hear nothing of its invoice.
+                // Subscribers of a single auction get no messages about its invoice.
                 Change::Domain(Named(fact)) if self.of.is_none() => {
                     messages.extend(of_sale(fact, cursor, at));
                 }
@@ -81,7 +81,7 @@ impl EventReplay {
                     debug_assert_eq!(*event_id, change.event_id(), "one event at a time");
                     messages.extend(self.seats(index, change, seats)?);
                 }
-                // A subscriber is told nothing of it.
+                // These changes produce no message on this topic.
                 Change::WaitingRoom(_) | Change::Domain(_) => {}
             }
         }
@@ -151,7 +151,7 @@ impl EventReplay {
     }
 }
 
-/// What those are told of a fact who watch a sale with lots.
+/// The public message for a change event of a sale with lots.
 fn of_sale(fact: &DomainChange, cursor: Cursor, at: Timestamp) -> Option<Bytes> {
     let kind = fact.kind();
     let (DomainChange::Saleroom(_), Audience::Everybody { topic, entity }) = (fact, kind.audience)

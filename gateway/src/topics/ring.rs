@@ -1,5 +1,4 @@
-//! The recent events of one topic, ready to be sent again: what clients that come back with a cursor are
-//! served from, without asking the grid.
+//! A ring buffer of one topic's recent events, already serialised. It serves resuming clients without a query to the grid.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -17,12 +16,12 @@ const RING_EVENTS_MAX: usize = 256;
 /// ... and their total size in bytes. The newest one is kept at any size.
 const RING_BYTES_MAX: usize = 1 << 20;
 
-/// One event, as everybody gets it, and as the person whom it concerns does, if they do.
+/// One event: its public version, and the version for the user concerned, from whom it may also be hidden.
 #[derive(Clone, Debug)]
 pub(super) struct RingEvent {
     pub(super) shared: Arc<Delivery>,
     pub(super) own: Option<(UserId, Option<Arc<Delivery>>)>,
-    /// What it makes of the auction's price, unless it is told by itself to everybody.
+    /// The event's price update; `None` if the event is never merged.
     pub(super) price: Option<Price>,
 }
 
@@ -38,12 +37,12 @@ impl RingEvent {
             .sum()
     }
 
-    /// Whether it is about that person.
+    /// Whether the event concerns this user.
     pub(super) fn is_of(&self, user: UserId) -> bool {
         self.own.as_ref().is_some_and(|(owner, _)| *owner == user)
     }
 
-    /// The event as that person gets it, if they do.
+    /// The version for this user; `None` if the event is hidden from them.
     pub(super) fn payload_for(&self, user: UserId) -> Option<Bytes> {
         let delivery = match &self.own {
             Some((owner, own)) if *owner == user => own.as_ref()?,
@@ -58,7 +57,7 @@ impl RingEvent {
 pub(super) struct Ring {
     events: VecDeque<RingEvent>,
     bytes: usize,
-    /// Nothing after this cursor is missing.
+    /// The ring has every event after this cursor.
     from: Cursor,
 }
 
@@ -71,7 +70,7 @@ impl Ring {
         }
     }
 
-    /// Adds the latest event; the oldest goes when there is no room.
+    /// Appends an event, and evicts the oldest ones if the ring is full.
     pub(super) fn push(&mut self, delivered: RingEvent) {
         self.bytes += delivered.bytes();
         while (self.events.len() >= RING_EVENTS_MAX || self.bytes > RING_BYTES_MAX)
@@ -83,7 +82,7 @@ impl Ring {
         self.events.push_back(delivered);
     }
 
-    /// Whether nothing after that cursor is missing.
+    /// Whether the ring has every event after `from`.
     pub(super) fn reaches(&self, from: Cursor) -> bool {
         from >= self.from
     }
@@ -96,8 +95,7 @@ impl Ring {
         self.reaches(from).then(|| self.events.range(first..))
     }
 
-    /// Adds what was before, which must be every event after `from` and up to `upto`. Older ones than there
-    /// is room for are left out.
+    /// Prepends `older`, which must have every event after `from` and up to `upto`. The oldest are skipped if they do not fit.
     pub(super) fn extend_back(&mut self, from: Cursor, upto: Cursor, older: &[RingEvent]) {
         if upto < self.from || from >= self.from {
             return;
@@ -119,7 +117,7 @@ impl Ring {
     }
 }
 
-/// A part of a topic's past, as that person gets it at that pace.
+/// The messages for past events, as this user gets them at this pace.
 pub(super) fn as_delivered<'a>(
     past: impl Iterator<Item = &'a RingEvent>,
     (user, pace): (UserId, Pace),
@@ -132,7 +130,7 @@ pub(super) fn as_delivered<'a>(
     }
 }
 
-/// One price in place of all bids of others between two events that are told each.
+/// Merges each run of other users' bids into one price update. All other events are kept individually.
 fn merged<'a>(past: impl Iterator<Item = &'a RingEvent>, user: UserId) -> Vec<Bytes> {
     let mut messages = Vec::new();
     let mut latest: Option<(Price, &RingEvent)> = None;
@@ -210,10 +208,10 @@ mod tests {
     fn it_grows_backwards_without_a_gap_or_a_double() {
         let mut ring = Ring::new(at(10));
         ring.push(ring_event(12));
-        // What was read ends before the ring begins: there may be something between them.
+        // The replay ends before the ring starts, so there may be a gap.
         ring.extend_back(at(3), at(8), &[ring_event(5)]);
         assert_eq!(since(&ring, 3), None);
-        // It may overlap, since the ring went on while it was read.
+        // The replay may overlap the ring, which kept receiving events meanwhile.
         ring.extend_back(
             at(3),
             at(12),

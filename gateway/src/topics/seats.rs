@@ -1,4 +1,4 @@
-//! An event's seats with those who watch them on this gateway: they are told how seats stand, not each change.
+//! An event's seat topic on this gateway. Subscribers get the current seat states, not every change.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use super::subscribers::Subscribers;
 use crate::api::ticketing;
 use crate::protocol::pace::Pace;
 
-/// Seat changes that wait while an event's board is being loaded.
+/// The limit on seat changes that are buffered while an event's board loads.
 pub(super) const BOARD_BACKLOG_MAX: usize = 65_536;
 
 #[derive(Debug)]
@@ -25,14 +25,14 @@ pub(super) struct EventTopic {
     /// `None` while it is being loaded; changes then wait in `backlog`.
     pub(super) board: Option<Board>,
     backlog: Backlog,
-    /// Every change after this index was noted, in the backlog or on the board.
+    /// Every change after this index is recorded, in the backlog or on the board.
     known_from: u64,
-    /// The board has every change up to this index, which may be ahead of the dispatch ...
+    /// The board was loaded with every seat change up to this index, which may be ahead of the dispatch position.
     pub(super) loaded_at: u64,
-    /// ... and every edit up to this one.
+    /// The board was loaded with every edit up to this index.
     hall_at: u64,
     pub(super) subscribers: Subscribers,
-    /// Those of each pace have been told every change up to this index.
+    /// For each pace, the index up to which its subscribers have been sent every change.
     pub(super) delivered: [u64; Pace::COUNT],
     expired: ExpiredHolds,
 }
@@ -40,40 +40,40 @@ pub(super) struct EventTopic {
 #[derive(Debug, Default)]
 struct Backlog {
     seats: Vec<(u64, SeatIndex, u8)>,
-    /// The last one, which says all that those before it say.
+    /// The latest edit, which supersedes all earlier ones.
     edit: Option<(u64, Box<NewEvent>)>,
-    /// Holds that ran out, whose seats have no labels yet; no more than `seats`.
+    /// Expired holds, whose messages need the board's seat labels. Never longer than `seats`.
     expired: Vec<(Cursor, Change)>,
-    /// Changes up to this index were too many, and were let go.
+    /// Changes up to this index were dropped because the backlog overflowed.
     lost_upto: u64,
 }
 
-/// An event as the grid told it.
+/// An event's seats and layout, as read from the grid.
 #[derive(Debug)]
 pub(crate) struct Loaded {
     pub(super) seats: SeatStates,
     pub(super) seats_at: u64,
-    /// Of those seats, and not older than they are.
+    /// Matches `seats`, and was read at the same or a later position.
     pub(super) layout: EventLayout,
     pub(super) layout_at: u64,
 }
 
-/// That a buyer's hold has run out: where, whose, and in which words.
+/// A hold's expiry: its cursor, the buyer, and the serialised notification.
 pub(super) type Expiry = (Cursor, UserId, Bytes);
 
-/// What the grid told of an event's past: everything after an index.
+/// A summary of an event's changes after the index `from`, replayed from the grid.
 #[derive(Debug)]
 pub(super) struct EventPast {
     pub(super) from: u64,
-    /// When each seat was changed last.
+    /// The log index of each seat's last change.
     pub(super) seats: BTreeMap<SeatIndex, u64>,
-    /// When the event was edited last. What it was before is not known, so any edit may show.
+    /// The log index of the last edit. The earlier layout is unknown, so any edit counts as visible.
     pub(super) edited_at: Option<u64>,
     pub(super) expired: ExpiredHolds,
 }
 
 impl EventPast {
-    /// What somebody has missed who was there at its beginning.
+    /// The changes that a subscriber at `from` has missed.
     pub(super) fn unseen(&self) -> Option<Unseen> {
         match self.edited_at {
             Some(_) => Some(Unseen::Everything),
@@ -83,12 +83,12 @@ impl EventPast {
     }
 }
 
-/// The board of an event cannot be had just now; the client should try again.
+/// An event's board is temporarily unavailable; the client should retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct NoBoard;
 
 impl EventTopic {
-    /// An event that is watched from `position` on.
+    /// Starts tracking an event after the log index `position`.
     pub(super) fn new(position: u64) -> Self {
         Self {
             board: None,
@@ -102,7 +102,8 @@ impl EventTopic {
         }
     }
 
-    /// Takes the board, then what waited. `position` is how far the dispatch is. Returns the holds that ran out meanwhile.
+    /// Installs the board and applies the backlog. `position` is the dispatch position. Returns the holds that expired during the
+    /// load.
     pub(super) fn load(&mut self, loaded: Loaded, position: u64) -> Result<Vec<Expiry>, NoBoard> {
         if self.board.is_some() {
             return Ok(Vec::new());
@@ -138,7 +139,7 @@ impl EventTopic {
             .collect())
     }
 
-    /// Notes a change of the event. Returns what a buyer is to be told of it at once.
+    /// Applies a change. If it is a hold's expiry, returns the notification to send to the buyer immediately.
     pub(super) fn change(&mut self, change: &Change, cursor: Cursor) -> Option<Expiry> {
         ticketing::each_seat(change, |seat, state| self.set(cursor.index, seat, state));
         match change {
@@ -156,7 +157,7 @@ impl EventTopic {
 
     fn set(&mut self, index: u64, seat: SeatIndex, state: u8) {
         match &mut self.board {
-            // The board has it already; who watches may not.
+            // The loaded board already includes this change, but subscribers may not have it.
             Some(board) if index <= self.loaded_at => board.touch(index, seat),
             Some(board) => board.set(index, seat, state),
             None if self.backlog.seats.len() < BOARD_BACKLOG_MAX => {
@@ -186,8 +187,8 @@ impl EventTopic {
         Some((cursor, buyer, message))
     }
 
-    /// What has changed after a cursor and what the person was told since; `None` when that is not
-    /// known here. `position` is how far the dispatch is.
+    /// The seat changes and the user's hold expiries after a cursor; `None` if this gateway does not have that range. `position`
+    /// is the dispatch position.
     pub(super) fn since(
         &self,
         from: Cursor,
@@ -195,12 +196,12 @@ impl EventTopic {
         position: u64,
     ) -> Option<(Option<Unseen>, Vec<Bytes>)> {
         let board = self.board.as_ref()?;
-        // A cursor within an entry is followed by that entry's changes again, which does no harm.
+        // For a cursor within an entry, all changes of that entry are sent again, which is harmless.
         let after = match from.seq {
             u32::MAX => from.index,
             _ => from.index.saturating_sub(1),
         };
-        // Which seats changed shortly before the board was read is known once the dispatch is there.
+        // The seats that changed shortly before the board was read are known only once the dispatch reaches that index.
         let seats_from = match position < self.loaded_at {
             true => self.loaded_at,
             false => self.known_from,
@@ -211,7 +212,7 @@ impl EventTopic {
         Some((board.unseen_since(after), self.expired.of(user, from)))
     }
 
-    /// Takes what the grid told of the past, up to the index `upto`.
+    /// Merges a replay from the grid, which is complete up to the index `upto`.
     pub(super) fn extend_back(&mut self, past: EventPast, upto: u64) {
         self.expired.extend_back(past.expired, upto);
         let Some(board) = &mut self.board else {

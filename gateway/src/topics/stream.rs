@@ -1,4 +1,4 @@
-//! A topic that is told event by event, with those who watch it on this gateway: an auction, a desk, what is a person's own.
+//! A topic that is delivered event by event, with its subscribers on this gateway: an auction, a desk, or a user's own topic.
 
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -20,27 +20,27 @@ use crate::calls::plain;
 use crate::protocol::message;
 use crate::protocol::topic::{OWN, Topic};
 
-/// How a topic stands, in the type of its kind.
+/// A topic's current state. The concrete type depends on the kind of topic.
 pub(super) type Snapshot = Arc<dyn Any + Send + Sync>;
 
 #[derive(Debug)]
 pub(super) struct Stream {
-    /// Of the amounts in its changes, where those do not say it.
+    /// The currency of amounts in change events that do not carry one.
     pub(super) currency: Option<Currency>,
     pub(super) subscribers: Subscribers,
-    /// Those of them who may watch by their login, whoever runs what it is about.
+    /// Subscribers whose own role grants access, regardless of the entity's staff list.
     pub(super) by_login: BTreeSet<SubscriberKey>,
     pub(super) ring: Ring,
-    /// The price since the last event that was told by itself, and where it was changed last.
+    /// The merged price since the last unmergeable event, and the cursor of its last change.
     pub(super) price: Option<(Price, Cursor)>,
-    /// How it stood at a cursor, where that is the same for everybody.
+    /// A cached snapshot with its cursor, for topics whose snapshot is the same for all subscribers.
     snapshot: Option<(Snapshot, Cursor)>,
-    /// Its last change, as far as it was seen here.
+    /// The cursor of the last change that this gateway has seen.
     changed: Cursor,
 }
 
 impl Stream {
-    /// One that is watched from `position` on.
+    /// Starts tracking a topic after `position`.
     pub(super) fn new(currency: Option<Currency>, position: Cursor) -> Self {
         Self {
             currency,
@@ -53,8 +53,8 @@ impl Stream {
         }
     }
 
-    /// Notes a change, whether or not anybody is told of it, and sends away whoever is not of the staff after it. They may come
-    /// back to what else they watched.
+    /// Records a change, even if it produces no message, and disconnects the subscribers that it removes from the staff. They can
+    /// reconnect and resume their other subscriptions.
     pub(super) fn change(&mut self, change: &Change, cursor: Cursor) {
         self.changed = cursor.max(self.changed);
         if let Change::Domain(Named(fact)) = change
@@ -68,7 +68,7 @@ impl Stream {
         }
     }
 
-    /// Remembers the latest event.
+    /// Appends an event to the ring, and updates the merged price.
     pub(super) fn push(&mut self, delivered: RingEvent) {
         let earlier = self.price.map(|(price, _)| price);
         self.price = delivered
@@ -77,7 +77,7 @@ impl Stream {
         self.ring.push(delivered);
     }
 
-    /// Keeps how it stood at a cursor.
+    /// Caches a snapshot, unless the cached one is at least as new.
     pub(super) fn keep(&mut self, snapshot: Snapshot, position: Cursor) {
         if self
             .snapshot
@@ -88,7 +88,7 @@ impl Stream {
         }
     }
 
-    /// How it stands: what was kept, unless something has happened since.
+    /// The cached snapshot, unless the topic has changed since.
     pub(super) fn snapshot(&self) -> Option<(Snapshot, Cursor)> {
         let kept = self.snapshot.as_ref();
         kept.filter(|(_, position)| self.changed <= *position)
@@ -96,11 +96,11 @@ impl Stream {
     }
 }
 
-/// Who watches a change event by event.
+/// The stream topic that a change belongs to, if any.
 pub(super) fn topic_of(change: &Change) -> Option<Topic> {
     match change {
         Change::Auction(change) => Some(Topic::Auction(change.auction_id()?.0)),
-        // Seats are told as they stand; whoever waits is told by the lobby, from the room's marker.
+        // Seats are sent as current state. The lobby notifies waiting users, based on the room's marker.
         Change::BoxOffice(_) | Change::WaitingRoom(_) => None,
         Change::Domain(Named(fact)) => match fact.kind().audience {
             Audience::Log => None,
@@ -112,7 +112,7 @@ pub(super) fn topic_of(change: &Change) -> Option<Topic> {
     }
 }
 
-/// A change as its topic tells it; `None` when it does not.
+/// Serialises a change for its topic; `None` if it produces no message.
 pub(super) fn ring_event(
     (topic, currency): (Topic, Option<Currency>),
     change: &Change,
@@ -229,7 +229,7 @@ mod tests {
         desk::Change::DeskSet(set).into()
     }
 
-    /// Somebody who watches the desk.
+    /// Subscribes a user to the desk.
     fn watcher(registry: &mut Registry, user: UserId, is_manager: bool) -> Arc<Outlet> {
         let outlet = Arc::new(Outlet::detached(16));
         let generation = outlet.begin(DESK).expect("room");
@@ -262,7 +262,7 @@ mod tests {
         assert_eq!(for_ben[0]["topic"], "desk");
         assert_eq!(for_ben[0]["topic_id"], DESK_ID.to_string());
         assert_eq!(for_ben[0]["data"]["request"]["number"], 1);
-        // The same to those who come back.
+        // Resuming clients get the same messages.
         let missed = |user| {
             let delivered = registry.since(DESK, from, (user, Pace::AsItComes));
             delivered.expect("known").0.len()

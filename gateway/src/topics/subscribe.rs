@@ -1,8 +1,8 @@
 //! Opening a subscription: a snapshot, or a replay from the client's cursor.
 //!
-//! The subscriber is registered first, which fixes a cursor `registered`; from then on the hub delivers
-//! and the connection holds. The opening then covers everything up to some cursor at or after
-//! `registered`, and the connection goes on from there. So nothing is missed and nothing comes twice.
+//! The subscriber is registered first, which fixes the cursor `registered`. From then on the hub delivers events, and the
+//! connection buffers them. The snapshot or replay covers everything up to a cursor at or after `registered`, and live events
+//! continue from there. No event is lost or duplicated.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -41,12 +41,12 @@ use crate::protocol::topic::Topic;
 
 /// A resuming client gets at most this many events replayed, else a snapshot.
 const REPLAY_EVENTS_MAX: usize = 4_096;
-/// What a client is told to wait when an event's board cannot be had just now.
+/// The retry delay suggested to clients while an event's board is unavailable.
 const BOARD_RETRY_AFTER_MS: u64 = 500;
-/// So often an event is read, where seats are added to it meanwhile.
+/// The limit on attempts to read matching seats and layout, while edits keep adding seats.
 const BOARD_READS_MAX: usize = 3;
 
-/// How an opened subscription begins.
+/// The initial messages of a subscription.
 #[derive(Debug)]
 pub(crate) struct Opening {
     /// To be sent first, in this order.
@@ -55,7 +55,7 @@ pub(crate) struct Opening {
     pub(crate) live_after: Cursor,
 }
 
-/// Who subscribes, with which request.
+/// The user, connection and options of a subscribe request.
 #[derive(Clone, Debug)]
 pub(crate) struct Subscriber {
     pub(crate) key: SubscriberKey,
@@ -76,11 +76,11 @@ impl Subscriber {
     }
 }
 
-/// How a subscription goes on after what its client has seen.
+/// The outcome of an attempt to resume.
 enum Resumed {
-    /// With what the client has missed.
+    /// The missed events were replayed.
     Told(Opening),
-    /// With a snapshot, after these messages.
+    /// A snapshot must follow these messages.
     Anew(Vec<Bytes>),
 }
 
@@ -102,7 +102,7 @@ impl Hub {
         }
     }
 
-    /// Tells those who asked for merged updates how often they come, at `pace`.
+    /// The header of the first message. If the subscriber requested merged updates, it includes their actual rate at `pace`.
     fn head<'a>(
         &'a self,
         subscriber: &'a Subscriber,
@@ -134,7 +134,7 @@ impl Hub {
         );
         let mut by = Actor::new(subscriber.user(), subscriber.is_manager);
         by.lacks_second_factor = subscriber.lacks_second_factor;
-        // Whoever has missed something may have lost the right to know it meanwhile.
+        // This also authorises a resuming client, which may have lost access while it was disconnected.
         let stands = calls::current_state(&self.grid, by, (watched, topic.id()), registered);
         let (data, position) = match watched.who {
             Who::Anybody | Who::Watcher => self.present(topic, stands).await?,
@@ -143,7 +143,7 @@ impl Hub {
                 .map(|(data, position)| (Arc::new(data), position))?,
         };
         let head = self.head(subscriber, topic, Pace::AsItComes);
-        // How one's own stands says all that one may have missed.
+        // The snapshot of a user's own topic covers all missed events.
         let past = if topic.is_own() { Past::Unasked } else { past };
         let missed = |seen| self.missed((topic, None), seen, registered, subscriber);
         let mut messages = match self.resume(head, past, missed).await? {
@@ -186,8 +186,7 @@ impl Hub {
         })
     }
 
-    /// Begins a subscription with what the client has missed, as `missed` finds it out, or else says that a snapshot
-    /// takes its place.
+    /// Starts a subscription with the events that `missed` finds, or reports that a snapshot is needed instead.
     async fn resume<F>(
         &self,
         head: SubscribedHead<'_>,
@@ -223,7 +222,7 @@ impl Hub {
         id: Uuid,
         past: Past,
     ) -> Result<Opening, Failure> {
-        // A crowd that comes at once asks the grid once.
+        // The lock coalesces concurrent subscribers into one query.
         let currency = match self.grid.known_currency(AuctionId(id)) {
             Some(currency) => currency,
             None => {
@@ -254,7 +253,7 @@ impl Hub {
         let (view, position) = self.present(topic, stands).await?;
         let view = AuctionView::clone(&view);
         let mut view = auctions::auction(view, Some(subscriber.user()));
-        // A snapshot goes to whoever watches; the host asks over HTTP.
+        // Snapshots never include the reserve price; the host reads it over HTTP.
         view.reserve_price = None;
         messages.push(message::snapshot(head, &view, position, now().as_millis()));
         Ok(Opening {
@@ -263,7 +262,7 @@ impl Hub {
         })
     }
 
-    /// The events of a topic after what was seen, as that subscriber gets them.
+    /// A topic's messages after the client's cursor, as this subscriber gets them.
     async fn missed(
         &self,
         (topic, currency): (Topic, Option<Currency>),
@@ -303,8 +302,8 @@ impl Hub {
             .await
     }
 
-    /// A topic as it stands: as it was last read where nothing has happened since, else as `read` finds it. A crowd that comes at
-    /// once asks the grid once.
+    /// A topic's current state: the cached snapshot if the topic has not changed since, or else the result of `read`. Concurrent
+    /// subscribers share one query.
     async fn present<T: Send + Sync + 'static>(
         &self,
         topic: Topic,
@@ -334,7 +333,7 @@ impl Hub {
         id: Uuid,
         past: Past,
     ) -> Result<Opening, Failure> {
-        // Nothing is kept for an event that there is not.
+        // Check that the event exists before allocating state for it.
         if self.grid.known_event_currency(EventId(id)).is_none() {
             let _turn = self.turn_of(id).await;
             self.grid.event_currency(EventId(id)).await?;
@@ -371,7 +370,7 @@ impl Hub {
         })
     }
 
-    /// The seats of an event that changed after what was seen, as they stand, and that person's holds that ran out.
+    /// The current states of the seats that changed after the client's cursor, and the user's hold expiries since then.
     async fn missed_of_event(
         &self,
         id: Uuid,
@@ -387,7 +386,7 @@ impl Hub {
             Some(known)
         };
         let read = |reach| async move {
-            // The board has every seat that there was at `registered`.
+            // The board has every seat that existed at `registered`.
             let layout = |board: &Board, _| Arc::clone(board.layout());
             let layout = self.registry_of(id).with_board(id, layout);
             let layout = layout.map_err(|missing| NoReplay::Later(no_board(missing)))?;
@@ -426,8 +425,7 @@ impl Hub {
             );
             let replayed_to = replayed.await?;
             self.metrics.resumed(ResumedFrom::Grid);
-            // The seats' present states are sent, but the cursor is that of the replay: what changed after it
-            // comes as events.
+            // The message has the seats' current states but the replay's cursor. Later changes follow as live events.
             let (unseen, at) = (past.unseen(), (replayed_to, self.grid.epoch.as_str()));
             let show = |board: &Board, _| Some(unseen_message(id, board, &unseen?, at));
             let mut registry = self.registry_of(id);

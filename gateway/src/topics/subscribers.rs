@@ -1,4 +1,4 @@
-//! Those who watch one topic on this gateway, by the pace at which they want to be told.
+//! One topic's subscribers on this gateway, grouped by pace (their update rate).
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -10,30 +10,29 @@ use processing_unit::UserId;
 use super::outlet::Outlet;
 use crate::protocol::pace::Pace;
 
-/// A subscriber: a person's connection.
+/// A user ID and a connection number.
 pub(crate) type SubscriberKey = (UserId, u64);
 
-/// Everybody who gets an event, in no particular order.
+/// The recipients of an event, in no particular order.
 pub(super) type Audience = Arc<[Arc<Outlet>]>;
 
-/// Those of one pace. Whoever delivers to them does so from a list that is made when it is needed,
-/// so that nobody who comes or goes is waited for meanwhile.
+/// The subscribers of one pace. Delivery uses a lazily built copy of the list, so it does not block subscribing or unsubscribing.
 #[derive(Debug, Default)]
 struct Group {
     outlets: BTreeMap<SubscriberKey, Arc<Outlet>>,
     audience: Option<Audience>,
 }
 
-/// Those who watch a topic, each at one pace.
+/// A topic's subscribers, each in the group of one pace.
 #[derive(Debug, Default)]
 pub(super) struct Subscribers {
     groups: [Group; Pace::COUNT],
-    /// Since when nobody watches.
+    /// When the last subscriber left.
     idle_since: Option<Instant>,
 }
 
 impl Subscribers {
-    /// Takes somebody in, or has them change their pace. Returns whether they are the first of it.
+    /// Adds a subscriber, or changes its pace. Returns whether it is the only one at that pace.
     pub(super) fn insert(&mut self, key: SubscriberKey, pace: Pace, outlet: Arc<Outlet>) -> bool {
         self.take_out(key);
         self.idle_since = None;
@@ -62,12 +61,12 @@ impl Subscribers {
         self.idle_since
     }
 
-    /// Whether anybody has this pace.
+    /// Whether any subscriber has this pace.
     pub(super) fn has(&self, pace: Pace) -> bool {
         !self.groups[pace.place()].outlets.is_empty()
     }
 
-    /// The connections of one person at any of these paces.
+    /// One user's connections at any of these paces.
     pub(super) fn of(&self, user: UserId, paces: impl Iterator<Item = Pace>) -> Audience {
         paces
             .flat_map(|pace| {
@@ -79,14 +78,14 @@ impl Subscribers {
             .collect()
     }
 
-    /// Everybody of a pace, but for one person.
+    /// All subscribers of a pace, except one user's connections.
     pub(super) fn but(&self, user: UserId, pace: Pace) -> Audience {
         let others = self.groups[pace.place()].outlets.iter();
         let others = others.filter(|(key, _)| key.0 != user);
         others.map(|(_, outlet)| Arc::clone(outlet)).collect()
     }
 
-    /// Takes out those who may not watch.
+    /// Removes and returns the subscribers for which `may` is false.
     pub(super) fn take_out_others(
         &mut self,
         may: impl Fn(&SubscriberKey) -> bool,
@@ -103,7 +102,7 @@ impl Subscribers {
         gone
     }
 
-    /// Everybody of a pace.
+    /// All subscribers of a pace.
     pub(super) fn at(&mut self, pace: Pace) -> Audience {
         let Group { outlets, audience } = &mut self.groups[pace.place()];
         let audience = audience.get_or_insert_with(|| outlets.values().cloned().collect());
@@ -116,7 +115,7 @@ impl Subscribers {
     }
 }
 
-/// The keys of a person's connections.
+/// The key range of a user's connections.
 fn connections_of(user: UserId) -> RangeInclusive<SubscriberKey> {
     (user, 0)..=(user, u64::MAX)
 }

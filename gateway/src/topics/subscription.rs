@@ -1,11 +1,11 @@
-//! A connection's subscriptions: what makes the hub's events come once, in order, without a gap.
+//! A connection's subscriptions. They ensure that the hub's events arrive exactly once, in order, and without gaps.
 //!
-//! A subscription is *opening* while its snapshot or replay is being made: the hub already delivers,
-//! and what it delivers is held. When the opening is done, it stands at a cursor; held and later events
-//! are sent if they lie after it. The cursor moves with every event, so nothing is sent twice.
+//! A subscription is *opening* while its snapshot or replay is being built; events from the hub are buffered meanwhile. Once
+//! open, it has a cursor, and buffered and later events are sent only if they come after it. The cursor advances with every
+//! event, so nothing is sent twice.
 //!
-//! A subscription whose client is slow falls *behind* with seat updates: those are left out, and one
-//! about all of them follows when the client takes messages again.
+//! A slow client's subscription falls *behind*: its seat updates are skipped, and one catch-up update follows when the client
+//! reads again.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ pub(crate) struct Delivery {
 }
 
 impl Delivery {
-    /// Puts a frame around the event's text.
+    /// Wraps the event's JSON in a WebSocket frame.
     pub(super) fn new((topic, cursor): (Topic, Cursor), text: &[u8], if_slow: IfSlow) -> Arc<Self> {
         Arc::new(Self {
             topic,
@@ -35,14 +35,14 @@ impl Delivery {
     }
 }
 
-/// What becomes of an event that a client does not take at once.
+/// The backpressure policy for an event that cannot be written immediately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum IfSlow {
-    /// It waits, in its order.
+    /// Queue it, in order.
     Wait,
-    /// It is left out, and made up for by one about everything since.
+    /// Skip it; a later catch-up update covers it.
     CatchUp,
-    /// It waits until the next of its kind takes its place, which says all that it says.
+    /// Queue it, and let the next event of its kind supersede it.
     GiveWay,
 }
 
@@ -52,9 +52,9 @@ enum Stage {
         held: Vec<Arc<Delivery>>,
     },
     Live {
-        /// The last event's.
+        /// The cursor of the last event.
         after: Cursor,
-        /// Seats have been told up to this index of the log.
+        /// Seat updates have been sent up to this log index.
         told_index: u64,
         is_behind: bool,
     },
@@ -67,15 +67,15 @@ struct Entry {
     stage: Stage,
 }
 
-/// What to do with an event.
+/// The action to take for an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     Send,
-    /// Left out for now; see [`Subscriptions::behind`].
+    /// Skipped for now; see [`Subscriptions::behind`].
     Behind,
-    /// Held, or already known, or not subscribed to any more.
+    /// Buffered, a duplicate, or no longer subscribed.
     Nothing,
-    /// More is held than may be.
+    /// The buffer of an opening subscription is full.
     TooSlow,
 }
 
@@ -98,7 +98,7 @@ impl Subscriptions {
         }
     }
 
-    /// Begins to open a subscription, or to open it anew. `None` when there are too many.
+    /// Starts opening or reopening a subscription, and returns its generation. `None` if there are too many subscriptions.
     pub(crate) fn begin(&mut self, topic: Topic) -> Option<u64> {
         self.next_generation += 1;
         let entry = Entry {
@@ -109,7 +109,7 @@ impl Subscriptions {
         match self.position(topic) {
             Some(place) => self.entries[place] = entry,
             None if self.entries.len() < self.subscriptions_max => {
-                // Most clients watch one thing; growing by doubling would begin with four places.
+                // Most clients have one subscription, and the default growth would allocate four entries.
                 self.entries.reserve_exact(1);
                 self.entries.push(entry);
             }
@@ -118,8 +118,8 @@ impl Subscriptions {
         Some(self.next_generation)
     }
 
-    /// The opening is done: returns what was held and lies after the cursor. `None` when the
-    /// subscription was given up or begun anew meanwhile.
+    /// Completes the opening, and returns the buffered events after the cursor. `None` if the subscription was removed or
+    /// reopened meanwhile.
     pub(crate) fn opened(
         &mut self,
         topic: Topic,
@@ -155,7 +155,7 @@ impl Subscriptions {
         Some(due)
     }
 
-    /// The opening failed: forgets the subscription, unless it was begun anew meanwhile.
+    /// Removes a subscription whose opening failed, unless it was reopened meanwhile.
     pub(crate) fn failed(&mut self, topic: Topic, generation: u64) {
         self.entries
             .retain(|entry| entry.topic != topic || entry.generation != generation);
@@ -169,7 +169,7 @@ impl Subscriptions {
         self.position(topic).is_some()
     }
 
-    /// Every topic with the cursor that the client has all events up to, once it is open.
+    /// Every topic with the cursor up to which the client has all events; `None` while it is opening.
     pub(crate) fn cursors(&self) -> Vec<(Topic, Option<Cursor>)> {
         let cursor = |stage: &Stage| match stage {
             Stage::Opening { .. } => None,
@@ -186,7 +186,7 @@ impl Subscriptions {
             .collect()
     }
 
-    /// Decides about an event from the hub. Seat updates are left out unless the socket `is_free`.
+    /// Decides how to handle an event from the hub. Seat updates are skipped unless the socket `is_free`.
     pub(crate) fn judge(&mut self, delivery: &Arc<Delivery>, is_free: bool) -> Verdict {
         let held_max = self.held_max;
         let Some(place) = self.position(delivery.topic) else {
@@ -217,12 +217,12 @@ impl Subscriptions {
         }
     }
 
-    /// Whether anything was left out.
+    /// Whether any subscription has skipped updates.
     pub(crate) fn is_behind(&self) -> bool {
         self.behind().is_some()
     }
 
-    /// A topic of which something was left out.
+    /// A topic with skipped updates, if any.
     pub(crate) fn behind(&self) -> Option<Topic> {
         let behind = |entry: &&Entry| {
             matches!(
@@ -236,7 +236,7 @@ impl Subscriptions {
         self.entries.iter().find(behind).map(|entry| entry.topic)
     }
 
-    /// The topic is made up for up to `cursor`: returns the index after which something is missing.
+    /// Marks the topic as caught up to `cursor`. Returns the index after which updates were skipped.
     pub(crate) fn catch_up(&mut self, topic: Topic, cursor: Cursor) -> Option<u64> {
         let place = self.position(topic)?;
         let Stage::Live {
@@ -337,7 +337,7 @@ mod tests {
         assert_eq!(subscriptions.judge(&update(6), true), Verdict::Send);
         assert_eq!(subscriptions.judge(&update(7), false), Verdict::Behind);
         assert_eq!(subscriptions.judge(&delivery(8, 0), false), Verdict::Send);
-        // Free again, but what was left out comes first.
+        // The socket is free again, but the catch-up update must come first.
         assert_eq!(subscriptions.judge(&update(9), true), Verdict::Behind);
         let resume = Cursor::after_entry(PartitionId(0), 6);
         assert_eq!(subscriptions.cursors(), [(TOPIC, Some(resume))]);

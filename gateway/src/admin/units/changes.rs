@@ -28,7 +28,7 @@ use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
 const URL_BYTES_MAX: usize = 2_000;
-/// The most reasons that a refusal lists.
+/// The limit on breaking changes that a rejection lists.
 const BREAKS_LISTED_MAX: usize = 20;
 
 fn refused(reason: impl Into<String>) -> Failure {
@@ -53,11 +53,11 @@ struct Started {
     epoch: u64,
     /// False if this module with these webhooks was active already.
     changed: bool,
-    /// The reasons for a refusal that `force` has overridden.
+    /// The breaking changes that `force` has overridden.
     forced: Vec<String>,
 }
 
-/// Refuses a change with these breaks, unless it is forced.
+/// Rejects a deployment or rollback that has breaking changes, unless it is forced.
 fn allow(mut breaks: Vec<String>, force: bool) -> Result<Vec<String>, Failure> {
     if breaks.len() > BREAKS_LISTED_MAX {
         let more = breaks.split_off(BREAKS_LISTED_MAX).len();
@@ -239,7 +239,7 @@ pub(in crate::admin) async fn deploy(
                 ..started
             });
         }
-        // The coordinator refuses a second change, and says why.
+        // The coordinator rejects a second concurrent change, and gives the reason.
         (Some(_), _) | (None, None) => {}
         (None, Some(active))
             if active.digest == release.digest && active.webhooks == release.webhooks =>

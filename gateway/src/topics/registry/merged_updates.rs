@@ -17,12 +17,12 @@ use crate::topics::subscribers::Audience;
 use crate::topics::subscription::{Delivery, IfSlow};
 
 impl Registry {
-    /// The paces at which there is something to tell.
+    /// The paces that have pending updates.
     pub(crate) fn untold(&self) -> impl Iterator<Item = Pace> {
         Pace::all().filter(|pace| !self.untold[pace.place()].is_empty())
     }
 
-    /// Tells the subscribers of a pace where everything stands that has changed: one message a topic.
+    /// Publishes the pending updates of a pace: one message per changed topic, with its current state.
     pub(crate) fn publish(&mut self, pace: Pace) {
         for topic in std::mem::take(&mut self.untold[pace.place()]) {
             match topic {
@@ -39,7 +39,7 @@ impl Registry {
     }
 
     fn publish_seats(&mut self, event_id: Uuid, pace: Pace) {
-        // The board may be ahead: what is dispatched later is told again.
+        // The board may be ahead of the dispatch position. Those changes are sent again after they are dispatched.
         let (cursor, position) = (self.cursor(), self.position);
         let Some(topic) = self.events.get_mut(&event_id) else {
             return;
@@ -48,7 +48,7 @@ impl Registry {
             return;
         }
         let Some(board) = &topic.board else {
-            // It is told when it is there.
+            // The update stays pending until the board is loaded.
             self.untold[pace.place()].insert(Topic::Event(event_id));
             return;
         };
@@ -65,7 +65,7 @@ impl Registry {
 }
 
 impl Stream {
-    /// The price that waits for its time, for those who are about to get the next event at once.
+    /// Flushes the pending price update to the subscribers that are about to get `next` immediately.
     pub(super) fn price_before(
         &mut self,
         of: Topic,
@@ -87,7 +87,7 @@ impl Stream {
         dispatches
     }
 
-    /// The latest price, if that is what changed last and anybody is to be told.
+    /// The latest price update; `None` if the last event was unmergeable or the audience is empty.
     fn publish_price(&self, of: Topic, audience: Audience) -> Option<Dispatch> {
         let (price, cursor) = self.price.filter(|_| !audience.is_empty())?;
         let message = price.message(of, cursor);
@@ -132,7 +132,7 @@ mod tests {
         })
     }
 
-    /// Somebody who watches the auction at a pace.
+    /// Subscribes a user to the auction at a pace.
     fn watcher(registry: &mut Registry, user: UserId, pace: Pace) -> Arc<Outlet> {
         let euro = Currency::from_code("EUR").expect("known");
         let outlet = outlet();
@@ -213,7 +213,7 @@ mod tests {
         let delivered = taken(&ben);
         assert_eq!(prices(&delivered), expected);
 
-        // Whoever comes back is told the same.
+        // A resuming client gets the same messages.
         let since = |user| {
             let (past, _) = registry
                 .since(Topic::Auction(ID), from, (user, MERGED))

@@ -1,4 +1,4 @@
-//! The events with seats of one partition: their boards, and what those who come, or come back, are told of them.
+//! The seat boards of one partition's events, and the messages for new, resuming and slow subscribers.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ use crate::topics::subscribers::SubscriberKey;
 use crate::topics::subscription::{Delivery, IfSlow};
 
 impl Registry {
-    /// Returns the cursor after which the subscriber gets every event, and whether the board is there.
+    /// Returns the cursor after which the subscriber gets every event, and whether the board is loaded.
     pub(crate) fn register_event(
         &mut self,
         event_id: Uuid,
@@ -38,8 +38,8 @@ impl Registry {
         (self.cursor(), has_board)
     }
 
-    /// The seats of an event after a cursor: a message about those that changed, as they stand at the
-    /// returned cursor, and what that person was told in between. `None` when that is not known here.
+    /// The messages for resuming after a cursor: one update with the changed seats as of the returned cursor, then the user's
+    /// hold expiries. `None` if this gateway does not have that range.
     pub(crate) fn event_since(
         &self,
         event_id: Uuid,
@@ -48,7 +48,7 @@ impl Registry {
     ) -> Option<(Vec<Bytes>, Cursor)> {
         let topic = self.events.get(&event_id)?;
         let present = self.board_cursor(topic);
-        // Whoever has seen more would be told again what is older.
+        // A client that is ahead must not get an older state.
         if from > present {
             return None;
         }
@@ -61,7 +61,7 @@ impl Registry {
         Some((messages, present))
     }
 
-    /// Takes what the grid told of an event's past, up to `upto`.
+    /// Caches a replay of an event from the grid, which is complete up to `upto`.
     pub(in crate::topics) fn extend_event_back(
         &mut self,
         event_id: Uuid,
@@ -73,11 +73,11 @@ impl Registry {
         }
     }
 
-    /// What a slow subscriber has missed of an event's seats, as one message; it goes on from there.
+    /// One message with all seat changes that a slow subscriber has missed. Live updates continue after it.
     pub(crate) fn catch_up(&self, event_id: Uuid, outlet: &Outlet) -> Option<Bytes> {
         let topic = self.events.get(&event_id)?;
         let board = topic.board.as_ref()?;
-        // The board may be ahead: what is dispatched later is told again.
+        // The board may be ahead of the dispatch position. Those changes are sent again after they are dispatched.
         let present = self.cursor();
         let since = outlet.catch_up(Topic::Event(event_id), present)?;
         let unseen = board.unseen_since(since);
@@ -90,17 +90,17 @@ impl Registry {
         Cursor::after_entry(self.partition, self.position.max(topic.loaded_at))
     }
 
-    /// Gives an event its board.
+    /// Installs an event's board, as read from the grid.
     pub(crate) fn load_board(&mut self, event_id: Uuid, loaded: Loaded) -> Result<(), NoBoard> {
         let topic = self.events.get_mut(&event_id).ok_or(NoBoard)?;
         let expired = topic.load(loaded, self.position)?;
-        // The follower takes them along with the seats of those holds, which it has yet to tell.
+        // The follower delivers these with the pending seat update for the same holds.
         let dispatches = expired.iter().map(|one| dispatch(event_id, topic, one));
         self.dispatches.extend(dispatches);
         Ok(())
     }
 
-    /// Reads an event's board together with the cursor it stands at.
+    /// Reads an event's board together with its cursor.
     pub(crate) fn with_board<T>(
         &self,
         event_id: Uuid,
@@ -158,7 +158,7 @@ mod tests {
         taken(outlet)
     }
 
-    /// The states of the first section, of a message that is a snapshot.
+    /// The seat states of the first section in a snapshot message.
     fn first_states(message: &Value) -> &Value {
         assert_eq!(message["type"], "snapshot", "{message}");
         &message["data"]["sections"][0]["states"]
@@ -296,7 +296,7 @@ mod tests {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         registry.restart(20);
         registry.register_event(ID, at_once(BEN, 1), outlet());
-        // Read a little later than the dispatch is.
+        // The board was read slightly ahead of the dispatch position.
         let loading = registry.load_board(ID, loaded("haaah", at(22)));
         loading.expect("complete");
         let past = || {
