@@ -1,4 +1,4 @@
-//! Checks of the audit trail: whether it is signed at all, and whether somebody has edited it.
+//! Findings about the audit trail: missing signatures, and tampering.
 
 use data_pump::pump::WriterStatus;
 

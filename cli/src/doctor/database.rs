@@ -1,6 +1,6 @@
-//! The database itself: away, never named, or there and keeping the pump out.
+//! Findings about the database: unreachable, never configured, or denying the pump access.
 //!
-//! Each kind of refusal is a finding of its own, since each has something else to be done about it.
+//! Each kind of access error has its own finding, because each has a different remedy.
 
 use data_pump::database::AccessError;
 use data_pump::pump::WriterErrorKind;
@@ -9,10 +9,10 @@ use super::finding::{Finding, Severity};
 use super::observations::{DatabaseObservation, Observations};
 use super::pumps::{ActiveWriter, examples};
 
-/// How long a node may wait to be told of its database.
+/// How long a node may wait for its database's address before that is a finding.
 const DATABASE_AWAITED_MS_MAX: u64 = 60_000;
 
-/// Why nothing can be written, by what the pumps' partition writers say and what was found on asking from here.
+/// Why the database cannot be written to, according to the partition writers and the doctor's own connection attempt.
 pub(super) fn unusable(observed: &Observations, active: &[ActiveWriter]) -> Vec<Finding> {
     let denied = access_findings(observed, active);
     match denied.is_empty() {
@@ -61,7 +61,7 @@ fn access_findings(observed: &Observations, active: &[ActiveWriter]) -> Vec<Find
     access_errors.into_iter().map(finding).collect()
 }
 
-/// The finding's code, and what to do.
+/// The finding's code and remedy.
 fn remedy(trouble: AccessError) -> (&'static str, &'static str) {
     match trouble {
         AccessError::WrongPassword => (
@@ -137,7 +137,7 @@ fn stopped(observed: &Observations, active: &[ActiveWriter]) -> Option<Finding> 
     })
 }
 
-/// Nodes that wait to be told of a database.
+/// Reports nodes that are still waiting for a database's address.
 pub(super) fn not_given(observed: &Observations) -> Option<Finding> {
     let waiting: Vec<String> = observed
         .pumps()

@@ -1,19 +1,19 @@
-//! Disks: full, nearly full, slow, forgetful; and logs that cannot shrink.
+//! Findings about disks that are full, nearly full, slow or losing data, and about logs that cannot be compacted.
 
 use grid::{DiskProblem, WalStatus};
 
 use super::finding::{Finding, Severity};
 use super::observations::Observations;
 
-/// A node that does not say what it keeps free is taken to keep so many segments of its log.
+/// The disk reserve, in log segments, that is assumed for a node that reports none.
 const SEGMENTS_RESERVED: u64 = 4;
-/// With less room than so many times what the node keeps free the disk is nearly full.
+/// A disk is nearly full when its free space is below this multiple of the reserve.
 const RESERVES_LEFT_MIN: u64 = 2;
-/// A sync slower than this, in microseconds, is felt by everybody who buys from that leader.
+/// A slower sync, in microseconds, noticeably delays every write that the node leads.
 const SLOW_SYNC_US: u64 = 200_000;
-/// And one slower than this gets near the leaders' leases.
+/// A slower sync comes close to the duration of a leader's lease.
 const VERY_SLOW_SYNC_US: u64 = 600_000;
-/// A log larger than this does not shrink as it should.
+/// A larger log indicates that compaction is not keeping up.
 const LOG_BYTES_MAX: u64 = 8 << 30;
 
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
@@ -36,7 +36,7 @@ fn room(id: u64, wal: &WalStatus) -> Option<Finding> {
         0 => SEGMENTS_RESERVED * wal.segment_bytes,
         reserve => reserve,
     };
-    // Without a spare there is nothing to write to when the present segment ends.
+    // Without a spare segment, writes fail once the current segment is full.
     let is_full = (!wal.spare_ready && free < wal.segment_bytes)
         || (!wal.writable && free < reserve)
         || wal.trouble == Some(DiskProblem::Full);
@@ -77,7 +77,7 @@ fn room(id: u64, wal: &WalStatus) -> Option<Finding> {
 }
 
 fn failed(id: u64, wal: &WalStatus) -> Option<Finding> {
-    // A segment that is being changed has no spare for a moment, but room.
+    // During a segment rollover there is briefly no spare, but the log is still writable.
     (!wal.writable).then(|| Finding {
         code: "log_failed",
         severity: Severity::Critical,

@@ -104,7 +104,7 @@ fn status(node: u64) -> NodeStatus {
     }
 }
 
-/// A partition writer that writes.
+/// One active partition writer without lag.
 pub(super) fn writers() -> Vec<WriterStatus> {
     vec![WriterStatus {
         active: true,
@@ -114,7 +114,6 @@ pub(super) fn writers() -> Vec<WriterStatus> {
     }]
 }
 
-/// Nothing is wrong with it.
 pub(crate) fn healthy() -> Observations {
     let nodes = NODES
         .into_iter()
@@ -148,7 +147,7 @@ pub(crate) fn healthy() -> Observations {
     observed
 }
 
-/// A node's status, to be changed.
+/// A node's status, for a test to modify.
 pub(crate) fn node(observed: &mut Observations, id: u64) -> &mut NodeStatus {
     let node = observed.nodes.get_mut(&id).expect("one of three");
     node.status.as_mut().expect("it answers")
@@ -165,7 +164,6 @@ pub(super) fn lead(observed: &mut Observations, id: u64, partition: u32) {
     node(observed, id).replicas[partition as usize] = led;
 }
 
-/// Gives a node's pump other writers.
 pub(super) fn set_writers(observed: &mut Observations, id: u64, writers: Vec<WriterStatus>) {
     let pump = AttachedPump {
         wanted: true,
@@ -177,7 +175,7 @@ pub(super) fn set_writers(observed: &mut Observations, id: u64, writers: Vec<Wri
         .insert(ATTACHED_PUMP.to_owned(), pump);
 }
 
-/// Judges anew after a change.
+/// Recomputes the grid's health after a change.
 pub(super) fn reassess(observed: &mut Observations) {
     let reports: Vec<NodeReport> = observed
         .nodes

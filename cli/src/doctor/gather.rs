@@ -1,6 +1,6 @@
-//! Asks everybody: every gateway for its own node, one of them for all nodes, and the database.
+//! Collects observations: each node's status from its own gateway, the cluster status from one gateway, and the database's state.
 //!
-//! Asking each node directly is what tells a dead node from one that its peers cannot reach.
+//! Querying each node directly distinguishes a dead node from one that its peers cannot reach.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -20,13 +20,12 @@ use crate::failure::Failure;
 use crate::status::cluster::{self, ClusterStatus};
 use crate::supervise::start_failure_in;
 
-/// How long a gateway may take; it asks nobody else for its own node, and two seconds for all.
+/// The timeout of a gateway request. A gateway answers for its own node locally, and waits up to two seconds for the others.
 const GATEWAY_WAIT: Duration = Duration::from_secs(4);
-/// How long the database may take.
 const DATABASE_WAIT: Duration = Duration::from_secs(5);
 /// The pause between two listings of the units. A change or a migration without progress in this time is reported.
 const PROGRESS_WAIT: Duration = Duration::from_secs(2);
-/// Dead-lettered changes that are counted, and described.
+/// The most dead-lettered changes that are counted.
 const DEAD_LETTERS_MAX: u32 = 1_000;
 const EXAMPLES_MAX: usize = 3;
 
@@ -42,7 +41,7 @@ struct GatewayProbe {
     answer: GatewayAnswer,
     node: Option<OwnNode>,
     clock_ahead_ms: Option<(i64, u64)>,
-    /// It answered, but not to us.
+    /// Set if the gateway responded but denied access.
     denied: Option<Problem>,
 }
 
@@ -66,7 +65,6 @@ impl Members {
     }
 }
 
-/// Collects the facts.
 pub(crate) async fn gather(context: &Context) -> anyhow::Result<Observations> {
     let api = context.api()?;
     let urls = context.gateways()?;
@@ -84,12 +82,12 @@ pub(crate) async fn gather(context: &Context) -> anyhow::Result<Observations> {
     let cluster = fetch_from_any(&api, &probes, "/admin/v1/status").await;
     let removed = fetch_from_any::<Members>(&api, &probes, "/admin/v1/members").await;
     let removed = removed.map_or_else(BTreeSet::new, Members::removed);
-    // Gateways of earlier builds know of none.
+    // Gateways of older builds report neither.
     let (unread, (earlier_units, units)) = tokio::join!(
         fetch_from_any(&api, &probes, "/admin/v1/letters/unread"),
         list_units(&api, &probes)
     );
-    // Nodes whose gateways were not named, but that others know of.
+    // Also probe the gateways that were not named but appear in the cluster status.
     let more = known_gateways(cluster.as_ref(), &probes);
     probes.extend(probe_all(&api, more).await);
 
@@ -149,7 +147,7 @@ pub(crate) async fn gather(context: &Context) -> anyhow::Result<Observations> {
     })
 }
 
-/// The health by what every node says itself, which a node that is cut off tells nobody else.
+/// Computes the grid's health from each node's own report, which a partitioned node cannot send to its peers.
 fn assess(
     nodes: &BTreeMap<u64, NodeObservation>,
     cluster: Option<&ClusterStatus>,
@@ -223,7 +221,7 @@ async fn probe(api: &Api, url: String) -> GatewayProbe {
     probes
 }
 
-/// What the first gateway that can says of the whole grid.
+/// The response of the first gateway that answers `path`.
 async fn fetch_from_any<T: DeserializeOwned>(
     api: &Api,
     probes: &[GatewayProbe],

@@ -34,7 +34,7 @@ pub(crate) use finding::{Finding, Severity};
 pub(crate) use gather::gather;
 pub(crate) use observations::Observations;
 
-/// Everything that is wrong, worst first.
+/// Runs all checks, and returns the findings, most severe first.
 pub(crate) fn examine(observed: &Observations) -> Vec<Finding> {
     let mut findings = Vec::new();
     nodes::check(observed, &mut findings);
@@ -54,7 +54,7 @@ pub(crate) fn examine(observed: &Observations) -> Vec<Finding> {
     findings
 }
 
-/// A grid that is not healthy is never called so.
+/// Adds a finding if the grid is unhealthy and no other finding explains why.
 fn unexplained(observed: &Observations, findings: &mut Vec<Finding>) {
     let is_explained = findings
         .iter()

@@ -1,4 +1,4 @@
-//! Nodes: dead, silent, cut off, refused, of another version, with another clock.
+//! Findings about nodes: dead, unresponsive, partitioned or rejected by peers, and version or clock skew.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,13 +7,13 @@ use grid::ClockJump;
 use super::finding::{Finding, Severity};
 use super::observations::{GatewayAnswer, NodeObservation, Observations, node_list};
 
-/// Clocks further apart than this are worth a warning: holds and auctions end by the leader's clock.
+/// A larger clock skew is a warning, because holds and auctions end by the leader's clock.
 const SKEW_WARNING_MS: i64 = 500;
-/// And this far apart a change of leader visibly moves them.
+/// With a larger skew, a leader change visibly shifts those deadlines.
 const SKEW_CRITICAL_MS: i64 = 5_000;
-/// An answer that took longer says too little of a clock.
+/// A slower response is too imprecise for measuring clock skew.
 const ROUND_TRIP_MAX_MS: u64 = 400;
-/// A leader more than this share above its fair one, in percent, and by two at least, has too many.
+/// A node leads too many partitions if it exceeds its fair share by more than this percentage, and by at least two.
 const LEADERS_ABOVE_FAIR_PERCENT: usize = 100;
 
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
@@ -30,7 +30,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     findings.extend(leaders(observed));
 }
 
-/// Whether losing the node costs some partition its majority.
+/// Critical if any partition has no leader, and otherwise a warning.
 fn severity_of_loss(observed: &Observations) -> Severity {
     let mut partitions = observed.health.partitions.iter();
     if partitions.any(|partition| partition.leader.is_none()) {
@@ -54,7 +54,7 @@ fn away(observed: &Observations, id: u64, node: &NodeObservation) -> Option<Find
         GatewayAnswer::Answered => None,
         GatewayAnswer::Refused(error) => {
             evidence.insert(0, format!("its gateway{place}: {error}"));
-            // Its peers reach it, so it is the gateway alone.
+            // The node's peers reach it, so only its gateway is affected.
             if node.status.is_some() {
                 return Some(Finding {
                     code: "gateway_unreachable",
@@ -115,7 +115,7 @@ fn dead(observed: &Observations, id: u64, cause: &str, mut evidence: Vec<String>
     }
 }
 
-/// How to go on without a node, by a command that the grid would accept now.
+/// Advice for replacing a node, with a command that the grid would accept in its current state.
 fn replacement(observed: &Observations, id: u64) -> String {
     if observed.has_lost_partition() {
         return "see the finding no_quorum, since a node cannot be removed without a quorum"
@@ -145,11 +145,10 @@ fn broken_ways(observed: &Observations) -> BTreeSet<(u64, u64)> {
         .collect()
 }
 
-/// Nodes that run while the network keeps them from others. The node that most broken ways have in
-/// common is the one to look at.
+/// Running nodes that are cut off from others by the network. The finding names the node with the most broken links.
 fn cut_off(observed: &Observations) -> Vec<Finding> {
     let mut ways = broken_ways(observed);
-    // A node whose process is silent has a finding already.
+    // An unresponsive node already has a finding.
     ways.retain(|(from, to)| {
         let is_silent = |id| {
             let node = observed.nodes.get(id);
@@ -262,14 +261,14 @@ fn clocks(observed: &Observations) -> Option<Finding> {
     })
 }
 
-/// A database on another machine whose clock says another time than the grid goes by.
+/// Reports skew between the database server's clock and the grid's time.
 fn database_clock(observed: &Observations) -> Option<Finding> {
     let apart = |(id, ahead_ms): &(u64, i64)| (ahead_ms.unsigned_abs(), *id);
     let (id, ahead_ms) = observed
         .statuses()
         .filter_map(|(id, status)| Some((id, status.database_clock_ahead_ms?)))
         .max_by_key(apart)?;
-    // A clock that is not believed is a finding of its own.
+    // A clock jump has its own finding.
     let is_told = observed
         .statuses()
         .any(|(_, status)| status.clock_jump.is_some());
@@ -284,7 +283,7 @@ fn database_clock(observed: &Observations) -> Option<Finding> {
     })
 }
 
-/// Clocks that the grid does not believe. Those of one machine are one, so it is one finding.
+/// Reports clock jumps that the grid does not trust. Nodes on one machine share a clock, so all jumps form one finding.
 fn clock_jump(observed: &Observations) -> Option<Finding> {
     let jumps: Vec<(u64, ClockJump)> = observed
         .statuses()
@@ -323,7 +322,7 @@ fn versions(observed: &Observations) -> Option<Finding> {
     })
 }
 
-/// An upgrade that could be ended: every node knows newer rules than the grid follows.
+/// Reports an upgrade that can be finished: every node supports a higher feature level than the grid uses.
 fn unfinished_upgrade(observed: &Observations) -> Option<Finding> {
     let all_answer = observed.statuses().count() == observed.nodes.len();
     let known = observed
@@ -348,7 +347,7 @@ fn unfinished_upgrade(observed: &Observations) -> Option<Finding> {
 fn leaders(observed: &Observations) -> Option<Finding> {
     let nodes = &observed.health.nodes;
     if observed.statuses().count() < observed.nodes.len() || nodes.is_empty() {
-        // With a node away the others must lead more.
+        // While a node is down, the others have to lead more than their share.
         return None;
     }
     let fair = observed.health.partitions.len().div_ceil(nodes.len());

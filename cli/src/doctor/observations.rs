@@ -18,44 +18,39 @@ use crate::status::placement::Placement;
 pub(crate) enum GatewayAnswer {
     /// Its address is unknown.
     Unknown,
-    /// It answered.
     Answered,
-    /// Nothing listens there.
+    /// The connection was refused.
     Refused(String),
-    /// Something listens and does not answer in time.
+    /// The request timed out.
     Silent(String),
 }
 
-/// One node.
 #[derive(Clone, Debug)]
 pub(crate) struct NodeObservation {
-    /// Where its gateway is, if that is known.
     pub(crate) gateway_url: Option<String>,
-    /// How it answered.
     pub(crate) gateway: GatewayAnswer,
     /// Its status, fetched directly or through another node.
     pub(crate) status: Option<NodeStatus>,
-    /// Why `grid up` cannot start it, where that is known here.
+    /// Why `grid up` cannot start the node, if that is recorded on this machine.
     pub(crate) start_failure: Option<String>,
-    /// Whether it joined the grid of this data directory later.
+    /// Whether the node was added to this data directory's grid by `grid node join`.
     pub(crate) joined_here: bool,
-    /// By how much its clock is ahead of this machine's, and how long asking took, in milliseconds.
+    /// How far its clock is ahead of this machine's, and the round-trip time of the measurement, in milliseconds.
     pub(crate) clock_ahead_ms: Option<(i64, u64)>,
 }
 
 /// The database's state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DatabaseObservation {
-    /// The doctor does not know where it is.
+    /// No database URL is known.
     Unknown,
-    /// It answers; so many changes are dead-lettered, the last of them described.
+    /// The database is reachable.
     Running {
-        /// How many, up to a bound.
+        /// The number of dead-lettered changes, up to a limit.
         dead_lettered: usize,
-        /// The last few.
+        /// Descriptions of the last few.
         examples: Vec<String>,
     },
-    /// It does not.
     Unreachable(String),
     /// It answers, but rejects connections from this machine.
     Refuses(AccessError, String),
@@ -64,9 +59,9 @@ pub(crate) enum DatabaseObservation {
 /// Cross-partition messages that a partition keeps until it can decode them.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct UndecodedMessages {
-    /// Which one.
+    /// The receiving partition.
     pub(crate) partition: PartitionId,
-    /// By sender, those who wait longest first.
+    /// By sender, longest wait first.
     pub(crate) unread: Vec<UnreadMessages>,
 }
 
@@ -95,14 +90,12 @@ impl UnitListing {
     }
 }
 
-/// Everything.
 #[derive(Clone, Debug)]
 pub(crate) struct Observations {
-    /// Every known node, by number.
+    /// Every known node, by ID.
     pub(crate) nodes: BTreeMap<u64, NodeObservation>,
     /// The grid's health, from the statuses fetched through each node's own gateway.
     pub(crate) health: GridHealth,
-    /// The database.
     pub(crate) database: DatabaseObservation,
     /// Cross-partition messages of a newer feature level that wait to be read.
     pub(crate) unread: Vec<UndecodedMessages>,
@@ -120,7 +113,7 @@ impl Observations {
             .filter_map(|(id, node)| Some((*id, node.status.as_ref()?)))
     }
 
-    /// The pumps of the nodes that could be asked.
+    /// The pumps of the nodes that answered.
     pub(crate) fn pumps(&self) -> impl Iterator<Item = (u64, AttachedPump)> {
         self.statuses()
             .filter_map(|(id, status)| Some((id, cluster::pump(status)?)))
@@ -161,7 +154,7 @@ impl Observations {
     }
 }
 
-/// `node 1, node 2`.
+/// Formats node IDs as `node 1, node 2`.
 pub(crate) fn node_list(nodes: &[u64]) -> String {
     let nodes: Vec<String> = nodes.iter().map(|node| format!("node {node}")).collect();
     nodes.join(", ")

@@ -1,4 +1,4 @@
-//! Checks of who says that tickets are paid for.
+//! Findings about who may confirm the payment of tickets.
 
 use super::finding::{Finding, Severity};
 use super::observations::{Observations, node_list};

@@ -1,4 +1,4 @@
-//! The way to the database: paused, behind, stuck; changes that were dead-lettered.
+//! Findings about the data pump: paused, lagging or stuck writers, and dead-lettered changes.
 
 use data_pump::pump::{WriterErrorKind, WriterStatus};
 use grid::{BacklogState, BacklogStatus};
@@ -8,14 +8,14 @@ use super::finding::{Finding, Severity};
 use super::observations::{DatabaseObservation, Observations, node_list};
 use crate::status::cluster::active_writers;
 
-/// A change that waits longer than this to be written makes the pump late.
+/// A writer is lagging if a change has waited longer than this.
 const BEHIND_MS_MAX: u64 = 10_000;
-/// As do this many entries.
+/// A writer is also lagging if it is more than this many log entries behind.
 const BEHIND_ENTRIES_MAX: u64 = 50_000;
-/// Partition writers that a finding quotes.
+/// The most partition writers that a finding quotes.
 const EXAMPLES_MAX: usize = 4;
 
-/// A writer that writes, with its node.
+/// A node's ID, and one of its active writers.
 pub(super) type ActiveWriter = (u64, WriterStatus);
 
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
@@ -24,7 +24,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     findings.extend(backlog(observed));
     let unusable = database::unusable(observed, &active);
     if !unusable.is_empty() {
-        // Everything else about the pump follows from it.
+        // Any other finding about the pump would only be a symptom of this one.
         findings.extend(unusable);
         return;
     }
@@ -231,7 +231,7 @@ pub(super) mod tests {
     use super::super::fixtures::{by_code, healthy, set_writers, writers};
     use super::*;
 
-    /// The pump of partition 0 has some trouble.
+    /// A grid in which the writer of partition 0 has an error.
     pub(in super::super) fn failing(trouble: WriterErrorKind, stuck: bool) -> Observations {
         let mut observed = healthy();
         let mut writers = writers();

@@ -1,4 +1,4 @@
-//! Replicas: different, stopped, behind; partitions without a majority.
+//! Findings about diverged, stopped or lagging replicas, and about partitions without a quorum.
 
 use grid::health::{LAG_ENTRIES_MAX, PartitionHealth};
 use grid::{Divergence, NodeStatus, ReplicaStatus};
@@ -6,7 +6,7 @@ use grid::{Divergence, NodeStatus, ReplicaStatus};
 use super::finding::{Finding, Severity};
 use super::observations::{Observations, node_list};
 
-/// Nodes that have just begun elect their first leaders.
+/// The grace period for the first elections after nodes have started.
 const FIRST_ELECTION_MS_MAX: u64 = 10_000;
 
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
@@ -135,7 +135,7 @@ fn lagging(observed: &Observations) -> Vec<Finding> {
                 (lag > LAG_ENTRIES_MAX).then_some((partition.partition.0, lag))
             })
             .collect();
-        // A node that cannot be reached lags by itself.
+        // The lag of an unreachable node is only a symptom.
         if behind.is_empty() || !observed.cut_off_from(id).is_empty() {
             continue;
         }

@@ -8,7 +8,7 @@ use super::finding::{Finding, Severity};
 use super::observations::{Observations, node_list};
 use crate::status::cluster;
 
-/// What is over sooner is no finding: services are started anew, too.
+/// A shorter outage is not reported, since it may be an ordinary restart.
 const OUTAGE_S_MIN: u64 = 60;
 
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
@@ -30,7 +30,7 @@ fn finding(name: &str, host: String, seen: &[(u64, Outage)]) -> Option<Finding> 
     let (_, longest) = seen.iter().max_by_key(|(_, trouble)| trouble.lasts_s)?;
     let minutes = longest.lasts_s / 60;
     let mut nodes: Vec<u64> = seen.iter().map(|(id, _)| *id).collect();
-    // One has several receivers at a host.
+    // A node may report several webhook receivers on one host.
     nodes.dedup();
     let (code, what, action) = match name {
         "mail" => (

@@ -8,9 +8,9 @@ use crate::status::cluster;
 use crate::status::ignored_settings::IgnoredSetting;
 use crate::status::setup::{CertificateEnd, Purpose, SetupStatus};
 
-/// Certificates that end within so many days are told,
+/// A certificate that expires within this many days is a warning.
 const DAYS_WARNING: i64 = 30;
-/// and those that end within so many are urgent.
+/// A certificate that expires within this many days is critical.
 const DAYS_CRITICAL: i64 = 3;
 
 /// A section that must be the same on all nodes.
@@ -56,7 +56,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     });
     let mut told = Vec::new();
     for (node, certificate) in ends.filter(|(_, end)| end.days_left < DAYS_WARNING) {
-        // All nodes trust the same authority.
+        // Nodes share all certificates except their own, so report a shared one only once.
         let is_shared = certificate.purpose != Purpose::Node;
         if is_shared && told.contains(&(certificate.purpose, &certificate.not_after)) {
             continue;
@@ -100,7 +100,7 @@ fn differs(setups: &BTreeMap<u64, SetupStatus>, section: &Section) -> Option<Fin
         }
     }
     let mut groups: Vec<Vec<u64>> = groups.into_values().collect();
-    // Most are right; of as many, those with the oldest node.
+    // The largest group is assumed to be right. On a tie, the group with the lowest node ID wins.
     groups.sort_by_key(|nodes| (std::cmp::Reverse(nodes.len()), nodes.first().copied()));
     let (right, others) = groups.split_first()?;
     let others: Vec<u64> = others.iter().flatten().copied().collect();

@@ -1,7 +1,7 @@
-//! What a container changes: a port that it publishes may lead strangers to the loopback address inside.
+//! Warns that in a container, a published port may expose the loopback address to remote clients.
 //!
-//! Programs that run containers without root do so: they take a connection from the network and make another one
-//! within the container, from its own address to its own address. A gateway cannot tell that one from a local one.
+//! Rootless container runtimes accept a connection from the network and open a second one inside the container, over loopback. A
+//! gateway cannot distinguish that from a local connection.
 
 use std::path::Path;
 
@@ -9,7 +9,7 @@ use grid_config::{IdentityMode, IdentitySettings};
 
 /// Files that Docker and Podman put into each container.
 const MARKS: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
-/// What Kubernetes tells every process.
+/// An environment variable that Kubernetes sets in every container.
 const KUBERNETES: &str = "KUBERNETES_SERVICE_HOST";
 
 /// Whether this process runs in a container.
@@ -17,7 +17,7 @@ fn is_here() -> bool {
     std::env::var_os(KUBERNETES).is_some() || MARKS.iter().any(|mark| Path::new(mark).exists())
 }
 
-/// Says at the start of a gateway what a container means for it.
+/// Logs a warning at a gateway's start if its authentication mode is unsafe in a container.
 pub(crate) fn warn(identity: &IdentitySettings) {
     if let Some(warning) = warning(is_here(), identity.mode) {
         tracing::warn!("{warning}");

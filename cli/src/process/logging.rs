@@ -1,7 +1,6 @@
-//! What a process logs, as lines on standard error.
+//! Sets up logging to standard error.
 //!
-//! What strangers have said may be in a line. It is text there: no character of it is a command to the terminal of
-//! whoever reads the log.
+//! Log lines may contain untrusted input. Control characters are escaped, so that they cannot control the reader's terminal.
 
 use std::io::{self, Write};
 
@@ -15,7 +14,7 @@ use crate::cli::Command;
 use crate::output::plain;
 use crate::security::audit_log;
 
-/// Logs from now on: a node and a gateway at level `info`, every other command its warnings only.
+/// Installs the logger. Nodes and gateways default to level `info`, and other commands to `warn`.
 pub(crate) fn begin(command: &Command) {
     let default = if command.serves() {
         "info,openraft=error,audit=off"
@@ -29,7 +28,7 @@ pub(crate) fn begin(command: &Command) {
         .init();
 }
 
-/// Lines for people or for programs, to where `open` leads.
+/// A layer that writes text or JSON lines to the writer that `open` returns.
 fn lines<S, W>(
     is_json: bool,
     open: impl Fn() -> W + Send + Sync + 'static,
@@ -46,7 +45,7 @@ where
     }
 }
 
-/// Passes lines on with their control characters spelled out. Each comes in one piece.
+/// Escapes control characters. Each `write` call receives one whole line.
 struct PlainLines<W>(W);
 
 impl<W: Write> Write for PlainLines<W> {

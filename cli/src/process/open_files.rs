@@ -1,18 +1,18 @@
-//! Open files: each client's connection is one, and so is each file of the log. Clients never take what the log needs, for
-//! a node that cannot write stops selling.
+//! Budgets file descriptors between client connections and the log. Clients must never exhaust them, because a node that cannot
+//! write its log stops serving.
 
 use grid_config::GatewaySettings;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
-/// What a process keeps for its log, its snapshots, other nodes and the database.
+/// Descriptors reserved for the log, snapshots, peer connections and the database.
 const OWN_FILES: u64 = 512;
 
-/// Has this process open as many files as the system allows it, and its gateway take no more clients than leave it enough.
+/// Raises the open file limit to the hard limit, and caps the gateway's connections so that the reserve stays free.
 pub(crate) fn leaving_room(mut settings: GatewaySettings) -> GatewaySettings {
     let Ok((_, most)) = getrlimit(Resource::RLIMIT_NOFILE) else {
         return settings;
     };
-    // Where that is refused it keeps the limit that it has.
+    // If this fails, the current limit stays.
     let _ = setrlimit(Resource::RLIMIT_NOFILE, most, most);
     let files = getrlimit(Resource::RLIMIT_NOFILE).map_or(most, |(now, _)| now);
     let clients = clients(files, settings.connections_max);
@@ -28,7 +28,7 @@ pub(crate) fn leaving_room(mut settings: GatewaySettings) -> GatewaySettings {
     settings
 }
 
-/// How many clients fit beside the rest.
+/// The number of client connections that fit beside the reserve.
 fn clients(files: u64, wanted: usize) -> usize {
     let left = files - OWN_FILES.min(files / 2);
     wanted.min(usize::try_from(left).unwrap_or(usize::MAX))

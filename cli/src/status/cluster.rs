@@ -32,11 +32,10 @@ pub(crate) const ATTACHED_PLACEMENT: &str = "placement";
 /// `GET /admin/v1/status`.
 #[derive(Debug, Deserialize, Serialize)]
 pub(crate) struct ClusterStatus {
-    /// Who answered.
+    /// The node that answered.
     pub(crate) node_id: u64,
-    /// How well the grid is, as that node sees it.
+    /// The grid's health, as that node sees it.
     pub(crate) health: GridHealth,
-    /// Every node.
     pub(crate) nodes: Vec<NodeReport>,
 }
 
@@ -45,7 +44,7 @@ pub(crate) struct ClusterStatus {
 pub(crate) struct AttachedGateway {
     /// Its address, such as `http://127.0.0.1:7700`.
     pub(crate) url: String,
-    /// The address for clients that speak TLS, where it has one, such as `https://0.0.0.0:7743`.
+    /// The TLS address, if there is one, such as `https://0.0.0.0:7743`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) tls_url: Option<String>,
     /// Whether buyers can confirm their own payments although the gateway is in mode `token`.
@@ -56,20 +55,19 @@ pub(crate) struct AttachedGateway {
 /// A node's pump, in its status.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct AttachedPump {
-    /// Whether the node was told to write to a database.
+    /// Whether the node is configured to write to a database.
     pub(crate) wanted: bool,
     /// Its partition writers; none before the database is known.
     #[serde(rename = "lanes")]
     pub(crate) writers: Vec<WriterStatus>,
 }
 
-/// A node's gateway, if it says something of it.
+/// A node's gateway, if it reports one.
 pub(crate) fn gateway(status: &NodeStatus) -> Option<AttachedGateway> {
     let attached = status.attached.get(ATTACHED_GATEWAY)?;
     serde_json::from_value(attached.clone()).ok()
 }
 
-/// Where a node's gateway listens, if it says so.
 pub(crate) fn gateway_url(status: &NodeStatus) -> Option<String> {
     Some(gateway(status)?.url)
 }
@@ -99,7 +97,7 @@ pub(crate) fn pump(status: &NodeStatus) -> Option<AttachedPump> {
     serde_json::from_value(attached.clone()).ok()
 }
 
-/// The partition writers that are at work on these nodes, each with its node.
+/// The active partition writers of these nodes, each with its node's ID.
 pub(crate) fn active_writers<'a>(
     statuses: impl Iterator<Item = &'a NodeStatus>,
 ) -> Vec<(u64, WriterStatus)> {
@@ -112,7 +110,7 @@ pub(crate) fn active_writers<'a>(
     writers.filter(|(_, writer)| writer.active).collect()
 }
 
-/// The services outside that a node asks; none from a node that does not say.
+/// The external services that a node calls; empty if it reports none.
 pub(crate) fn outside(status: &NodeStatus) -> Vec<OutsideService> {
     let attached = status.attached.get(ATTACHED_OUTSIDE).cloned();
     let services = attached.map(serde_json::from_value);
@@ -120,7 +118,6 @@ pub(crate) fn outside(status: &NodeStatus) -> Vec<OutsideService> {
 }
 
 impl ClusterStatus {
-    /// Asks a gateway.
     pub(crate) async fn fetch(api: &Api) -> anyhow::Result<Self> {
         api.get("/admin/v1/status").await
     }
@@ -130,7 +127,7 @@ impl ClusterStatus {
         self.nodes.iter().filter_map(|node| node.status.as_ref())
     }
 
-    /// The gateways that are processes of their own and that some node has heard of lately.
+    /// The standalone gateways that have recently contacted any node.
     pub(crate) fn gateways(&self) -> Vec<GatewayEntry> {
         let known = self.statuses().flat_map(|status| status.gateways.clone());
         let known: BTreeMap<u64, GatewayEntry> = known.map(|entry| (entry.id, entry)).collect();
@@ -140,8 +137,7 @@ impl ClusterStatus {
         known
     }
 
-    /// How far each partition's leader has applied its log, by partition. A partition that has no
-    /// leader just now is left out.
+    /// The applied index of each partition's leader. Partitions without a leader are omitted.
     pub(crate) fn applied(&self) -> BTreeMap<u32, u64> {
         self.leaders()
             .map(|(_, replica)| (replica.partition.0, replica.applied_index))
@@ -181,7 +177,7 @@ mod tests {
     use crate::doctor::fixtures::{healthy, node};
     use crate::rolling::gaps;
 
-    /// The load generator and `grid restart` read a part of the document, and go by the balancer's rule.
+    /// The load generator and `grid restart` parse only part of the status, and must judge it by the balancer's rule.
     #[test]
     fn the_part_that_both_programs_read_says_what_the_whole_says() {
         let judged = |change: fn(&mut ReplicaStatus)| {

@@ -1,8 +1,7 @@
-//! What a node was set up with, as far as operators must know of it before it hurts: whether all nodes take payments,
-//! send mails and tell other systems alike, and when certificates end.
+//! The parts of a node's setup that `grid doctor` checks before they cause failures: whether all nodes have the same settings for
+//! payments, email and outgoing webhooks, and when certificates expire.
 //!
-//! It is said in the node's status, for `grid doctor`. Of settings there is a keyed hash, which tells them apart and says
-//! nothing of them.
+//! They are attached to the node's status. Settings appear only as keyed hashes, which show a difference without revealing values.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,52 +17,49 @@ use crate::security::certs;
 
 /// How often certificates are read again.
 const CERTIFICATES_PAUSE: Duration = Duration::from_secs(10);
-/// Settings that name a file, whose content counts and not its place.
+/// The suffix of settings that name a file. The file's content is hashed instead of its path.
 const FILE_SETTING: &str = "_file";
-/// How much of such a file counts, in bytes.
+/// The most bytes of such a file that are hashed.
 const FILE_BYTES_MAX: usize = 64 << 10;
 
-/// What a node says of itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SetupStatus {
-    /// Stands for the section `[payments]`.
+    /// The digest of the section `[payments]`.
     pub(crate) payments: String,
-    /// Stands for the section `[mail]`.
+    /// The digest of the section `[mail]`.
     pub(crate) mail: String,
-    /// Stands for the section `[signals]`; nothing from a node of an older build.
+    /// The digest of the section `[signals]` (outgoing webhooks); empty from a node of an older build.
     #[serde(default)]
     pub(crate) signals: String,
-    /// The certificates that it shows to others or trusts.
+    /// The certificates that the node presents or trusts.
     pub(crate) certificates: Vec<CertificateEnd>,
 }
 
-/// When a certificate ends.
+/// A certificate's expiry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CertificateEnd {
-    /// What it is for.
     pub(crate) purpose: Purpose,
     pub(crate) file: PathBuf,
-    /// The end of its time, RFC 3339.
+    /// The expiry time, in RFC 3339 format.
     pub(crate) not_after: String,
-    /// In whole days from now; below zero, it has ended.
+    /// Whole days from now; negative once the certificate has expired.
     pub(crate) days_left: i64,
 }
 
-/// Whom a certificate convinces.
+/// The use of a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Purpose {
-    /// Other nodes, of all the others.
+    /// The CA, with which nodes verify each other.
     Authority,
-    /// Other nodes, of this one.
+    /// Authenticates this node to its peers.
     Node,
-    /// Clients.
+    /// Authenticates the gateway to TLS clients.
     Clients,
-    /// Phones with a ticket in Apple Wallet.
+    /// Signs Apple Wallet passes.
     Passes,
 }
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct Setup {
     payments: String,
@@ -74,7 +70,7 @@ pub(crate) struct Setup {
 }
 
 impl Setup {
-    /// Of settings; the key keeps others from guessing them.
+    /// The digests are keyed with `ticket_key`, so that the settings cannot be guessed from them.
     pub(crate) fn new(settings: &Settings, ticket_key: &[u8; SECRET_BYTES]) -> Self {
         let digest = |section: Result<Value, serde_json::Error>| {
             let mut section = section.unwrap_or_default();
@@ -105,7 +101,7 @@ impl Setup {
         }
     }
 
-    /// As it is now. Certificates may be some seconds old.
+    /// The current status. The certificates' data is cached for [`CERTIFICATES_PAUSE`].
     pub(crate) fn present(&self) -> SetupStatus {
         SetupStatus {
             payments: self.payments.clone(),
@@ -123,7 +119,7 @@ impl Setup {
             return known.clone();
         }
         let found = self.files.iter().filter_map(|(purpose, file)| {
-            // A file that cannot be read is told by whoever needs it.
+            // The code that uses a certificate reports it if it is unreadable.
             let certificate = certs::read(file).ok()?;
             Some(CertificateEnd {
                 purpose: *purpose,
@@ -138,7 +134,7 @@ impl Setup {
     }
 }
 
-/// Puts the hash of a file's content in the place of its name.
+/// Replaces each file path with the hash of the file's content.
 fn take_files(section: &mut Value) {
     match section {
         Value::Object(fields) => {

@@ -1,4 +1,4 @@
-//! One node's process: started, started again when it dies, stopped.
+//! Starts one child process, restarts it when it exits, and stops it.
 
 use std::path::PathBuf;
 use std::process::{ExitStatus, Stdio};
@@ -16,58 +16,55 @@ use super::{ExitReport, Instruction, start_failure};
 use crate::failure::NODE_REMOVED;
 use crate::private_file;
 
-/// The pause before a node that died is started again, doubled each time up to the second.
+/// The first restart backoff. It doubles up to [`RESTART_PAUSE_MAX`].
 const RESTART_PAUSE_MIN: Duration = Duration::from_millis(200);
-/// See [`RESTART_PAUSE_MIN`].
 const RESTART_PAUSE_MAX: Duration = Duration::from_secs(5);
-/// A node that died leaves the machine to the others for so long, if they can elect leaders in its place: what
-/// it does at its start would keep them from it, and clients wait for them and not for it. About the lease of a
-/// leader and an election after it.
+/// The minimum restart delay after a crash, if the other nodes have a quorum: about one leader lease plus an election. The node's
+/// startup would compete with that election for the machine, and clients are waiting for the election.
 const ELECTION_PAUSE: Duration = Duration::from_millis(1_500);
-/// A node that does not start is tried again all the same, since what is in its way can be put right while the
-/// others serve. But reading a long log takes from them: so long is waited, as a multiple of what a try took...
+/// A node that fails to start is still retried, because the cause can be fixed while the others serve. But replaying a long log
+/// slows them down, so the delay is this multiple of the last attempt's duration.
 const REFUSED_PAUSE_PER_TRY: u32 = 10;
-/// ... and no longer.
+/// The upper bound of that delay.
 const REFUSED_PAUSE_MAX: Duration = Duration::from_secs(60);
-/// What a process may say on its standard output before it ends; less than the pipe holds.
+/// The most bytes read from a process's standard output after it exits; less than the pipe's capacity.
 const WORDS_BYTES_MAX: u64 = 32 << 10;
-/// A node that ran this long begins anew with the shortest pause.
+/// After running this long, a node's restart backoff is reset.
 const STEADY_AFTER: Duration = Duration::from_secs(20);
-/// The allocator gives memory back after ten seconds instead of ten milliseconds: under load the
-/// kernel otherwise spends some 7 % of the machine on zeroing the same pages again and again.
+/// Makes the allocator release memory after ten seconds instead of ten milliseconds. Under load, the kernel otherwise spends
+/// about 7 % of the machine on zeroing the same pages repeatedly.
 const ALLOCATOR_PURGE: (&str, &str) = ("MIMALLOC_PURGE_DELAY", "10000");
 /// How long a node may take to stop before it is killed.
 const STOP_WAIT: Duration = Duration::from_secs(20);
 
-/// What to run.
+/// The description of a child process.
 #[derive(Clone, Debug)]
 pub(crate) struct NodeSpec {
-    /// What it is: `node`, or `gateway` for one of its own. Its files are named so.
+    /// `node`, or `gateway` for a standalone gateway. It is also the stem of the process's file names.
     pub(crate) kind: &'static str,
-    /// Its number among its kind.
+    /// Unique among the processes of one kind.
     pub(crate) id: u64,
-    /// Everything after the program's name.
+    /// The command line without the program's name.
     pub(crate) arguments: Vec<String>,
     /// Variables in addition to this process's.
     pub(crate) environment: Vec<(String, String)>,
-    /// The node's directory, for its log and the number of its process.
+    /// The directory for the process's log file and PID file.
     pub(crate) directory: PathBuf,
-    /// The nodes that elect leaders without it, if it is one.
+    /// The count of running nodes; `None` for a gateway.
     pub(crate) local_nodes: Option<LocalNodes>,
 }
 
-/// How a node's process stands.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ChildState {
-    /// The running process.
+    /// `None` while the process is not running.
     pub(crate) pid: Option<u32>,
-    /// How often it ended by itself.
+    /// The number of crashes and startup failures.
     pub(crate) deaths: u32,
-    /// Whether it said the last time why it does not start.
+    /// Whether the last exit was a reported startup failure.
     pub(crate) refuses: bool,
     /// Whether the grid has removed the node: it is not started again.
     pub(crate) was_removed: bool,
-    /// How it ended last, in its own words if it had any.
+    /// Describes the last exit, with the process's own error message if it reported one.
     pub(crate) last_end: Option<String>,
 }
 
@@ -81,7 +78,7 @@ pub(crate) struct NodeProcess {
 }
 
 impl NodeProcess {
-    /// Starts it, and again whenever it ends. `orders` is told to every process that is started.
+    /// Starts the process, and restarts it whenever it exits. Each new process is sent the current value of `orders`.
     pub(crate) fn start(
         spec: NodeSpec,
         orders: watch::Receiver<Option<Instruction>>,
@@ -105,24 +102,23 @@ impl NodeProcess {
         })
     }
 
-    /// What it is and its number, in words.
+    /// Such as `node 3`.
     pub(crate) fn name(&self) -> String {
         format!("{} {}", self.spec.kind, self.spec.id)
     }
 
-    /// How it stands.
     pub(crate) fn state(&self) -> ChildState {
         self.state.borrow().clone()
     }
 
-    /// Where it logs.
+    /// The path of the process's log file.
     pub(crate) fn log(&self) -> PathBuf {
         NodeLog::in_directory(&self.spec.directory, self.spec.kind)
             .path()
             .to_owned()
     }
 
-    /// Asks it to stop and waits until it has.
+    /// Requests a stop, and waits until the process has exited.
     pub(crate) async fn stop(self) {
         self.stop.cancel();
         if self.task.await.is_err() {
@@ -132,8 +128,7 @@ impl NodeProcess {
 }
 
 struct Supervisor {
-    /// Found once, at the start: an upgrade puts another file in this one's place, and the kernel then knows this
-    /// process's by no name that can be started.
+    /// Resolved once at startup: after an upgrade replaces the binary, the kernel no longer reports a usable path for it.
     program: PathBuf,
     spec: NodeSpec,
     log: NodeLog,
@@ -188,13 +183,13 @@ impl Supervisor {
         }
     }
 
-    /// Tells everybody how a process ended.
+    /// Logs an exit, and publishes it in the process's state.
     fn note(&self, end: &ChildExit) {
         let refuses = matches!(end, ChildExit::Refused(_));
         let how = end.to_string();
         let (kind, id) = (self.spec.kind, self.spec.id);
         let before = self.state.borrow().clone();
-        // One that is tried for hours says its reason once.
+        // Retries may go on for hours, so a repeated reason is logged only at debug level.
         match refuses && before.last_end.as_ref() == Some(&how) {
             true => tracing::debug!(kind, id, end = %how, "a process still does not start"),
             false => tracing::warn!(kind, id, end = %how, "a process ended and is started again"),
@@ -212,7 +207,7 @@ impl Supervisor {
 
     fn spawn(&self) -> anyhow::Result<(Child, Option<RunningGuard>)> {
         let directory = &self.spec.directory;
-        // Again each time: a damaged one may have been moved away.
+        // On every start, because the operator may have moved a damaged directory away.
         std::fs::create_dir_all(directory)
             .and_then(|()| private_file::close_tree(directory))
             .with_context(|| format!("cannot make {}", directory.display()))?;
@@ -224,7 +219,7 @@ impl Supervisor {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(log)
-            // The terminal's Ctrl-C is for `grid up` alone, which then stops its nodes in order.
+            // Ctrl-C must reach only `grid up`, which then stops its nodes gracefully.
             .process_group(0)
             .kill_on_drop(true)
             .spawn()
@@ -232,7 +227,7 @@ impl Supervisor {
         let pid = child.id();
         if let Some(pid) = pid {
             let path = directory.join(format!("{}.pid", self.spec.kind));
-            // Whoever reads it meanwhile finds the old number or the new one.
+            // The file is replaced atomically, so a concurrent reader sees the old PID or the new one.
             if let Err(error) = private_file::replace(&path, pid.to_string().as_bytes()) {
                 // A node on a full disk still votes and serves.
                 tracing::warn!(%error, "`grid restart` will not find a process");
@@ -242,7 +237,7 @@ impl Supervisor {
         Ok((child, self.spec.local_nodes.as_ref().map(LocalNodes::join)))
     }
 
-    /// Sets the log aside when it is too long. A log that cannot be bounded does not end its node.
+    /// Rotates the log if it is too large. A failure does not stop the node.
     async fn bound_log(&self) {
         let log = self.log.clone();
         let bounding = tokio::task::spawn_blocking(move || log.bound());
@@ -251,7 +246,7 @@ impl Supervisor {
         }
     }
 
-    /// Looks after a running process. Returns how it ended, or `None` when it was asked to.
+    /// Forwards instructions to a running process and rotates its log. Returns its exit, or `None` after a requested stop.
     async fn live(&mut self, mut child: Child) -> Option<ChildExit> {
         let mut input = child.stdin.take();
         let output = child.stdout.take();
@@ -263,7 +258,7 @@ impl Supervisor {
                 && let Ok(mut line) = serde_json::to_vec(order)
             {
                 line.push(b'\n');
-                // A node that no longer reads has ended, which is noticed below.
+                // The write fails only if the node has exited, which is detected below.
                 let _ = pipe.write_all(&line).await;
                 told = Some(order.clone());
             }
@@ -274,7 +269,7 @@ impl Supervisor {
                         && let Ok(mut line) = serde_json::to_vec(&Instruction::Stop)
                     {
                         line.push(b'\n');
-                        // A node that no longer reads has ended, which is what is wanted.
+                        // The write fails only if the node has already exited.
                         let _ = pipe.write_all(&line).await;
                     }
                     await_end(self.spec.id, &mut child).await;
@@ -287,13 +282,12 @@ impl Supervisor {
     }
 }
 
-/// How a node's process ended.
 enum ChildExit {
-    /// It was asked to, by a signal, to be started anew.
+    /// A clean exit after a signal, as for a restart.
     AsAsked,
     /// The grid has removed the node.
     Removed,
-    /// It did not start, and said why.
+    /// A startup failure, with the reported reason.
     Refused(String),
     Died(String),
 }
@@ -311,12 +305,12 @@ impl std::fmt::Display for ChildExit {
 async fn await_end(id: u64, child: &mut Child) {
     if tokio::time::timeout(STOP_WAIT, child.wait()).await.is_err() {
         tracing::warn!(node = id, "a node did not stop in time and is killed");
-        // It may have ended just now, which is what is wanted.
+        // The process may have just exited.
         let _ = child.kill().await;
     }
 }
 
-/// What a process that has ended said last.
+/// Parses the exit report from the last line of an exited process's standard output.
 async fn last_words(output: Option<ChildStdout>) -> Option<ExitReport> {
     let mut text = String::new();
     let mut output = output?.take(WORDS_BYTES_MAX);

@@ -1,24 +1,24 @@
-//! Ports that nobody uses, and that nobody is given by chance.
+//! Finds free ports outside the ephemeral range.
 //!
-//! A port that the system hands out (bound as port 0) may be handed out again as soon as it is let go: to a
-//! connection that somebody opens before a node listens there, or while the node is away for a restart, which then
-//! finds its port taken. So ports come from below those that the system hands out, where it says where these begin.
+//! The kernel may reuse an ephemeral port (bound as port 0) as soon as it is released. An outgoing connection could take it
+//! before a node listens there, or while the node restarts. So ports are chosen below the ephemeral range, if the system reports
+//! that range.
 
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
 use std::ops::Range;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// Where free ports are looked for: above the well-known ones of most servers.
+/// The lowest port tried, which is above the default ports of most servers.
 const LOWEST: u16 = 20_000;
-/// With fewer than this below the system's own, its own have to do.
+/// With fewer ports than this below the ephemeral range, ephemeral ports are used.
 const ENOUGH: usize = 1_000;
 
-/// Finds `count` different free ports. They are free only as long as nobody else takes them, which two calls in one
-/// process do not do to each other.
+/// Finds `count` distinct free ports. They are not reserved, so another process may take them, but two calls in one process do
+/// not collide.
 ///
 /// # Errors
-/// When there are not as many.
+/// If there are not enough free ports.
 pub(crate) fn free_ports(count: usize) -> io::Result<Vec<u16>> {
     static TRIED: AtomicU32 = AtomicU32::new(0);
     let range = quiet_range().unwrap_or(0..0);
@@ -43,15 +43,15 @@ pub(crate) fn free_ports(count: usize) -> io::Result<Vec<u16>> {
         .collect()
 }
 
-/// The ports below those that the system hands out; `None` where that is not known, or they are few.
+/// The ports below the ephemeral range; `None` if that range is unknown or leaves too few.
 fn quiet_range() -> Option<Range<u16>> {
     let own = std::fs::read_to_string("/proc/sys/net/ipv4/ip_local_port_range").ok()?;
     let first = own.split_whitespace().next()?.parse().ok()?;
     Some(LOWEST..first).filter(|range| range.len() >= ENOUGH)
 }
 
-/// The port that a process tries as its nth: processes begin far from each other, also those with numbers in a row
-/// (Fibonacci hashing: Knuth, The Art of Computer Programming, vol. 3, 6.4), and then go up.
+/// The nth port that a process tries. Processes start far apart, even with consecutive PIDs, and then count up (Fibonacci
+/// hashing: Knuth, The Art of Computer Programming, vol. 3, 6.4).
 fn nth_port(range: &Range<u16>, process: u32, nth: u32) -> u16 {
     const GOLDEN: u32 = 2_654_435_769;
     let size = u64::from(range.end - range.start);

@@ -4,19 +4,19 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// The nodes that one `grid up` looks after; clones count together.
+/// The nodes that one `grid up` supervises. Clones share the counter.
 #[derive(Clone, Debug)]
 pub(crate) struct LocalNodes {
     all: usize,
     running: Arc<AtomicUsize>,
 }
 
-/// A node that runs; it is counted for as long as this lives.
+/// Counts a node as running until it is dropped.
 #[derive(Debug)]
 pub(super) struct RunningGuard(Arc<AtomicUsize>);
 
 impl LocalNodes {
-    /// Of so many nodes, none of which runs yet.
+    /// `all` is the total number of nodes. None counts as running yet.
     pub(crate) fn new(all: usize) -> Self {
         Self {
             all,
@@ -29,7 +29,7 @@ impl LocalNodes {
         RunningGuard(Arc::clone(&self.running))
     }
 
-    /// Whether those that run are enough to elect leaders in the place of one that died.
+    /// Whether the running nodes are a majority, and so can elect new leaders.
     pub(super) fn can_elect(&self) -> bool {
         2 * self.running.load(Ordering::Relaxed) > self.all
     }

@@ -27,28 +27,26 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Instruction {
-    /// The whole grid stops, so there is nobody to hand leaderships to.
+    /// The whole grid is stopping, so the node does not transfer its leaderships.
     Stop,
-    /// Where to write.
+    /// The database that the pump writes to.
     Database(DatabaseAddress),
 }
 
-/// A line on a node's standard output, when it ends by a failure.
+/// The line that a node writes to standard output when it exits with an error.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ExitReport {
-    /// What failed, and what to do.
+    /// The cause and the remedy.
     pub(crate) reason: String,
-    /// Whether it had begun to serve.
+    /// `false` for a startup failure.
     pub(crate) has_started: bool,
 }
 
-/// A database, as a node needs to know it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct DatabaseAddress {
-    /// Its URL.
     pub(crate) url: String,
-    /// Whether it answers one connection at a time.
+    /// Whether the database serves only one connection at a time.
     pub(crate) single_connection: bool,
-    /// Whether it runs on this machine, beside the nodes.
+    /// Whether `grid up` runs the database on this machine.
     pub(crate) is_private: bool,
 }

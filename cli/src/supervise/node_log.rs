@@ -1,12 +1,10 @@
-//! A node's log, which is bounded while the node writes it.
+//! Rotates a node's log file while the node writes to it.
 //!
-//! The node's standard error *is* the file, so nobody has to copy lines, and what a node says last is
-//! there also when `grid up` was killed with it. A file that a process writes cannot be renamed away from
-//! it: it is copied to `node.log.1`, replacing the one before, and cut to nothing; the node appends, so it
-//! goes on at the beginning. A line written in the moment between the two is lost.
+//! The file is the node's standard error, so no process has to forward lines, and the last lines survive even if `grid up` is
+//! killed with the node. Renaming the file would not redirect the node's writes, so rotation copies it over `node.log.1` and
+//! truncates it. The node appends, so it continues at the start. A line written between the copy and the truncation is lost.
 //!
-//! Bounds: `node.log` is at most [`LOG_BYTES_MAX`] and what a node writes in [`LOG_LOOK_PAUSE`] long,
-//! `node.log.1` as long.
+//! Each of the two files holds at most [`LOG_BYTES_MAX`] plus the output of one [`LOG_LOOK_PAUSE`].
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -16,12 +14,11 @@ use std::time::Duration;
 
 use anyhow::Context;
 
-/// A log beyond this is set aside.
+/// A larger log is rotated.
 const LOG_BYTES_MAX: u64 = 64 << 20;
-/// How often it is looked at.
+/// How often the log's size is checked.
 pub(super) const LOG_LOOK_PAUSE: Duration = Duration::from_secs(30);
 
-/// A node's log.
 #[derive(Clone, Debug)]
 pub(super) struct NodeLog {
     path: PathBuf,
@@ -29,7 +26,7 @@ pub(super) struct NodeLog {
 }
 
 impl NodeLog {
-    /// The log in the directory of a process of that kind.
+    /// `kind` is `node` or `gateway`, and names the file.
     pub(super) fn in_directory(directory: &Path, kind: &str) -> Self {
         Self {
             path: directory.join(format!("{kind}.log")),
@@ -37,15 +34,14 @@ impl NodeLog {
         }
     }
 
-    /// Where it is.
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Opens it for a process that is about to start.
+    /// Opens the log for a process that is about to start.
     ///
     /// # Errors
-    /// When it cannot be bounded or written.
+    /// If the log cannot be rotated or opened for writing.
     pub(super) fn open(&self) -> anyhow::Result<File> {
         let name = self.path.display();
         self.bound()
@@ -58,11 +54,11 @@ impl NodeLog {
         log.with_context(|| format!("cannot write {name}"))
     }
 
-    /// Sets it aside when it is too long.
+    /// Rotates the log if it is too large.
     ///
     /// # Errors
-    /// When it cannot be cut. Where there is no room for a copy it is cut without: a log must not fill
-    /// the disk that the grid writes to.
+    /// If the log cannot be truncated. If there is no space for a copy, it is truncated without one: a log must not fill the
+    /// grid's disk.
     pub(super) fn bound(&self) -> io::Result<()> {
         if !fs::metadata(&self.path).is_ok_and(|found| found.len() > self.bytes_max) {
             return Ok(());
@@ -70,7 +66,7 @@ impl NodeLog {
         let aside = self.path.with_extension("log.1");
         if let Err(error) = fs::copy(&self.path, &aside) {
             tracing::warn!(%error, "there is no copy of {} before it is cut", self.path.display());
-            // Part of a copy is of no use, and takes room.
+            // A partial copy is useless and takes up space.
             let _ = fs::remove_file(&aside);
         }
         OpenOptions::new().write(true).open(&self.path)?.set_len(0)

@@ -1,13 +1,13 @@
-//! Ports that a predecessor may still use.
+//! Waits for ports that a previous process may still hold.
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::time::{Duration, Instant};
 
-/// How long the nodes of a killed `grid up` may take to let go of their ports.
+/// How long the nodes of a killed `grid up` may take to release their ports.
 const PREDECESSOR_WAIT: Duration = Duration::from_secs(10);
 const LOOK_PAUSE: Duration = Duration::from_millis(50);
 
-/// Whether nobody listens there, after giving a predecessor that is still stopping its time.
+/// Whether the loopback port is free, or becomes free within [`PREDECESSOR_WAIT`].
 pub(crate) async fn becomes_free(port: u16) -> bool {
     let deadline = Instant::now() + PREDECESSOR_WAIT;
     loop {

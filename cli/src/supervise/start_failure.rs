@@ -14,7 +14,7 @@ struct StartFailure {
     reason: String,
 }
 
-/// Keeps the reason of a process. Where it cannot be kept, as on a full disk, only `grid up` knows it.
+/// Saves a process's startup error. If that fails, as on a full disk, only `grid up` knows the error.
 pub(super) fn keep(directory: &Path, kind: &str, pid: u32, reason: &str) {
     let failure = StartFailure {
         pid,
@@ -28,7 +28,7 @@ pub(super) fn keep(directory: &Path, kind: &str, pid: u32, reason: &str) {
     }
 }
 
-/// Why the last process of a directory did not start, if it did not.
+/// The startup error of the directory's latest process; `None` if that process reported none.
 pub(crate) fn start_failure_in(directory: &Path, kind: &str) -> Option<String> {
     let text = std::fs::read(directory.join(format!("{kind}.refusal"))).ok()?;
     let failure: StartFailure = serde_json::from_slice(&text).ok()?;

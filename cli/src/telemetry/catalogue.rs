@@ -18,19 +18,18 @@ pub(super) enum Unit {
 /// The series that a metric has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Labels {
-    /// One.
+    /// A single series.
     None,
     /// One for each partition of which the node has a replica.
     Partition,
-    /// One for each word.
+    /// A label's name and its fixed values, with one series for each value.
     Words(&'static str, &'static [&'static str]),
-    /// One for each partition and word.
+    /// One for each partition and label value.
     PartitionAndWords(&'static str, &'static [&'static str]),
     /// The label values are not fixed; the code that records the metric registers them.
     Counted(&'static [&'static str]),
 }
 
-/// A metric.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Metric {
     pub(super) name: &'static str,
@@ -40,13 +39,13 @@ pub(super) struct Metric {
     pub(super) help: &'static str,
 }
 
-/// Metrics that are read together.
+/// A group of related metrics.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Section {
     /// Its heading in the manual.
     #[cfg_attr(not(test), expect(dead_code, reason = "a test writes the manual"))]
     pub(super) title: &'static str,
-    /// Whether gateways that are processes of their own have them, too.
+    /// Whether standalone gateways export these metrics too.
     pub(super) of_gateways: bool,
     pub(super) metrics: &'static [Metric],
 }
@@ -73,7 +72,6 @@ macro_rules! metrics {
     };
 }
 
-/// All of them.
 pub(super) const SECTIONS: &[Section] = &[
     Section {
         title: "Sales",
@@ -268,7 +266,6 @@ pub(super) const SECTIONS: &[Section] = &[
     },
 ];
 
-/// One after the other.
 pub(super) fn all() -> impl Iterator<Item = &'static Metric> {
     SECTIONS.iter().flat_map(|section| section.metrics)
 }

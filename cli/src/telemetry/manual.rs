@@ -1,5 +1,4 @@
-//! The catalogue against the manual, the sources, and what watches a grid: none may name what is not there, or leave
-//! something out.
+//! Tests that the catalogue matches the reference page, the source code and the monitoring files, with no unknown or missing metrics.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -61,7 +60,7 @@ fn the_manual_has_the_tables_of_the_catalogue() {
     }
 }
 
-/// The names that the sources measure by: each is the first argument of a macro, or of the gauges' own `set`.
+/// Collects the metric names in the source code: the first argument of a metrics macro, or of the gauges' `set`.
 fn measured(folder: &Path, found: &mut BTreeSet<String>) {
     for entry in fs::read_dir(folder).expect("a folder") {
         let path = entry.expect("an entry").path();
@@ -117,7 +116,7 @@ fn names_say_the_kind_and_the_unit() {
     }
 }
 
-/// The metrics that a text names, without what Prometheus adds for parts of histograms.
+/// The metrics that a text mentions, without Prometheus's histogram suffixes.
 fn named(text: &str) -> BTreeSet<&str> {
     let is_part = |character: char| character.is_ascii_alphanumeric() || character == '_';
     let words = text.split(|character| !is_part(character));

@@ -29,7 +29,7 @@ pub(crate) use process_gauges::ProcessGauges;
 /// How often histogram samples are aggregated. Without scrapes they would otherwise pile up.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
-/// For times of a commit's parts: from 50 µs to 10 s.
+/// Buckets for the durations of a commit's stages, from 50 µs to 10 s.
 const SECONDS: [f64; 17] = [
     0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5,
     1.0, 2.5, 5.0, 10.0,
@@ -46,7 +46,7 @@ pub(crate) struct Telemetry {
 }
 
 impl Telemetry {
-    /// Records from now on. Once a process.
+    /// Installs the global recorder. Call it once per process.
     ///
     /// # Errors
     /// When a recorder is already installed.
@@ -80,7 +80,7 @@ impl Telemetry {
         });
     }
 
-    /// Sums up now and then, for ever; to be spawned.
+    /// Aggregates histogram samples periodically. Never returns, so spawn it.
     pub(crate) async fn upkeep(self) {
         let mut ticks = tokio::time::interval(UPKEEP_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -114,7 +114,7 @@ impl Metric {
         }
     }
 
-    /// The same for those that do not depend on partitions.
+    /// Registers the metric's series that have no partition label.
     fn begin(&self) {
         match self.labels {
             Labels::None => self.begin_with(Vec::new()),
@@ -127,7 +127,7 @@ impl Metric {
         }
     }
 
-    /// The same for a partition's.
+    /// Registers the metric's series for one partition.
     fn begin_of(&self, partition: PartitionId) {
         let partition = Label::new("partition", partition.to_string());
         match self.labels {

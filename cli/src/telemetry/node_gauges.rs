@@ -12,7 +12,6 @@ use processing_unit::{Currency, Unit};
 use super::stale::LocalReplicas;
 use super::{catalogue, unit_gauges};
 
-/// See the module.
 pub(crate) struct NodeGauges {
     client: GridClient<Unit>,
     services: OutsideServices,
@@ -22,7 +21,6 @@ pub(crate) struct NodeGauges {
 }
 
 impl NodeGauges {
-    /// Those of a node.
     pub(crate) fn new(
         client: GridClient<Unit>,
         services: OutsideServices,

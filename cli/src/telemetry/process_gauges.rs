@@ -1,4 +1,4 @@
-//! What any process of the grid measures by looking, when somebody reads its metrics.
+//! The gauges that nodes and standalone gateways both compute on each scrape.
 
 use std::fs;
 use std::io;
@@ -9,17 +9,15 @@ use metrics::gauge;
 use nix::sys::resource::{Resource, getrlimit};
 use x509_parser::pem::Pem;
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct ProcessGauges {
-    /// The certificates that there are, by their label.
+    /// The configured certificate files, each with its label value.
     certificates: Vec<(&'static str, PathBuf)>,
-    /// Where lines of who tried to buy wait for the database.
+    /// The folder that buffers purchase records until they are written to the database.
     purchases: PathBuf,
 }
 
 impl ProcessGauges {
-    /// Those of a process with these settings, which keeps its purchase log in a folder.
     pub(crate) fn new(settings: &Settings, purchases: PathBuf) -> Self {
         let files = [
             ("node", &settings.node.tls_certificate_file),
@@ -35,12 +33,12 @@ impl ProcessGauges {
         }
     }
 
-    /// Sets them to what is so now.
+    /// Updates the gauges.
     pub(crate) fn publish(&self) {
         gauge!("grid_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1.0);
         let now_s = jiff::Timestamp::now().as_second();
         for (label, file) in &self.certificates {
-            // One that cannot be read is told of by whoever uses it.
+            // The code that uses a certificate reports it if it is unreadable.
             if let Some(end_s) = end_s(file) {
                 gauge!("grid_certificate_seconds", "certificate" => *label)
                     .set((end_s - now_s) as f64);
@@ -50,7 +48,7 @@ impl ProcessGauges {
         gauge!("grid_purchase_log_files").set(files as f64);
         gauge!("grid_purchase_log_bytes").set(bytes as f64);
         if let Ok(open) = fs::read_dir("/proc/self/fd") {
-            // One of them is the folder.
+            // One descriptor is the directory listing itself.
             gauge!("process_open_fds").set(open.count().saturating_sub(1) as f64);
         }
         if let Ok((most, _)) = getrlimit(Resource::RLIMIT_NOFILE) {
@@ -62,7 +60,7 @@ impl ProcessGauges {
     }
 }
 
-/// When the first certificate of a file ends, in seconds since the Unix epoch.
+/// The earliest expiry of the certificates in a file, in seconds since the Unix epoch.
 fn end_s(file: &Path) -> Option<i64> {
     let text = fs::read(file).ok()?;
     let ends = Pem::iter_from_buffer(&text).filter_map(|pem| {
@@ -73,11 +71,11 @@ fn end_s(file: &Path) -> Option<i64> {
     ends.min()
 }
 
-/// How many files a folder has, and how many bytes those.
+/// The number of files in a folder, and their total size in bytes.
 fn size(folder: &Path) -> io::Result<(u64, u64)> {
     let (mut files, mut bytes) = (0, 0);
     for file in fs::read_dir(folder)? {
-        // It may have been written to the database meanwhile.
+        // The file may have been written to the database and deleted meanwhile.
         if let Ok(metadata) = file?.metadata() {
             files += 1;
             bytes += metadata.len();

@@ -18,7 +18,6 @@ pub(crate) struct TextsArgs {
     folder: PathBuf,
 }
 
-/// Does it.
 pub(crate) fn run(context: &Context, args: &TextsArgs) -> anyhow::Result<()> {
     let folder = &args.folder;
     let cannot = || format!("{} cannot be written", folder.display());

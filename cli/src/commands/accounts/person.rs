@@ -36,7 +36,6 @@ pub(crate) enum PersonCommand {
     },
 }
 
-/// Does it.
 pub(crate) async fn run(context: &Context, command: PersonCommand) -> anyhow::Result<()> {
     match command {
         PersonCommand::Export {
@@ -92,7 +91,7 @@ async fn export(
     Ok(all)
 }
 
-/// The names and addresses that sales keep for a person's paddles and invoices, which no table has.
+/// The billing names and addresses that sales store for a user's paddles and invoices. They are in no database table.
 async fn billing(api: &Api, tables: &Value) -> anyhow::Result<Vec<Value>> {
     let rows = |table: &str| tables[table].as_array().into_iter().flatten();
     let mut kept = Vec::new();

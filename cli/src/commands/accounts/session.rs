@@ -1,4 +1,4 @@
-//! `grid session`: sessions of users, in mode `token`.
+//! `grid session`: revokes a user's sessions in mode `token`.
 
 use clap::Subcommand;
 use serde::{Deserialize, Serialize};
@@ -19,7 +19,6 @@ struct Revoked {
     user_id: Uuid,
 }
 
-/// Takes sessions back.
 pub(crate) async fn run(context: &Context, command: SessionCommand) -> anyhow::Result<()> {
     let SessionCommand::Revoke = command;
     let user = context

@@ -1,4 +1,4 @@
-//! `grid auction`
+//! `grid auction`: creates, lists and controls single auctions.
 
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
@@ -127,7 +127,6 @@ struct Bid {
     withdrawn: bool,
 }
 
-/// Carries it out.
 pub(crate) async fn run(context: &Context, command: AuctionCommand) -> anyhow::Result<()> {
     match command {
         AuctionCommand::Create(args) => create(context, args).await,

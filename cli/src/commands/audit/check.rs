@@ -1,4 +1,4 @@
-//! `grid audit check`: a proof, offline.
+//! `grid audit check`: verifies a proof offline.
 
 use std::path::PathBuf;
 
@@ -30,7 +30,6 @@ struct Document<'a> {
     payload: Option<&'a RawValue>,
 }
 
-/// Checks it.
 pub(super) fn run(context: &Context, args: &CheckArgs) -> anyhow::Result<()> {
     if args.file.is_dir() {
         let text = "this is a folder: verify a dispute's folder with docs/audit/verify_dispute.py";

@@ -1,4 +1,4 @@
-//! `grid audit key`: the public key.
+//! `grid audit key`: prints the audit trail's public key.
 
 use serde_json::json;
 
@@ -6,7 +6,6 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::security::keys::Keys as _;
 
-/// Shows it.
 pub(super) fn run(context: &Context) -> anyhow::Result<()> {
     let key = context.data_dir.audit_public_key()?.ok_or_else(|| {
         let path = context.data_dir.path().display();

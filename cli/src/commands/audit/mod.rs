@@ -46,7 +46,7 @@ pub(crate) struct KeyArgs {
 }
 
 impl KeyArgs {
-    /// The keys that were named, or the data directory's; none where there is neither.
+    /// The keys from `--key`, or else the data directory's key; empty if there is neither.
     fn keys(&self, context: &Context) -> anyhow::Result<Vec<AuditPublicKey>> {
         if self.key.is_empty() {
             return Ok(context.data_dir.audit_public_key()?.into_iter().collect());
@@ -55,7 +55,7 @@ impl KeyArgs {
     }
 }
 
-/// A key as given: digits, or a file with them. The secret's own file does too.
+/// Parses a public key from hexadecimal digits or from a file. A `.key` file holds the secret key, from which it is derived.
 fn read_key(named: &str) -> anyhow::Result<AuditPublicKey> {
     if let Ok(key) = named.parse() {
         return Ok(key);
@@ -102,7 +102,7 @@ impl Cause for ProofError {
     }
 }
 
-/// Milliseconds since the Unix epoch as a time for people.
+/// Formats milliseconds since the Unix epoch as a readable time.
 fn time(at_ms: i64) -> String {
     jiff::Timestamp::from_millisecond(at_ms)
         .map_or_else(|_| format!("{at_ms} ms"), |time| time.to_string())

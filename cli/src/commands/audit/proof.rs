@@ -1,4 +1,4 @@
-//! `grid audit proof`: a proof of one fact.
+//! `grid audit proof`: creates a proof of one change event.
 
 use std::path::PathBuf;
 
@@ -35,7 +35,6 @@ pub(crate) struct ProofArgs {
     database: DatabaseArgs,
 }
 
-/// Makes it.
 pub(super) async fn run(context: &Context, args: &ProofArgs) -> anyhow::Result<()> {
     let subject = match (args.bid, args.ticket, args.change) {
         (Some(bid), _, _) => Subject::Bid(bid),

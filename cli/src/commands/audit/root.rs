@@ -1,4 +1,4 @@
-//! `grid audit root`: the newest signed roots.
+//! `grid audit root`: prints the latest signed root of each partition.
 
 use std::path::PathBuf;
 
@@ -23,13 +23,12 @@ pub(crate) struct RootArgs {
     database: DatabaseArgs,
 }
 
-/// Roots as a document.
+/// The format of the `--json` output and of the `--out` file.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct RootsDocument {
     pub(super) roots: Vec<ProofRoot>,
 }
 
-/// Lists them.
 pub(super) async fn run(context: &Context, args: &RootArgs) -> anyhow::Result<()> {
     let url = args.database.url(context)?;
     let roots = newest_roots(&url).await.map_err(Cause::failure)?;

@@ -1,4 +1,4 @@
-//! `grid audit verify`: every fact, by SQL alone.
+//! `grid audit verify`: verifies every change event, using only the database.
 
 use std::path::Path;
 
@@ -16,7 +16,7 @@ use crate::failure::Failure;
 use crate::output::{grouped, table};
 use crate::security::keys::Keys as _;
 
-/// Findings that are shown of each partition.
+/// The most findings that are shown for one partition.
 const SHOWN_MAX: usize = 10;
 
 /// `grid audit verify`
@@ -35,7 +35,6 @@ pub(crate) struct VerifyArgs {
     database: DatabaseArgs,
 }
 
-/// Verifies.
 pub(super) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<()> {
     let url = args.database.url(context)?;
     let mut options = VerifyOptions {
@@ -63,7 +62,7 @@ pub(super) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<(
     Failure::reported_unless(report.ok)
 }
 
-/// Roots that were kept elsewhere.
+/// Reads a file written by `grid audit root --out`.
 fn read_roots(path: &Path) -> anyhow::Result<Vec<SignedRoot>> {
     let unusable = |why: &dyn std::fmt::Display| {
         Failure::BadInput(format!(
@@ -153,7 +152,7 @@ fn text(report: &Report) -> String {
     text
 }
 
-/// What is not wrong and yet worth knowing.
+/// Remarks about a partition that are not errors.
 fn notes(partition: &PartitionReport) -> String {
     let mut text = String::new();
     let number = partition.partition;

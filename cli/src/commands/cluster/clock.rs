@@ -1,4 +1,4 @@
-//! `grid clock`: says that the clock is right, where the grid does not believe it.
+//! `grid clock`: confirms a clock jump that the grid does not trust.
 
 use anyhow::Context as _;
 use clap::Subcommand;
@@ -27,7 +27,6 @@ struct NodeClock {
     clock_ms: Option<i64>,
 }
 
-/// Carries the command out.
 pub(crate) async fn run(context: &Context, command: ClockCommand) -> anyhow::Result<()> {
     let ClockCommand::Confirm = command;
     let api = context.api()?;

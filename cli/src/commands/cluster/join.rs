@@ -1,8 +1,7 @@
-//! `grid node join`: one more node on this machine, for a grid that runs.
+//! `grid node join`: adds a node on this machine to a running grid.
 //!
-//! What it was started with is kept in [`join.json`](super::join_file) in the node's directory, so that it starts again
-//! under its number, at its addresses and with the same options although no gateway answers, and so that `grid up` starts
-//! it from then on.
+//! Its options are saved in [`join.json`](super::join_file) in the node's directory. The node can therefore restart with the same
+//! ID, addresses and options even if no gateway is reachable, and `grid up` starts it from then on.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -28,7 +27,7 @@ use crate::rolling;
 use crate::security::keys::Keys as _;
 use crate::supervise::{DatabaseAddress, Instruction, free_ports};
 
-/// How often it looks whether `grid up` has a database by now.
+/// The polling interval for the database URL of `grid up`.
 const DATABASE_LOOK_PAUSE: Duration = Duration::from_secs(1);
 
 /// `grid node join`
@@ -104,7 +103,7 @@ impl JoinArgs {
     }
 }
 
-/// Gives a node of `grid up` another port for clients; of one that joined its directory knows it.
+/// Changes the gateway port of a node of `grid up`. For a node that joined, it also updates `join.json`.
 pub(crate) fn move_to(
     data_dir: &DataDir,
     node: &mut NodeEntry,
@@ -177,7 +176,7 @@ pub(crate) async fn run(mut context: Context, args: JoinArgs) -> anyhow::Result<
         if finds_database {
             find_database(&watched, grid_id, &sender).await;
         }
-        // Without the sender the node would take its supervisor for gone.
+        // Keep the sender alive: the node treats a closed channel as its supervisor's exit.
         sender.closed().await;
     });
     let output = context.output;
@@ -209,7 +208,7 @@ async fn stay_beside(context: &Context, node_id: NodeId, file: &JoinFile) -> any
     Ok(())
 }
 
-/// The directory with the node's certificate, made there where the grid has a CA on this machine.
+/// The directory with the node's certificate, which is created if the grid's CA is on this machine.
 fn certificates(
     context: &Context,
     node_id: NodeId,
@@ -284,7 +283,7 @@ fn host_of(address: &str) -> String {
     host.trim_matches(['[', ']']).to_owned()
 }
 
-/// One above the highest number in the cluster map, removed nodes included.
+/// One above the highest node ID in the cluster map, removed nodes included.
 fn next_number(members: &Members) -> NodeId {
     let highest = members.nodes.iter().map(|node| node.node_id).max();
     highest.unwrap_or(0) + 1
@@ -298,7 +297,7 @@ fn plan(args: &JoinArgs, members: &Members) -> anyhow::Result<JoinFile> {
         given.unwrap_or_else(|| SocketAddr::from((Ipv4Addr::LOCALHOST, port)))
     };
     let running = members.nodes.iter().filter(|node| node.state != "removed");
-    // Under its own number it would count as one of those that the grid began with.
+    // If the node's own ID were in the list, it would count as a founding member.
     let others = running.filter(|node| Some(node.node_id) != args.node_id);
     Ok(JoinFile {
         grid_id,
@@ -312,7 +311,8 @@ fn plan(args: &JoinArgs, members: &Members) -> anyhow::Result<JoinFile> {
     })
 }
 
-/// Waits until the data directory names a database of the grid, and passes it on. Another grid may be there by now.
+/// Waits until the data directory has a database URL, and sends it to the node. It checks the grid ID, because the directory may
+/// hold another grid by then.
 async fn find_database(data_dir: &DataDir, grid_id: Uuid, orders: &mpsc::Sender<Instruction>) {
     loop {
         let found = data_dir.read().ok().flatten();
@@ -323,7 +323,7 @@ async fn find_database(data_dir: &DataDir, grid_id: Uuid, orders: &mpsc::Sender<
                 single_connection: false,
                 is_private: false,
             });
-            // A node that no longer takes orders has ended.
+            // The send fails only if the node has stopped.
             let _ = orders.send(order).await;
             return;
         }
@@ -331,7 +331,7 @@ async fn find_database(data_dir: &DataDir, grid_id: Uuid, orders: &mpsc::Sender<
     }
 }
 
-/// Says when the node is a member.
+/// Prints the ready line once the node is a member.
 async fn announce_membership(
     output: Output,
     client: &GridClient<Unit>,

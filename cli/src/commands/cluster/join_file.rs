@@ -1,4 +1,4 @@
-//! `join.json`: what a node that joined was started with, for its next start by whomever.
+//! `join.json`: the saved options of a node that joined, for its next start by `grid node join` or `grid up`.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -13,21 +13,19 @@ use crate::failure::Failure;
 use crate::membership::{JOIN_FILE, ListenAddresses};
 use crate::private_file;
 
-/// `join.json`
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct JoinFile {
     pub(crate) grid_id: Uuid,
     pub(crate) partitions: u32,
     pub(crate) raft_listen: SocketAddr,
     pub(crate) gateway_listen: SocketAddr,
-    /// Running nodes, when it was written.
+    /// The other members at the time of writing.
     pub(crate) members: Vec<(NodeId, String)>,
-    /// What else it was told.
     #[serde(default)]
     pub(crate) options: JoinOptions,
 }
 
-/// The options of `grid node join` that count until others are given. Paths are absolute.
+/// The options of `grid node join` that persist until they are overridden. Paths are absolute.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct JoinOptions {
@@ -45,10 +43,10 @@ pub(crate) struct JoinOptions {
 }
 
 impl JoinOptions {
-    /// These, else those of `before`.
+    /// Fills in omitted options from `before`, and makes paths absolute.
     ///
     /// # Errors
-    /// [`Failure::Usage`] for a file that is not there.
+    /// [`Failure::Usage`] if a file does not exist.
     pub(crate) fn or(self, before: &Self) -> Result<Self, Failure> {
         let absolute = |path: Option<PathBuf>| {
             let found = path.map(|path| {
@@ -86,7 +84,7 @@ impl JoinOptions {
         })
     }
 
-    /// Puts them in the place of what `grid up` tells its own nodes.
+    /// Overrides the arguments that `grid up` passes to its own nodes.
     pub(crate) fn replace_in(&self, arguments: &mut Vec<String>) {
         let path = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
         let named = [
@@ -113,10 +111,10 @@ impl JoinOptions {
 }
 
 impl JoinFile {
-    /// What a node's directory says; `None` of one that did not join.
+    /// Reads the file from a node's directory; `None` for a node that did not join.
     ///
     /// # Errors
-    /// [`Failure::DataDirectory`] when it cannot be read.
+    /// [`Failure::DataDirectory`] if the file is unreadable or damaged.
     pub(crate) fn read(directory: &Path) -> anyhow::Result<Option<Self>> {
         let path = directory.join(JOIN_FILE);
         match fs::read(&path) {
@@ -131,10 +129,10 @@ impl JoinFile {
         }
     }
 
-    /// Keeps it.
+    /// Saves the file, and creates the directory if necessary.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// If the file cannot be written.
     pub(crate) fn write(&self, directory: &Path) -> anyhow::Result<()> {
         let unusable = |error: std::io::Error| {
             Failure::DataDirectory(format!("{} cannot be used: {error}", directory.display()))
@@ -146,8 +144,8 @@ impl JoinFile {
         )
     }
 
-    /// Has it listen for clients at another port of this machine's own, for `grid up`, whose gateways' ports follow one
-    /// another. Returns whether it does: one that was given an address of the network keeps it.
+    /// Changes the gateway's port for `grid up`, whose gateways use consecutive ports. Returns `false` and changes nothing if the
+    /// gateway does not listen on a loopback address.
     pub(crate) fn move_to(&mut self, gateway_port: u16) -> bool {
         let is_own = self.gateway_listen.ip().is_loopback();
         if is_own {
@@ -156,7 +154,6 @@ impl JoinFile {
         is_own
     }
 
-    /// Where it listens.
     pub(crate) fn listens(&self) -> ListenAddresses {
         ListenAddresses {
             raft: self.raft_listen,

@@ -24,7 +24,6 @@ struct NodeLeads {
     partitions: Vec<u32>,
 }
 
-/// Lists them.
 pub(crate) async fn run(context: &Context, LeadersArgs {}: LeadersArgs) -> anyhow::Result<()> {
     let cluster = ClusterStatus::fetch(&context.api()?).await?;
     let partitions = &cluster.health.partitions;

@@ -127,13 +127,12 @@ impl NodeCommand {
         matches!(self.action, None | Some(NodeAction::Join(_)))
     }
 
-    /// How many threads it was given; `None` for one a core.
+    /// The value of `--threads`; `None` for one thread per core.
     pub(crate) fn threads(&self) -> Option<usize> {
         let args = self.run.as_ref()?;
         args.threads.map(NonZeroUsize::get)
     }
 
-    /// Whether its log is for programs.
     pub(crate) fn logs_json(&self) -> bool {
         match (&self.action, &self.run) {
             (Some(NodeAction::Join(args)), _) => args.log_json,
@@ -143,7 +142,7 @@ impl NodeCommand {
     }
 }
 
-/// `GET /admin/v1/members`, as far as it is needed here; the whole of it goes to `--json`.
+/// The fields of `GET /admin/v1/members` that are used here. `--json` prints the whole response.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Members {
     pub(crate) grid_id: String,
@@ -164,7 +163,6 @@ struct Group {
     replicas: Vec<NodeId>,
 }
 
-/// A node.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Node {
     pub(crate) node_id: NodeId,
@@ -179,7 +177,6 @@ pub(crate) struct Node {
     pub(crate) rules: u16,
 }
 
-/// A replica's move.
 #[derive(Debug, Deserialize, Serialize)]
 struct Move {
     partition: Value,
@@ -212,13 +209,12 @@ impl MembershipChange {
     }
 }
 
-/// Reads the members from a gateway.
+/// Fetches the members from a gateway, both parsed and as raw JSON.
 pub(crate) async fn read(api: &Api) -> anyhow::Result<(Members, Value)> {
     let document: Value = api.get("/admin/v1/members").await?;
     Ok((serde_json::from_value(document.clone())?, document))
 }
 
-/// Carries the command out.
 pub(crate) async fn run(context: Context, command: NodeCommand) -> anyhow::Result<()> {
     let Some(action) = command.action else {
         let Some(args) = command.run else {
@@ -350,7 +346,7 @@ async fn submit(
     body["dry_run"] = args.dry_run.into();
     let changed: MembershipChange = api.post(&path, &body, None).await?;
     if !asks && !changed.warnings.is_empty() {
-        // Before the wait, while the change can still be taken back.
+        // Print the warnings before waiting, while the change can still be reverted.
         output.say(changed.warnings_text().trim_end())?;
     }
     let waits = !args.dry_run && !args.no_wait;

@@ -1,4 +1,4 @@
-//! `grid partition`: what each partition is like, and a replica made anew.
+//! `grid partition`: shows partitions, rebuilds a replica, and resumes cross-partition messages after a restore.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::failure::Failure;
 use crate::output::{grouped, table};
 use crate::status::cluster::ClusterStatus;
 
-/// How long one gateway may take.
+/// The timeout of one request to a gateway.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// `grid partition …`
@@ -29,7 +29,7 @@ pub(crate) enum PartitionCommand {
     Settle,
 }
 
-/// Two partitions, one of which has taken other letters than the other one sent.
+/// Two partitions that disagree on the cross-partition messages sent and received between them.
 #[derive(Debug, Deserialize, Serialize)]
 struct Disagreement {
     partition: u32,
@@ -73,7 +73,6 @@ struct ReplicaEntry<'a> {
     status: &'a ReplicaStatus,
 }
 
-/// Carries one out.
 pub(crate) async fn run(context: &Context, command: PartitionCommand) -> anyhow::Result<()> {
     match command {
         PartitionCommand::List => {
@@ -137,7 +136,7 @@ async fn settle(context: &Context) -> anyhow::Result<()> {
     let api = context.api()?;
     let mut settled = Vec::new();
     for gateway in api.gateways() {
-        // Whoever leads a partition knows; a node that is down leads none.
+        // Each gateway reports on the partitions that its node leads. A node that is down leads none, so errors are ignored.
         let asked =
             api.get_once::<Vec<Disagreement>>(gateway, "/admin/v1/letters", REQUEST_TIMEOUT);
         for found in asked.await.unwrap_or_default() {

@@ -1,4 +1,4 @@
-//! `grid restart`: nodes of a grid on this machine, one after another, while the grid serves.
+//! `grid restart`: restarts the nodes on this machine one at a time, without downtime.
 
 use std::time::Instant;
 
@@ -24,7 +24,6 @@ pub(crate) struct RestartArgs {
     node: Option<NodeId>,
 }
 
-/// Restarts what is asked for.
 pub(crate) async fn run(context: &Context, args: RestartArgs) -> anyhow::Result<()> {
     let grid = context.grid_file()?;
     let nodes: Vec<&NodeEntry> = match args.node {

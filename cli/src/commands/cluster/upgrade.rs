@@ -1,4 +1,4 @@
-//! `grid upgrade`: which rules the nodes know and the grid follows, and the end of an upgrade.
+//! `grid upgrade`: shows the feature levels of the nodes and the grid, and finishes a rolling upgrade.
 
 use clap::Subcommand;
 use serde::{Deserialize, Serialize};
@@ -19,9 +19,9 @@ pub(crate) enum UpgradeCommand {
 
 #[derive(Debug, Serialize)]
 struct Upgrade {
-    /// What the grid follows.
+    /// The grid's active feature level.
     followed: u16,
-    /// The newest that any node knows.
+    /// The highest feature level that any node supports.
     newest: u16,
     nodes: Vec<NodeLevel>,
     /// Whether `finish` would change anything and be allowed.
@@ -40,7 +40,6 @@ struct GridLevel {
     rules: u16,
 }
 
-/// Carries the command out.
 pub(crate) async fn run(context: &Context, command: UpgradeCommand) -> anyhow::Result<()> {
     let api = context.api()?;
     match command {

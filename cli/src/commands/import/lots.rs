@@ -132,7 +132,6 @@ struct Task<'a> {
     key: String,
 }
 
-/// Imports a file.
 pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::Result<()> {
     let now = Timestamp::now();
     let bytes = file::read(&args.file)?;
@@ -214,7 +213,7 @@ fn file_id(bytes: &[u8]) -> String {
     blake3::hash(body).to_hex().chars().take(16).collect()
 }
 
-/// The auctions of lots that somebody holds.
+/// The auctions of imported lots that `user` hosts.
 async fn own_auctions(api: &Api, user: Uuid) -> anyhow::Result<Vec<Auction>> {
     let mut auctions: Vec<Auction> = api.list("/v1/auctions?q=Lot%20").await?;
     auctions.retain(|auction| auction.host_id == user);

@@ -23,9 +23,9 @@ use crate::import::table::Format;
 
 pub(crate) use venue::{VenueArgs, import_venue};
 
-/// Mistakes that are printed; the rest is counted.
+/// The most errors that are printed; the rest are only counted.
 const MISTAKES_SHOWN_MAX: usize = 200;
-/// Lots that a dry run shows.
+/// The most lots that a dry run shows.
 const LOTS_SHOWN_MAX: usize = 20;
 
 /// `grid import …`
@@ -92,7 +92,6 @@ impl TableArgs {
     }
 }
 
-/// Carries it out.
 pub(crate) async fn run(context: &Context, command: ImportCommand) -> anyhow::Result<()> {
     match command {
         ImportCommand::Venue(args) => import_venue(context, &args).await,
@@ -105,7 +104,7 @@ fn lines(notes: &[String]) -> String {
     notes.iter().map(|note| format!("{note}\n")).collect()
 }
 
-/// Every mistake of a file, in its order.
+/// Builds the failure that lists a file's errors in order.
 fn refuse(path: &Path, mistakes: &[Mistake]) -> Failure {
     let count = mistakes.len();
     let mut text = format!(

@@ -1,4 +1,4 @@
-//! `grid import rates`: what currencies are worth, for quotes from here on.
+//! `grid import rates`: sets the exchange rates for future quotes.
 
 use std::path::PathBuf;
 
@@ -19,9 +19,9 @@ use crate::import::file;
 use crate::import::rates::{self, FIELDS, RateOptions};
 use crate::output::table;
 
-/// Hundredths of a percent in one.
+/// The decimal places of a margin's percentage.
 const MARGIN_DIGITS: usize = 2;
-/// Rates that differ by more than this from the present ones are asked about.
+/// A rate that differs from the current one by more than this needs `--yes`.
 const LEAP_PERCENT: u128 = 20;
 
 /// `grid import rates`
@@ -52,7 +52,7 @@ pub(crate) struct RatesArgs {
     table: TableArgs,
 }
 
-/// Hundredths of a percent.
+/// Parses a percentage into hundredths of a percent.
 fn margin(text: &str) -> Result<u32, String> {
     let wrong = || "a percentage with at most two decimals, such as 1.5".to_owned();
     let text = text
@@ -74,7 +74,6 @@ fn margin(text: &str) -> Result<u32, String> {
         .map_err(|_| wrong())
 }
 
-/// Imports a file.
 pub(super) async fn import_rates(context: &Context, args: &RatesArgs) -> anyhow::Result<()> {
     let bytes = file::read(&args.file)?;
     let columns = args.table.columns(&FIELDS, &[])?;
@@ -113,14 +112,14 @@ pub(super) async fn import_rates(context: &Context, args: &RatesArgs) -> anyhow:
     context.output.result(&set, || text(&order, &notes))
 }
 
-/// Whether the grid asks back about a day.
+/// Whether the date is so far in the future that the grid requires confirmation.
 fn is_to_come(date: Date) -> bool {
     let begins = date.to_zoned(TimeZone::UTC).map(|day| day.timestamp());
     let ahead = SignedDuration::from_millis(AHEAD_MS_MAX.cast_signed());
     begins.is_ok_and(|begins| begins.duration_since(Timestamp::now()) > ahead)
 }
 
-/// Asks back about what is likely to be a mistake.
+/// Rejects likely mistakes: a future date, or a large change of a rate. `--yes` skips this check.
 fn check(present: Option<&Rates>, order: &SetRates) -> Result<(), Failure> {
     let mut doubts = Vec::new();
     if order.anyway {
@@ -140,7 +139,7 @@ fn check(present: Option<&Rates>, order: &SetRates) -> Result<(), Failure> {
     }
 }
 
-/// The currencies whose worth differs much from the present one.
+/// Describes the rates that differ from the current ones by more than [`LEAP_PERCENT`].
 fn leaps(present: &Rates, order: &SetRates) -> Vec<String> {
     let rates = order.rates.iter().filter_map(|(code, worth)| {
         let rate = present.between(order.base, Currency::from_code(code)?)?;
@@ -227,7 +226,7 @@ mod tests {
                 "USD: 0.91 for one EUR, and 1.1 so far"
             ]
         );
-        // The same by another base.
+        // The same rates with another base currency.
         assert_eq!(
             leaps(rates("USD", &[("EUR", "0.9"), ("JPY", "155")])),
             [""; 0]

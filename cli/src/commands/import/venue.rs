@@ -1,4 +1,4 @@
-//! `grid import venue`: the hall of a file becomes a sale.
+//! `grid import venue`: creates an event from a seating plan.
 
 use std::path::PathBuf;
 
@@ -15,7 +15,7 @@ use crate::context::Context;
 use crate::import::{Mistake, file, venue};
 use crate::output::{grouped, plain, table};
 
-/// The largest plan, in bytes: other programs write some hundred for each seat.
+/// The largest plan file, in bytes. Other products write several hundred bytes per seat.
 const PLAN_BYTES_MAX: u64 = 128 << 20;
 
 /// `grid import venue`
@@ -76,7 +76,7 @@ struct CreatedEvent {
 }
 
 impl VenueArgs {
-    /// Nothing but the file.
+    /// The arguments for importing `file` with default options.
     pub(crate) fn plain(file: PathBuf) -> Self {
         Self {
             file,
@@ -84,7 +84,7 @@ impl VenueArgs {
         }
     }
 
-    /// The file's hall, and what it and the options say of the event.
+    /// Reads the seating plan, and the event's terms from the file and the options.
     fn read(&self) -> anyhow::Result<(Plan, venue::Terms)> {
         let bytes = file::read_within(&self.file, PLAN_BYTES_MAX)?;
         let refuse = |mistakes: Vec<Mistake>| refuse(&self.file, &mistakes);
@@ -111,7 +111,7 @@ impl VenueArgs {
     }
 }
 
-/// For people to check.
+/// A table of the seat categories, for the user to review.
 fn categories(plan: &Plan) -> String {
     let mut rows = table(["category", "seats", "price", ""]);
     for category in &plan.categories {
@@ -126,7 +126,6 @@ fn categories(plan: &Plan) -> String {
     format!("{format} with {seats} seats\n{rows}")
 }
 
-/// Creates a sale from a file.
 pub(crate) async fn import_venue(context: &Context, args: &VenueArgs) -> anyhow::Result<()> {
     let (plan, terms) = args.read()?;
     if args.dry_run {

@@ -1,4 +1,4 @@
-//! `grid doctor`: why the grid is not healthy, and what to do.
+//! `grid doctor`: prints the causes of an unhealthy grid, and their remedies.
 
 use clap::Args;
 use grid::health::HealthState;
@@ -20,7 +20,7 @@ struct Report {
     findings: Vec<Finding>,
 }
 
-/// Looks and tells. Fails when something is wrong.
+/// Prints the findings. Fails if any is more severe than a notice.
 pub(crate) async fn run(context: &Context, DoctorArgs {}: DoctorArgs) -> anyhow::Result<()> {
     let observed = gather(context).await?;
     let findings = examine(&observed);

@@ -18,7 +18,7 @@ use crate::recovery::outbox_hold;
 use crate::security::keys::{Keys as _, ticket_key_of};
 use crate::status::cluster::ClusterStatus;
 
-/// How long one gateway may take.
+/// The timeout of one request to a gateway.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a command retries while a partition has no reachable leader.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -79,7 +79,6 @@ struct Job {
     next_try_at: Option<String>,
 }
 
-/// Runs the subcommand.
 pub(crate) async fn run(context: &Context, command: OutboxCommand) -> anyhow::Result<()> {
     let api = || context.api();
     match command {
@@ -153,7 +152,7 @@ async fn look(api: &Api) -> anyhow::Result<(Vec<(String, Job)>, Option<String>)>
             Err(error) if error.is_retryable() => {
                 missing = Some(format!("{gateway}: {}", Failure::from(error)));
             }
-            // A gateway without a node has none.
+            // A standalone gateway has no outbox jobs.
             Err(error) => denied = Some(error),
         }
     }
@@ -191,7 +190,7 @@ async fn step(context: &Context, api: &Api, job: &str, step: &str) -> anyhow::Re
     context.output.result(&done, || format!("{job}: {step}"))
 }
 
-/// Sends an idempotent order to the partition's leader. Returns `false` if the job does not exist.
+/// Sends an idempotent request to the partition's leader. Returns `false` if the job does not exist.
 async fn order(api: &Api, (partition, number): (u32, u64), step: &str) -> anyhow::Result<bool> {
     let path = format!("/admin/v1/errands/{partition}/{number}/{step}");
     let deadline = Instant::now() + PATIENCE;
@@ -201,7 +200,7 @@ async fn order(api: &Api, (partition, number): (u32, u64), step: &str) -> anyhow
         let mut known = all.iter();
         let found = known.find(|(_, one)| (one.partition, one.number) == (partition, number));
         let Some((gateway, _)) = found else {
-            // An order whose answer was lost may have ended it.
+            // An earlier request may have ended the job, although its response was lost.
             return Ok(was_there);
         };
         was_there = true;

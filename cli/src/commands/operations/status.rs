@@ -1,4 +1,4 @@
-//! `grid status`: how well the grid is, its nodes, its partitions, and how far the database is.
+//! `grid status`: shows the health of the grid, its nodes and its partitions, and the database's lag.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use crate::supervise::start_failure_in;
 
 /// The most dead-lettered changes that are counted one by one.
 const DEAD_LETTERS_MAX: u32 = 1_000;
-/// How long the database may take; the grid's own state is shown without it.
+/// The timeout for the database. After it, the grid's status is shown without the database's.
 const DATABASE_WAIT: Duration = Duration::from_secs(5);
 /// Reasons that the text shows; the JSON has all.
 const REASONS_MAX: usize = 12;
@@ -34,7 +34,7 @@ pub(crate) struct StatusArgs {
     watch: Option<u64>,
 }
 
-/// What the database says of itself.
+/// The state, checkpoints and dead letters read from the database.
 #[derive(Debug, Serialize)]
 struct DatabaseStatus {
     state: &'static str,
@@ -44,13 +44,13 @@ struct DatabaseStatus {
     dead_letters: Vec<DeadLetter>,
 }
 
-/// The whole document.
+/// The `--json` output.
 #[derive(Debug, Serialize)]
 struct Document {
     state: HealthState,
     #[serde(flatten)]
     cluster: ClusterStatus,
-    /// The gateways that are processes of their own.
+    /// The standalone gateways.
     gateways: Vec<GatewayEntry>,
     /// Nodes that `grid up` cannot start.
     not_started: Vec<NotStarted>,
@@ -61,7 +61,7 @@ struct Document {
 #[derive(Debug, Serialize)]
 struct NotStarted {
     node_id: u64,
-    /// In its own words.
+    /// The node's own error message.
     reason: String,
 }
 
@@ -114,7 +114,7 @@ impl DatabaseStatus {
     }
 }
 
-/// Asks one gateway, which asks every node.
+/// Fetches the status from one gateway, which queries every node.
 pub(crate) async fn run(context: &Context, args: StatusArgs) -> anyhow::Result<()> {
     let api = context.api()?;
     let Some(seconds) = args.watch else {
@@ -129,7 +129,7 @@ pub(crate) async fn run(context: &Context, args: StatusArgs) -> anyhow::Result<(
             Ok(document) => context.output.coloured(&document, || {
                 format!("{}{}", clear_screen(), text(&document))
             })?,
-            // Whoever watches wants to see it come back.
+            // With --watch, keep polling until the grid is reachable again.
             Err(error) if matches!(error.downcast_ref(), Some(Failure::Unreachable(_))) => {
                 if !context.output.json {
                     let text = || format!("{}{error:#}", clear_screen());
@@ -153,7 +153,7 @@ async fn read(context: &Context, api: &Api) -> anyhow::Result<Document> {
     })
 }
 
-/// What is known here of nodes that do not answer.
+/// The startup errors recorded on this machine for nodes that do not answer.
 fn not_started(context: &Context, cluster: &ClusterStatus) -> Vec<NotStarted> {
     let Some(data_dir) = context.data_dir_of_grid() else {
         return Vec::new();
@@ -230,7 +230,7 @@ fn text(document: &Document) -> String {
         "the grid is {}\n\n{nodes}\n\n{partitions}\n\n",
         document.state
     );
-    // What others say stands here, and the tables alone are coloured.
+    // This part quotes text from other processes, so its control characters are escaped. Only the tables have colours.
     let mut rest = String::new();
     for NotStarted { node_id, reason } in &document.not_started {
         rest.push_str(&format!("node {node_id} was not started: {reason}\n"));
@@ -349,7 +349,7 @@ fn gateways(gateways: &[GatewayEntry]) -> String {
     gateways.iter().map(line).collect()
 }
 
-/// What the pumps of all nodes say.
+/// Summarises the database and the pumps of all nodes.
 fn pump_text(cluster: &ClusterStatus, database: &DatabaseStatus) -> String {
     let writers = cluster::active_writers(cluster.statuses());
     let mut text = match (database.state, &database.error) {
@@ -383,7 +383,7 @@ fn pump_text(cluster: &ClusterStatus, database: &DatabaseStatus) -> String {
     text
 }
 
-/// Who refuses whom between the nodes, and what knocked that was no node.
+/// Lists rejected connections between nodes, and connections from clients that were not nodes.
 fn rejected_connections(cluster: &ClusterStatus) -> String {
     let mut text = String::new();
     for node in &cluster.nodes {

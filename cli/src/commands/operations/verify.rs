@@ -1,4 +1,4 @@
-//! `grid verify`: do the replicas agree, does the database say what the grid says, and does money add up?
+//! `grid verify`: checks that the replicas agree, that the database matches the grid, and that money is conserved.
 
 use std::time::{Duration, Instant};
 
@@ -52,7 +52,7 @@ struct Digest {
 }
 
 impl Digests {
-    /// Whether every replica answered, and at one index.
+    /// Whether every replica answered with the same applied index.
     fn is_level(&self) -> bool {
         let first = self
             .replicas
@@ -74,7 +74,7 @@ impl Digests {
     }
 }
 
-/// What was compared, and how it came out.
+/// The scope and the result of the comparison.
 #[derive(Debug, Serialize)]
 struct Verdict {
     ok: bool,
@@ -82,12 +82,11 @@ struct Verdict {
     database: &'static str,
     #[serde(flatten)]
     compared: ComparedCounts,
-    /// The accounts of the house are read from the database.
+    /// `None` without a database, because the operator's accounts are read from it.
     money: Option<Sums>,
     differences: Vec<String>,
 }
 
-/// Compares everything.
 pub(crate) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<()> {
     let api = context.api()?;
     let deadline = Instant::now() + Duration::from_secs(args.timeout);
@@ -151,7 +150,7 @@ async fn compare_replicas(
     Ok(all)
 }
 
-/// Compares everything that both have, and returns how much that was, and what the money comes to.
+/// Compares the entities in the grid and the database. Returns their counts, and the money totals.
 async fn compare_database(
     context: &Context,
     api: &Api,

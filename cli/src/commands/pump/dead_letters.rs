@@ -1,4 +1,4 @@
-//! `grid pump dlq`: what the database refused.
+//! `grid pump dlq`: manages the dead-letter queue of changes that the database rejected.
 
 use std::collections::BTreeMap;
 
@@ -98,14 +98,13 @@ pub(crate) struct DropArgs {
 
 #[derive(Debug, Serialize)]
 struct List {
-    /// How many are dead-lettered in all, over the limit too.
+    /// The total number of dead-lettered changes, regardless of `--limit`.
     #[serde(rename = "parked")]
     dead_lettered: i64,
     entities: Vec<DeadLetteredEntity>,
     changes: Vec<DeadLetteredChange>,
 }
 
-/// Carries one out.
 pub(super) async fn run(context: &Context, command: DlqCommand) -> anyhow::Result<()> {
     match command {
         DlqCommand::List(args) => list(context, &args).await,

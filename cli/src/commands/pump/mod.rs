@@ -34,7 +34,7 @@ pub(crate) enum PumpCommand {
     Dlq(dead_letters::DlqCommand),
 }
 
-/// What pauses and dead-lettered changes are read and changed through.
+/// Opens the database connection through which pauses and dead letters are managed.
 async fn operator(database: &DatabaseArgs, context: &Context) -> anyhow::Result<PumpOperator> {
     let url = database.url(context)?;
     Ok(PumpOperator::connect(&url).await.map_err(Cause::failure)?)
@@ -57,7 +57,6 @@ impl Cause for OperatorError {
     }
 }
 
-/// Carries one out.
 pub(crate) async fn run(context: &Context, command: PumpCommand) -> anyhow::Result<()> {
     match command {
         PumpCommand::Status(args) => status::run(context, &args).await,

@@ -41,7 +41,6 @@ struct PauseOutcome {
     paused: Vec<i32>,
 }
 
-/// Pauses.
 pub(crate) async fn pause(context: &Context, args: &PauseArgs) -> anyhow::Result<()> {
     let mut operator = operator(&args.database, context).await?;
     let by = context.user.to_string();
@@ -59,7 +58,6 @@ pub(crate) async fn pause(context: &Context, args: &PauseArgs) -> anyhow::Result
     })
 }
 
-/// Resumes.
 pub(crate) async fn resume(context: &Context, args: &ResumeArgs) -> anyhow::Result<()> {
     let mut operator = operator(&args.database, context).await?;
     let changed = operator
@@ -76,7 +74,7 @@ pub(crate) async fn resume(context: &Context, args: &ResumeArgs) -> anyhow::Resu
     })
 }
 
-/// Reads what is paused now. A partition that no pump has opened is none that can be named.
+/// Reads the partitions that are now paused. A partition that no pump has opened counts as unknown.
 async fn finish(
     mut operator: PumpOperator,
     partition: Option<u32>,

@@ -1,7 +1,7 @@
-//! Filling tables from the grid's memory, as `grid pump resync` orders it: for partitions whose log no longer
-//! reaches back to the database, and where `changes` cannot mend.
+//! Refills tables from the grid's memory for `grid pump resync`. This is needed if a partition's log no longer reaches back to
+//! the database's checkpoint, or if the rows cannot be rebuilt from `changes`.
 //!
-//! The partition's own pump does it (see the pump's module `refill`); this only orders, and shows how far it is.
+//! The partition's own writer does the work (see the pump's module `refill`). This module requests it and shows its progress.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -22,13 +22,13 @@ pub(super) struct Fill {
     pub(super) partition: u32,
     /// The log index up to which the database has everything.
     written_to: u64,
-    /// Where the grid is. What happened in between will not be in `changes`.
+    /// The grid's log index. The change events between the two indexes will be missing from `changes`.
     grid_at: u64,
-    /// Whether it is done.
+    /// Whether the refill is complete.
     pub(super) filled: bool,
 }
 
-/// The partitions of which the pump says so, and those that are being filled already.
+/// The partitions whose writer reports that it needs a refill, and those that are already being refilled.
 pub(super) fn needed(cluster: &ClusterStatus, rows: &[PartitionControl]) -> Vec<Fill> {
     let pumps = cluster.statuses().filter_map(cluster::pump);
     let cut_off: Vec<u32> = pumps
@@ -49,8 +49,8 @@ pub(super) fn needed(cluster: &ClusterStatus, rows: &[PartitionControl]) -> Vec<
         .collect()
 }
 
-/// Orders partitions to be filled and waits until they are; gives up when nothing moves for `patience`. What was
-/// ordered stays ordered, whatever becomes of this command, of a node or of the database.
+/// Requests refills and waits for them, but gives up after `patience` without progress. The requests are durable: they survive a
+/// failure of this command, a node or the database.
 pub(super) async fn carry_out(
     output: Output,
     database_url: &str,
@@ -64,7 +64,7 @@ pub(super) async fn carry_out(
     let mut last = BTreeMap::new();
     let mut moved_at = Instant::now();
     loop {
-        // In between, others have their turn at a database that answers one connection at a time.
+        // Reconnect for each poll, so that other clients can use a database that serves one connection at a time.
         let rows = match connect(database_url).await {
             Ok(mut operator) => {
                 let rows = operator.partitions().await;
@@ -111,7 +111,7 @@ async fn connect(database_url: &str) -> anyhow::Result<PumpOperator> {
     Ok(operator.map_err(Cause::failure)?)
 }
 
-/// What is to be done, or was.
+/// Describes the pending or completed refills.
 pub(super) fn text(fills: &[Fill]) -> String {
     if fills.is_empty() {
         return String::new();

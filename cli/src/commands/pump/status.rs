@@ -16,7 +16,7 @@ use crate::context::Context;
 use crate::output::{grouped, table};
 use crate::status::cluster::{self, ClusterStatus};
 
-/// How long the database may take; what the nodes say is shown without it.
+/// The timeout for the database. After it, only the nodes' reports are shown.
 const DATABASE_WAIT: Duration = Duration::from_secs(10);
 
 /// `grid pump status`
@@ -26,28 +26,28 @@ pub(crate) struct StatusArgs {
     database: DatabaseArgs,
 }
 
-/// One partition's pump: what its leader says, and what the database says.
+/// One partition's pump, combined from its leader's report and the database.
 #[derive(Debug, Serialize)]
 struct Entry {
     partition: u32,
-    /// The node whose pump it is; `None` when no node says that it leads.
+    /// The node that runs the writer; `None` if no node reports that it leads the partition.
     node_id: Option<u64>,
     state: WriterState,
     checkpoint_index: Option<u64>,
     behind_entries: Option<u64>,
-    /// About how many bytes of the log.
+    /// The approximate lag in bytes of log.
     behind_bytes: Option<u64>,
     behind_ms: u64,
     #[serde(rename = "parked_changes")]
     dead_lettered_changes: u64,
-    /// `None` when the database was not asked.
+    /// `None` if the database could not be queried.
     #[serde(rename = "parked_entities")]
     dead_lettered_entities: Option<u64>,
     paused: bool,
     paused_by: Option<String>,
     pause_reason: Option<String>,
     fence: FenceOutcomes,
-    /// `None` when the database was not asked, or archives nothing.
+    /// `None` if the database could not be queried, or has no log archive.
     archive: Option<Archive>,
     trouble: Option<WriterErrorKind>,
     last_error: Option<String>,
@@ -82,11 +82,11 @@ impl From<&PartitionReach> for Archive {
 #[derive(Debug, Serialize)]
 struct Document {
     partitions: Vec<Entry>,
-    /// Why the database could not be asked, if so.
+    /// Why the database could not be queried.
     database_error: Option<String>,
 }
 
-/// Asks the nodes and the database; a database that is away is part of the answer.
+/// Queries the nodes and the database. An unreachable database is reported in the output, and is not an error.
 pub(crate) async fn run(context: &Context, args: &StatusArgs) -> anyhow::Result<()> {
     let cluster = ClusterStatus::fetch(&context.api()?).await?;
     let reading = tokio::time::timeout(DATABASE_WAIT, read_database(context, args));
@@ -122,7 +122,7 @@ async fn read_database(
     Ok((rows, read_archive(&args.database.url(context)?).await))
 }
 
-/// How far the archive reaches; nothing where there is none.
+/// The range of each partition's log archive; empty if there is no archive.
 async fn read_archive(url: &str) -> Vec<PartitionReach> {
     let Ok(mut reader) = ArchiveReader::connect(url, Vec::new()).await else {
         return Vec::new();
@@ -150,7 +150,7 @@ fn entry(
         row.paused_at_ms.is_some()
     });
     let state = match status.map(WriterStatus::state) {
-        // The partition writer looks once a second.
+        // A writer checks for pauses only once a second, so its state may be outdated.
         Some(WriterState::Running | WriterState::Resting) if paused => WriterState::Paused,
         Some(state) => state,
         None => WriterState::NotLeading,

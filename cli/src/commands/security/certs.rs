@@ -1,4 +1,4 @@
-//! `grid certs`: certificates for mutual TLS between the nodes, and of gateways towards them.
+//! `grid certs`: creates and shows the certificates for mutual TLS between nodes, and between gateways and nodes.
 
 use std::path::PathBuf;
 
@@ -69,7 +69,7 @@ pub(crate) struct CreateGatewayArgs {
     days: u32,
 }
 
-/// The number in a gateway's name.
+/// Parses the N of `gateway-N`.
 pub(crate) fn gateway_number(name: &str) -> Result<u64, String> {
     name.strip_prefix("gateway-")
         .and_then(|number| number.parse().ok())
@@ -84,7 +84,6 @@ fn node_number(name: &str) -> Result<u64, String> {
         .ok_or_else(|| "a node's name is node-N, with its number from 1".to_owned())
 }
 
-/// Makes or shows certificates.
 pub(crate) fn run(context: &Context, command: CertsCommand) -> anyhow::Result<()> {
     let open = |place: CertsDirectory| match place.dir {
         Some(directory) => Certificates::new(directory),

@@ -1,5 +1,5 @@
-//! `grid token`: tokens of the grid's own key, for a house without an identity provider, for scripts and
-//! for trying things out.
+//! `grid token`: issues tokens signed with the grid's identity key, for operators without an identity provider, for scripts, and
+//! for experiments.
 
 use std::path::PathBuf;
 
@@ -11,9 +11,8 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::security::keys::{Keys as _, identity_key_of, now_s};
 
-/// What a token can say that somebody is.
 const ROLES: [&str; 6] = ["bidder", "host", "manager", "admin", "cashier", "steward"];
-/// The longest life; gateways accept up to a day unless they are set otherwise.
+/// The longest token lifetime. By default, gateways accept lifetimes of up to a day.
 const LIFE_S_MAX: u64 = 30 * 24 * 3_600;
 
 /// `grid token`
@@ -52,7 +51,6 @@ fn life_s(text: &str) -> Result<u64, String> {
         .ok_or_else(wrong)
 }
 
-/// Issues a token.
 pub(crate) fn run(context: &Context, command: TokenCommand) -> anyhow::Result<()> {
     let TokenCommand::Issue(args) = command;
     let user = context

@@ -1,9 +1,8 @@
-//! `grid gateway`: a gateway in a process of its own, which serves clients and is no node.
+//! `grid gateway`: a standalone gateway, which serves clients and holds no replicas.
 //!
-//! It has no state but its audit log, so there may be any number of them, and one that is lost costs its
-//! clients a reconnect. Of the grid's secrets it has the ticket key alone: it issues the tickets' codes. It
-//! checks the grid's own tokens with the public half of their key, and knows neither the admin token, nor the
-//! key of the audit trail, nor a database: nodes write down how it serves its clients.
+//! Its only state is its audit log, so any number can run, and losing one costs its clients only a reconnect. Its only secret is
+//! the ticket key, with which it issues ticket codes. It verifies the grid's tokens with their public key. It has no admin token,
+//! audit key or database access: nodes write its request statistics to the database.
 
 use std::net::SocketAddr;
 use std::num::NonZeroUsize;
@@ -36,11 +35,11 @@ use crate::security::certs::Certificates;
 use crate::security::keys::{Keys as _, identity_public_key_of, ticket_key_of};
 use crate::telemetry::{ProcessGauges, Telemetry};
 
-/// How long the nodes are waited for. `grid up` starts them at the same time.
+/// How long to wait for the nodes, which `grid up` starts at the same time.
 const NODES_WAIT: Duration = Duration::from_secs(30);
-/// How often it looks whether every partition can be asked.
+/// The polling interval while waiting for every partition to be reachable.
 const READY_PAUSE: Duration = Duration::from_millis(20);
-/// How long the whole of a stop may take before it is forced; below the patience of `grid up`.
+/// The limit for a graceful shutdown; shorter than the time after which `grid up` kills the process.
 const STOP_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// `grid gateway`
@@ -100,7 +99,7 @@ pub(crate) struct GatewayArgs {
     pub(crate) log_json: bool,
 }
 
-/// Reads the address by which clients are told to reach a gateway.
+/// Parses a gateway's public URL, and removes trailing slashes.
 pub(crate) fn public_url(text: &str) -> Result<String, String> {
     match is_gateway_url(text) {
         true => Ok(text.trim_end_matches('/').to_owned()),
@@ -108,7 +107,7 @@ pub(crate) fn public_url(text: &str) -> Result<String, String> {
     }
 }
 
-/// Runs until it is asked to stop, or can be of no more use.
+/// Runs until a stop is requested or the gateway fails.
 pub(crate) async fn run(context: &Context, args: GatewayArgs) -> anyhow::Result<()> {
     let mut requests = ControlInputs::listen(args.supervised)?;
     let outcome = run_until_end(context, args, &mut requests).await;
@@ -139,7 +138,7 @@ async fn run_until_end(
     audit_log::open(&directory)
         .map_err(|error| anyhow::anyhow!("the audit log cannot be written: {error}"))?;
     container::warn(&settings.gateway.identity);
-    // Before anything that measures.
+    // The recorder must be installed before any metric is created.
     let telemetry = Telemetry::install()?;
     tokio::spawn(telemetry.clone().upkeep());
 
@@ -177,7 +176,7 @@ async fn run_until_end(
     };
     let (connection, gateway, reporter) = tokio::select! {
         started = starting => started?,
-        // Nobody was served yet.
+        // No client has been served yet, so there is nothing to drain.
         _ = requests.next_stop() => return Ok(()),
     };
     let url = match &settings.gateway.public_url {
@@ -200,11 +199,11 @@ async fn run_until_end(
         StopReason::Leaving => {}
         StopReason::Failed(reason) => tracing::error!(reason, "the gateway stops"),
     }
-    // Nobody is sent here any more, and whoever is here is told where else to go.
+    // Stop advertising this gateway. Its connected clients are redirected to other gateways.
     connection.announce("");
     gateway.announce_stop();
     let stopping = async {
-        // Others go on; where the whole grid stops, there is nobody to spare.
+        // Drain gradually only if other gateways keep running, not when the whole grid stops.
         if matches!(end, StopReason::Planned(_)) {
             gateway.send_away().await;
         }
@@ -226,7 +225,7 @@ async fn run_until_end(
     }
 }
 
-/// The configuration, with what the command line says instead.
+/// The configuration with the command line's overrides.
 fn settings(args: &GatewayArgs) -> Result<Settings, Failure> {
     let mut settings = grid_config::load(args.config.as_deref())
         .map_err(|error| Failure::Usage(error.to_string()))?;
@@ -247,7 +246,7 @@ fn settings(args: &GatewayArgs) -> Result<Settings, Failure> {
     Ok(settings)
 }
 
-/// How it knows who is asking, and the keys that it must share with the nodes.
+/// How the gateway authenticates clients, and the keys that it must share with the nodes.
 fn mode(
     context: &Context,
     args: &GatewayArgs,

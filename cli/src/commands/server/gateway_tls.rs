@@ -1,5 +1,4 @@
-//! Where gateways listen for clients that speak TLS: the section `[gateway.tls]`, spread over the nodes, and
-//! the gateways of their own, of one machine.
+//! Applies the section `[gateway.tls]`: the TLS listen addresses of the nodes' gateways and the standalone gateways on one machine.
 
 use std::net::SocketAddr;
 
@@ -10,8 +9,8 @@ use super::process::listen;
 use crate::failure::Failure;
 use crate::supervise::free_ports;
 
-/// One address for each gateway of `grid up`, those of the nodes first: the configured one's port and those after it; any where it is 0.
-/// None where TLS is not configured.
+/// One address for each gateway of `grid up`, those of the nodes first. Ports count up from the configured one, or are free ports
+/// if that is 0. Empty if TLS is not configured.
 pub(crate) fn addresses(
     settings: &GatewayTlsSettings,
     nodes: usize,
@@ -32,7 +31,7 @@ pub(crate) fn addresses(
     Ok(addresses.collect())
 }
 
-/// What a gateway needs to listen there; `instead` comes before the configured address.
+/// The options of a gateway's TLS listener. `instead` overrides the configured address.
 pub(crate) async fn options(
     settings: &GatewayTlsSettings,
     instead: Option<SocketAddr>,

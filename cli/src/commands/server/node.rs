@@ -45,11 +45,11 @@ use crate::status::setup::Setup;
 use crate::supervise::{DatabaseAddress, Instruction};
 use crate::telemetry::{ProcessGauges, Telemetry};
 
-/// How long leaderships are handed over when the node stops; the remaining ones need an election.
+/// The time limit for leadership transfers at shutdown. The remaining partitions need an election.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(8);
-/// How long the grid may take to say that an empty node is removed.
+/// How long to wait for the grid to confirm the removal of a drained node.
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long the whole of a stop may take before it is forced; below the patience of `grid up`.
+/// The limit for a graceful shutdown; shorter than the time after which `grid up` kills the process.
 const STOP_TIMEOUT: Duration = Duration::from_secs(16);
 
 /// `grid node` without an action
@@ -163,9 +163,9 @@ impl NodeArgs {
 /// The channels between `grid node join` and the node that it runs.
 #[derive(Debug)]
 pub(crate) struct JoinChannels {
-    /// Gets orders as those of `grid up`; it must stay open.
+    /// Replaces the instructions that `grid up` would send. The node stops if this channel closes.
     pub(crate) orders: mpsc::Receiver<Instruction>,
-    /// Told when the node runs.
+    /// Receives the node's client once the node has started.
     pub(crate) started: oneshot::Sender<GridClient<Unit>>,
 }
 
@@ -177,7 +177,7 @@ fn parse_member(text: &str) -> Result<(NodeId, String), String> {
     Ok((id, address.to_owned()))
 }
 
-/// Runs until it is asked to stop or fails.
+/// Runs until a stop is requested or the node fails.
 pub(crate) async fn run(
     context: &Context,
     args: NodeArgs,
@@ -226,19 +226,19 @@ async fn run_until_end(
     let _lock = lock(&args.node_dir, "node").await?;
     audit_log::open(&args.node_dir).context("the audit log cannot be written")?;
     container::warn(&settings.gateway.identity);
-    // Before anything that measures.
+    // The recorder must be installed before any metric is created.
     let telemetry = Telemetry::install().context("the metrics cannot be recorded")?;
     tokio::spawn(telemetry.clone().upkeep());
     let admin_token = admin_token_of_node(
         context.admin_token_file(),
         settings.gateway.admin_token_file.as_deref(),
-        // Operators have one for the whole grid.
+        // A node of `grid node join` uses the data directory's token, so that the whole grid has one.
         match started.is_some() && context.data_dir.admin_token_path().exists() {
             true => context.data_dir.path(),
             false => &args.node_dir,
         },
     )?;
-    // Before there is a gateway: it says from its first answer on who takes payments.
+    // Before the gateway starts, because its first response must already name the payment providers.
     let providers = Providers::new(&settings.payments)
         .map_err(|error| Failure::Usage(format!("payments cannot be taken: {error}")))?;
     let starting = async {
@@ -258,14 +258,14 @@ async fn run_until_end(
             ticket_key,
             mode,
         })?;
-        // Until the grid has judged this node's keys.
+        // Not ready until the grid has verified this node's keys.
         gateway.hold_back(true);
         take_payments(&gateway, &settings.payments, Some(providers.clone()))?;
         anyhow::Ok((node, gateway))
     };
     let (node, gateway) = tokio::select! {
         ready = starting => ready?,
-        // Nothing was promised yet, and the log bears being dropped at any time.
+        // Nothing has been acknowledged yet, and the log is crash-safe.
         _ = requests.next_stop() => return Ok(()),
     };
     node.serves_clients();
@@ -320,7 +320,7 @@ fn record_instance(args: &NodeArgs, client: &GridClient<Unit>) -> Option<AbortOn
     Some(AbortOnDropHandle::new(tokio::spawn(recording)))
 }
 
-/// Adds to the node's status how it is set up, and its view of the cluster map.
+/// Adds the node's setup and its view of the cluster map to its status.
 fn attach_setup(client: &GridClient<Unit>, setup: Setup) {
     client.attach(ATTACHED_SETUP, move || {
         serde_json::to_value(setup.present()).unwrap_or_default()
@@ -328,7 +328,7 @@ fn attach_setup(client: &GridClient<Unit>, setup: Setup) {
     Placement::attach(client);
 }
 
-/// The pump, before its database is known.
+/// Prepares the pump, which starts once its database is known.
 fn pumping(
     args: &NodeArgs,
     settings: &Settings,
@@ -350,7 +350,7 @@ fn pumping(
     }
 }
 
-/// The command's result for the way in which the node ended.
+/// Maps the stop reason to the command's result.
 fn outcome(end: StopReason, was_removed: bool, node_id: u64) -> anyhow::Result<()> {
     match end {
         StopReason::Planned(_) | StopReason::Ordered(_) => Ok(()),
@@ -396,11 +396,11 @@ fn settings(args: &NodeArgs) -> Result<(Settings, IgnoredSettings), Failure> {
         settings.mail.server_url = Some(url.clone());
     }
     if settings.mail.server_url.is_none() {
-        // Else the pages would promise codes that never come.
+        // Otherwise the pages would offer login codes that cannot be sent.
         settings.gateway.identity.accounts.get_or_insert(false);
     }
     if let Some(url) = &args.demo_pages {
-        // A browser is known to one port only.
+        // A browser's login is valid for one origin only, so all links must use the same port.
         let url = settings.gateway.public_url.as_ref().unwrap_or(url);
         settings.mail.pages_url.get_or_insert_with(|| url.clone());
         let phones = &mut settings.gateway.identity.phone_mail;
@@ -526,7 +526,7 @@ async fn start_node(args: &NodeArgs, settings: &Settings) -> anyhow::Result<Grid
     })
 }
 
-/// Where clients are told to reach the node's gateway.
+/// The URL that is advertised to clients for the node's gateway.
 fn gateway_address(args: &NodeArgs, settings: &Settings) -> String {
     match &settings.gateway.public_url {
         Some(url) => url.trim_end_matches('/').to_owned(),
@@ -534,7 +534,7 @@ fn gateway_address(args: &NodeArgs, settings: &Settings) -> String {
     }
 }
 
-/// Waits for the end, carrying out orders meanwhile.
+/// Handles instructions until the node has to stop, and returns the reason.
 async fn serve(
     node: &GridNode<Unit>,
     pump: &mut NodePump,
@@ -550,7 +550,7 @@ async fn serve(
             reason = node.failed() => return StopReason::Failed(reason),
             () = node.leaving() => return StopReason::Leaving,
             reason = &mut foreign_key => {
-                // It was never fit to serve.
+                // A wrong key is reported as a startup failure.
                 requests.forget_start();
                 return StopReason::Failed(reason);
             }
@@ -564,7 +564,7 @@ async fn serve(
     }
 }
 
-/// Lets the node's status say where its gateway is.
+/// Adds the gateway's addresses to the node's status.
 fn attach(client: &GridClient<Unit>, gateway: &Gateway, identity: &IdentitySettings) {
     let url = format!("http://{}", gateway.address());
     let tls_url = gateway.tls_address().map(|at| format!("https://{at}"));

@@ -1,15 +1,15 @@
-//! Which database a node writes to. Under `grid up` it is told.
+//! Determines the database that a node writes to. Under `grid up`, the URL arrives on standard input.
 //!
-//! An address has a password in it, and everybody on a machine sees the command lines of its processes. So it may
-//! also stand in a file or in the environment.
+//! The URL contains a password, and command lines are visible to all users of a machine. So the URL can also be given in a file
+//! or in the environment.
 
 use data_pump::database::DATABASE_URL_VARIABLE;
 
 use super::node::NodeArgs;
 use crate::failure::Failure;
 
-/// Its address, if it is known now: from the command line, the file that it names, or the environment. A node that
-/// `joins` a running grid hears from there which it is, unless the command line says so.
+/// The database URL, if it is known at startup: from the command line, a file that it names, or the environment. A node that
+/// `joins` a running grid gets the URL from that grid, unless the command line gives one.
 pub(crate) fn address(args: &NodeArgs, joins: bool) -> Result<Option<String>, Failure> {
     if let Some(path) = &args.database_url_file {
         let text = std::fs::read_to_string(path).map_err(|error| {

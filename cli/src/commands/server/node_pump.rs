@@ -17,23 +17,23 @@ use crate::commands::export::ATTACHED_EXPORT;
 use crate::status::cluster::{ATTACHED_PUMP, AttachedPump};
 use crate::supervise::DatabaseAddress;
 
-/// Where purchases wait for the database, in the directory of a node or gateway.
+/// The folder, in a node's or gateway's directory, that buffers purchase records until they are written to the database.
 pub(crate) const PURCHASES: &str = "purchases";
 
-/// The pump, once the database is known.
+/// A node's pump and its inputs. The pump starts once the database is known.
 pub(crate) struct NodePump {
     pub(crate) client: GridClient<Unit>,
     pub(crate) grid_id: Uuid,
     pub(crate) settings: PumpSettings,
     pub(crate) archive_key: ArchiveKey,
-    /// Taken by the pump.
+    /// Moved into the pump when it starts.
     pub(crate) audit_key: Option<AuditKey>,
     pub(crate) objectives: ObjectiveSettings,
-    /// Taken by the pump.
+    /// Moved into the pump when it starts.
     pub(crate) served: Option<RequestTotals>,
-    /// Taken by the pump.
+    /// Moved into the pump when it starts.
     pub(crate) purchases: Option<Purchases>,
-    /// The node's own.
+    /// The node's directory.
     pub(crate) directory: PathBuf,
     pub(crate) running: Option<Pump>,
     /// Runs until it is dropped.
@@ -41,13 +41,13 @@ pub(crate) struct NodePump {
 }
 
 impl NodePump {
-    /// Has the replicas hear what a database has before anything is added to it.
+    /// Reports the database's checkpoints to the replicas, then starts the pump.
     pub(crate) async fn begin(&mut self, database: DatabaseAddress) {
         pump_checkpoints::report_to_replicas(&self.client, self.grid_id, &database.url).await;
         self.start(database);
     }
 
-    /// The database of a node stays the same for its lifetime.
+    /// Starts the pump. Later calls are ignored: a node keeps one database for its lifetime.
     pub(crate) fn start(&mut self, database: DatabaseAddress) {
         if self.running.is_some() {
             tracing::warn!("a database is in use already; another one is ignored");
@@ -77,7 +77,7 @@ impl NodePump {
                 attach_pump(&self.client, true, pump.status_reader());
                 self.running = Some(pump);
             }
-            // The grid sells without it.
+            // The grid keeps serving without a pump.
             Err(error) => tracing::error!(%error, "there is no pump"),
         }
     }
@@ -102,10 +102,10 @@ pub(crate) fn start_exporter(
     Some(exporter)
 }
 
-/// Gives the sums of how a gateway served its clients.
+/// Returns a gateway's request totals.
 pub(crate) type RequestTotals = Box<dyn Fn() -> Vec<ServedRequests> + Send + Sync>;
 
-/// What the gateway counts, in the pump's terms.
+/// Converts the gateway's request totals to the pump's types.
 pub(crate) fn served(gateway: &Gateway) -> RequestTotals {
     let served = gateway.served();
     Box::new(move || {
@@ -119,10 +119,10 @@ pub(crate) fn served(gateway: &Gateway) -> RequestTotals {
     })
 }
 
-/// Takes what a gateway has noted of purchases.
+/// Drains the purchase records that a gateway has collected.
 pub(crate) type Purchases = Box<dyn Fn() -> Vec<Purchase> + Send + Sync>;
 
-/// The gateway's notes, in the pump's terms.
+/// Converts the gateway's purchase records to the pump's types.
 pub(crate) fn purchases(gateway: &Gateway) -> Purchases {
     let take = gateway.purchases();
     Box::new(move || {
@@ -141,7 +141,7 @@ pub(crate) fn purchases(gateway: &Gateway) -> Purchases {
     })
 }
 
-/// Lets the node's status say how its pump stands.
+/// Adds the pump's state to the node's status.
 pub(crate) fn attach_pump(
     client: &GridClient<Unit>,
     wanted: bool,

@@ -26,7 +26,7 @@ pub(crate) struct OutboxRunner {
 }
 
 impl OutboxRunner {
-    /// Begins to carry out what the grid has done outside. The node's status and its gateway tell how that goes.
+    /// Starts running outbox jobs, and exposes their progress through the node's status and its gateway.
     pub(crate) fn start(
         (settings, ticket_key): (&Settings, &[u8; SECRET_BYTES]),
         gateway: &Gateway,
@@ -71,7 +71,7 @@ impl OutboxRunner {
         })
     }
 
-    /// What the node measures by looking.
+    /// The node's gauges that are computed on each scrape.
     pub(crate) fn gauges(&self) -> NodeGauges {
         let (services, progress) = (self.services.clone(), self.progress.clone());
         NodeGauges::new(self.client.clone(), services, progress)
@@ -90,7 +90,7 @@ fn knows(progress: Progress) -> JobProgressSource {
     }))
 }
 
-/// Has saved tickets follow their event, as a gateway knows it.
+/// Updates wallet passes when their event changes, with content from the gateway.
 fn phones(gateway: &Gateway) -> Phones {
     let look = gateway.pass_update_source();
     let look = move |event_id| {
@@ -103,7 +103,7 @@ fn phones(gateway: &Gateway) -> Phones {
     Phones::new(look, gateway.forgets_phones())
 }
 
-/// Has Google told of events by a gateway, before somebody saves a ticket for one.
+/// Lets a gateway register an event with Google Wallet before a user saves a ticket for it.
 pub(crate) fn introduce_events(gateway: &Gateway) {
     let introduce = |class| Box::pin(outbox::phones::introduce(class)) as _;
     gateway.introduces_events(IntroducesEvents(Box::new(introduce)));

@@ -11,7 +11,7 @@ use outbox::Providers;
 use processing_unit::Money;
 use serde_json::Value;
 
-/// The providers, for gateways.
+/// Adapts the providers to the gateway's query trait.
 #[derive(Debug)]
 struct ProviderLookup(Providers);
 
@@ -36,7 +36,7 @@ impl ProviderQueries for ProviderLookup {
     }
 }
 
-/// Tells a gateway who takes payments, if anybody does.
+/// Configures the gateway's payment providers, if there are any.
 pub(crate) fn take_payments(
     gateway: &Gateway,
     settings: &PaymentSettings,
@@ -62,8 +62,8 @@ pub(crate) fn take_payments(
     Ok(())
 }
 
-/// The providers for a gateway that is no node. It may do without their keys: then news of refunds and disputes reach
-/// nobody by way of it, and the daily list has them.
+/// The providers for a standalone gateway, or `None` if it lacks their keys. It then cannot match webhooks about refunds and
+/// disputes to payments, and the daily reconciliation picks them up.
 pub(crate) fn for_gateway(settings: &PaymentSettings) -> Option<Providers> {
     match Providers::new(settings) {
         Ok(providers) => Some(providers),

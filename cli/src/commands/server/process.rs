@@ -1,5 +1,4 @@
-//! What every long-running process of the grid has, whether it is a node or a gateway of its own: a socket,
-//! a directory that is locked, and somebody who asks it to stop.
+//! Code shared by nodes and standalone gateways: binding a socket, locking a directory, and receiving stop requests.
 
 use std::fs::File;
 use std::net::{SocketAddr, TcpListener};
@@ -17,31 +16,31 @@ use crate::output::Output;
 use crate::private_file;
 use crate::supervise::{DatabaseAddress, ExitReport, Instruction};
 
-/// How long a predecessor of a killed `grid up` may take to let go of the ports and the log.
+/// How long to wait for a process left by a killed `grid up` to release its ports and its log.
 const PREDECESSOR_WAIT: Duration = Duration::from_secs(20);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// Orders that wait to be carried out.
+/// The capacity of the instruction queue.
 pub(crate) const ORDERS_MAX: usize = 8;
 
 /// Why a process stops.
 pub(crate) enum StopReason {
-    /// By a signal: the others go on, and get what this node leads.
+    /// A signal. The other nodes keep running, and take over this node's leaderships.
     Planned(&'static str),
-    /// With the whole grid, or because its supervisor is gone: nobody is left to lead.
+    /// The whole grid is stopping, or the supervisor has exited. No node remains to take over.
     Ordered(&'static str),
-    /// The grid has emptied the node and wants it gone.
+    /// The grid has drained the node and is removing it.
     Leaving,
     Failed(String),
 }
 
-/// What this process is asked to do, by signals and by its supervisor.
+/// The process's signals, and the instructions from its supervisor.
 pub(crate) struct ControlInputs {
     terminate: Signal,
     interrupt: Signal,
     pub(crate) orders: Option<mpsc::Receiver<Instruction>>,
-    /// The database that was named last and is not used yet.
+    /// The latest database address received, until the pump takes it.
     pub(crate) database: Option<DatabaseAddress>,
-    /// Whether `grid up` wants to know why the process ends.
+    /// Whether `grid up` expects an exit report.
     is_supervised: bool,
     has_started: bool,
 }
@@ -64,17 +63,17 @@ impl ControlInputs {
         })
     }
 
-    /// From now on a failure is no longer one to start.
+    /// Marks startup as complete: later errors are not reported as startup failures.
     pub(crate) fn note_start(&mut self) {
         self.has_started = true;
     }
 
-    /// A failure that follows is one to start after all.
+    /// Makes the next error count as a startup failure again.
     pub(crate) fn forget_start(&mut self) {
         self.has_started = false;
     }
 
-    /// Says on standard output why the process ends, if it has a supervisor and did not end as it should.
+    /// Writes an exit report to standard output if the process is supervised and has failed.
     pub(crate) fn report_exit(&self, outcome: &anyhow::Result<()>) {
         if let Err(error) = outcome
             && self.is_supervised
@@ -83,7 +82,7 @@ impl ControlInputs {
                 reason: format!("{error:#}"),
                 has_started: self.has_started,
             };
-            // A supervisor that is gone needs to know nothing.
+            // The write fails only if the supervisor has exited.
             let _ = Output { json: true }.result(&words, String::new);
         }
     }
@@ -96,7 +95,7 @@ impl ControlInputs {
         }
     }
 
-    /// Waits until it is asked to stop; a database that is named meanwhile is kept for later.
+    /// Waits for a stop request. A database address that arrives meanwhile is kept for later.
     pub(crate) async fn next_stop(&mut self) -> StopReason {
         loop {
             if let Some(end) = self.next_stop_or_database().await {
@@ -105,7 +104,7 @@ impl ControlInputs {
         }
     }
 
-    /// Waits until it is asked to stop, or until a database is named.
+    /// Waits for a stop request. Returns `None` if a database address arrives first.
     pub(crate) async fn next_stop_or_database(&mut self) -> Option<StopReason> {
         let order = async {
             match &mut self.orders {
@@ -128,7 +127,7 @@ impl ControlInputs {
     }
 }
 
-/// Reads orders until standard input ends.
+/// Reads instructions until standard input closes.
 async fn read_orders(sender: mpsc::Sender<Instruction>) {
     let mut lines = BufReader::new(tokio::io::stdin()).lines();
     while let Ok(Some(line)) = lines.next_line().await {
@@ -161,16 +160,15 @@ pub(crate) async fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
     }
 }
 
-/// Lets nodes know gateways without certificates by the grid's ticket key, which both have. In mode `trusted` everybody
-/// on the machine may do everything anyway.
+/// Lets nodes authenticate gateways without certificates by the ticket key, which both have. Mode `trusted` needs no secret,
+/// because every local user already has full access.
 pub(crate) fn share_secret(settings: &mut Settings, ticket_key: &[u8; 32]) {
     if settings.gateway.identity.mode == IdentityMode::Token {
         settings.node.gateway_secret = Some(SharedSecret::new(*ticket_key));
     }
 }
 
-/// Makes sure that no other process uses this directory, and no other account sees what is in it; `kind` is what such
-/// a process is.
+/// Locks the directory against other processes, and makes it private to this account. `kind` is `node` or `gateway`.
 pub(crate) async fn lock(directory: &Path, kind: &str) -> anyhow::Result<File> {
     let unusable = |error: std::io::Error| {
         Failure::DataDirectory(format!("{} cannot be used: {error}", directory.display()))

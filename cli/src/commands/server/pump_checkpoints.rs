@@ -10,10 +10,10 @@ use grid_core::PartitionId;
 use processing_unit::Unit;
 use uuid::Uuid;
 
-/// How long the database may take to say it. The grid sells without a database, and starts without its word.
+/// The timeout for reading the checkpoints. A node must be able to start without the database.
 const ANSWER_WAIT: Duration = Duration::from_secs(2);
 
-/// Tells this node's replicas up to where the database has their partitions.
+/// Reports each partition's checkpoint in the database to this node's replicas.
 pub(crate) async fn report_to_replicas(
     client: &GridClient<Unit>,
     grid_id: Uuid,
@@ -34,7 +34,7 @@ async fn positions(
 ) -> Result<BTreeMap<PartitionId, u64>, DatabaseError> {
     let mut database = Verifier::connect(database_url).await?;
     let written = database.written(grid_id).await?;
-    // Some databases answer one connection at a time.
+    // Release the connection: some databases serve only one at a time.
     database.pause().await;
     let positions = written.into_iter().filter_map(|(partition, index)| {
         Some((

@@ -1,7 +1,7 @@
-//! The secrets that all processes of a grid must share: a start with others is refused.
+//! Checks the keys that all processes of a grid must share. A process with a different key fails to start.
 //!
-//! A ticket key that was lost and made anew signs tickets that the doors refuse, and refuses those that were sold. The
-//! grid remembers the keys' ids, which say nothing of the keys.
+//! A ticket key that was lost and regenerated would sign tickets that fail at check-in, and reject the tickets already sold. The
+//! grid stores only the keys' IDs, which reveal nothing about the keys.
 
 use std::time::{Duration, Instant};
 
@@ -12,35 +12,31 @@ use processing_unit::Unit;
 use crate::data_dir::SECRET_BYTES;
 use crate::failure::Failure;
 
-/// How long the grid may take to judge a key, and the pause before it is asked again.
+/// The timeout of one key check.
 const VERDICT_WAIT: Duration = Duration::from_secs(5);
 const VERDICT_PAUSE: Duration = Duration::from_secs(1);
-/// How often it is asked while it goes by the rules of a build that remembers none.
+/// The retry interval while the grid's feature level is too old to store key IDs.
 const UPGRADE_PAUSE: Duration = Duration::from_secs(60);
 
-/// A key that all share.
 #[derive(Clone, Copy, Debug)]
 struct SharedKey {
-    /// As the grid knows it.
+    /// The name under which the grid stores the key's ID.
     name: &'static str,
     id: KeyId,
-    /// What is lost with it.
+    /// Advice for the operator on a mismatch.
     remedy: &'static str,
 }
 
-/// See the module.
 #[derive(Clone, Debug)]
 pub(crate) struct SharedKeys {
     keys: Vec<SharedKey>,
     order: KeyOrder,
 }
 
-/// The id of the key of ticket codes.
 pub(crate) fn ticket_key_id(key: &[u8; SECRET_BYTES]) -> KeyId {
     id("spacegrid 2026-12 id of a ticket key", key)
 }
 
-/// The id of the key of the grid's own tokens.
 pub(crate) fn identity_key_id(key: &IdentityPublicKey) -> KeyId {
     let public = key.to_string();
     id("spacegrid 2026-12 id of an identity key", public.as_bytes())
@@ -68,7 +64,7 @@ fn of(ticket_key: &[u8; SECRET_BYTES], identity_key: Option<&IdentityPublicKey>)
 }
 
 impl SharedKeys {
-    /// Those of a node; `new` ones take the place of what the grid knows.
+    /// A node's keys. With `new`, they replace the keys that the grid has recorded.
     pub(crate) fn of_node(
         ticket_key: &[u8; SECRET_BYTES],
         identity_key: Option<&IdentityPublicKey>,
@@ -83,7 +79,7 @@ impl SharedKeys {
         }
     }
 
-    /// Those of a gateway that is no node.
+    /// A standalone gateway's keys, which are only compared and never recorded.
     pub(crate) fn of_gateway(
         ticket_key: &[u8; SECRET_BYTES],
         identity_key: Option<&IdentityPublicKey>,
@@ -105,8 +101,8 @@ impl SharedKey {
     }
 }
 
-/// Waits until the grid says that a node's key is another's, and says what to do; for ever where all are right. `gateway`
-/// is not ready before that is known.
+/// Returns an error message if one of the node's keys differs from the grid's, and never returns otherwise. `gateway` is not
+/// ready until the grid has answered.
 pub(crate) async fn foreign_key(
     client: GridClient<Unit>,
     gateway: &Gateway,
@@ -134,7 +130,7 @@ pub(crate) async fn foreign_key(
 /// Refuses a gateway whose keys are not the grid's.
 ///
 /// # Errors
-/// [`Failure::Usage`] with what to do.
+/// [`Failure::Usage`], with the remedy.
 pub(crate) async fn refuse_foreign(
     client: &RoutingClient<Unit>,
     keys: &SharedKeys,
@@ -142,7 +138,7 @@ pub(crate) async fn refuse_foreign(
     for key in &keys.keys {
         let deadline = Instant::now() + VERDICT_WAIT;
         let judged = client.judge_key(key.name, key.id, keys.order, deadline);
-        // Nodes of earlier builds do not answer.
+        // Nodes of older builds do not answer, so errors are ignored.
         if let Ok(KeyVerdict::Other) = judged.await {
             return Err(Failure::Usage(format!(
                 "the gateway does not start: {}",

@@ -1,4 +1,4 @@
-//! The database that a command asks directly.
+//! Selects and monitors the database of commands that query it directly.
 
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use data_pump::database::until_silent;
 use crate::context::Context;
 use crate::failure::Failure;
 
-/// How often it is looked whether a command has come to its database.
+/// The polling interval until a command has resolved its database's URL.
 const LOOK_PAUSE: Duration = Duration::from_secs(1);
 
 /// The option that selects a database.
@@ -21,24 +21,24 @@ pub(crate) struct DatabaseArgs {
 }
 
 impl DatabaseArgs {
-    /// Its URL.
+    /// The URL from the option, the environment or the running grid.
     ///
     /// # Errors
-    /// Where none is known.
+    /// If no database is known.
     pub(crate) fn url(&self, context: &Context) -> anyhow::Result<String> {
         let url = context.database_url(self.database_url.as_deref())?;
         Ok(url.ok_or_else(unknown)?)
     }
 }
 
-/// No database is known.
+/// The error for a command that needs a database when none is known.
 pub(crate) fn unknown() -> Failure {
     let text = "no database is known: is the grid up, and with a database? Otherwise give \
                 --database-url";
     Failure::Database(text.to_owned())
 }
 
-/// Waits until the database that a command has asked for answers nobody any more.
+/// Waits until the command's database, once its URL is in `asked`, stops responding to new connections.
 pub(crate) async fn silence(asked: &OnceLock<String>) -> Failure {
     loop {
         tokio::time::sleep(LOOK_PAUSE).await;

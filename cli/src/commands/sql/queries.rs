@@ -21,7 +21,7 @@ use crate::database_query::{ComparisonResult, DatabaseQuery, Places, WrittenOrde
 use crate::failure::{ErrorReport, Failure, error_report};
 use crate::output::Output;
 
-/// Whoever answers, with what has been opened for it.
+/// Answers queries, and keeps its connections between them.
 struct QueryHandler<'a> {
     context: &'a Context,
     api: Api,
@@ -29,7 +29,7 @@ struct QueryHandler<'a> {
     hidden: Option<Hidden>,
 }
 
-/// Answers until nobody asks any more.
+/// Answers queries until standard input closes.
 pub(crate) async fn run(context: &Context) -> anyhow::Result<()> {
     let mut handler = QueryHandler {
         context,
@@ -43,7 +43,7 @@ pub(crate) async fn run(context: &Context) -> anyhow::Result<()> {
         let query = serde_json::from_str(&line).context("an unknown question")?;
         let answer = tokio::select! {
             answer = handler.answer(query) => answer,
-            // The next question waits for this answer, so whoever asked has gone.
+            // The client waits for each answer before its next query, so this can only mean that it has exited.
             _ = lines.next_line() => break,
         };
         let answer: Result<Value, ErrorReport> = answer.map_err(|error| error_report(&error));
@@ -60,7 +60,7 @@ fn count(number: i64) -> u64 {
     u64::try_from(number).unwrap_or_default()
 }
 
-/// What was read, or why not.
+/// Converts a database error to the command's failure.
 fn read<T>(result: Result<T, DatabaseError>) -> Result<T, Failure> {
     result.map_err(|error| unreadable(&error))
 }
@@ -155,7 +155,7 @@ impl QueryHandler<'_> {
         Ok(url.ok_or_else(database::unknown)?)
     }
 
-    /// Reads the database beside the grid.
+    /// Returns the API client and the database verifier, which connects on first use.
     async fn verifier(&mut self) -> anyhow::Result<(&Api, &mut Verifier)> {
         let verifier = match self.verifier.take() {
             Some(verifier) => verifier,

@@ -122,7 +122,7 @@ impl Format {
     }
 }
 
-/// The part that is wanted, by the entries' times.
+/// The range of entry timestamps to replay.
 #[derive(Clone, Copy, Debug)]
 struct TimeRange {
     since: Option<Timestamp>,
@@ -136,7 +136,7 @@ impl TimeRange {
             let at = moment
                 .map(|moment| moment.timestamp(option, now))
                 .transpose()?;
-            // Before the epoch nothing happened; beyond the milliseconds nothing is told apart.
+            // Times before the epoch become 0, and precision is limited to milliseconds.
             let millis = at.map(|at| u64::try_from(at.as_millisecond()).unwrap_or(0));
             Ok(millis.map(Timestamp::from_millis))
         };
@@ -152,7 +152,7 @@ impl TimeRange {
         }
     }
 
-    /// Hands entries on, up to the first that is too late: an entry is never earlier than the one before.
+    /// Renders an entry, or breaks at the first one after `until`, since entry timestamps never decrease.
     fn render(self, renderer: &mut dyn Renderer, entry: &Entry) -> anyhow::Result<ControlFlow<()>> {
         if self.until.is_some_and(|until| entry.at > until) {
             return Ok(ControlFlow::Break(()));
@@ -163,7 +163,6 @@ impl TimeRange {
     }
 }
 
-/// Tells it.
 pub(crate) async fn run(context: &Context, args: ReplayArgs) -> anyhow::Result<()> {
     let format = Format::of(context, &args)?;
     let part = TimeRange::of(&args)?;
@@ -223,7 +222,7 @@ pub(crate) async fn run(context: &Context, args: ReplayArgs) -> anyhow::Result<(
     };
     let (told, came) = match told {
         Ok(told) => told,
-        // Whoever reads has gone, which is no failure.
+        // The reader closed the pipe, which is not an error.
         Err(error) if is_broken_pipe(&error) => return Ok(()),
         Err(error) if error.is::<NoBeginning>() => return Err(incomplete().into()),
         Err(error) => return Err(error),
@@ -249,7 +248,7 @@ pub(crate) async fn run(context: &Context, args: ReplayArgs) -> anyhow::Result<(
     })
 }
 
-/// As `--until` takes it.
+/// Formats a time in the syntax that `--until` accepts.
 fn time_of(at: Timestamp) -> String {
     let at = i64::try_from(at.as_millis()).unwrap_or(i64::MAX);
     jiff::Timestamp::from_millisecond(at)
@@ -282,7 +281,7 @@ fn sources(context: &Context, args: &ReplayArgs) -> anyhow::Result<HistorySource
     let api = match args.from {
         SourceChoice::Database => None,
         SourceChoice::Grid => Some(context.api()?),
-        // A database alone is enough, with no grid anywhere near.
+        // The database alone is sufficient, so a running grid is optional.
         SourceChoice::Both if database_url.is_some() => context.api().ok(),
         SourceChoice::Both => Some(context.api()?),
     };
@@ -297,7 +296,7 @@ fn sources(context: &Context, args: &ReplayArgs) -> anyhow::Result<HistorySource
     })
 }
 
-/// Standard output, or a file that is there only once it is whole.
+/// Standard output, or a file that is written under a temporary name and renamed when it is complete.
 struct Destination {
     file: Option<(PathBuf, PathBuf)>,
 }
@@ -337,7 +336,7 @@ impl Destination {
 impl Drop for Destination {
     fn drop(&mut self) {
         if let Some((_, part)) = &self.file {
-            // It is gone where it was kept.
+            // After `keep`, the temporary file no longer exists.
             let _ = std::fs::remove_file(part);
         }
     }

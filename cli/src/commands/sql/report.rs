@@ -22,10 +22,10 @@ use crate::failure::Failure;
 use crate::output::table;
 use crate::writers::Writers;
 
-/// How long a report waits for tables that are still being made, and how often it looks.
+/// How long a report waits for tables that are still being created.
 const TABLES_WAIT: Duration = Duration::from_secs(30);
 const TABLES_PAUSE: Duration = Duration::from_millis(250);
-/// Rows of a table or a document, unless `--limit` says otherwise.
+/// The default `--limit` for table and JSON output.
 const ROWS_DEFAULT: u32 = 100;
 
 /// `grid report`
@@ -65,7 +65,7 @@ pub(crate) struct ReportArgs {
     database_url: Option<String>,
 }
 
-/// Shows one, or their names.
+/// Runs the named report, or lists all reports.
 pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<()> {
     let Some(name) = &args.name else {
         return list(context);
@@ -89,14 +89,14 @@ pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<(
         since_ms: since.map(Timestamp::as_millisecond),
         limit: args.limit,
     };
-    // What cannot be had is said before the database is asked.
+    // Reject invalid filters before connecting to the database.
     selection.check(name).map_err(failure)?;
     let Some(url) = context.database_url(args.database_url.as_deref())? else {
         return Err(database::unknown().into());
     };
-    // Asked before the rows, which may only be newer then.
+    // Read the lag before the rows, so that the rows are at least as fresh as reported.
     let writers = match &args.database_url {
-        // Somebody else's, or a copy.
+        // The URL may name another grid's database or a copy, to which this grid's lag does not apply.
         Some(_) => None,
         None => freshness(context, &url).await,
     };
@@ -106,7 +106,7 @@ pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<(
     if args.csv {
         let mut out = std::io::stdout();
         return match reports::write_csv(&url, name, &selection, &mut out).await {
-            // Whoever reads has gone, which is no failure.
+            // The reader closed the pipe, which is not an error.
             Err(ReportError::Output(error)) if error.kind() == std::io::ErrorKind::BrokenPipe => {
                 Ok(())
             }
@@ -131,7 +131,7 @@ pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<(
     show(context, name, &rows, writers)
 }
 
-/// How far the database is behind the running grid, where one is known and says it.
+/// The database's lag behind the running grid; `None` if no grid is known or answers.
 async fn freshness(context: &Context, url: &str) -> Option<Writers> {
     let api = context.api().ok()?;
     let writers = Writers::glance(&api).await?;
@@ -198,7 +198,7 @@ fn show(
     })
 }
 
-/// A row by column names: whole numbers as numbers, amounts as text with all their digits.
+/// Converts a row to a JSON object. Integers become numbers, and amounts stay strings so that they keep all digits.
 fn object(rows: &ReportTable, row: &[Option<String>]) -> Value {
     let fields = rows.columns.iter().zip(row);
     let fields: Map<String, Value> = fields
@@ -215,7 +215,7 @@ fn object(rows: &ReportTable, row: &[Option<String>]) -> Value {
     Value::Object(fields)
 }
 
-/// The report, if it makes a picture and the file can hold one.
+/// Looks up the report, and checks that it has a chart and that the file's type suits it.
 fn drawable(name: &str, file: &Path) -> anyhow::Result<&'static Report> {
     let Some(report) = Report::named(name) else {
         return Err(failure(ReportError::Unknown(name.to_owned())));

@@ -14,9 +14,9 @@ use crate::failure::Failure;
 use crate::output::{grouped, table};
 use crate::status::cluster::ClusterStatus;
 
-/// Events in one order: each may have tens of thousands of tickets.
+/// The number of events in one request. Each may have tens of thousands of tickets.
 const EVENTS_AT_A_TIME: usize = 16;
-/// Of those that stay, so many are shown; `--json` has all.
+/// The most entities that are listed as not archived; `--json` has all.
 const STAYING_SHOWN_MAX: usize = 20;
 
 /// `grid event|auction archive`
@@ -53,7 +53,7 @@ struct UnsettledEntity {
     reason: String,
 }
 
-/// Carries it out. It fails where one that was named stays.
+/// Archives the selected entities. Fails if one that was named by its ID stays in memory.
 pub(crate) async fn archive(
     context: &Context,
     kind: Kind,

@@ -68,7 +68,6 @@ pub(crate) struct RestoreArgs {
     config: Option<PathBuf>,
 }
 
-/// Carries one out.
 pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow::Result<()> {
     match command {
         BackupCommand::Create(args) => {

@@ -1,4 +1,4 @@
-//! `grid restore`.
+//! `grid restore`: restores a new grid from the database alone.
 
 use std::path::PathBuf;
 
@@ -40,7 +40,6 @@ pub(crate) struct RestoreArgs {
     ticket_key: Option<PathBuf>,
 }
 
-/// Makes a new grid of the database.
 pub(crate) async fn run(mut context: Context, args: RestoreArgs) -> anyhow::Result<()> {
     let Some(database_url) = context.database_url(args.database_url.as_deref())? else {
         let text = "which database? Name it with --database-url or DATABASE_URL";

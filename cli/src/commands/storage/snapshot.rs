@@ -1,4 +1,4 @@
-//! `grid snapshot`: snapshots of the running grid's replicas, taken and listed.
+//! `grid snapshot`: takes and lists snapshots of the running grid's replicas.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -31,12 +31,11 @@ pub(crate) struct TakeArgs {
     node: Option<u64>,
 }
 
-/// A snapshot that is there now.
 #[derive(Debug, Deserialize, Serialize)]
 pub(crate) struct TakenSnapshot {
     partition: u32,
     node_id: u64,
-    /// Where it stands.
+    /// The snapshot's log index.
     pub(crate) index: u64,
 }
 
@@ -58,7 +57,6 @@ struct Entry {
     snapshot: SnapshotStatus,
 }
 
-/// Carries one out.
 pub(crate) async fn run(context: &Context, command: SnapshotCommand) -> anyhow::Result<()> {
     match command {
         SnapshotCommand::Take(args) => take(context, &args).await,
@@ -66,7 +64,7 @@ pub(crate) async fn run(context: &Context, command: SnapshotCommand) -> anyhow::
     }
 }
 
-/// Takes one and waits for it.
+/// Takes a snapshot of one replica, and waits until it is complete.
 pub(crate) async fn take_one(
     api: &crate::api::Api,
     partition: u32,

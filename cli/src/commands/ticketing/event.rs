@@ -1,4 +1,4 @@
-//! `grid event`: sales of seats.
+//! `grid event`: lists, shows, creates and archives ticketed events.
 
 use std::path::PathBuf;
 
@@ -60,7 +60,6 @@ impl Event {
     }
 }
 
-/// Carries it out.
 pub(crate) async fn run(context: &Context, command: EventCommand) -> anyhow::Result<()> {
     match command {
         EventCommand::List => list(context).await,

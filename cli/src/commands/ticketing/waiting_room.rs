@@ -86,7 +86,6 @@ fn path(event_id: &str, step: &str) -> String {
     format!("/v1/events/{}/waiting-room{step}", escape(event_id))
 }
 
-/// Carries it out.
 pub(crate) async fn run(context: &Context, command: WaitingRoomCommand) -> anyhow::Result<()> {
     match command {
         WaitingRoomCommand::Create(args) => create(context, args).await,

@@ -1,4 +1,4 @@
-//! `grid completions`: what a shell needs to complete the command line, from the same definitions as `--help`.
+//! `grid completions`: generates a shell completion script from the same definitions as `--help`.
 
 use std::io::Write;
 
@@ -14,7 +14,7 @@ pub(crate) struct CompletionsArgs {
     shell: Shell,
 }
 
-/// Prints it, as it is with and without `--json`.
+/// Prints the script. `--json` has no effect.
 pub(crate) fn run(args: CompletionsArgs) -> anyhow::Result<()> {
     std::io::stdout().lock().write_all(&script(args.shell))?;
     Ok(())

@@ -1,7 +1,7 @@
-//! `grid load`: the load generator is a program of its own, `grid-load`, which takes this one's place.
+//! `grid load`: replaces this process with the load generator, which is the separate binary `grid-load`.
 //!
-//! It gets the command line as it was typed, from the name on, and understands what stands before `load` as well
-//! as this program does. `./up` leaves it out, since few need it; in a checkout it is built when it is first asked for.
+//! It receives the whole command line unchanged, and accepts the same global options before `load`. `./up` does not build it,
+//! since few users need it; in a source checkout it is built on first use.
 
 use std::ffi::OsString;
 use std::io::{ErrorKind, Write as _};
@@ -27,7 +27,7 @@ pub(crate) fn is_help_request() -> bool {
     std::env::args_os().skip(1).take(2).eq(["help", "load"])
 }
 
-/// Becomes the load generator; returns only when that cannot be.
+/// Executes the load generator in place of this process. Returns only on failure.
 pub(crate) fn hand_over() -> anyhow::Result<()> {
     let program = match GRID_LOAD.find() {
         Ok(program) => program,
@@ -48,7 +48,7 @@ pub(crate) fn hand_over() -> anyhow::Result<()> {
     anyhow::bail!("cannot start {}: {error}", program.display())
 }
 
-/// The sources that a program was built from, where it still lies as cargo left it: in `target/<profile>/`.
+/// The source checkout of a binary that is still in cargo's `target/<profile>/`.
 struct Checkout {
     root: PathBuf,
     profile: String,
@@ -70,23 +70,23 @@ impl Checkout {
         })
     }
 
-    /// Builds the load generator beside this program; `false` where there is no cargo.
+    /// Builds the load generator next to this binary. Returns `false` if cargo is not installed.
     fn build(&self) -> anyhow::Result<bool> {
         let mut cargo = Command::new("cargo");
-        // Named with this program's package, it uses the libraries that were compiled for that.
+        // Selecting this binary's package too makes cargo reuse the dependencies already compiled for it.
         cargo
             .args(["build", "--locked", "--package", "grid-cli"])
             .args(["--package", "benches", "--bin", "grid-load"])
             .args(["--profile", &self.profile, "--target-dir", "target"])
             .current_dir(&self.root)
             .stdin(Stdio::null())
-            // Standard output is for what is measured.
+            // Standard output is reserved for the load test's results.
             .stdout(Stdio::null());
         let mut cargo = match cargo.spawn() {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
             started => started.context("cannot start cargo")?,
         };
-        // Whoever reads may have gone.
+        // Standard error may be closed.
         let _ = writeln!(
             std::io::stderr(),
             "the load generator is built first, which takes a while and is done once"

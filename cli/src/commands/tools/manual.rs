@@ -14,7 +14,6 @@ pub(crate) struct ManualArgs {
     folder: PathBuf,
 }
 
-/// Writes them.
 pub(crate) fn run(args: &ManualArgs) -> anyhow::Result<()> {
     let folder = &args.folder;
     let cannot = || format!("{} cannot be written", folder.display());

@@ -1,4 +1,4 @@
-//! `grid sample`: the files under `samples/`, written anew.
+//! `grid sample`: regenerates the files under `samples/`.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -42,7 +42,7 @@ fn with_pictures(output: Output, folder: &Path, first: Option<usize>) -> anyhow:
     sample::table(&lots)
 }
 
-/// Prints it, as it is with and without `--json`.
+/// Prints the sample. `--json` has no effect.
 pub(crate) fn run(output: Output, command: SampleCommand) -> anyhow::Result<()> {
     let text = match command {
         SampleCommand::Venue => sample::venue()?,

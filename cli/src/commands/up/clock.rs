@@ -1,5 +1,4 @@
-//! A clock that the grid does not believe, as after a night in which the machine was off: who sits at the terminal is
-//! asked.
+//! Prompts the operator to confirm a clock jump that the grid does not trust, for example after the machine was off overnight.
 
 use std::io::{IsTerminal, Write};
 
@@ -7,13 +6,13 @@ use serde_json::{Value, json};
 
 use crate::context::Context;
 
-/// Says what the grid waits for, and asks whether the clock is right where somebody can answer.
+/// Prints the clock warning and, on a terminal, prompts for confirmation.
 pub(super) async fn prompt_for_confirmation(
     context: &Context,
     clock: String,
 ) -> anyhow::Result<()> {
     if context.output.json {
-        // Programs read standard output, so they get it as the other warnings.
+        // Standard output is reserved for JSON, so this goes to the log like other warnings.
         tracing::warn!("{clock}");
         return Ok(());
     }
@@ -27,7 +26,7 @@ pub(super) async fn prompt_for_confirmation(
             .post::<Value>("/admin/v1/clock/confirm", &json!({}), None)
             .await;
         if let Err(error) = confirmed {
-            // The command that was named above still does it.
+            // Not fatal: the operator can still run the command that the warning names.
             let text = format!("the clock could not be confirmed: {error:#}");
             context.output.say(&text)?;
         }

@@ -1,4 +1,4 @@
-//! The grid's database: started beside the nodes, announced to them, stopped after them.
+//! Starts the database in parallel with the nodes, sends them its URL, and stops it after they have stopped.
 
 use std::time::Duration;
 
@@ -10,12 +10,10 @@ use crate::context::Context;
 use crate::data_dir::GridFile;
 use crate::supervise::{DatabaseAddress, Instruction};
 
-/// The pause before a database that could not be started is tried again, doubled up to the second.
+/// The first backoff after the database fails to start. It doubles up to [`DATABASE_RETRY_MAX`].
 const DATABASE_RETRY_MIN: Duration = Duration::from_secs(1);
-/// See [`DATABASE_RETRY_MIN`].
 const DATABASE_RETRY_MAX: Duration = Duration::from_secs(60);
 
-/// Where the database stands.
 #[derive(Clone, Debug)]
 pub(super) enum DatabaseState {
     None,
@@ -29,22 +27,20 @@ pub(super) enum DatabaseState {
     Failed(String),
 }
 
-/// Starts the database, tells the nodes, and stops it last.
+/// Manages the database's lifecycle.
 pub(super) struct DatabaseKeeper<'a> {
-    /// Which database.
     pub(super) options: DatabaseOptions,
-    /// Told where it stands.
     pub(super) state: watch::Sender<DatabaseState>,
-    /// Told to every node.
+    /// Sends the database's address to every node.
     pub(super) orders: watch::Sender<Option<Instruction>>,
-    /// Where `grid.json` lies,
+    /// Locates `grid.json`.
     pub(super) context: &'a Context,
-    /// and what is in it.
+    /// The content of `grid.json`, which is rewritten with the database's URL.
     pub(super) grid: GridFile,
 }
 
 impl DatabaseKeeper<'_> {
-    /// Keeps it until told to stop; does nothing `without` one.
+    /// Runs the database until `stopping` becomes true. Returns at once if `without` is set.
     pub(super) async fn run(mut self, without: bool, mut stopping: watch::Receiver<bool>) {
         if without {
             return;

@@ -15,14 +15,14 @@ use crate::data_dir::DataDir;
 use crate::failure::Failure;
 use crate::sample::{self, programme};
 
-/// When the demo's auctions end, in minutes from now, and what they sell.
+/// The demo's auctions: minutes until the end, title, category and starting price.
 const AUCTIONS: &[(i64, &str, &str, &str)] = &[
     (5, "Concert grand piano, 1978", "music", "4000.00"),
     (10, "Signed tour poster", "memorabilia", "40.00"),
     (15, "Mechanical wristwatch, steel", "watches", "650.00"),
 ];
 
-/// By how much a bid must pass the price, from which price on.
+/// Bid increments: the price from which each applies, and the increment.
 const BID_STEPS: [(&str, &str); 5] = [
     ("0.00", "2.00"),
     ("100.00", "10.00"),
@@ -31,7 +31,7 @@ const BID_STEPS: [(&str, &str); 5] = [
     ("10000.00", "500.00"),
 ];
 
-/// What a euro buys. They are made up, and their day is long past, so that any real list takes their place.
+/// Fictitious exchange rates per euro. They are dated far in the past, so that any real rates replace them.
 const RATES: [(&str, &str); 5] = [
     ("CHF", "0.94"),
     ("GBP", "0.87"),
@@ -41,15 +41,15 @@ const RATES: [(&str, &str); 5] = [
 ];
 const RATES_DATE: &str = "2025-01-02";
 
-/// How much of a ticket's price comes back, in percent, up to so many hours before the beginning.
+/// Refund tiers: the minimum hours before the event starts, and the percentage of the ticket price that is refunded.
 const RETURNS: [(u32, u8); 3] = [(240, 100), (120, 50), (72, 30)];
 
-/// What a demo has around it.
+/// The demo's environment and options.
 #[derive(Debug)]
 pub(crate) struct Stage {
-    /// Where the mails are that nobody is sent.
+    /// The location of the demo's mailbox, which captures emails instead of delivering them.
     pub(crate) mails: String,
-    /// Whether no other provider would be asked for money.
+    /// Whether the sandbox handles payments, so that no real provider would be charged.
     pub(crate) sandbox_pays: bool,
     /// How many shows, and lots of each sale, get pictures.
     pub(crate) pictured: usize,
@@ -57,7 +57,7 @@ pub(crate) struct Stage {
     pub(crate) is_showcase: bool,
 }
 
-/// What was created.
+/// The entities that the demo created.
 #[derive(Debug)]
 pub(crate) struct Demo {
     event_id: String,
@@ -69,7 +69,7 @@ pub(crate) struct Demo {
     charity: Sale,
     live: Option<Sale>,
     stage: Stage,
-    /// Whether the gateways want tokens.
+    /// Whether the gateways require tokens.
     wants_token: bool,
 }
 
@@ -89,7 +89,7 @@ struct CreatedAuction {
     auction_id: String,
 }
 
-/// Lets money be exchanged, unless the grid has rates already.
+/// Sets the sample exchange rates, unless the grid already has rates.
 async fn set_rates(api: &Api) -> anyhow::Result<()> {
     let Err(error) = api.get::<Value>("/v1/rates").await else {
         return Ok(());
@@ -120,7 +120,7 @@ async fn create_events(api: &Api, data_dir: &DataDir) -> anyhow::Result<(Created
         .post("/v1/sales/returns", &returns, None)
         .await
         .context("what comes back for tickets of the demo's sale")?;
-    // A grid of an older feature level has none of that, and the rest of the demo all the same.
+    // An older feature level does not support shows. The rest of the demo still works.
     let shows = demo_shows::create(api, &now, &event.event_id).await;
     let shows = shows.inspect_err(|error| tracing::warn!("the demo lacks shows: {error:#}"));
     Ok((event, shows.unwrap_or_default()))
@@ -180,7 +180,7 @@ pub(crate) async fn create(api: &Api, data_dir: &DataDir, stage: Stage) -> anyho
 }
 
 impl Demo {
-    /// Adds what nobody waits for. The grid is of use without it.
+    /// Adds pictures and the promoter's budget after the grid is ready. Failures are only logged.
     pub(crate) async fn complete(&self, api: &Api) {
         let funding = async {
             if self.stage.sandbox_pays
@@ -213,7 +213,7 @@ impl Demo {
         }
     }
 
-    /// For programs.
+    /// The demo's part of the `--json` output.
     pub(crate) fn document(&self) -> Value {
         let auctions: Vec<&str> = self.auctions.iter().map(|(id, _)| id.as_str()).collect();
         let shows = self.shows.iter().skip(1);
@@ -230,7 +230,7 @@ impl Demo {
         })
     }
 
-    /// For people: what there is, and how to take part.
+    /// Lists the demo's entities, with instructions for trying them.
     pub(crate) fn text(&self, gateway: &str) -> String {
         let event = &self.event_id;
         let mut text = format!("A sale of {} seats: {event}\n", self.seats);
@@ -257,7 +257,7 @@ impl Demo {
         }
         text.push_str(&format!("What is sent by mail: {}\n", self.stage.mails));
         let auction = self.auctions.first().map_or("", |(id, _)| id.as_str());
-        // The role `cashier` says that its own seats are paid for.
+        // The role `cashier` lets the buyer confirm their own payment.
         let buyer = match self.wants_token {
             true => {
                 "-H \"Authorization: Bearer $(grid token issue --user 11111111-1111-4111-8111-111111111111 \

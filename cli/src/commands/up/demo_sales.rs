@@ -1,4 +1,4 @@
-//! The sales with lots of `grid up --demo`. What takes long follows when the grid is ready: pictures, and the promoter's money.
+//! The sales with lots of `grid up --demo`. The slow steps, generating pictures and funding the promoter, run after the grid is ready.
 
 use std::time::Duration;
 
@@ -19,16 +19,15 @@ const CHARITY_END: SignedDuration = SignedDuration::from_mins(30);
 /// The planned time for one live lot.
 const LIVE_PACE: SignedDuration = SignedDuration::from_secs(30);
 const LIVE_GRACE_MS: u32 = 4_000;
-/// Lots that get their pictures together.
+/// The number of lots whose pictures are set in one batch.
 const PICTURED_AT_A_TIME: usize = 20;
-/// What the charity's promoter has to double bids with, in euros.
+/// The budget from which the charity's promoter matches bids, in euros.
 const BUDGET: &str = "2000.00";
-/// How often the sandbox is looked at, for its page and then for the money, ...
+/// The maximum number of polls during a top-up, first for the sandbox's payment page and then for the money.
 const LOOKS_MAX: u32 = 120;
-/// ... and the pause between two looks.
 const LOOK_PAUSE: Duration = Duration::from_millis(250);
 
-/// A sale, and what its lots are drawn from.
+/// A sale, and the samples from which its lots and pictures are generated.
 #[derive(Debug)]
 pub(super) struct Sale {
     pub(super) id: Uuid,
@@ -59,7 +58,7 @@ impl Sale {
         Ok(Self { id, title, samples })
     }
 
-    /// The whole sample catalogue.
+    /// Creates a sale with the whole sample catalogue.
     pub(super) async fn of_auction_house(api: &Api) -> anyhow::Result<Self> {
         let terms = json!({
             "description": "Pictures, furniture, jewels and wine from private collections. Every lot is made up.",
@@ -70,7 +69,7 @@ impl Sale {
         Self::create(api, "Art, antiques and collectables", terms, sample::sale()).await
     }
 
-    /// A few silent lots; with a promoter where the sandbox can give them money.
+    /// Creates a silent auction with a few lots. It has a promoter only if the sandbox can fund one.
     pub(super) async fn for_charity(api: &Api, has_promoter: bool) -> anyhow::Result<Self> {
         let mut terms = json!({
             "description": "Bid what it is worth to you, also below the highest bid. Every lot is made up.",
@@ -99,7 +98,7 @@ impl Sale {
         Self::create(api, "Live evening sale", terms, sample::live()).await
     }
 
-    /// Pays the promoter's budget into the host's wallet, as a person would at the sandbox's page.
+    /// Tops up the host's wallet with the promoter's budget, through the sandbox's payment page.
     pub(super) async fn fund(&self, api: &Api) -> anyhow::Result<()> {
         let money = json!({"money": euros(BUDGET)});
         api.post::<Value>("/v1/wallets/top-up", &money, None)
@@ -122,7 +121,7 @@ impl Sale {
         bail!("the sandbox has not paid")
     }
 
-    /// Draws the pictures of the first lots, one at a time.
+    /// Generates the pictures of the first `count` lots, one at a time.
     pub(super) async fn illustrate(&self, api: &Api, count: usize) -> anyhow::Result<()> {
         for samples in self.samples[..count.min(self.samples.len())].chunks(PICTURED_AT_A_TIME) {
             let mut lots = Vec::new();

@@ -10,14 +10,13 @@ use crate::commands::auctions::sale_client::{self, UploadOutcome};
 use crate::sample;
 use crate::sample::programme::{self, Bill, Motif};
 
-/// A show that is on.
 #[derive(Debug)]
 pub(super) struct Show {
     motif: Motif,
-    /// As the grid has it.
+    /// The artist as the API returned it.
     artist: Value,
     pub(super) name: String,
-    /// Its dates.
+    /// One event for each date.
     pub(super) event_ids: Vec<String>,
 }
 
@@ -28,7 +27,7 @@ fn id_of(event: &Value) -> anyhow::Result<String> {
         .to_owned())
 }
 
-/// The arena's concert, which is on sale already, and then the others.
+/// Creates the shows. The first is the arena's concert, whose event `concert_id` is already on sale.
 pub(super) async fn create(api: &Api, now: &Zoned, concert_id: &str) -> anyhow::Result<Vec<Show>> {
     let concert = (programme::concert(now)?, Some(concert_id));
     let others = programme::bills(now)?.into_iter().map(|bill| (bill, None));
@@ -63,7 +62,7 @@ impl Show {
         })
     }
 
-    /// Draws its poster, for its dates and its artist. What somebody has edited meanwhile stays.
+    /// Generates the show's poster, and sets it on its events and its artist. Edits that users made in the meantime are kept.
     pub(super) async fn illustrate(&self, api: &Api) -> anyhow::Result<()> {
         let motif = self.motif;
         let drawn = tokio::task::spawn_blocking(move || sample::pictures::poster(motif));

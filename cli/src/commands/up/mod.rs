@@ -46,16 +46,16 @@ use crate::process::container;
 use crate::security::keys::Keys as _;
 use crate::supervise::{NodeProcess, becomes_free, free_ports};
 
-/// The most nodes of a grid on one machine.
+/// The maximum number of nodes on one machine.
 const NODES_MAX: u32 = 16;
-/// The most gateways beside them.
+/// The maximum number of standalone gateways.
 const GATEWAYS_MAX: u32 = 64;
 /// How long the ready line waits for a database that is being started.
 const DATABASE_WAIT: Duration = Duration::from_secs(15);
-/// How long it waits for the tables of a new database, and how often it looks.
+/// How long the ready line waits for the tables of a new database.
 const TABLES_WAIT: Duration = Duration::from_secs(15);
 const TABLES_PAUSE: Duration = Duration::from_millis(100);
-/// How often certificates are looked at that may have to be renewed.
+/// How often certificates are checked for renewal.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// `grid up`
@@ -133,7 +133,7 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
     let mut whole = prepare(&context, &args, known, settings.cluster.partitions)?;
     whole.told = saved;
     claim_ports(&context, &mut whole).await?;
-    // Somebody may run nodes that joined by hand.
+    // Skip joined nodes that an operator is running separately.
     let mut grid = whole.clone();
     grid.nodes.retain(|node| !runs_elsewhere(&context, node));
     let tls = gateway_tls::addresses(
@@ -158,7 +158,7 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
     let video = Video::prepare(&context, &settings.video, args.video || args.showcase)?;
     let outside = (&args, sandbox.as_ref(), &video);
     let nodes = processes::start_nodes(&context, outside, (&grid, &whole, &tls), &ordered)?;
-    // A gateway is told nothing of the database.
+    // Standalone gateways do not get the database's address.
     let (_no_orders, unordered) = watch::channel(None);
     let gateways = processes::start_gateways(&context, outside, (&grid, &tls), &unordered)?;
     let (state, database) = watch::channel(match args.no_database {
@@ -203,7 +203,7 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
     outcome
 }
 
-/// The payment provider of the demonstration, unless the environment or the configuration names another.
+/// Starts the demo's payment provider. A provider in the environment or the configuration takes precedence.
 async fn start_sandbox(context: &Context) -> anyhow::Result<Sandbox> {
     let book = context.data_dir.path().join("sandbox-payments.jsonl");
     let started = outbox::sandbox::start(&book).await;
@@ -215,7 +215,8 @@ async fn start_sandbox(context: &Context) -> anyhow::Result<Sandbox> {
     })
 }
 
-/// A new grid beside a database that another one has written to is most likely that other one, whose disk is not there.
+/// Refuses to create a grid on a database that another grid has written to. The likely cause is that the other grid's data
+/// directory is not mounted.
 async fn refuse_foreign_database(context: &Context, url: &str) -> anyhow::Result<()> {
     let Some(owner) = data_pump::database::owner(url).await else {
         return Ok(());
@@ -229,12 +230,12 @@ async fn refuse_foreign_database(context: &Context, url: &str) -> anyhow::Result
     Err(Failure::DataDirectory(text).into())
 }
 
-/// Whether a node runs that this process has not started: by `grid node join`, in another terminal.
+/// Whether the node is already running outside this process, started by `grid node join` in another terminal.
 fn runs_elsewhere(context: &Context, node: &NodeEntry) -> bool {
     node.joined.is_some() && is_running(&context.data_dir.node(node.id))
 }
 
-/// Makes the certificates that are missing or end soon.
+/// Creates missing certificates, and renews those that expire soon.
 fn provide_certificates(context: &Context, grid: &GridFile) -> anyhow::Result<()> {
     let certificates = context.data_dir.certificates();
     for node in &grid.nodes {
@@ -248,7 +249,7 @@ fn provide_certificates(context: &Context, grid: &GridFile) -> anyhow::Result<()
     Ok(())
 }
 
-/// Does so once a day, for grids that run for years.
+/// Checks the certificates once a day, since a grid may run for years.
 async fn renew_certificates(context: &Context, grid: &GridFile) -> anyhow::Result<()> {
     loop {
         tokio::time::sleep(RENEWAL_PAUSE).await;
@@ -260,7 +261,7 @@ async fn renew_certificates(context: &Context, grid: &GridFile) -> anyhow::Resul
     }
 }
 
-/// Brings what is in `grid.json` up to date, or begins it.
+/// Applies the command line to the content of `grid.json`, or creates that content for a new grid.
 fn prepare(
     context: &Context,
     args: &UpArgs,
@@ -289,7 +290,7 @@ fn prepare(
             return Err(fixed("partitions", grid.partitions.into(), wanted.into()).into());
         }
         if args.port != 0 {
-            // The others keep their ports: those after these are the gateways'.
+            // Nodes that joined later keep their ports: the ports after the founders' belong to the standalone gateways.
             for (place, node) in grid.nodes.iter_mut().take(nodes).enumerate() {
                 let port = gateway_port(args.port, place)?;
                 if !runs_elsewhere(context, node) {
@@ -319,8 +320,8 @@ fn prepare(
     Ok(grid)
 }
 
-/// Gives the grid as many gateways of their own as are wanted, with ports after those of the nodes' gateways.
-/// They have no state, so there may be others than last time.
+/// Sets the number of standalone gateways, with ports after those of the nodes' gateways. They are stateless, so the number may
+/// change between starts.
 fn place_gateways(grid: &mut GridFile, args: &UpArgs) -> anyhow::Result<()> {
     let count = args
         .gateways
@@ -340,8 +341,8 @@ fn place_gateways(grid: &mut GridFile, args: &UpArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Makes sure that the ports can be used. Clients know the gateways' ports, so those do not change by
-/// themselves; the nodes' own do.
+/// Checks that the ports are free. An occupied gateway port is an error, because clients know it. An occupied Raft port is
+/// replaced with a free one.
 async fn claim_ports(context: &Context, grid: &mut GridFile) -> anyhow::Result<()> {
     let own = grid.nodes.iter();
     let own = own.filter(|node| !runs_elsewhere(context, node));
@@ -371,7 +372,7 @@ fn gateway_port(first: u16, place: usize) -> anyhow::Result<u16> {
         .ok_or_else(|| Failure::Usage("--port is too high".to_owned()).into())
 }
 
-/// Waits until the grid is ready, says so, and stays.
+/// Waits until the grid is ready, prints the ready line, and keeps running.
 async fn serve(
     context: &Context,
     (stage, video): (Option<demo::Stage>, &Video),
@@ -429,7 +430,7 @@ async fn serve(
     std::future::pending().await
 }
 
-/// Waits a while for the tables of a database that answers: who reads reports then finds them.
+/// Waits briefly for the tables of a reachable database, so that reports work right after the ready line.
 async fn has_tables(state: &DatabaseState) -> bool {
     let DatabaseState::Running {
         url,
@@ -440,7 +441,7 @@ async fn has_tables(state: &DatabaseState) -> bool {
     else {
         return false;
     };
-    // The embedded one answers one connection at a time, and the pump wants it.
+    // The embedded database serves one connection at a time, and the pump needs it.
     let patience = match source.as_str() {
         "embedded" => Duration::ZERO,
         _ => TABLES_WAIT,
@@ -455,7 +456,7 @@ async fn has_tables(state: &DatabaseState) -> bool {
     true
 }
 
-/// The signals that end it.
+/// The signals that stop `grid up`.
 struct StopSignals {
     terminate: Signal,
     interrupt: Signal,

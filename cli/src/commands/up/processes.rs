@@ -1,4 +1,4 @@
-//! The child processes of `grid up`, and what each of them is told.
+//! Builds the command lines of the child processes of `grid up`, and starts them.
 
 use std::net::SocketAddr;
 use std::num::NonZeroUsize;
@@ -17,8 +17,8 @@ use crate::failure::Failure;
 use crate::security::keys::Keys as _;
 use crate::supervise::{Instruction, LocalNodes, NodeProcess, NodeSpec};
 
-/// What the nodes are told of the admin token: the file that was named, or the data directory's; nothing
-/// where the environment, which they inherit, has the token itself.
+/// The admin token file to pass to the nodes: the one that was named, or the data directory's. `None` if the token is in the
+/// environment, which the nodes inherit.
 fn admin_token_file(context: &Context) -> anyhow::Result<Option<PathBuf>> {
     if let Some(path) = context.admin_token_file() {
         return Ok(Some(std::fs::canonicalize(path)?));
@@ -29,7 +29,7 @@ fn admin_token_file(context: &Context) -> anyhow::Result<Option<PathBuf>> {
     })
 }
 
-/// They share the machine: with a thread a core each, they mostly take the cores from each other.
+/// Threads per process. The processes share the machine, so with one thread per core each they would compete for the cores.
 fn threads(grid: &GridFile) -> usize {
     let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
     let processes = grid.nodes.len() + grid.gateways.len();
@@ -47,7 +47,6 @@ fn text(path: PathBuf) -> Result<String, Failure> {
     })
 }
 
-/// Starts the nodes.
 pub(super) fn start_nodes(
     context: &Context,
     (args, sandbox, video): (&UpArgs, Option<&Sandbox>, &Video),
@@ -140,7 +139,7 @@ pub(super) fn start_nodes(
         .collect()
 }
 
-/// Starts the gateways that are processes of their own, with no more than such a gateway needs.
+/// Starts the standalone gateways, with only the keys and options that they need.
 pub(super) fn start_gateways(
     context: &Context,
     (args, sandbox, video): (&UpArgs, Option<&Sandbox>, &Video),
@@ -156,7 +155,7 @@ pub(super) fn start_gateways(
     let certificates = data_dir.certificates();
     let config = config(args)?;
     let threads = threads(grid);
-    // After those of the nodes' gateways.
+    // The first TLS addresses belong to the nodes' gateways.
     let tls = tls.iter().skip(grid.nodes.len()).map(Some);
     let places = grid.gateways.iter();
     places

@@ -17,35 +17,32 @@ use crate::data_dir::{GatewayPlace, GridFile, NodeEntry};
 use crate::failure::Failure;
 use crate::supervise::NodeProcess;
 
-/// Between two looks at gateways that are not ready.
+/// The polling interval for gateways that are not ready yet.
 const READY_PAUSE: Duration = Duration::from_millis(50);
-/// Between two looks at processes that the grid does without.
+/// The polling interval for processes that failed to start.
 const RETURN_PAUSE: Duration = Duration::from_secs(1);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
-/// A process that says so often why it does not start will not do so by itself.
+/// After this many reported startup failures, a process is not expected to start without intervention.
 const START_FAILURES_MAX: u32 = 2;
-/// Nor will one that ends so often without a word.
+/// The same limit for exits without a reported startup failure.
 const DEATHS_MAX: u32 = 5;
-/// How long the other nodes may take to lead every partition without those that do not start. An election takes a
-/// second or two.
+/// How long the remaining nodes may take to elect a leader for every partition. An election takes a second or two.
 const LEADERS_WAIT: Duration = Duration::from_secs(30);
-/// How much of a process's log an error quotes, in lines.
+/// The number of log lines that an error quotes.
 const LOG_TAIL_LINES: usize = 5;
 
-/// A process that the grid begins without.
+/// A process that failed to start, and without which the grid is ready.
 #[derive(Clone, Debug)]
 pub(super) struct AbsentProcess {
     /// Such as `node 3`.
     pub(super) name: String,
-    /// Why it does not start, and what to do.
+    /// The cause and the remedy.
     pub(super) reason: String,
-    /// Where it says more.
     pub(super) log: PathBuf,
-    /// Its gateway.
+    /// The URL of its gateway.
     pub(super) url: String,
 }
 
-/// A process whose gateway is waited for.
 struct AwaitedProcess<'a> {
     process: &'a NodeProcess,
     url: String,
@@ -61,7 +58,7 @@ enum Answer {
 }
 
 impl AwaitedProcess<'_> {
-    /// Whether it will not start by itself.
+    /// Whether the process has failed too often to keep waiting for it.
     fn stays_out(&self) -> bool {
         let state = self.process.state();
         let most = match state.refuses {
@@ -83,10 +80,10 @@ impl AwaitedProcess<'_> {
     }
 }
 
-/// What a gateway says of its node.
+/// The response of a gateway's `/ready`.
 #[derive(Default, Deserialize)]
 struct Readiness {
-    /// What the clock says and the grid does not believe, and what to do.
+    /// Describes a clock jump that the grid does not trust, and the remedy.
     clock: Option<String>,
 }
 
@@ -99,7 +96,7 @@ async fn probe(http: &reqwest::Client, url: &str) -> (Answer, Option<String>) {
     match said.clock {
         _ if is_ready => (Answer::Ready, said.clock),
         None => (Answer::NotReady, None),
-        // It waits for somebody who looks at the clock, and not for a leader.
+        // The node is waiting for the operator to confirm the clock, not for a leader.
         clock => (Answer::None, clock),
     }
 }
@@ -111,7 +108,7 @@ fn client() -> anyhow::Result<reqwest::Client> {
     Ok(client.build()?)
 }
 
-/// Waits until every gateway says that it is ready, but for those of processes that stay out.
+/// Waits until every gateway is ready, except those of processes that keep failing to start. Returns those processes.
 ///
 /// # Errors
 /// [`Failure::NodeStopped`] when too few nodes start for the grid to serve; a grid that `is_new` needs them all.
@@ -192,7 +189,7 @@ fn will_not_start(node: &AwaitedProcess<'_>, more: &str) -> Failure {
     ))
 }
 
-/// Says of each process that stayed out when it is there after all.
+/// Reports each absent process once it becomes ready.
 pub(super) async fn await_return(
     context: &Context,
     mut absent: Vec<AbsentProcess>,

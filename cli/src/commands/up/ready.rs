@@ -1,4 +1,4 @@
-//! The ready line: one JSON document, or what a person wants to know first.
+//! Prints the ready line: one JSON document, or a summary for the operator.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -15,31 +15,26 @@ use crate::output::Output;
 use crate::security::secret_argument::without_password;
 use crate::supervise::NodeProcess;
 
-/// What is said when the grid is ready.
+/// The content of the ready line.
 pub(super) struct Ready<'a> {
-    /// Where to.
     pub(super) context: &'a Context,
-    /// The grid.
     pub(super) grid: &'a GridFile,
-    /// Where its gateways speak TLS, those of the nodes first; none where they do not.
+    /// The gateways' TLS addresses, those of the nodes first; empty without TLS.
     pub(super) tls: &'a [SocketAddr],
-    /// Its nodes.
     pub(super) nodes: &'a [NodeProcess],
-    /// Its gateways that are processes of their own.
+    /// The standalone gateways.
     pub(super) gateways: &'a [NodeProcess],
-    /// Those of both that did not start.
+    /// The nodes and gateways that failed to start.
     pub(super) absent: &'a [AbsentProcess],
-    /// Its database.
     pub(super) state: DatabaseState,
-    /// Whether that has its tables and reports.
+    /// Whether the database has its tables and report views.
     pub(super) has_tables: bool,
     pub(super) video: &'a Video,
-    /// How long it took.
+    /// The startup time.
     pub(super) took: Duration,
 }
 
 impl Ready<'_> {
-    /// Prints it.
     pub(super) fn print(&self, output: Output, demo: Option<&Demo>) -> anyhow::Result<()> {
         let nodes: Vec<_> = self
             .grid
@@ -104,7 +99,7 @@ impl Ready<'_> {
         output.result(&document, || self.text(demo))
     }
 
-    /// Why a process is not there; `None` for one that is.
+    /// Why the process failed to start; `None` if it did start.
     fn why_absent(&self, process: &NodeProcess) -> Option<&str> {
         let name = process.name();
         let mut absent = self.absent.iter();
@@ -113,7 +108,7 @@ impl Ready<'_> {
             .map(|absent| absent.reason.as_str())
     }
 
-    /// The nodes that are there.
+    /// The nodes that started.
     fn nodes_present(&self) -> impl Iterator<Item = &NodeEntry> {
         let nodes = self.grid.nodes.iter().zip(self.nodes);
         nodes
@@ -213,7 +208,7 @@ impl Ready<'_> {
     }
 }
 
-/// Where gateways that are processes of their own listen, and where they speak TLS.
+/// One line for each standalone gateway, with its plain and TLS addresses.
 fn of_their_own(gateways: &[GatewayPlace], tls: &[SocketAddr]) -> String {
     let mut text = String::new();
     for (place, gateway) in gateways.iter().enumerate() {

@@ -15,10 +15,10 @@ use crate::security::keys::Keys as _;
 /// The folder of a private database.
 const PRIVATE_DATABASE: &str = "postgres";
 
-/// Fills in what the command line leaves out, and says what is to be remembered.
+/// Fills in omitted options from the saved ones, and returns the options to save.
 ///
 /// # Errors
-/// [`Failure::Usage`] for a configuration that is not there.
+/// [`Failure::Usage`] if the configuration file does not exist.
 pub(super) fn recall(
     context: &Context,
     args: &mut UpArgs,
@@ -61,7 +61,7 @@ pub(super) fn recall(
     Ok(saved)
 }
 
-/// The database that was named before. Earlier builds kept only the address of the last one, whosever it was.
+/// The database URL that an earlier start was given. Older builds saved only the last URL used, even that of a private database.
 fn database(context: &Context, grid: &GridFile) -> Option<String> {
     let has_private = || context.data_dir.path().join(PRIVATE_DATABASE).exists();
     let last = grid.database_url.clone();
@@ -69,10 +69,10 @@ fn database(context: &Context, grid: &GridFile) -> Option<String> {
     named.or_else(|| last.filter(|_| !has_private()))
 }
 
-/// Makes the secrets of a new grid, and makes sure that a grid which has sold still has its own.
+/// Creates the secrets of a new grid, and checks that an existing grid still has its original keys.
 ///
 /// # Errors
-/// [`Failure::DataDirectory`] with what to do, when one is gone or another's.
+/// [`Failure::DataDirectory`], with the remedy, if a key is missing or has changed.
 pub(super) fn secrets(
     context: &Context,
     known: Option<&GridFile>,

@@ -11,9 +11,9 @@ use crate::video::MediaServer;
 
 #[derive(Debug)]
 pub(super) enum Video {
-    /// It is not wanted, or `grid video` runs it.
+    /// Video is not requested, or `grid video` runs the media server.
     Off,
-    /// It is wanted, and cannot run for this reason. The grid starts without it.
+    /// Video is requested, but the media server cannot run for this reason. The grid starts without it.
     Missing(String),
     Local(Box<MediaServer>),
 }
@@ -81,7 +81,7 @@ impl Video {
         }
     }
 
-    /// A line of the report that the grid is ready.
+    /// The video line of the startup summary.
     pub(super) fn text(&self) -> String {
         match self {
             Self::Off => String::new(),

@@ -56,7 +56,7 @@ impl PictureSource {
         }
     }
 
-    /// Known without reading it.
+    /// Checks the file's size without reading it.
     fn is_too_long(&self) -> bool {
         let is_long = |file: std::fs::Metadata| file.len() > FILE_BYTES_MAX as u64;
         matches!(self, Self::File(path) if path.metadata().is_ok_and(is_long))
