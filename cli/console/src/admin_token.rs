@@ -1,4 +1,4 @@
-//! What a command shows gateways that serve operators, and where it comes from.
+//! The token that authenticates a command to the admin API. Its sources, in order of precedence:
 //!
 //! ```text
 //!   --admin-token-file, else SPACEGRID_ADMIN_TOKEN, else admin.token of the data directory
@@ -9,11 +9,11 @@ use std::path::Path;
 use crate::failure::Failure;
 use crate::private_file;
 
-/// The environment's variable with the token itself.
+/// The environment variable that holds the admin token.
 pub const VARIABLE: &str = "SPACEGRID_ADMIN_TOKEN";
 const DIGITS: usize = 64;
 
-/// The secret that operators show. Its text is never printed or logged.
+/// The operator's bearer token for the admin API. It is never printed or logged.
 #[derive(Clone, PartialEq, Eq)]
 pub struct AdminToken(String);
 
@@ -23,16 +23,16 @@ impl std::fmt::Debug for AdminToken {
     }
 }
 
-/// The text is no token. Find the right file.
+/// The text is not a valid admin token.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("an admin token has 64 hexadecimal digits")]
 pub struct AdminTokenError;
 
 impl AdminToken {
-    /// Reads a token as a file or a variable has it; white space around it does not count.
+    /// Parses a token from a file or an environment variable, ignoring surrounding whitespace.
     ///
     /// # Errors
-    /// [`AdminTokenError`].
+    /// [`AdminTokenError`] unless the text has exactly 64 hexadecimal digits.
     pub fn parse(text: &str) -> Result<Self, AdminTokenError> {
         let digits = text.trim();
         let is_token =
@@ -50,10 +50,10 @@ impl AdminToken {
     }
 }
 
-/// The token in a file that was named.
+/// Reads the token from a file, and warns if the file is world-readable.
 ///
 /// # Errors
-/// [`Failure::Usage`] when the file cannot be read or holds none.
+/// [`Failure::Usage`] if the file cannot be read or holds no valid token.
 pub fn from_file(path: &Path) -> anyhow::Result<AdminToken> {
     let unusable = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
     let text = std::fs::read_to_string(path).map_err(|error| unusable(error.to_string()))?;
@@ -61,10 +61,10 @@ pub fn from_file(path: &Path) -> anyhow::Result<AdminToken> {
     AdminToken::parse(&text).map_err(|error| unusable(error.to_string()).into())
 }
 
-/// The token of the environment, if it has one.
+/// Reads the token from [`VARIABLE`]; `None` if it is unset or empty.
 ///
 /// # Errors
-/// [`Failure::Usage`] when the variable holds something else.
+/// [`Failure::Usage`] if the variable holds an invalid token.
 pub fn from_environment() -> anyhow::Result<Option<AdminToken>> {
     match std::env::var(VARIABLE) {
         Ok(text) if !text.is_empty() => AdminToken::parse(&text)

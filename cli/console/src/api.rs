@@ -1,8 +1,7 @@
-//! Requests to the gateways over HTTP.
+//! HTTP client for the gateways.
 //!
-//! A request goes to the gateway that answered last and moves on to the next when that one is away.
-//! What changes something carries an idempotency key from its first attempt on, so that trying again
-//! is safe.
+//! A request goes to the gateway that answered last, and fails over to the next if that one is unreachable. Commands carry the
+//! same idempotency key on every attempt, so retries are safe.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -15,35 +14,34 @@ use uuid::Uuid;
 use crate::admin_token::AdminToken;
 use crate::failure::Failure;
 
-/// How long one attempt may take.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(20);
-/// How long an operator's order may take, a little longer than a gateway waits for it.
+/// Timeout of an admin operation, slightly longer than the gateway's own.
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(130);
-/// How long a request is tried while the grid is there but not ready for it.
+/// How long a request is retried while the grid answers with retryable errors.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// How long it is tried while no gateway answers at all.
+/// How long a request is retried while no gateway is reachable.
 const CONNECT_PATIENCE: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// Addresses for operators.
+/// Path prefix of the admin API.
 const ADMIN_PATHS: &str = "/admin/";
-/// Entries of a page.
+/// Items requested per page.
 const PAGE_LIMIT: usize = 1_000;
 const JSON: &str = "application/json";
 
-/// Money on the wire.
+/// An amount of money in the API's wire format.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Money {
     /// A decimal string.
     pub amount: String,
-    /// Its currency's code.
+    /// The ISO 4217 currency code.
     pub currency: String,
 }
 
 impl Money {
-    /// As minor units.
+    /// Converts the amount to minor units.
     ///
     /// # Errors
-    /// When the gateway sent something else than an amount of a currency that is known here.
+    /// If the currency is unknown or the amount is malformed.
     pub fn minor(&self) -> anyhow::Result<i64> {
         processing_unit::Currency::from_code(&self.currency)
             .and_then(|currency| currency.parse_amount(&self.amount).ok())
@@ -57,52 +55,51 @@ impl std::fmt::Display for Money {
     }
 }
 
-/// A list's page.
 #[derive(Debug, Deserialize)]
 struct Page<T> {
     items: Vec<T>,
     next: Option<String>,
 }
 
-/// A problem document.
+/// The body of an error response (a problem details document).
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Problem {
-    /// The protocol's code.
+    /// The API error code.
     pub code: String,
-    /// In words.
+    /// The human-readable explanation.
     pub detail: String,
 }
 
-/// A request to whichever gateway answers.
+/// A request that may be sent to any gateway.
 struct Request<'a> {
     method: Method,
     path: &'a str,
-    /// With its media type.
+    /// The media type and the content.
     body: Option<(&'static str, &'a [u8])>,
     key: Option<&'a str>,
-    /// Of one attempt.
+    /// Applies to each attempt.
     timeout: Duration,
 }
 
-/// Why one gateway gave no good answer.
+/// Why a request to one gateway failed.
 #[derive(Debug)]
 pub enum RequestError {
-    /// Something listens there and does not answer in time.
+    /// The request timed out.
     Silent(String),
-    /// Nothing listens there, or no gateway does.
+    /// The connection failed, or the peer is not a gateway.
     Refused(String),
-    /// It answered and said no.
+    /// The gateway returned an error response.
     Denied {
-        /// HTTP's number for it.
+        /// The HTTP status code.
         status: u16,
-        /// Why.
+        /// The response body.
         problem: Problem,
     },
 }
 
 impl RequestError {
-    /// Whether the same may succeed soon, there or at another gateway.
+    /// Whether a retry may succeed, at the same or another gateway.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         match self {
@@ -124,19 +121,19 @@ impl From<RequestError> for Failure {
     }
 }
 
-/// What one attempt came to, when it did not succeed.
+/// Why one attempt failed.
 enum Attempt {
-    /// Nobody there.
+    /// The gateway is unreachable.
     Away(String),
-    /// The grid asks to try again.
+    /// The gateway returned a retryable error.
     Later(Problem),
     Refused(Problem),
 }
 
-/// Makes a token for whoever acts, good for one request, for gateways that want one.
+/// Issues a short-lived bearer token for the acting user, for gateways that require authentication.
 pub type Signer = Box<dyn Fn(Uuid) -> Option<String> + Send + Sync>;
 
-/// A client of all gateways.
+/// An HTTP client that fails over between a grid's gateways.
 pub struct Api {
     http: reqwest::Client,
     gateways: Vec<String>,
@@ -156,10 +153,10 @@ impl std::fmt::Debug for Api {
 }
 
 impl Api {
-    /// Acts as `user`, a manager.
+    /// Creates a client that acts as `user`, with the manager role.
     ///
     /// # Errors
-    /// When the system has no sockets to give.
+    /// If the HTTP client cannot be initialised.
     pub fn new(gateways: Vec<String>, user: Uuid) -> anyhow::Result<Self> {
         let http = reqwest::Client::builder().no_proxy().build()?;
         Ok(Self {
@@ -172,7 +169,8 @@ impl Api {
         })
     }
 
-    /// The same gateways, over the same connections, for somebody else; where they believe who one says one is.
+    /// Returns a client for another user that shares the connections. It sends no token, so the gateways must trust the identity
+    /// headers.
     #[must_use]
     pub fn as_user(&self, user: Uuid) -> Self {
         Self {
@@ -185,31 +183,31 @@ impl Api {
         }
     }
 
-    /// Shows the token where admin addresses are asked, and nowhere else.
+    /// Sets the admin token, which is sent only to admin routes.
     #[must_use]
     pub fn with_admin_token(mut self, token: Option<AdminToken>) -> Self {
         self.admin_token = token;
         self
     }
 
-    /// Shows a token of its own with each request.
+    /// Sets the signer that issues a bearer token for each request.
     #[must_use]
     pub fn with_signer(mut self, signer: Option<Signer>) -> Self {
         self.signer = signer;
         self
     }
 
-    /// Where requests may go.
+    /// The gateways' base URLs.
     #[must_use]
     pub fn gateways(&self) -> &[String] {
         &self.gateways
     }
 
-    /// Reads something.
+    /// Sends a GET request and decodes the JSON response.
     ///
     /// # Errors
-    /// [`Failure::Refused`] when a gateway says no or the grid is not ready for too long, and
-    /// [`Failure::Unreachable`] when no gateway answers; so for all that follow.
+    /// [`Failure::Refused`] if a gateway rejects the request or the grid stays unavailable for too long, and
+    /// [`Failure::Unreachable`] if no gateway answers.
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<T> {
         self.request(Request {
             method: Method::GET,
@@ -221,7 +219,7 @@ impl Api {
         .await
     }
 
-    /// Reads a list to its end. `path` has no query yet, or ends with one.
+    /// Fetches all pages of a list. `path` may include a query string.
     ///
     /// # Errors
     /// As [`Self::get`].
@@ -244,7 +242,7 @@ impl Api {
         }
     }
 
-    /// Does something, once. Without a key one is made up.
+    /// Sends a command by POST. If `key` is `None`, a random idempotency key is generated.
     ///
     /// # Errors
     /// As [`Self::get`].
@@ -257,7 +255,7 @@ impl Api {
         self.command(Method::POST, path, body, key).await
     }
 
-    /// The same by any method.
+    /// Like [`Self::post`], with any HTTP method.
     ///
     /// # Errors
     /// As [`Self::get`].
@@ -280,7 +278,7 @@ impl Api {
         .await
     }
 
-    /// Has an operator's order carried out, which may take minutes. Doing it again does no harm.
+    /// Runs an idempotent admin operation, which may take minutes.
     ///
     /// # Errors
     /// As [`Self::get`].
@@ -300,7 +298,7 @@ impl Api {
         self.request(order).await
     }
 
-    /// Sends a file as it is, to an address that takes it any number of times.
+    /// Uploads raw bytes to an idempotent route.
     ///
     /// # Errors
     /// As [`Self::get`].
@@ -315,7 +313,7 @@ impl Api {
         .await
     }
 
-    /// Whether there is something at an address, which is not fetched.
+    /// Checks with a HEAD request whether a resource exists.
     ///
     /// # Errors
     /// As [`Self::get`].
@@ -331,7 +329,7 @@ impl Api {
         Ok(asked.await?.1)
     }
 
-    /// Asks one gateway, once.
+    /// Sends a GET request to one gateway, without retries.
     ///
     /// # Errors
     /// See [`RequestError`].
@@ -347,7 +345,7 @@ impl Api {
             .map_err(|error| RequestError::Refused(format!("it answered something else: {error}")))
     }
 
-    /// Gives an order to one gateway, once.
+    /// Sends an empty POST request to one gateway, without retries.
     ///
     /// # Errors
     /// See [`RequestError`].
@@ -361,10 +359,10 @@ impl Api {
         answer(ordering.send().await, gateway, path).await.map(drop)
     }
 
-    /// Begins to fetch something large from one gateway. It may take as long as it moves.
+    /// Starts a large download from one gateway. `timeout` covers the whole transfer.
     ///
     /// # Errors
-    /// When the gateway is away or refuses.
+    /// If the gateway is unreachable or rejects the request.
     pub async fn fetch(
         &self,
         gateway: &str,
@@ -375,7 +373,7 @@ impl Api {
         Ok(asking.send().await?.error_for_status()?)
     }
 
-    /// A request to a gateway, saying who asks.
+    /// Builds a request with the caller's identity headers and bearer token.
     fn prepare(&self, method: Method, gateway: &str, path: &str) -> reqwest::RequestBuilder {
         let request = self
             .http
@@ -391,7 +389,7 @@ impl Api {
         }
     }
 
-    /// Begins to read something long, which comes in pieces.
+    /// Opens a streaming response. Reading its body has no timeout.
     ///
     /// # Errors
     /// As [`Self::get`].
@@ -410,7 +408,7 @@ impl Api {
             .map_err(|error| anyhow::anyhow!("{gateway}{path} answered something else: {error}"))
     }
 
-    /// Attempts something at one gateway after the other, until one succeeds or refuses.
+    /// Tries the gateways in turn, until an attempt succeeds, is rejected, or time runs out.
     async fn at_any_gateway<T>(
         &self,
         mut attempt: impl AsyncFnMut(&str) -> Result<T, Attempt>,
@@ -450,7 +448,7 @@ impl Api {
                     };
                     let since = if has_answered { answered } else { started };
                     away_in_turn += 1;
-                    // One that took long to go away is no reason not to ask the others.
+                    // Try every gateway at least once, even if one of them was slow to fail.
                     if since.elapsed() > patience && away_in_turn >= self.gateways.len() {
                         let text = format!(
                             "no gateway answers ({}: {why}); is the grid up? start it with `grid up`",
@@ -486,7 +484,7 @@ impl Api {
         path: &str,
     ) -> Result<reqwest::Response, Attempt> {
         let asking = self.prepare(Method::GET, gateway, path).send();
-        // Only the beginning of the answer is due so soon.
+        // The timeout covers only the response headers.
         let Ok(sent) = tokio::time::timeout(ATTEMPT_TIMEOUT, asking).await else {
             return Err(Attempt::Away("it does not answer in time".to_owned()));
         };
@@ -511,7 +509,7 @@ impl From<RequestError> for Attempt {
     }
 }
 
-/// The body of a good answer.
+/// Returns the body of a successful response.
 async fn answer(
     sent: Result<reqwest::Response, reqwest::Error>,
     gateway: &str,
@@ -538,7 +536,7 @@ async fn answer(
     })
 }
 
-/// The innermost text of an error; what is around it repeats the address.
+/// The message of the innermost error; the outer ones only repeat the URL.
 fn root_cause(error: &dyn std::error::Error) -> String {
     let mut cause = error;
     while let Some(source) = cause.source() {
@@ -547,7 +545,7 @@ fn root_cause(error: &dyn std::error::Error) -> String {
     cause.to_string()
 }
 
-/// A part of a path, with everything that is not plain text escaped.
+/// Percent-encodes a path segment.
 #[must_use]
 pub fn escape(part: &str) -> String {
     let mut escaped = String::with_capacity(part.len());
@@ -561,10 +559,10 @@ pub fn escape(part: &str) -> String {
     escaped
 }
 
-/// A random id.
+/// Generates a version 4 UUID.
 ///
 /// # Errors
-/// When the system has no random bytes to give.
+/// If the system's random number generator fails.
 pub fn random_uuid() -> anyhow::Result<Uuid> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(|error| anyhow::anyhow!("no random bytes: {error}"))?;

@@ -1,4 +1,4 @@
-//! Programs of this project that lie beside the one that runs, as one build or one package leaves them.
+//! Finds the project's other executables, which a build or package puts in the same directory as the running one.
 
 use std::path::PathBuf;
 
@@ -6,14 +6,14 @@ use anyhow::Context as _;
 
 use crate::failure::Failure;
 
-/// A program, and what has to be built for it.
+/// An executable, and the Cargo package that builds it.
 #[derive(Clone, Copy, Debug)]
 pub struct Program {
     name: &'static str,
     package: &'static str,
 }
 
-/// The command of the operators.
+/// The operator's command-line tool.
 pub const GRID: Program = Program {
     name: "grid",
     package: "grid-cli",
@@ -26,10 +26,10 @@ pub const GRID_LOAD: Program = Program {
 };
 
 impl Program {
-    /// Its file.
+    /// Returns the path of the executable.
     ///
     /// # Errors
-    /// [`Failure::Usage`] when it is not there; the text says how to build it.
+    /// [`Failure::Usage`] if it is missing; the message explains how to build it.
     pub fn find(self) -> anyhow::Result<PathBuf> {
         let own = std::env::current_exe().context("cannot find this program's file")?;
         let path = own.with_file_name(self.name);

@@ -1,4 +1,4 @@
-//! What a command finds around it: its output, the data directory, the gateways, the database.
+//! A command's context: its output format, data directory, gateways and database.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -14,15 +14,15 @@ use crate::failure::Failure;
 use crate::output::Output;
 use crate::token::{self, Token};
 
-/// The environment's variable with the database's address.
+/// The environment variable that holds the database URL.
 pub const DATABASE_URL_VARIABLE: &str = "DATABASE_URL";
 
-/// Where a grid lies unless somebody says otherwise.
+/// The default data directory.
 const DATA_DIR: &str = "data";
-/// Where the packages' services keep theirs.
+/// The data directory of the packaged system services.
 const DATA_DIR_OF_SERVICE: &str = "/var/lib/spacegrid";
 
-/// The operator: who acts unless `--user` says otherwise.
+/// The operator's user ID, which is the default for `--user`.
 const OPERATOR: Uuid = Uuid::from_u128(0x0e7a_7042_0000_4000_8000_0000_0000_0001);
 
 /// Options that every command accepts.
@@ -50,24 +50,24 @@ pub struct GlobalArgs {
     pub user: Option<Uuid>,
 }
 
-/// Makes signers from the secrets of a data directory; none where it has no key.
+/// Creates a signer from a data directory's identity key; `None` if the directory has no such key.
 pub type SignerSource = fn(&DataDir) -> anyhow::Result<Option<Signer>>;
 
-/// Shows one token, whoever acts.
+/// A signer that returns the same token for every user.
 fn always(token: Token) -> Signer {
     Box::new(move |_| Some(token.reveal().to_owned()))
 }
 
-/// A command's surroundings.
+/// The resolved global options of a command.
 #[derive(Debug)]
 pub struct Context {
-    /// Where results go.
+    /// The output format.
     pub output: Output,
-    /// Where the grid's data lies.
+    /// The grid's data directory.
     pub data_dir: DataDir,
-    /// Who acts.
+    /// The acting user: `--user`, or else the operator.
     pub user: Uuid,
-    /// The same, if the command line says so.
+    /// The value of `--user`, if given.
     pub named_user: Option<Uuid>,
     urls: Vec<String>,
     admin_token_file: Option<PathBuf>,
@@ -77,7 +77,7 @@ pub struct Context {
 }
 
 impl Context {
-    /// From what every command understands.
+    /// Builds the context from the global options.
     #[must_use]
     pub fn new(global: GlobalArgs) -> Self {
         let data_dir = global.data_dir.unwrap_or_else(|| DATA_DIR.into());
@@ -94,10 +94,10 @@ impl Context {
         }
     }
 
-    /// From what every command understands, for one that is about a grid that is there already.
+    /// Like [`Self::new`], for commands that use an existing grid: falls back to the system service's data directory.
     #[must_use]
     pub fn of_a_grid(mut global: GlobalArgs) -> Self {
-        // What `--url` names may be another.
+        // With `--url`, the gateways may belong to a different grid than the service's.
         if global.data_dir.is_none() && global.url.is_empty() {
             global.data_dir = Some(known_data_dir(
                 DATA_DIR.as_ref(),
@@ -107,14 +107,14 @@ impl Context {
         Self::new(global)
     }
 
-    /// Has requests signed, for gateways that want to know for sure who asks.
+    /// Enables per-request tokens, for gateways that require authentication.
     #[must_use]
     pub fn with_signers(mut self, signers: SignerSource) -> Self {
         self.signers = Some(signers);
         self
     }
 
-    /// The command line by which another program of this project finds the same surroundings.
+    /// The arguments that give another of the project's programs the same context.
     #[must_use]
     pub fn arguments(&self) -> Vec<OsString> {
         let mut arguments: Vec<OsString> = vec!["--data-dir".into(), self.data_dir.path().into()];
@@ -136,10 +136,10 @@ impl Context {
         arguments
     }
 
-    /// The grid of the data directory.
+    /// Reads the data directory's `grid.json`.
     ///
     /// # Errors
-    /// [`Failure::Unreachable`] when there is none, [`Failure::DataDirectory`] when it cannot be read.
+    /// [`Failure::Unreachable`] if it is missing, [`Failure::DataDirectory`] if it cannot be read.
     pub fn grid_file(&self) -> anyhow::Result<GridFile> {
         self.data_dir.read()?.ok_or_else(|| {
             let path = self.data_dir.path().display();
@@ -151,16 +151,16 @@ impl Context {
         })
     }
 
-    /// The data directory of the grid that is asked; `None` where `--url` names gateways, which may be of another.
+    /// The target grid's data directory; `None` with `--url`, because those gateways may belong to another grid.
     #[must_use]
     pub fn data_dir_of_grid(&self) -> Option<&DataDir> {
         self.urls.is_empty().then_some(&self.data_dir)
     }
 
-    /// The gateways' addresses, such as `http://127.0.0.1:7700`.
+    /// The gateways' base URLs, such as `http://127.0.0.1:7700`.
     ///
     /// # Errors
-    /// As [`Self::grid_file`]; [`Failure::Usage`] for an address that is none.
+    /// As [`Self::grid_file`]; [`Failure::Usage`] for an invalid URL.
     pub fn gateways(&self) -> anyhow::Result<Vec<String>> {
         if self.urls.is_empty() {
             return Ok(self.grid_file()?.gateway_urls());
@@ -178,15 +178,15 @@ impl Context {
             .collect()
     }
 
-    /// A client of the gateways, acting as the command's user, who is a manager.
+    /// Creates a gateway client that acts as the command's user, with the manager role.
     ///
     /// # Errors
-    /// As [`Self::gateways`]; when a secret cannot be read.
+    /// As [`Self::gateways`], or if a secret cannot be read.
     pub fn api(&self) -> anyhow::Result<Api> {
         let api = Api::new(self.gateways()?, self.user)?;
         let signer = match (token::named(self.token_file.as_deref())?, self.signers) {
             (Some(token), _) => Some(always(token)),
-            // As with the admin token: the directory's key is only for the gateways of that directory.
+            // Like the admin token, the data directory's key is used only for that directory's gateways.
             (None, Some(signer_of)) if self.urls.is_empty() => signer_of(&self.data_dir)?,
             (None, _) => None,
         };
@@ -195,14 +195,14 @@ impl Context {
             .with_signer(signer))
     }
 
-    /// The file with the admin token that the command line names.
+    /// The value of `--admin-token-file`, if given.
     #[must_use]
     pub fn admin_token_file(&self) -> Option<&Path> {
         self.admin_token_file.as_deref()
     }
 
-    /// What admin addresses are shown, if it is known here. The data directory's is only for the gateways
-    /// of that directory: it is not given to whatever `--url` names.
+    /// Finds the admin token. The data directory's token is used only for that directory's gateways, and is never sent to a
+    /// `--url`.
     fn admin_token(&self) -> anyhow::Result<Option<AdminToken>> {
         if let Some(path) = &self.admin_token_file {
             return admin_token::from_file(path).map(Some);
@@ -213,21 +213,20 @@ impl Context {
         }
     }
 
-    /// The database that reports and checks read: the given one, the environment's, or the running
-    /// grid's.
+    /// The database URL for reports and checks: `given`, else `DATABASE_URL`, else the one in `grid.json`.
     ///
     /// # Errors
-    /// [`Failure::DataDirectory`] when the grid's file cannot be read.
+    /// [`Failure::DataDirectory`] if `grid.json` cannot be read.
     pub fn database_url(&self, given: Option<&str>) -> anyhow::Result<Option<String>> {
         let url = self.find_database_url(given)?;
         if let Some(url) = &url {
-            // A command has one database.
+            // A command uses only one database, so the first URL is kept.
             let _ = self.resolved_database_url.set(url.clone());
         }
         Ok(url)
     }
 
-    /// Where the database's address will be, once [`Self::database_url`] has been asked for one.
+    /// A cell that holds the database URL once [`Self::database_url`] has resolved it.
     #[must_use]
     pub fn resolved_database_url(&self) -> Arc<OnceLock<String>> {
         Arc::clone(&self.resolved_database_url)
@@ -247,8 +246,8 @@ impl Context {
     }
 }
 
-/// The directory here, unless only that of the service has a grid. One that may not be looked into has: the command
-/// then says so.
+/// Returns `here`, unless only the service's directory holds a grid. A directory without access permission counts as holding
+/// one, so that the command reports the permission error.
 fn known_data_dir(here: &Path, service: &Path) -> PathBuf {
     let has_grid = |directory: &Path| match directory.join("grid.json").try_exists() {
         Ok(is_there) => is_there,

@@ -1,18 +1,18 @@
 //! The data directory of `grid up`.
 //!
 //! ```text
-//!   grid.json      the grid's identity, its nodes and their ports; rewritten as a whole
-//!   ticket.key     the secret that ticket codes are signed with, readable by its owner only
-//!   identity.key   the secret that the grid's own tokens are signed with, readable by its owner only
-//!   identity.pub   the key that checks them, for gateways that are processes of their own
-//!   audit.key      the secret that the audit trail is signed with, readable by its owner only
-//!   audit.pub      the key that checks it, for everybody
-//!   admin.token    what operators show, readable by its owner only
-//!   certs/         the CA and the nodes' certificates, where there are any
-//!   up.lock        held by the `grid up` that runs
-//!   last-event     the sale imported last
-//!   node-N/        a node's log and snapshots, node.log, node.pid; of one that joined join.json
-//!   gateway-N/     of a gateway that is a process of its own: audit.log, gateway.log, gateway.pid
+//!   grid.json      the grid's ID, its nodes and their ports; replaced atomically
+//!   ticket.key     signs ticket codes; readable only by its owner
+//!   identity.key   signs the grid's own tokens; readable only by its owner
+//!   identity.pub   verifies those tokens, for standalone gateways
+//!   audit.key      signs the audit trail; readable only by its owner
+//!   audit.pub      verifies the audit trail; public
+//!   admin.token    the bearer token for the admin API; readable only by its owner
+//!   certs/         the CA and the nodes' certificates, if any
+//!   up.lock        locked by the running `grid up`
+//!   last-event     the ID of the most recently imported event
+//!   node-N/        a node's log and snapshots, node.log, node.pid; join.json if it joined later
+//!   gateway-N/     a standalone gateway's audit.log, gateway.log, gateway.pid
 //!   postgres/      the private database
 //! ```
 
@@ -28,66 +28,66 @@ use crate::failure::Failure;
 use crate::membership::{self, ListenAddresses, reached_at};
 use crate::private_file;
 
-/// The layout that this build writes.
+/// The version of the directory layout that this build writes.
 const FORMAT: u32 = 1;
 const ADMIN_TOKEN: &str = "admin.token";
-/// The length of a secret.
+/// The length of a secret key, in bytes.
 pub const SECRET_BYTES: usize = 32;
 
-/// `grid.json`.
+/// The content of `grid.json`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct GridFile {
-    /// The layout of the directory.
+    /// The version of the directory layout.
     pub format: u32,
-    /// The grid.
+    /// The grid's unique ID.
     pub grid_id: Uuid,
-    /// Its partitions, fixed for ever.
+    /// The number of partitions, which never changes.
     pub partitions: u32,
-    /// Its nodes, as they are now.
+    /// The current nodes.
     pub nodes: Vec<NodeEntry>,
-    /// How many it began with; their gateways' ports follow one another.
+    /// The number of founding nodes. Their gateways have consecutive ports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founded: Option<usize>,
-    /// Its gateways that are processes of their own.
+    /// The standalone gateways.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gateways: Vec<GatewayPlace>,
-    /// The database of the present or last run.
+    /// The database URL of the current or last run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database_url: Option<String>,
-    /// The present or last run wants none.
+    /// Whether the current or last run was started without a database.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub no_database: bool,
-    /// Who plays the outside world in the present or last run.
+    /// The mock external services of the current or last run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sandbox: Option<SandboxPlace>,
-    /// What `grid up` was told and goes by until it is told otherwise.
+    /// Options of `grid up` that persist until they are overridden.
     #[serde(default)]
     pub told: SavedOptions,
 }
 
-/// Where the sandbox of `grid up --demo` is.
+/// The addresses of the mock services that `grid up --demo` runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SandboxPlace {
-    /// The payment provider.
+    /// The mock payment provider.
     pub payments: String,
-    /// The mail server.
+    /// The mock mail server.
     pub mail: String,
 }
 
-/// What an operator need say only once.
+/// Options of `grid up` that are remembered between runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SavedOptions {
-    /// The configuration's file.
+    /// The path of the configuration file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub config: Option<PathBuf>,
-    /// A database that is there.
+    /// The URL of an existing database.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub database_url: Option<String>,
-    /// Where clients reach the gateways.
+    /// The URL at which clients reach the gateways.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub public_url: Option<String>,
-    /// The ids of secrets that must not be made anew in silence, by their files.
+    /// By file name, the IDs of secret keys that must not be regenerated silently.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub keys: BTreeMap<String, String>,
 }
@@ -95,28 +95,28 @@ pub struct SavedOptions {
 /// A node in `grid.json`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct NodeEntry {
-    /// From 1.
+    /// The node ID, starting at 1.
     pub id: u64,
-    /// Its port for other nodes.
+    /// The port for traffic between nodes.
     pub raft_port: u16,
-    /// Its gateway's port.
+    /// The port of the node's gateway.
     pub gateway_port: u16,
-    /// Where it listens, if it joined later.
+    /// The listen addresses of a node that joined later.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub joined: Option<ListenAddresses>,
 }
 
-/// A gateway of its own in `grid.json`.
+/// A standalone gateway in `grid.json`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct GatewayPlace {
-    /// From 1.
+    /// The gateway ID, starting at 1.
     pub id: u64,
-    /// Its port.
+    /// The port that the gateway listens on.
     pub port: u16,
 }
 
 impl GatewayPlace {
-    /// Its address.
+    /// The gateway's base URL on the loopback interface.
     #[must_use]
     pub fn url(&self) -> String {
         format!("http://127.0.0.1:{}", self.port)
@@ -124,7 +124,7 @@ impl GatewayPlace {
 }
 
 impl NodeEntry {
-    /// One that the grid begins with.
+    /// Creates the entry of a founding node.
     #[must_use]
     pub fn new(id: u64, raft_port: u16, gateway_port: u16) -> Self {
         Self {
@@ -135,7 +135,7 @@ impl NodeEntry {
         }
     }
 
-    /// Its gateway's address.
+    /// The base URL of the node's gateway.
     #[must_use]
     pub fn gateway_url(&self) -> String {
         match self.joined {
@@ -144,7 +144,7 @@ impl NodeEntry {
         }
     }
 
-    /// Its address for other nodes on this machine.
+    /// The address at which other nodes on this machine reach the node.
     #[must_use]
     pub fn raft_address(&self) -> String {
         match self.joined {
@@ -155,7 +155,7 @@ impl NodeEntry {
 }
 
 impl GridFile {
-    /// A grid that is new.
+    /// Describes a new grid with its founding nodes.
     #[must_use]
     pub fn new(grid_id: Uuid, partitions: u32, nodes: Vec<NodeEntry>) -> Self {
         Self {
@@ -172,14 +172,14 @@ impl GridFile {
         }
     }
 
-    /// The addresses of the nodes' gateways, which operators can ask too.
+    /// The base URLs of the nodes' gateways, which also serve the admin API.
     #[must_use]
     pub fn gateway_urls(&self) -> Vec<String> {
         self.nodes.iter().map(NodeEntry::gateway_url).collect()
     }
 }
 
-/// The directory.
+/// A handle to a data directory.
 #[derive(Clone, Debug)]
 pub struct DataDir {
     path: PathBuf,
@@ -192,37 +192,36 @@ pub struct UpLock {
 }
 
 impl DataDir {
-    /// Names it; nothing is made.
+    /// Creates the handle without touching the file system.
     #[must_use]
     pub fn new(path: PathBuf) -> Self {
         Self { path }
     }
 
-    /// Where it is.
+    /// The directory's path, which is absolute after [`Self::create`].
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// A node's own directory.
+    /// The subdirectory of a node.
     #[must_use]
     pub fn node(&self, id: u64) -> PathBuf {
         self.path.join(format!("node-{id}"))
     }
 
-    /// The directory of a gateway of its own.
+    /// The subdirectory of a standalone gateway.
     #[must_use]
     pub fn gateway(&self, id: u64) -> PathBuf {
         self.path.join(format!("gateway-{id}"))
     }
 
-    /// Makes the directory, keeps other accounts of the machine out of it, and names it by its full path, which
-    /// child processes share.
+    /// Creates the directory, restricts it to its owner, and makes the path absolute for child processes.
     ///
     /// # Errors
-    /// [`Failure::DataDirectory`] when it cannot be made; so, of whatever is in it, for all that follow.
+    /// [`Failure::DataDirectory`] if the directory or a file in it is unusable.
     pub fn create(&mut self) -> anyhow::Result<()> {
-        // Somebody may have named a directory with other things in it.
+        // Leave the permissions alone if the user chose an existing directory that holds no grid.
         let is_own = !self.path.exists() || self.path.join("grid.json").exists();
         let made = fs::create_dir_all(&self.path).and_then(|()| fs::canonicalize(&self.path));
         self.path = made.map_err(|error| self.unusable(&format!("cannot be made: {error}")))?;
@@ -233,13 +232,13 @@ impl DataDir {
         Ok(())
     }
 
-    /// The failure that says what is wrong with it.
+    /// Builds an error about this directory; `why` completes the sentence.
     #[must_use]
     pub fn unusable(&self, why: &str) -> Failure {
         Failure::DataDirectory(format!("the data directory {} {why}", self.path.display()))
     }
 
-    /// Makes sure that no other `grid up` uses it.
+    /// Locks the directory against other `grid up` processes.
     ///
     /// # Errors
     /// As [`Self::create`].
@@ -259,7 +258,7 @@ impl DataDir {
         Ok(UpLock { _file: file })
     }
 
-    /// The grid in it, if there is one.
+    /// Reads `grid.json`; `None` if the directory holds no grid.
     ///
     /// # Errors
     /// As [`Self::create`].
@@ -288,15 +287,15 @@ impl DataDir {
         Ok(Some(grid))
     }
 
-    /// Replaces `grid.json`. Only its owner may read it: the database's address may hold a password.
+    /// Replaces `grid.json`. Only its owner may read it, because the database URL may contain a password.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// If the file cannot be written.
     pub fn write(&self, grid: &GridFile) -> anyhow::Result<()> {
         self.replace("grid.json", &serde_json::to_vec_pretty(grid)?)
     }
 
-    /// The secret in a file of it, made at the first call.
+    /// Reads the secret key in the file `name`, generating it on first use.
     ///
     /// # Errors
     /// As [`Self::create`].
@@ -318,7 +317,7 @@ impl DataDir {
         Ok(text)
     }
 
-    /// The admin token, if one was made here.
+    /// Reads the admin token, if the directory has one.
     ///
     /// # Errors
     /// As [`Self::create`].
@@ -336,7 +335,7 @@ impl DataDir {
         }
     }
 
-    /// The admin token, made at the first call.
+    /// Reads the admin token, generating it on first use.
     ///
     /// # Errors
     /// As [`Self::create`].
@@ -347,21 +346,21 @@ impl DataDir {
         }
     }
 
-    /// Where the admin token lies.
+    /// The path of `admin.token`.
     #[must_use]
     pub fn admin_token_path(&self) -> PathBuf {
         self.path.join(ADMIN_TOKEN)
     }
 
-    /// Remembers the sale imported last; without a data directory there is nothing to remember.
+    /// Records the most recently imported event. Does nothing if the directory holds no grid.
     pub fn remember_event(&self, event_id: &str) {
         if self.path.join("grid.json").exists() {
-            // Only a convenience is lost.
+            // The record is only a convenience, so errors are ignored.
             let _ = self.replace("last-event", event_id.as_bytes());
         }
     }
 
-    /// The sale imported last.
+    /// The ID of the most recently imported event.
     #[must_use]
     pub fn last_event(&self) -> Option<String> {
         let text = fs::read_to_string(self.path.join("last-event")).ok()?;
@@ -373,7 +372,7 @@ impl DataDir {
     }
 }
 
-/// Reads a secret of hexadecimal digits.
+/// Parses a hex-encoded secret key.
 #[must_use]
 pub fn parse_secret(text: &str) -> Option<[u8; SECRET_BYTES]> {
     if text.len() != 2 * SECRET_BYTES || !text.is_ascii() {

@@ -14,101 +14,101 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// The command of `grid` that answers.
+/// The `grid` subcommand that serves the queries.
 pub const COMMAND: &str = "database-queries";
 
-/// Log indexes by partition, as the database has them.
+/// Log indexes by partition, in the database's integer types.
 pub type Places = BTreeMap<i32, i64>;
 
 /// A query; each variant documents its reply. A failure is returned as an [`ErrorReport`](crate::failure::ErrorReport).
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DatabaseQuery {
-    /// Answered with nothing, once the database has everything that the grid has now.
+    /// Waits until the database has caught up with the grid's current state. Empty reply.
     AwaitWritten {
-        /// How long that may take.
+        /// The longest time to wait.
         patience: Duration,
     },
-    /// A sale with everything that happened in it: [`WrittenSale`].
+    /// Checks an event and its whole history. Reply: [`WrittenSale`].
     Sale {
-        /// Which.
+        /// The event to check.
         event_id: Uuid,
-        /// How long it may take to be equal to the grid's.
+        /// The longest time to wait for the database to match the grid.
         patience: Duration,
     },
-    /// The orders of a sale that payment providers were asked for: a list of [`WrittenOrder`].
+    /// Lists an event's orders that went to a payment provider. Reply: a list of [`WrittenOrder`].
     Orders {
-        /// Which.
+        /// The event whose orders are listed.
         event_id: Uuid,
     },
-    /// The held seats of a sale: [`ComparisonResult`].
+    /// Compares an event with the grid and counts its held seats. Reply: [`ComparisonResult`].
     HeldSeats {
-        /// Which.
+        /// The event to compare.
         event_id: Uuid,
-        /// As for a sale.
+        /// The longest time to wait for the database to match the grid.
         patience: Duration,
     },
-    /// The bids of an auction: [`ComparisonResult`].
+    /// Compares an auction with the grid and counts its bids. Reply: [`ComparisonResult`].
     Bids {
-        /// Which.
+        /// The auction to compare.
         auction_id: Uuid,
-        /// As for a sale.
+        /// The longest time to wait for the database to match the grid.
         patience: Duration,
     },
-    /// Answered with nothing, as soon as nothing is written any more in the whole grid.
+    /// Pauses all pumps. Empty reply, sent once all writing has stopped.
     PausePumps,
-    /// Answered with nothing; everything is written again.
+    /// Resumes all pumps. Empty reply.
     ResumePumps,
-    /// The process of the grid's own server: its number, or nothing where none runs.
+    /// Reply: the process ID of the private PostgreSQL server, or null if none is running.
     ServerProcess,
-    /// Nobody finds the grid's own server any more, and whoever pumped is cut off: [`Places`] that it has reached.
+    /// Makes the private server unreachable and disconnects the pumps. Reply: the [`Places`] written so far.
     HideServer,
-    /// Answered with nothing; it is found again.
+    /// Makes the private server reachable again. Empty reply.
     ShowServer,
-    /// How far every partition is written: [`Places`].
+    /// Reply: each partition's checkpoint, as [`Places`].
     Checkpoints,
-    /// Where every partition has its last change: [`Places`].
+    /// Reply: the index of each partition's last change event, as [`Places`].
     LastChanges,
-    /// How many changes there are after these places: a number.
+    /// Reply: the number of change events after these indexes.
     ChangesAfter(Places),
-    /// How many changes a second the same server takes as bare rows: a number.
+    /// Measures the server's baseline write rate with plain rows. Reply: change events per second.
     BareRate {
-        /// So many write at the same time.
+        /// The number of concurrent writers.
         connections: u32,
-        /// For so long.
+        /// The length of the measurement.
         duration: Duration,
     },
 }
 
-/// Something that was compared with the grid's.
+/// The result of comparing an entity in the database with the grid.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub struct ComparisonResult {
-    /// What the two do not say alike, in words.
+    /// A description of each difference.
     pub differences: Vec<String>,
-    /// How many of what was asked for the database has.
+    /// The number of held seats or bids in the database, depending on the query.
     pub count: u64,
 }
 
-/// A sale as the database has it.
+/// An event's ticket sales as recorded in the database.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub struct WrittenSale {
-    /// What the grid does not say alike, in words.
+    /// A description of each difference from the grid.
     pub differences: Vec<String>,
-    /// Its tickets.
+    /// The IDs of the event's tickets.
     pub tickets: Vec<Uuid>,
-    /// Seats that were sold more than once, by the log of changes.
+    /// The number of seats sold more than once, according to the change log.
     pub sold_twice: u64,
-    /// Holds in the log of changes.
+    /// The number of holds in the change log.
     pub holds: u64,
-    /// Changes that cannot have happened after those before them: the first of them, in words.
+    /// Descriptions of the first few change events that contradict earlier ones.
     pub contradictions: Vec<String>,
-    /// Seats that are in another state than their changes come to.
+    /// The number of seats whose stored state does not follow from their change events.
     pub other_seats: u64,
-    /// Log entries of the whole grid that are written in part.
+    /// The number of partially written log entries in the whole grid.
     pub torn_entries: u64,
 }
 
-/// An order as the database has it. Amounts are in the currency's major unit.
+/// An order as recorded in the database. Amounts are in the currency's major unit.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[expect(missing_docs, reason = "the columns of the view `orders`")]
 pub struct WrittenOrder {

@@ -1,4 +1,4 @@
-//! Checks a waiting room's order from what is published, as anybody can.
+//! Verifies a waiting room's admission order, using only public data.
 //!
 //! ```text
 //!   GET …/waiting-room        commitment, secret, entropy, seed, digest of the list
@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use crate::api::Api;
 
-/// How a room stands, as far as commands need it.
+/// The parts of a waiting room's status that commands use.
 #[derive(Clone, Debug, Deserialize)]
 #[expect(missing_docs, reason = "as the gateway names them")]
 pub struct Room {
@@ -42,38 +42,38 @@ pub struct Room {
     pub seed: Option<String>,
 }
 
-/// An early entry of the published list.
+/// An early entry (one that joined before the opening) in the published list.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Row {
-    /// In the order of joining.
+    /// The position in order of joining.
     pub number: u32,
-    /// The person's name in the list.
+    /// The user's pseudonym in the list.
     pub pseudonym: String,
-    /// The order of admission.
+    /// The position in order of admission.
     pub rank: Option<u32>,
 }
 
-/// What came of checking.
+/// The result of verifying the admission order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Proof {
-    /// Whether everything agrees.
+    /// Whether all checks passed.
     pub ok: bool,
-    /// Early entries that were checked.
+    /// The number of early entries that were checked.
     pub early: u32,
-    /// Published before the first joined.
+    /// The commitment to the secret, published before the first user joined.
     pub commitment: String,
-    /// Revealed at the opening.
+    /// The secret, revealed at the opening.
     pub secret: String,
-    /// Drawn when the list was sealed.
+    /// The entropy, drawn when the list was sealed.
     pub entropy: String,
-    /// What the order follows from.
+    /// The seed that determines the order.
     pub seed: String,
-    /// What does not agree.
+    /// A description of each failed check.
     pub wrong: Vec<String>,
 }
 
 impl Room {
-    /// Reads a room.
+    /// Fetches the status of an event's waiting room.
     ///
     /// # Errors
     /// As [`Api::get`].
@@ -83,7 +83,7 @@ impl Room {
     }
 }
 
-/// Reads the list of the early ones.
+/// Fetches the published list of early entries.
 ///
 /// # Errors
 /// As [`Api::get`].
@@ -106,18 +106,18 @@ fn from_hex<const N: usize>(text: &str, what: &str) -> anyhow::Result<[u8; N]> {
     Ok(bytes)
 }
 
-/// What is to be committed to for a secret in hexadecimal digits.
+/// Computes the commitment to a hex-encoded secret.
 ///
 /// # Errors
-/// When the text is no such secret.
+/// If the secret is malformed.
 pub fn commitment(secret: &str) -> anyhow::Result<String> {
     Ok(hex(&lottery::commitment(&from_hex(secret, "secret")?)))
 }
 
-/// Checks the whole order.
+/// Verifies the whole admission order.
 ///
 /// # Errors
-/// There is nothing to check yet, or the room's words are none.
+/// If the secret is not revealed yet, or a published value is malformed.
 pub fn verify(room: &Room, rows: &[Row]) -> anyhow::Result<Proof> {
     let (Some(secret), Some(entropy), Some(seed)) = (&room.secret, &room.entropy, &room.seed)
     else {

@@ -1,7 +1,7 @@
-//! Why a command failed, and the exit code that says so.
+//! Command failures and their exit codes.
 //!
-//! Everything that a person or script should tell apart is a [`Failure`]; whatever else goes wrong
-//! travels as a plain `anyhow` error and ends with code 1.
+//! Errors that users or scripts need to distinguish are variants of [`Failure`]. Any other error is a plain `anyhow` error and
+//! exits with code 1.
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -24,39 +24,39 @@ Exit codes:
   7  a node shut itself down
   8  the node was removed from the grid; do not restart it";
 
-/// A failure with an exit code of its own. The text says what to do.
+/// A failure with its own exit code. The message says how to fix it.
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
-    /// The result, printed already, says what is wrong.
+    /// A check failed, and the details are already printed.
     #[error("the check failed")]
     Reported,
-    /// The grid understood and said no.
+    /// The grid rejected the request.
     #[error("{message} ({code})")]
     Refused {
-        /// The protocol's code.
+        /// The API error code.
         code: String,
-        /// The protocol's text.
+        /// The API error message.
         message: String,
     },
-    /// The command line or the configuration.
+    /// The command line or the configuration is invalid.
     #[error("{0}")]
     Usage(String),
     /// No gateway answered.
     #[error("{0}")]
     Unreachable(String),
-    /// An input file, with every mistake in it.
+    /// An input file is invalid. The message lists all its errors.
     #[error("{0}")]
     BadInput(String),
-    /// The database.
+    /// The database is unavailable or unusable.
     #[error("{0}")]
     Database(String),
-    /// The data directory.
+    /// The data directory is unusable.
     #[error("{0}")]
     DataDirectory(String),
-    /// A node.
+    /// A node stopped or did not restart.
     #[error("{0}")]
     NodeStopped(String),
-    /// A node that is a member no more.
+    /// The node was removed from the grid.
     #[error("{0}")]
     NodeRemoved(String),
     /// A failure that another program of this project reported.
@@ -64,12 +64,12 @@ pub enum Failure {
     Remote(ErrorReport),
 }
 
-/// A failure as programs read it.
+/// A failure in machine-readable form.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub struct ErrorReport {
-    /// Which.
+    /// The error code, such as `database`.
     pub code: String,
-    /// In words.
+    /// The human-readable message, including its causes.
     pub message: String,
     /// See [`EXIT_CODES`].
     pub exit_code: u8,
@@ -79,16 +79,16 @@ pub struct ErrorReport {
 pub const NODE_REMOVED: u8 = 8;
 
 impl Failure {
-    /// Whether an error is a gateway's word that there is no such thing.
+    /// Whether `error` is a gateway's `not_found` rejection.
     #[must_use]
     pub fn is_not_found(error: &anyhow::Error) -> bool {
         matches!(error.downcast_ref(), Some(Self::Refused { code, .. }) if code == "not_found")
     }
 
-    /// How a command ends that has printed its verdict.
+    /// The result of a command that has already printed the outcome of its check.
     ///
     /// # Errors
-    /// [`Self::Reported`] where that was not good.
+    /// [`Self::Reported`] if the check failed.
     pub fn reported_unless(is_ok: bool) -> anyhow::Result<()> {
         match is_ok {
             true => Ok(()),
@@ -134,7 +134,7 @@ pub fn exit_code(error: &anyhow::Error) -> u8 {
         .map_or(1, Failure::exit_code)
 }
 
-/// The error for other programs.
+/// Converts an error to its machine-readable form.
 #[must_use]
 pub fn error_report(error: &anyhow::Error) -> ErrorReport {
     let failure = error.downcast_ref::<Failure>();
@@ -145,7 +145,7 @@ pub fn error_report(error: &anyhow::Error) -> ErrorReport {
     }
 }
 
-/// Ends a program: says why it failed, if it did, to whoever reads its output.
+/// Prints the error, unless it is already reported, and returns the program's exit code.
 #[must_use]
 pub fn conclude(output: Output, outcome: anyhow::Result<()>) -> ExitCode {
     let Err(error) = outcome else {
@@ -153,7 +153,7 @@ pub fn conclude(output: Output, outcome: anyhow::Result<()>) -> ExitCode {
     };
     let is_told = matches!(error.downcast_ref(), Some(Failure::Reported));
     if !is_told {
-        // Nothing is left to be done about an output that is gone.
+        // A failure to write the error cannot be reported.
         let _ = match output.json {
             true => output.result(&json!({"error": error_report(&error)}), String::new),
             false => {

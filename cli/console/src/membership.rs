@@ -1,12 +1,12 @@
-//! Which nodes belong to the grid of a data directory now: some have joined since it began, some it has let go.
+//! Tracks the current members of a data directory's grid as nodes join and are removed.
 //!
 //! ```text
-//!   node-N/join.json   a node that joined: where it listens, and what it was told
-//!   node-N/removed     the grid that has removed this node
+//!   node-N/join.json   the listen addresses and options of a node that joined
+//!   node-N/removed     the ID of the grid that removed this node
 //! ```
 //!
-//! The nodes' own directories say it, so that it is right whoever started or removed them, and whether `grid up` ran
-//! then or not.
+//! Membership is recorded in the nodes' own directories, so it is correct no matter which process started or removed a node, and
+//! whether or not `grid up` was running.
 
 use std::fs::{self, File};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -18,20 +18,20 @@ use uuid::Uuid;
 use crate::data_dir::{GridFile, NodeEntry};
 use crate::private_file;
 
-/// The file of a node that joined.
+/// The file that marks a node that joined after the grid was founded.
 pub const JOIN_FILE: &str = "join.json";
 const REMOVED_FILE: &str = "removed";
 
-/// Where a node that joined listens.
+/// The listen addresses of a node that joined.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ListenAddresses {
-    /// For other nodes.
+    /// The address for other nodes.
     pub raft: SocketAddr,
-    /// For clients.
+    /// The address for clients.
     pub gateway: SocketAddr,
 }
 
-/// `join.json`, as far as whoever looks for the nodes needs it.
+/// The fields of `join.json` that node discovery needs.
 #[derive(Deserialize)]
 struct JoinedNode {
     grid_id: Uuid,
@@ -39,7 +39,7 @@ struct JoinedNode {
     gateway_listen: SocketAddr,
 }
 
-/// How this machine reaches a socket that listens there.
+/// The local address for connecting to a listener: a wildcard address becomes the loopback address.
 #[must_use]
 pub fn reached_at(listens: SocketAddr) -> SocketAddr {
     match listens.ip().is_unspecified() {
@@ -48,29 +48,29 @@ pub fn reached_at(listens: SocketAddr) -> SocketAddr {
     }
 }
 
-/// Notes in a node's directory that a grid has removed it.
+/// Records in a node's directory that the grid has removed the node.
 ///
 /// # Errors
-/// When it cannot be written.
+/// If the marker file cannot be written.
 pub fn note_removed(node_dir: &Path, grid_id: Uuid) -> anyhow::Result<()> {
     private_file::replace(&node_dir.join(REMOVED_FILE), grid_id.to_string().as_bytes())
 }
 
-/// Whether that was noted.
+/// Whether the node's directory records its removal from this grid.
 #[must_use]
 pub fn was_removed(node_dir: &Path, grid_id: Uuid) -> bool {
     let noted = fs::read_to_string(node_dir.join(REMOVED_FILE));
     noted.is_ok_and(|text| text.trim() == grid_id.to_string())
 }
 
-/// Whether a process runs the node of a directory, whoever started it.
+/// Whether any process holds the lock of the node's directory.
 #[must_use]
 pub fn is_running(node_dir: &Path) -> bool {
     let lock = File::open(node_dir.join("node.lock"));
     lock.is_ok_and(|lock| lock.try_lock().is_err())
 }
 
-/// Brings the nodes of `grid.json` up to date by what their directories say.
+/// Updates the node list of `grid.json` from the nodes' directories.
 pub(crate) fn follow(directory: &Path, grid: &mut GridFile) {
     let grid_id = grid.grid_id;
     let node_dir = |id: u64| directory.join(format!("node-{id}"));
@@ -145,7 +145,7 @@ mod tests {
         assert_eq!(ids(&found()), [1, 3, 4, 5]);
         let urls = found().gateway_urls();
         assert_eq!(urls[2..], ["http://127.0.0.1:7704", "http://10.0.0.5:7705"]);
-        // Written down and let go since.
+        // A node that is removed after it was saved in `grid.json`.
         data_dir.write(&found()).expect("written");
         note_removed(&data_dir.node(4), grid_id).expect("noted");
         assert_eq!(ids(&found()), [1, 3, 5]);

@@ -1,7 +1,7 @@
-//! What goes to standard output: one JSON document with `--json`, text and tables for people otherwise.
-//! Progress goes to standard error, and only to a terminal.
+//! Command output: one JSON document with `--json`, otherwise text and tables. Progress goes to standard error, and only to a
+//! terminal.
 //!
-//! What people have written (names, references) is text: no character of it reaches a terminal as a command.
+//! Control characters are escaped, so user input (names, references) cannot inject terminal commands.
 
 use std::borrow::Cow;
 use std::io::{IsTerminal, Write};
@@ -11,21 +11,21 @@ use comfy_table::{ContentArrangement, Table, presets};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 
-/// A bar appears only when the work takes longer than this.
+/// A progress bar appears only if the work takes longer than this.
 const BAR_AFTER: Duration = Duration::from_secs(1);
 
-/// Where results go.
+/// Prints results to standard output.
 #[derive(Clone, Copy, Debug)]
 pub struct Output {
-    /// Whether a program reads them.
+    /// Whether to print JSON instead of text.
     pub json: bool,
 }
 
 impl Output {
-    /// Prints the result: `value` for programs, `text` for people.
+    /// Prints the result: `value` with `--json`, otherwise `text`.
     ///
     /// # Errors
-    /// When standard output cannot be written; that its reader has gone is none.
+    /// If standard output cannot be written. A broken pipe is not an error.
     pub fn result(
         self,
         value: &impl Serialize,
@@ -38,7 +38,7 @@ impl Output {
         }
     }
 
-    /// The same for text with colours of its own, in which nobody else's words are.
+    /// Like [`Self::result`], but keeps escape sequences such as colours. The text must not contain user input.
     ///
     /// # Errors
     /// As [`Self::result`].
@@ -53,7 +53,7 @@ impl Output {
         }
     }
 
-    /// Prints text for people only.
+    /// Prints text, except with `--json`.
     ///
     /// # Errors
     /// As [`Self::result`].
@@ -65,7 +65,7 @@ impl Output {
         }
     }
 
-    /// A bar for work that may take a while.
+    /// Creates a progress bar, which is hidden with `--json` or without a terminal.
     #[must_use]
     pub fn bar(self, total: u64, what: &str) -> ProgressBar {
         if self.json || !std::io::stderr().is_terminal() {
@@ -82,8 +82,8 @@ impl Output {
     }
 }
 
-/// Text with its control characters spelled out, so that it moves no cursor, changes no colour and is read in the order
-/// in which it stands. Lines and tabs stay.
+/// Escapes control characters and bidirectional overrides, so that the text cannot move the cursor, change colours or be
+/// displayed out of order. Newlines and tabs are kept.
 #[must_use]
 pub fn plain(text: &str) -> Cow<'_, str> {
     let is_command = |c: char| {
@@ -104,7 +104,7 @@ pub fn plain(text: &str) -> Cow<'_, str> {
     Cow::Owned(spelled)
 }
 
-/// Writes one line. Whoever reads may have gone, which is no failure of the command's.
+/// Writes one line, ignoring a broken pipe.
 fn line(text: &str) -> anyhow::Result<()> {
     let mut out = std::io::stdout().lock();
     match writeln!(out, "{text}").and_then(|()| out.flush()) {
@@ -113,7 +113,7 @@ fn line(text: &str) -> anyhow::Result<()> {
     }
 }
 
-/// Makes a terminal begin anew; nothing where there is none.
+/// The escape sequence that clears the screen; empty if standard output is not a terminal.
 #[must_use]
 pub fn clear_screen() -> &'static str {
     if std::io::stdout().is_terminal() {
@@ -137,7 +137,7 @@ where
     table
 }
 
-/// A number with thousands set apart.
+/// Formats a number with thousands separators.
 #[must_use]
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();

@@ -1,4 +1,4 @@
-//! What is its owner's only: small files that hold either the old content or the new, and whole directories.
+//! Owner-only files and directories, and atomic replacement of small files.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -7,10 +7,10 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
-/// Replaces a file, durably. Until then its new content is in a file beside it, which ends with `.part`.
+/// Replaces a file atomically and durably, through a temporary file with the suffix `.part`.
 ///
 /// # Errors
-/// When it cannot be written.
+/// If the file cannot be written.
 pub fn replace(path: &Path, content: &[u8]) -> anyhow::Result<()> {
     replace_io(path, content).with_context(|| format!("cannot write {}", path.display()))
 }
@@ -33,8 +33,7 @@ fn replace_io(path: &Path, content: &[u8]) -> io::Result<()> {
     }
 }
 
-/// Warns of a secret in a file that was named and that every account of the machine may read. A group may be meant: that of
-/// a container's volume.
+/// Warns if a secret file is accessible to all users. Group access is allowed, because container volumes rely on it.
 pub fn warn_if_open(path: &Path) {
     if is_open(path) {
         tracing::warn!(
@@ -48,22 +47,20 @@ fn is_open(path: &Path) -> bool {
     fs::metadata(path).is_ok_and(|found| found.mode() & BY_EVERYBODY != 0)
 }
 
-/// What accounts may do that are neither a file's owner nor in its group.
+/// The permission bits for users other than the owner and the group.
 const BY_EVERYBODY: u32 = 0o007;
-/// What others may not do with a file or a directory.
+/// The permission bits for all users except the owner.
 const BY_OTHERS: u32 = 0o077;
-/// A directory that its owner alone may look into.
 const OWN_DIRECTORY: u32 = 0o700;
-/// The same where other accounts must come through to what is theirs below it.
+/// Also lets other users traverse the directory, to reach their own subdirectories.
 const OWN_PASSAGE: u32 = 0o711;
-/// The bit of directories that everybody writes to, such as `/tmp`.
+/// Set on world-writable directories such as `/tmp`.
 const STICKY: u32 = 0o1000;
 
-/// Keeps other accounts of the machine out of a directory and of all that is in it, whoever made it. Links are not
-/// followed.
+/// Recursively restricts a directory to its owner. Symbolic links are not followed.
 ///
 /// # Errors
-/// The file system's.
+/// Any file system error.
 pub fn close_tree(directory: &Path) -> io::Result<()> {
     close(directory)?;
     for entry in fs::read_dir(directory)? {
@@ -81,11 +78,11 @@ pub fn close_tree(directory: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// The same for a directory and its files, not for the directories in it, some of which another account may have:
-/// PostgreSQL does not run as root. A directory that everybody writes to is left as it is.
+/// Restricts a directory and its files to the owner. Subdirectories are skipped, because another user may own them: PostgreSQL
+/// does not run as root. A sticky directory such as `/tmp` is left unchanged.
 ///
 /// # Errors
-/// The file system's.
+/// Any file system error.
 pub fn close_files(directory: &Path) -> io::Result<()> {
     let found = fs::metadata(directory)?;
     if found.mode() & STICKY != 0 {
@@ -113,7 +110,7 @@ fn close(path: &Path) -> io::Result<()> {
     }
 }
 
-/// A running grid replaces files.
+/// Ignores missing files, because a running grid replaces files concurrently.
 fn ignore_gone(outcome: io::Result<()>) -> io::Result<()> {
     match outcome {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),

@@ -1,13 +1,12 @@
-//! Nodes of a grid on this machine, restarted one at a time while the grid serves; the processes that
-//! run them.
+//! Rolling restart of the nodes on this machine, while the grid keeps serving.
 //!
 //! ```text
-//!   the grid is whole ─► SIGTERM ─► hands over, says goodbye, ends
-//!                     ─► `grid up` starts it again ─► its gateway is ready, its replicas are caught up
+//!   the grid is healthy ─► SIGTERM ─► the node transfers leadership, announces its shutdown, exits
+//!                       ─► `grid up` restarts it ─► its gateway is ready, its replicas are caught up
 //! ```
 //!
-//! A node is stopped only while every partition has a leader and all its replicas; so no partition ever
-//! lacks more than one.
+//! A node is stopped only while every partition has a leader and all its replicas, so no partition ever lacks more than one
+//! replica.
 
 use std::time::{Duration, Instant};
 
@@ -21,31 +20,31 @@ use crate::data_dir::{DataDir, NodeEntry};
 use crate::failure::Failure;
 use crate::view::{ClusterView, NodeId, ReplicaView, Role};
 
-/// How long the grid may take to become whole before a node is stopped.
+/// How long to wait for the grid to become healthy before stopping a node.
 pub const WHOLE_WAIT: Duration = Duration::from_secs(60);
-/// How long a node may take to end after its signal.
+/// How long a node may take to exit after SIGTERM.
 const END_WAIT: Duration = Duration::from_secs(30);
-/// How long it may take to be back, with its log read.
+/// How long a node may take to restart, including reading its log.
 pub const BACK_WAIT: Duration = Duration::from_secs(120);
 const LOOK_PAUSE: Duration = Duration::from_millis(50);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
-/// A replica that lacks more entries than this could not take over at once.
+/// A replica that lags by more entries could not take over immediately.
 const LAG_ENTRIES_MAX: u64 = 64;
 
-/// One node's restart.
+/// The result of restarting one node.
 #[derive(Debug, Serialize)]
 pub struct Restarted {
-    /// Which.
+    /// The restarted node.
     pub node: NodeId,
-    /// The new process.
+    /// The ID of the new process.
     pub pid: i32,
-    /// From the signal to the end of the old process.
+    /// The time from the signal until the old process exited.
     pub stopped_in_ms: u64,
-    /// From there until its gateway was ready and its replicas were caught up.
+    /// The time from that exit until the gateway was ready and the replicas had caught up.
     pub back_in_ms: u64,
 }
 
-/// Why a node should not be stopped just now; empty when the grid is whole.
+/// The reasons why stopping a node is unsafe now; empty if the grid is healthy.
 #[must_use]
 pub fn gaps(cluster: &ClusterView) -> Vec<String> {
     let silent = cluster.nodes.iter().filter(|node| node.status.is_none());
@@ -54,7 +53,7 @@ pub fn gaps(cluster: &ClusterView) -> Vec<String> {
         .collect();
     for partition in cluster.partitions() {
         let of_partition = |replica: &&ReplicaView| replica.partition == partition;
-        // Of two that say they lead, the one of the later term is right.
+        // If two replicas claim to lead, the higher term wins.
         let leaders = cluster.leaders();
         let leader = leaders
             .filter(|(_, replica)| of_partition(replica))
@@ -84,10 +83,10 @@ pub fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Restarts one node, once the grid is whole, and waits until it is whole again.
+/// Waits until the grid is healthy, restarts one node, and waits until the grid is healthy again.
 ///
 /// # Errors
-/// When the grid is not whole in time, before or afterwards, and when the node does not run here, end or come back.
+/// If the grid does not become healthy in time, or the node does not run on this machine, exit or restart.
 pub async fn restart(data_dir: &DataDir, api: &Api, node: &NodeEntry) -> anyhow::Result<Restarted> {
     await_whole(api, WHOLE_WAIT).await.with_context(|| {
         format!(
@@ -118,11 +117,11 @@ pub async fn restart(data_dir: &DataDir, api: &Api, node: &NodeEntry) -> anyhow:
     })
 }
 
-/// Waits until `grid up` has started a node again whose process `old` has ended, its gateway is ready
-/// and the grid is whole. Its new process.
+/// Waits until `grid up` has replaced the node's process `old`, its gateway is ready and the grid is healthy. Returns the new
+/// process ID.
 ///
 /// # Errors
-/// [`Failure::NodeStopped`] when one of that takes too long.
+/// [`Failure::NodeStopped`] if a step times out.
 pub async fn await_back(
     data_dir: &DataDir,
     api: &Api,
@@ -154,7 +153,7 @@ pub async fn await_back(
 /// Waits until every node answers, every partition has a leader and every replica is caught up.
 ///
 /// # Errors
-/// [`Failure::Refused`] with what is missing when time is up.
+/// [`Failure::Refused`] on timeout, listing the remaining problems.
 pub async fn await_whole(api: &Api, patience: Duration) -> anyhow::Result<()> {
     let deadline = Instant::now() + patience;
     loop {
@@ -190,8 +189,7 @@ async fn wait_for<T>(
     }
 }
 
-/// The process that runs a node of a data directory, if it is one: a number in a file may be another's
-/// by now.
+/// The process ID of a running node. The process's command line is checked, because the ID in `node.pid` may have been reused.
 #[must_use]
 pub fn process(data_dir: &DataDir, node: NodeId) -> Option<i32> {
     let path = data_dir.node(node).join("node.pid");

@@ -1,4 +1,4 @@
-//! An event's seats as the grid lists them.
+//! Fetches an event's seat map from the grid.
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde::Deserialize;
@@ -6,17 +6,17 @@ use uuid::Uuid;
 
 use crate::api::{Api, Money, escape};
 
-/// Sections that are read at a time.
+/// The maximum number of sections fetched concurrently.
 const READS_IN_FLIGHT_MAX: usize = 8;
 
 /// Every seat of an event, in the layout's order.
 #[derive(Clone, Debug, Default)]
 pub struct SeatMap {
-    /// Their labels.
+    /// Each seat's label.
     pub labels: Vec<String>,
-    /// `a`, `h` or `s`.
+    /// Each seat's state: `a` (available), `h` (held) or `s` (sold).
     pub states: Vec<u8>,
-    /// What they cost, in minor units.
+    /// Each seat's price, in minor units.
     pub prices: Vec<i64>,
 }
 
@@ -38,7 +38,7 @@ struct Seats {
 }
 
 impl SeatMap {
-    /// Reads every seat.
+    /// Fetches the seats of all sections.
     ///
     /// # Errors
     /// As [`Api::get`].

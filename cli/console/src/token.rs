@@ -1,4 +1,4 @@
-//! What a command shows gateways that want to know for sure who asks, and where it comes from.
+//! The token that authenticates the acting user to the gateways. Its sources, in order of precedence:
 //!
 //! ```text
 //!   --token-file, else SPACEGRID_TOKEN, else one signed with identity.key of the data directory
@@ -8,12 +8,12 @@ use std::path::Path;
 
 use crate::failure::Failure;
 
-/// The environment's variable with the token itself.
+/// The environment variable that holds the user's token.
 pub const VARIABLE: &str = "SPACEGRID_TOKEN";
-/// The longest token that a header takes everywhere.
+/// The longest token that fits common HTTP header limits.
 const BYTES_MAX: usize = 8 << 10;
 
-/// Somebody's token, of the grid's own key or of a provider. Its text is never printed or logged.
+/// A user's bearer token, issued by the grid or an identity provider. It is never printed or logged.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Token(String);
 
@@ -24,7 +24,7 @@ impl std::fmt::Debug for Token {
 }
 
 impl Token {
-    /// Reads a token as a file or a variable has it; white space around it does not count.
+    /// Parses a token from a file or an environment variable, ignoring surrounding whitespace.
     fn parse(text: &str) -> Result<Self, &'static str> {
         let token = text.trim();
         let is_token = !token.is_empty()
@@ -43,10 +43,10 @@ impl Token {
     }
 }
 
-/// The token that the command line or the environment names, if they do.
+/// Reads the token from `file`, or else from [`VARIABLE`]; `None` if neither is given.
 ///
 /// # Errors
-/// [`Failure::Usage`] when the file cannot be read, or there is none in it or in the variable.
+/// [`Failure::Usage`] if the file cannot be read or the token is malformed.
 pub fn named(file: Option<&Path>) -> anyhow::Result<Option<Token>> {
     let (source, text) = match file {
         Some(path) => {

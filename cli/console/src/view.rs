@@ -1,6 +1,6 @@
-//! What the nodes say of themselves, as far as both programs go by it.
+//! The parts of the nodes' status that both `grid` and `grid-load` use.
 //!
-//! `grid` shows the whole document; its tests hold this part of it against what nodes write.
+//! `grid` shows the whole document, and its tests check these types against the nodes' output.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,74 +8,74 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::Api;
 
-/// A node's number, from 1.
+/// A node's ID, starting at 1.
 pub type NodeId = u64;
 
-/// `GET /admin/v1/status`.
+/// The response of `GET /admin/v1/status`.
 #[derive(Clone, Debug, Deserialize)]
 pub struct ClusterView {
-    /// Every node.
+    /// One report per node.
     pub nodes: Vec<NodeReport>,
 }
 
-/// A node, asked by another.
+/// The result of one node querying another for its status.
 #[derive(Clone, Debug, Deserialize)]
 pub struct NodeReport {
-    /// The node.
+    /// The queried node.
     pub node_id: NodeId,
-    /// What it said; `None` when it did not answer in time.
+    /// The node's status; `None` if it did not answer in time.
     pub status: Option<NodeView>,
 }
 
-/// One node.
+/// One node's status.
 #[derive(Clone, Debug, Deserialize)]
 pub struct NodeView {
-    /// Its number.
+    /// The reporting node.
     pub node_id: NodeId,
-    /// How it came up, if it says so.
+    /// Startup statistics, if reported.
     #[serde(default)]
     pub start: Option<Start>,
-    /// Its log.
+    /// The size of the write-ahead log.
     pub wal: Bytes,
-    /// The part of the log that waits for the database.
+    /// The size of the part of the log that is not yet written to the database.
     #[serde(default)]
     pub backlog: Bytes,
-    /// What it holds.
+    /// The replicas on this node.
     pub replicas: Vec<ReplicaView>,
-    /// What else runs in its process.
+    /// The other services in the node's process.
     #[serde(default)]
     pub attached: AttachedServices,
 }
 
-/// A size.
+/// A size, as the status document nests it.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Bytes {
-    /// In bytes.
+    /// The size in bytes.
     pub bytes: u64,
 }
 
-/// How a node came up.
+/// A node's startup statistics.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub struct Start {
     /// How long reading the log took, in milliseconds.
     pub log_ms: u64,
-    /// How long its replicas then took, in milliseconds.
+    /// How long starting the replicas took after that, in milliseconds.
     pub replicas_ms: u64,
-    /// Entries that were applied again.
+    /// The number of log entries replayed.
     pub replayed_entries: u64,
 }
 
-/// What a replica is in its group.
+/// A replica's role in its Raft group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
-    /// It takes the writes.
+    /// Accepts the partition's writes.
     Leader,
-    /// It has a vote and follows.
+    /// A voter that follows the leader.
     Follower,
-    /// It is being moved in, wants to lead, or has stopped.
+    /// A learner, a candidate or a stopped replica.
     #[serde(other)]
     Other,
 }
@@ -83,21 +83,21 @@ pub enum Role {
 /// One replica; indexes are log indexes.
 #[derive(Clone, Debug, Deserialize)]
 pub struct ReplicaView {
-    /// Its partition.
+    /// The replica's partition.
     pub partition: u32,
-    /// What it is there.
+    /// The replica's Raft role.
     pub role: Role,
-    /// The newest term that it knows.
+    /// The highest term that the replica has seen.
     pub term: u64,
-    /// Who leads, as far as it knows.
+    /// The leader, as far as the replica knows.
     pub leader: Option<NodeId>,
-    /// The end of its log.
+    /// The index of the last log entry.
     pub last_log_index: u64,
-    /// How far its state is.
+    /// The index of the last applied entry.
     pub applied_index: u64,
-    /// Its log begins after this.
+    /// The log is purged up to and including this index.
     pub purged_index: u64,
-    /// Commands remembered for retries.
+    /// The number of idempotency records kept for retries.
     pub remembered_commands: u64,
     /// The snapshots on the node's disk, oldest first.
     #[serde(default)]
@@ -107,74 +107,74 @@ pub struct ReplicaView {
 /// A snapshot on a node's disk.
 #[derive(Clone, Copy, Debug, Deserialize)]
 pub struct SnapshotView {
-    /// The log index it stands at.
+    /// The last log index that the snapshot includes.
     pub index: u64,
-    /// Its size.
+    /// The size in bytes.
     pub bytes: u64,
 }
 
-/// What else runs in a node's process.
+/// The other services in a node's process.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct AttachedServices {
-    /// Its pump, if it says how that stands.
+    /// The pump's status, if reported.
     pub pump: Option<PumpView>,
 }
 
-/// A node's pump.
+/// The status of a node's pump.
 #[derive(Clone, Debug, Deserialize)]
 pub struct PumpView {
-    /// Whether the node was told to write to a database.
+    /// Whether the node is configured to write to a database.
     pub wanted: bool,
-    /// One for each partition; none before the database is known.
+    /// One writer per partition; empty until the database is known.
     #[serde(rename = "lanes")]
     pub writers: Vec<WriterView>,
 }
 
-/// One partition's pump on a node.
+/// The status of one partition writer on a node.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct WriterView {
-    /// Whether the node leads the partition, so that its pump is this one.
+    /// Whether the node leads the partition, which makes this the active writer.
     pub active: bool,
-    /// Everything up to here is in the database; `None` before that was asked.
+    /// All entries up to this index are in the database; `None` until the checkpoint has been read.
     pub checkpoint_index: Option<u64>,
-    /// Log entries that are not in the database.
+    /// The number of log entries not yet in the database.
     pub behind_entries: Option<u64>,
-    /// The age of the oldest change that is not written.
+    /// The age of the oldest unwritten change event.
     pub behind_ms: u64,
-    /// Whether somebody has paused it.
+    /// Whether an operator has paused the writer.
     pub paused: bool,
-    /// Whether it fills the tables from the grid's memory first.
+    /// Whether the writer is backfilling the tables from the grid's memory.
     pub filling: bool,
-    /// How the database stood whenever it opened.
+    /// The results of the checkpoint comparisons at each start of the writer.
     pub fence: Fence,
     /// Why the last attempt failed.
     pub last_error: Option<String>,
-    /// Whether somebody must act.
+    /// Whether the writer needs an operator's intervention.
     pub stuck: bool,
 }
 
-/// Where the database stood each time that a partition writer opened, against where it was last known to be.
+/// Counts how the database's checkpoint compared with the last known one, each time a partition writer started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]
 pub struct Fence {
-    /// There.
+    /// The checkpoint was as expected.
     pub equal: u64,
-    /// Further.
+    /// The checkpoint was ahead.
     pub ahead: u64,
-    /// Not so far.
+    /// The checkpoint was behind.
     pub behind: u64,
 }
 
 impl WriterView {
-    /// Whether somebody has paused it, and nothing worse.
+    /// Whether the writer is active and paused, but not stuck.
     #[must_use]
     pub fn is_paused(&self) -> bool {
         self.active && self.paused && !self.stuck
     }
 
-    /// Whether it writes, or would if there were anything to write.
+    /// Whether the writer is healthy: writing, or idle with nothing to write.
     #[must_use]
     pub fn writes(&self) -> bool {
         let is_held_up = self.stuck || self.paused || self.filling || self.last_error.is_some();
@@ -183,7 +183,7 @@ impl WriterView {
 }
 
 impl ClusterView {
-    /// Asks a gateway.
+    /// Fetches the cluster's status from any gateway.
     ///
     /// # Errors
     /// As [`Api::get`].
@@ -191,7 +191,7 @@ impl ClusterView {
         api.get("/admin/v1/status").await
     }
 
-    /// What the nodes that answered say.
+    /// The statuses of the nodes that answered.
     pub fn statuses(&self) -> impl Iterator<Item = &NodeView> {
         self.nodes.iter().filter_map(|node| node.status.as_ref())
     }
@@ -209,7 +209,7 @@ impl ClusterView {
         replicas.map(|replica| replica.partition).collect()
     }
 
-    /// The replicas that lead, with their nodes.
+    /// The leader replicas, with their nodes.
     pub fn leaders(&self) -> impl Iterator<Item = (NodeId, &ReplicaView)> {
         self.statuses().flat_map(|status| {
             let replicas = status.replicas.iter();
@@ -218,8 +218,7 @@ impl ClusterView {
         })
     }
 
-    /// How far each partition's leader has applied its log, by partition. A partition that has no
-    /// leader just now is left out.
+    /// The applied index of each partition's leader. Partitions without a leader are omitted.
     #[must_use]
     pub fn applied(&self) -> BTreeMap<u32, u64> {
         self.leaders()
@@ -227,7 +226,7 @@ impl ClusterView {
             .collect()
     }
 
-    /// The partition whose leader's log grew most since, with that leader.
+    /// The partition whose applied index grew most since `earlier`, and its leader.
     #[must_use]
     pub fn busiest_since(&self, earlier: &Self) -> Option<(u32, NodeId)> {
         let before = earlier.applied();

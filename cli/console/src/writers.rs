@@ -1,4 +1,4 @@
-//! How far the database is behind the grid, as the pumps of all nodes say it.
+//! The database's lag behind the grid, as reported by the pumps of all nodes.
 
 use std::time::Duration;
 
@@ -7,27 +7,27 @@ use serde::Serialize;
 use crate::api::Api;
 use crate::view::{ClusterView, Fence, WriterView};
 
-/// Changes that wait no longer than this are on their usual way.
+/// Lag up to this is normal and causes no warning.
 const USUAL_MS: u64 = 1_000;
-/// How long the grid may take to say it to somebody who wants to know something else.
+/// The status timeout for commands that need the lag only for a warning.
 const GLANCE_WAIT: Duration = Duration::from_secs(2);
 
-/// All partition writers at one moment.
+/// The aggregate status of all partition writers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Writers {
-    /// The age of the oldest change that is not written, over all partitions.
+    /// The age of the oldest unwritten change event in any partition.
     pub behind_ms: u64,
-    /// Log entries that are not in the database, over all partitions.
+    /// The total number of log entries not yet in the database.
     pub behind_entries: u64,
-    /// Whether every partition has a writer that writes or rests.
+    /// Whether every partition has a healthy writer, busy or idle.
     pub all_run: bool,
-    /// How the database stood whenever one of the present writers opened.
+    /// The summed checkpoint comparisons of the current writers.
     #[serde(skip)]
     pub fence: Fence,
 }
 
 impl Writers {
-    /// From what the nodes say.
+    /// Aggregates the writers in a cluster status.
     #[must_use]
     pub fn of(cluster: &ClusterView) -> Self {
         let writers: Vec<&WriterView> = cluster.pumps().flat_map(|pump| &pump.writers).collect();
@@ -49,7 +49,7 @@ impl Writers {
         }
     }
 
-    /// Asks a gateway.
+    /// Fetches the cluster's status and aggregates its writers.
     ///
     /// # Errors
     /// As [`Api::get`].
@@ -57,8 +57,7 @@ impl Writers {
         Ok(Self::of(&ClusterView::fetch(api).await?))
     }
 
-    /// The same, for a command that can do without; nothing where the grid does not say it soon, or writes to
-    /// no database.
+    /// Best-effort variant of [`Self::look`]: `None` if the grid does not answer promptly or has no database.
     pub async fn glance(api: &Api) -> Option<Self> {
         let asked = tokio::time::timeout(GLANCE_WAIT, ClusterView::fetch(api)).await;
         let cluster = asked.ok()?.ok()?;
@@ -66,7 +65,7 @@ impl Writers {
         is_wanted.then(|| Self::of(&cluster))
     }
 
-    /// What a reader of the database should know about it, if anything.
+    /// A warning for readers of the database, if its data may be stale.
     #[must_use]
     pub fn warning(&self) -> Option<String> {
         if !self.all_run {

@@ -1,4 +1,4 @@
-//! From a report's text to the lengths of bars.
+//! Converts a report's rows to bar lengths.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,38 +7,37 @@ use jiff::Timestamp;
 
 use super::{BARS_MAX, ChartError, SERIES_MAX};
 
-/// The most bars along a time axis; minutes are put together until there are no more.
+/// The maximum number of bars on a time axis. Minutes are merged into wider buckets to stay within it.
 const TIME_BARS_MAX: i64 = 120;
-/// How many minutes a bar may stand for.
+/// The possible bucket widths, in minutes.
 const BAR_MINUTES: [i64; 12] = [1, 2, 5, 10, 15, 30, 60, 120, 360, 720, 1_440, 10_080];
-/// The longest label, in characters.
 const LABEL_CHARS_MAX: usize = 48;
 
 /// Counts over time.
 #[derive(Debug, PartialEq)]
 pub(super) struct Timeline {
-    /// Minutes a bar.
+    /// The bucket width.
     pub(super) bar_minutes: i64,
-    /// The first bar's beginning, in minutes since the Unix epoch.
+    /// The start of the first bar, in minutes since the Unix epoch.
     pub(super) first_minute: i64,
-    /// The last bar's end.
+    /// The end of the last bar.
     pub(super) end_minute: i64,
-    /// Names, and counts by the bar's beginning.
+    /// Each series' name, and its counts by the bar's start minute.
     pub(super) series: Vec<(String, BTreeMap<i64, f64>)>,
 }
 
-/// Rows of bars.
+/// The data of a horizontal bar chart.
 #[derive(Debug, PartialEq)]
 pub(super) struct Rows {
-    /// What all rows have in common: their unit, such as a currency.
+    /// The unit that all rows share, such as a currency.
     pub(super) same: Option<String>,
     /// The labels that all rows have in common, such as the event.
     pub(super) common: Vec<String>,
-    /// Labels, and the parts of the bar.
+    /// Each row's label and the values of its stacked segments.
     pub(super) rows: Vec<(String, Vec<f64>)>,
 }
 
-/// The values of a column, in the order of rows.
+/// The values of a column, in row order.
 fn column<'a>(table: &'a ReportTable, name: &str) -> Result<Vec<Option<&'a str>>, ChartError> {
     let place = table
         .column(name)
@@ -81,7 +80,7 @@ fn shortened(label: &str) -> String {
     }
 }
 
-/// Bars along a time axis; `names` are the columns for time, count, series and the series' id.
+/// Buckets the table by time. `names` are the columns of the time, count, series name and series ID.
 pub(super) fn timeline(
     table: &ReportTable,
     names: [&str; 4],
@@ -127,7 +126,7 @@ pub(super) fn timeline(
     })
 }
 
-/// A row of bars for every row of the table.
+/// Builds one stacked bar per table row.
 pub(super) fn rows(
     table: &ReportTable,
     labels: &[&str],

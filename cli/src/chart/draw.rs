@@ -1,4 +1,4 @@
-//! From the lengths of bars to SVG.
+//! Renders bars as SVG.
 
 use std::collections::BTreeMap;
 
@@ -11,22 +11,22 @@ use crate::output::grouped;
 
 const WIDTH_PX: f64 = 1_000.0;
 const MARGIN_PX: f64 = 18.0;
-/// Where the first line of the legend stands, and how high each is.
+/// The position of the legend's first line.
 const LEGEND_TOP_PX: f64 = 58.0;
 const LEGEND_LINE_PX: f64 = 20.0;
-/// A name's square, with the room after it.
+/// The width of a legend swatch, including the gap after it.
 const SQUARE_PX: f64 = 18.0;
-/// The axis and its caption below the bars.
+/// The height of the axis and its caption below the bars.
 const FOOT_PX: f64 = 54.0;
-/// Where the bars of a timeline are: there is room for counts on the left, and for half a time on the right.
+/// The left and right edges of a timeline's plot, leaving room for counts on the left and half a time label on the right.
 const TIMELINE_SIDES_PX: (f64, f64) = (88.0, WIDTH_PX - 48.0);
 const TIMELINE_HEIGHT_PX: f64 = 340.0;
 const ROW_HEIGHT_PX: f64 = 30.0;
 /// Room beyond the longest bar for its sum.
 const SUM_PX: f64 = 130.0;
-/// A character's width in a label, about.
+/// The approximate width of a character in a label.
 const CHAR_PX: f64 = 7.5;
-/// How much of its place a bar takes.
+/// The fraction of its slot that a bar fills.
 const BAR_SHARE: f64 = 0.8;
 const MS_PER_MINUTE: u64 = 60_000;
 
@@ -38,7 +38,7 @@ fn width_of(text: &str) -> f64 {
     text.chars().count() as f64 * CHAR_PX
 }
 
-/// A count or an amount for people: thousands set apart, cents only where there are any.
+/// Formats a count or amount with thousands separators, and with cents only if they are not zero.
 fn figure(value: f64) -> String {
     let whole = grouped(value.abs() as u64);
     let cents = ((value.abs() - value.abs().trunc()) * 100.0).round() as u64;
@@ -49,7 +49,7 @@ fn figure(value: f64) -> String {
     }
 }
 
-/// A picture with its title and what the colours mean, and where the room begins that it has below those.
+/// Starts a chart with its title and legend. Also returns the y coordinate where the plot begins.
 fn headed(title: &str, names: &[&str], room_px: f64) -> (Svg, f64) {
     let (mut x, mut y) = (MARGIN_PX, LEGEND_TOP_PX);
     let mut places = Vec::new();
@@ -71,7 +71,7 @@ fn headed(title: &str, names: &[&str], room_px: f64) -> (Svg, f64) {
     (svg, top)
 }
 
-/// Counts over time, stacked.
+/// Draws counts over time as stacked bars.
 pub(super) fn timeline(title: &str, value: &str, timeline: &Timeline) -> String {
     let names: Vec<&str> = timeline.series.iter().map(|(name, _)| &**name).collect();
     let (mut svg, top) = headed(title, &names, LEGEND_LINE_PX + TIMELINE_HEIGHT_PX);
@@ -86,7 +86,7 @@ pub(super) fn timeline(title: &str, value: &str, timeline: &Timeline) -> String 
         &unit,
     );
 
-    // Each part of a bar, with the counts below it and at its top.
+    // The segments of each bar, with the cumulative counts at their bottom and top.
     let mut heights: BTreeMap<i64, i64> = BTreeMap::new();
     let mut parts = Vec::new();
     for (series, (_, counts)) in timeline.series.iter().enumerate() {
@@ -118,7 +118,7 @@ pub(super) fn timeline(title: &str, value: &str, timeline: &Timeline) -> String 
     svg.finish()
 }
 
-/// Rows of bars, the first on top, each made of its parts and followed by its sum.
+/// Draws horizontal stacked bars from top to bottom, each followed by its sum.
 pub(super) fn rows(title: &str, unit: &str, parts: &[&str], rows: &Rows) -> String {
     let rows = &rows.rows;
     let height = ROW_HEIGHT_PX * rows.len() as f64;

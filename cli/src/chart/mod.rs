@@ -8,48 +8,46 @@ mod draw;
 
 use data_pump::reports::{Report, ReportTable};
 
-/// The most colours that can be told apart.
+/// The maximum number of series, limited by the number of distinguishable colours.
 const SERIES_MAX: usize = 8;
-/// The most rows of bars in a picture.
+/// The maximum number of rows in a chart.
 const BARS_MAX: usize = 60;
 
-/// Why there is no picture.
+/// Why a report cannot be charted.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ChartError {
-    /// The report is better read. Leave the option out.
+    /// The report defines no chart.
     #[error("the report `{0}` makes no picture; `grid report` lists those that do")]
     NoPicture(&'static str),
-    /// Nothing happened yet, or nothing of what was asked for.
+    /// There is no data yet, or none that matches the filters.
     #[error("the report has no rows to draw")]
     Empty,
-    /// More than can be told apart. Narrow it.
+    /// The report has too many rows or series for a legible chart.
     #[error("{found} {what} are too many for a picture, {max} at most: narrow it, as with {hint}")]
     TooMany {
-        /// Of what.
+        /// The plural noun for the message, such as "rows".
         what: &'static str,
-        /// How many.
         found: String,
-        /// How many there may be.
         max: usize,
-        /// An option.
+        /// The command-line option that narrows the report.
         hint: &'static str,
     },
-    /// Lengths of different units. Narrow it.
+    /// The rows have different units.
     #[error(
         "the rows differ in {column} and cannot be compared in one picture: narrow it with {hint}"
     )]
     Mixed {
         /// The unit's column.
         column: &'static str,
-        /// An option.
+        /// The command-line option that narrows the report.
         hint: &'static str,
     },
-    /// A row that a picture cannot be made of: the view is another build's.
+    /// The rows have an unexpected shape, because another build created the SQL view.
     #[error("the report's rows do not fit this build: {0}")]
     Unreadable(String),
 }
 
-/// The picture of a report's rows, as SVG.
+/// Renders a report's rows as an SVG chart.
 pub(crate) fn svg(report: &'static Report, table: &ReportTable) -> Result<String, ChartError> {
     let chart = report.chart.ok_or(ChartError::NoPicture(report.name))?;
     let hint = match report {
@@ -107,7 +105,7 @@ mod tests {
 
     use super::*;
 
-    /// A table of text; an empty field is none.
+    /// Builds a table of text columns; an empty field is NULL.
     fn table(columns: &str, rows: &[&str]) -> ReportTable {
         ReportTable {
             columns: columns
@@ -149,7 +147,7 @@ mod tests {
         let svg = svg(report("sales_by_minute"), &sales).expect("drawn");
         assert!(svg.starts_with("<svg") && svg.trim_end().ends_with("</svg>"));
         assert!(svg.contains("09:00") && svg.contains("09:03"), "{svg}");
-        // What people wrote is text, not markup.
+        // User input is escaped.
         assert!(svg.contains("Autumn &lt;concert&gt;"), "{svg}");
         assert!(svg.contains("Zen evening"));
         assert!(svg.contains("tickets per minute"));

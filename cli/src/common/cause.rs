@@ -1,9 +1,8 @@
-//! Errors of the crates below, as failures of a command.
+//! Converts errors of lower-level crates to command failures.
 
 use crate::failure::Failure;
 
-/// An error that says what whoever called the command should do.
+/// An error that maps to a [`Failure`] with advice for the user.
 pub(crate) trait Cause {
-    /// The failure that it is.
     fn failure(self) -> Failure;
 }

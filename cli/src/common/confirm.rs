@@ -1,4 +1,4 @@
-//! Asks the operator at a terminal before a risky step.
+//! Prompts the operator for confirmation before a risky step.
 
 use std::io::{IsTerminal, Write};
 

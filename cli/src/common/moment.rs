@@ -1,4 +1,4 @@
-//! A moment as people give it on the command line: a time, a day, or an age.
+//! Parses a point in time from the command line: a timestamp, a date, or an age.
 
 use std::str::FromStr;
 
@@ -7,12 +7,12 @@ use jiff::{Span, SpanRelativeTo, Timestamp, civil};
 
 use crate::failure::Failure;
 
-/// See the module's documentation. Without a zone, UTC is meant.
+/// A point in time. The time zone defaults to UTC.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Moment {
-    /// A time or a day.
+    /// A timestamp or a date.
     At(Timestamp),
-    /// So long ago.
+    /// An age, relative to now.
     Ago(Span),
 }
 
@@ -38,7 +38,7 @@ impl FromStr for Moment {
 }
 
 impl Moment {
-    /// The time that is meant by `option`, given now.
+    /// Resolves the moment against `now`. `option` names the flag in error messages.
     pub(crate) fn timestamp(self, option: &str, now: Timestamp) -> anyhow::Result<Timestamp> {
         match self {
             Self::At(at) => Ok(at),

@@ -7,7 +7,7 @@ const MS_PER_MINUTE: u64 = 60 * MS_PER_S;
 const MS_PER_HOUR: u64 = 60 * MS_PER_MINUTE;
 const MS_PER_DAY: u64 = 24 * MS_PER_HOUR;
 
-/// `at` in a form of `strftime`'s, UTC.
+/// Formats `at` in UTC with a `strftime` pattern.
 pub(crate) fn formatted(at: Timestamp, form: &str) -> String {
     let millis = i64::try_from(at.as_millis()).unwrap_or(i64::MAX);
     let at = jiff::Timestamp::from_millisecond(millis).unwrap_or(jiff::Timestamp::MAX);

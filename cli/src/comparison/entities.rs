@@ -1,4 +1,4 @@
-//! What the grid has that SQL has too, to be compared one by one.
+//! Lists the entities that exist both in the grid and in SQL, for comparison.
 
 use data_pump::pump::EntityKind;
 use serde::{Deserialize, Serialize};
@@ -37,7 +37,7 @@ pub(crate) async fn entities(api: &Api) -> anyhow::Result<Vec<(EntityKind, Uuid)
     Ok(all)
 }
 
-/// How much was compared.
+/// The number of compared entities of each kind.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(crate) struct ComparedCounts {
     events: usize,

@@ -23,15 +23,14 @@ use crate::status::cluster::ClusterStatus;
 use fields::{Fields, different, in_grid, in_sql};
 
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
-/// Facts of one entity that are told one by one when they differ.
+/// The maximum number of differing fields that are listed per entity.
 const EXAMPLES_MAX: usize = 5;
 
-/// A database that cannot be read.
+/// The failure for an unreadable database.
 pub(crate) fn database(error: &DatabaseError) -> Failure {
     Failure::Database(format!("the database cannot be read: {}", explain(error)))
 }
 
-/// A bid as it is listed.
 #[derive(Debug, Deserialize)]
 struct BidView {
     bid_id: Uuid,
@@ -42,7 +41,6 @@ struct BidView {
     withdrawn: bool,
 }
 
-/// A ticket as it is listed.
 #[derive(Debug, Deserialize)]
 struct TicketView {
     ticket_id: Uuid,
@@ -51,7 +49,6 @@ struct TicketView {
     price: Money,
 }
 
-/// Every ticket of an event.
 async fn tickets(api: &Api, event_id: Uuid) -> anyhow::Result<Vec<TicketView>> {
     api.list(&format!("/v1/events/{event_id}/tickets")).await
 }
@@ -67,7 +64,7 @@ pub(crate) async fn await_written(
     let wanted = cluster.applied();
     let mut bar = None;
     loop {
-        // A new database has no tables until the first pump has come to it.
+        // A new database has no tables until the first pump connects.
         let written = verifier.checkpoints().await.unwrap_or_default();
         let behind: u64 = wanted
             .iter()
@@ -96,8 +93,8 @@ pub(crate) async fn await_written(
     }
 }
 
-/// Compares an event, an auction or an item in the database with the grid's, until they are equal or time is up.
-/// Returns what differs.
+/// Compares an event, auction or item in the database with the grid, retrying until they match or the deadline passes. Returns
+/// the differences.
 pub(crate) async fn compare(
     api: &Api,
     verifier: &mut Verifier,

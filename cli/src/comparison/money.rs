@@ -1,4 +1,4 @@
-//! Whether money adds up to zero: the grid's wallets, which SQL was found to have as they are, and the accounts of the house.
+//! Checks that wallets and the operator's accounts sum to zero. It uses SQL, whose wallets were already compared with the grid's.
 
 use std::time::Instant;
 
@@ -7,15 +7,16 @@ use serde::Serialize;
 
 use super::{EXAMPLES_MAX, RETRY_PAUSE};
 
-/// What came of adding up.
+/// The result of the balance check.
 #[derive(Debug, Serialize)]
 pub(crate) struct Sums {
-    /// Not known where postings are missing that nobody has.
+    /// `None` if the sums are off, but the tables were backfilled from memory and lack earlier postings.
     adds_up: Option<bool>,
     currencies: Vec<WrittenMoney>,
 }
 
-/// Adds up, and says what is wrong. Sales have until the deadline, since their money may be on its way.
+/// Returns the sums and any discrepancies. Unbalanced sales are rechecked until the deadline, because their money may be in
+/// transit.
 pub(crate) async fn add_up(
     verifier: &mut Verifier,
     deadline: Instant,

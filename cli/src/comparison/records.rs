@@ -1,4 +1,4 @@
-//! How things stand in the domains that are declared once, such as balances of wallets: in the grid and in SQL.
+//! Compares the records of the declared domains, such as wallet balances, between the grid and SQL.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -65,7 +65,7 @@ pub(crate) fn abridged(json: &str) -> String {
     }
 }
 
-/// Compares the records of all partitions until they are equal or time is up. Returns what differs.
+/// Compares the records of all partitions, retrying until they match or the deadline passes. Returns the differences.
 pub(crate) async fn compare_records(
     api: &Api,
     verifier: &mut Verifier,
@@ -89,7 +89,7 @@ pub(crate) async fn compare_records(
 
 fn differences(grid: &Records, sql: &Records) -> Vec<String> {
     let keys: std::collections::BTreeSet<_> = grid.keys().chain(sql.keys()).collect();
-    // Rules that were set to nothing have a row, and are as none to the grid.
+    // Cleared rules keep an empty row in SQL, but have no record in the grid.
     let says_something = |json: &&String| *json != "{}";
     let different = keys.into_iter().filter(|key| {
         grid.get(*key).filter(says_something) != sql.get(*key).filter(says_something)

@@ -1,30 +1,30 @@
-//! Axes: time, stretched where most happens, and amounts or counts in round steps.
+//! Chart axes: a time axis that stretches its busiest period, and a value axis with round steps.
 
 use grid_core::Timestamp;
 
 use super::svg::{Anchor, FAINT_INK, GRID, Svg};
 use crate::common::time_format;
 
-/// Where one of these shares of all that happened takes less than [`DENSE_TIME_SHARE`] of the time, that
-/// time is stretched to [`DENSE_WIDTH_SHARE`] of the width.
+/// If one of these shares of all points falls within less than [`DENSE_TIME_SHARE`] of the time, that period is stretched to
+/// [`DENSE_WIDTH_SHARE`] of the width.
 const DENSE_EVENTS_SHARES: [f64; 5] = [0.9, 0.8, 0.7, 0.6, 0.5];
 const DENSE_TIME_SHARE: f64 = 0.2;
 const DENSE_WIDTH_SHARE: f64 = 0.65;
-/// Fewer points than this have no dense part.
+/// With fewer points, the axis is not stretched.
 const DENSE_EVENTS_MIN: usize = 6;
-/// Room around the dense part, as a share of it.
+/// The margin around the dense period, as a fraction of its length.
 const DENSE_MARGIN: f64 = 0.06;
-/// Pixels that a label of the time axis takes, without and with its day.
+/// The width of a time label, without and with the date.
 const LABEL_PX: f64 = 76.0;
 const DAY_LABEL_PX: f64 = 112.0;
-/// Steps of round numbers on the other axis, at most.
+/// The maximum number of steps on the value axis.
 const VALUE_STEPS_MAX: i64 = 6;
 
 const S: u64 = 1_000;
 const MINUTE: u64 = 60 * S;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
-/// Milliseconds between labels.
+/// The possible intervals between labels.
 const STEPS_MS: [u64; 28] = [
     100,
     200,
@@ -56,7 +56,7 @@ const STEPS_MS: [u64; 28] = [
     3_650 * DAY,
 ];
 
-/// A stretch of time with its place in the picture.
+/// A time interval and its horizontal extent.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Segment {
     from_ms: u64,
@@ -65,18 +65,18 @@ struct Segment {
     right: f64,
 }
 
-/// Time from left to right.
+/// A horizontal, piecewise linear time axis.
 ///
-/// Invariant: the segments follow each other without a gap, in time and in the picture.
+/// Invariant: the segments are contiguous, both in time and in pixels.
 #[derive(Clone, Debug)]
 pub(crate) struct TimeAxis {
     segments: Vec<Segment>,
-    /// Labels are at least so far apart.
+    /// The minimum interval between labels.
     step_min_ms: u64,
 }
 
 impl TimeAxis {
-    /// From one time to another over a width; `times` are those of what happened, ascending.
+    /// Maps a time range to a pixel range, stretching its dense period. `times` are the data points, in ascending order.
     pub(crate) fn new(
         (from, to): (Timestamp, Timestamp),
         times: &[Timestamp],
@@ -117,7 +117,7 @@ impl TimeAxis {
         }
     }
 
-    /// Nowhere stretched, with labels that are at least `step_min_ms` apart.
+    /// A linear axis, with labels at least `step_min_ms` apart.
     pub(crate) fn even(
         (from, to): (Timestamp, Timestamp),
         (left, right): (f64, f64),
@@ -135,7 +135,7 @@ impl TimeAxis {
         }
     }
 
-    /// Where a time is; one outside lies on the edge.
+    /// The x coordinate of a time, clamped to the axis.
     pub(crate) fn x(&self, at: Timestamp) -> f64 {
         let at_ms = at.as_millis();
         let next = self.segments.partition_point(|part| part.to_ms < at_ms);
@@ -151,7 +151,7 @@ impl TimeAxis {
         (first.from_ms..=last.to_ms).contains(&at.as_millis())
     }
 
-    /// Draws the axis below a plot, with lines through it.
+    /// Draws the axis below a plot, with vertical grid lines.
     pub(crate) fn draw(&self, svg: &mut Svg, top: f64, bottom: f64) {
         let (from_ms, to_ms) = (
             self.segments[0].from_ms,
@@ -224,7 +224,7 @@ impl TimeAxis {
     }
 }
 
-/// The shortest time in which most happened, when it is short.
+/// The shortest period that contains most of the points, if it is short enough to be stretched.
 fn dense_part(from_ms: u64, to_ms: u64, times: &[Timestamp]) -> Option<(u64, u64)> {
     if times.len() < DENSE_EVENTS_MIN {
         return None;
@@ -252,7 +252,7 @@ fn dense_part(from_ms: u64, to_ms: u64, times: &[Timestamp]) -> Option<(u64, u64
         .find(is_short)
 }
 
-/// Amounts or counts from the bottom to the top.
+/// A vertical axis for amounts or counts.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ValueAxis {
     low: i64,
@@ -263,7 +263,7 @@ pub(crate) struct ValueAxis {
 }
 
 impl ValueAxis {
-    /// Over a height, with room for everything between two values.
+    /// Maps a value range, widened to round steps, to a pixel range.
     pub(crate) fn new((low, high): (i64, i64), (top, bottom): (f64, f64)) -> Self {
         let range = high.saturating_sub(low).max(1);
         let step = round_step(range);
@@ -283,7 +283,7 @@ impl ValueAxis {
         self.bottom - share.clamp(0.0, 1.0) * (self.bottom - self.top)
     }
 
-    /// Draws the axis to the left of a plot, with lines through it.
+    /// Draws the axis to the left of a plot, with horizontal grid lines.
     pub(crate) fn draw(&self, svg: &mut Svg, left: f64, right: f64, label: impl Fn(i64) -> String) {
         let mut value = self.low;
         while value <= self.high {

@@ -1,19 +1,19 @@
-//! The few shapes that the pictures are made of, written as SVG.
+//! A minimal SVG writer.
 
 use std::fmt::Write as _;
 
-/// Colours that people with any colour vision tell apart (Okabe and Ito), the last ones darker.
+/// A colour-blind-safe palette (Okabe and Ito), with darker colours at the end.
 pub(crate) const COLOURS: [&str; 8] = [
     "#0072b2", "#e69f00", "#009e73", "#cc79a7", "#56b4e9", "#d55e00", "#5a3c8c", "#6e6e6e",
 ];
-/// Text.
+/// The colour of primary text.
 pub(crate) const INK: &str = "#222";
-/// Text that matters less, and axes.
+/// The colour of secondary text and axes.
 pub(crate) const FAINT_INK: &str = "#777";
-/// Lines behind everything.
+/// The colour of grid lines.
 pub(crate) const GRID: &str = "#e4e4e4";
 
-/// Where a text hangs.
+/// The SVG `text-anchor` attribute.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Anchor {
     Start,
@@ -21,14 +21,14 @@ pub(crate) enum Anchor {
     End,
 }
 
-/// A picture being written.
+/// An SVG document under construction.
 #[derive(Debug)]
 pub(crate) struct Svg {
     text: String,
 }
 
 impl Svg {
-    /// An empty picture with a white ground.
+    /// Starts a document with a white background.
     pub(crate) fn new(width: u32, height: u32, title: &str) -> Self {
         let mut text = String::new();
         // Writing to a string cannot fail.
@@ -42,13 +42,12 @@ impl Svg {
         Self { text }
     }
 
-    /// Adds markup; whoever writes it has escaped what people wrote.
+    /// Appends markup. The caller must escape any user input.
     pub(crate) fn raw(&mut self, markup: &str) {
         self.text.push_str(markup);
         self.text.push('\n');
     }
 
-    /// A line of text, in a colour and size.
     pub(crate) fn text(
         &mut self,
         (x, y): (f64, f64),
@@ -86,7 +85,7 @@ impl Svg {
     }
 }
 
-/// A text with further attributes and with elements inside.
+/// Builds a `<text>` element with extra attributes and child elements.
 pub(crate) fn text_element(
     (x, y): (f64, f64),
     anchor: Anchor,
@@ -111,7 +110,7 @@ pub(crate) fn text_element(
     )
 }
 
-/// A length with one decimal at most.
+/// Formats a length with at most one decimal.
 pub(crate) fn px(value: f64) -> String {
     let text = format!("{value:.1}");
     match text.strip_suffix(".0") {
@@ -121,7 +120,7 @@ pub(crate) fn px(value: f64) -> String {
     }
 }
 
-/// Text as it stands in markup. Characters that XML has no place for become U+FFFD.
+/// Escapes text for XML. Characters that XML forbids become U+FFFD.
 pub(crate) fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for letter in text.chars() {
@@ -140,7 +139,7 @@ pub(crate) fn escaped(text: &str) -> String {
     escaped
 }
 
-/// The beginning of a text that has room for so many characters.
+/// Truncates text to `chars_max` characters, including the ellipsis.
 pub(crate) fn shortened(text: &str, chars_max: usize) -> String {
     if text.chars().count() <= chars_max {
         return text.to_owned();

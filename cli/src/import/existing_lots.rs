@@ -13,12 +13,12 @@ use uuid::Uuid;
 use super::lots::Lot;
 use crate::api::Money;
 
-/// How alike two titles are that differ by a slip, from 0 to 1.
+/// The minimum similarity, from 0 to 1, of two titles that differ only by a typo.
 const ALIKE: f64 = 0.85;
-/// How far apart the lots of one import open.
+/// The tolerance for the start times of lots from the same import.
 const OPENS_TOGETHER: SignedDuration = SignedDuration::from_mins(1);
 
-/// An auction as lists show it to its host.
+/// An auction as the list API returns it to its host.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct Auction {
     pub(crate) auction_id: Uuid,
@@ -35,14 +35,13 @@ pub(crate) struct Auction {
     pub(crate) estimate: Option<Estimate>,
 }
 
-/// What it is expected to bring.
+/// The range of the expected hammer price.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct Estimate {
     pub(crate) low: Money,
     pub(crate) high: Money,
 }
 
-/// An auction's item.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct Item {
     pub(crate) description: String,
@@ -50,13 +49,13 @@ pub(crate) struct Item {
 }
 
 impl Auction {
-    /// Whether it can still bring something.
+    /// Whether the auction can still sell.
     pub(crate) fn is_on(&self) -> bool {
         matches!(self.status.as_str(), "scheduled" | "open")
     }
 }
 
-/// The auction of each lot, where an earlier import of the same sale has made one.
+/// For each lot, the auction that an earlier import of the same sale created, if any.
 pub(crate) fn find<'a>(lots: &[Lot], auctions: &'a [Auction]) -> Vec<Option<&'a Auction>> {
     let mut by_number: BTreeMap<&str, Vec<(&str, &Auction)>> = BTreeMap::new();
     for auction in auctions {
@@ -111,7 +110,7 @@ pub(crate) fn find<'a>(lots: &[Lot], auctions: &'a [Auction]) -> Vec<Option<&'a 
     found
 }
 
-/// What a lot has otherwise than its auction.
+/// The names of the fields in which a lot's request differs from its existing auction.
 pub(crate) fn differences(request: &Value, auction: &Auction, item: &Item) -> Vec<&'static str> {
     let amount = |money: &Option<Money>| money.as_ref().map(|money| json!(money.amount));
     let estimate = auction.estimate.as_ref();
@@ -155,7 +154,7 @@ mod tests {
         read(&table, &Defaults::default(), &mut Vec::new()).expect("right")
     }
 
-    /// Auctions as they are shown, each with the second at which it opened.
+    /// Builds auctions from their title, status and start time in Unix seconds.
     fn auctions(shown: &[(&str, &str, i64)]) -> Vec<Auction> {
         let auction = |(title, status, second): &(&str, &str, i64)| {
             let start = Timestamp::from_second(*second).expect("a time");

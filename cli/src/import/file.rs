@@ -1,18 +1,17 @@
-//! Files as they lie on disk.
+//! Reads input files, with a size limit.
 
 use std::path::Path;
 
 use crate::failure::Failure;
 
-/// The largest file that is read, in bytes; the gateway takes no larger body.
+/// Matches the gateway's limit for request bodies.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 
-/// Reads a whole file.
 pub(crate) fn read(path: &Path) -> anyhow::Result<Vec<u8>> {
     read_within(path, FILE_BYTES_MAX)
 }
 
-/// The same of a kind of file that has another limit.
+/// Like [`read`], with a custom size limit.
 pub(crate) fn read_within(path: &Path, bytes_max: u64) -> anyhow::Result<Vec<u8>> {
     let wrong = |why: String| Failure::BadInput(format!("{}: {why}", path.display()));
     let length = std::fs::metadata(path)

@@ -11,10 +11,10 @@ use uuid::Uuid;
 
 use super::{Mistake, unless};
 
-/// A time as sales have it.
+/// Parses a time in the same way as for sales.
 pub(crate) use sheets::catalogue::sale::moment;
 
-/// The columns beside those of pictures, as `grid sample lots` writes them.
+/// The columns that `grid sample lots` writes, except for images.
 pub(crate) const COLUMNS: &[&str] = &[
     "lot",
     "title",
@@ -27,13 +27,13 @@ pub(crate) const COLUMNS: &[&str] = &[
     "currency",
 ];
 
-/// The times of auctions whose lots have none.
+/// The default schedule for lots without their own times.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Hours {
     pub(crate) start: Timestamp,
-    /// Of the first.
+    /// The end of the first auction.
     pub(crate) end: Timestamp,
-    /// How much later each ends than the one before.
+    /// The interval between the ends of consecutive auctions.
     pub(crate) stagger: SignedDuration,
 }
 
@@ -42,7 +42,7 @@ pub(crate) fn title(lot: &Lot) -> String {
     format!("Lot {}: {}", lot.number, lot.name)
 }
 
-/// An auction has no place for the condition but the description.
+/// Appends the condition to the description, because auctions have no condition field.
 fn described(lot: &Lot) -> String {
     let condition = lot.condition.as_ref();
     let condition = condition.map(|condition| format!("\n\nCondition: {condition}"));
@@ -74,7 +74,7 @@ fn body(lot: &Lot, start: Timestamp, end: Timestamp) -> Value {
     body
 }
 
-/// The same for the rules of auctions.
+/// The equivalent of [`body`] as a domain type, for local validation.
 fn terms(lot: &Lot, start: Timestamp, end: Timestamp) -> NewAuction {
     let at = |time: Timestamp| {
         let millis = u64::try_from(time.as_millisecond()).unwrap_or(0);
@@ -106,7 +106,7 @@ fn terms(lot: &Lot, start: Timestamp, end: Timestamp) -> NewAuction {
     }
 }
 
-/// The request for each lot, once all of them would be accepted.
+/// Builds the request for each lot, or returns the errors if any lot is invalid.
 pub(crate) fn requests(
     lots: &[Lot],
     hours: Hours,
@@ -306,7 +306,7 @@ mod tests {
         assert_eq!(lots[0].description, "Silver teapot\nLondon 1790");
         let emptied = "lot,title,description,starting_price\n1,,Teapot,50\n";
         assert_eq!(read_text(emptied).expect("right")[0].name, "Teapot");
-        // A title that was forgotten, and one under a heading that nobody knows.
+        // A missing title, and a title under an unknown heading.
         for wrong in [
             "lot,title,description,starting_price\n1,Pot,Tea,50\n2,,Teapot,50\n",
             "lot,Objekt,description,starting_price\n1,Pot,Teapot,50\n",

@@ -1,10 +1,10 @@
-//! What currencies are worth, from a file: the European Central Bank's reference rates as it publishes them (XML, or a
-//! table in a ZIP archive), those of national banks, or a table of one's own, with a column or a row for each currency.
+//! Parses exchange rates from a file: the European Central Bank's reference rates (XML, or a table in a ZIP archive), a national
+//! bank's rates, or a custom table with one column or row per currency.
 //!
-//! The European bank says how much of a currency one gets for one euro. National banks say what one or a hundred of it
-//! cost, and not in which currency: that is asked, and then they are turned round ([`rates_prices`](super::rates_prices)).
+//! The ECB quotes units of a currency per euro. National banks quote the price of 1 or 100 units without naming the home
+//! currency, so the user must supply it, and the rates are then inverted ([`rates_prices`](super::rates_prices)).
 //!
-//! Of a file with many days the newest counts.
+//! If a file covers several days, the newest is used.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -25,20 +25,20 @@ use super::{Mistake, rates_xml, unless};
 use crate::amount::DecimalSign;
 use crate::import::date;
 
-/// The largest file in an archive, in bytes.
+/// The maximum uncompressed size of a file in an archive.
 const UNPACKED_BYTES_MAX: u64 = 16 << 20;
-/// Digits behind the point that rates are kept with.
+/// The number of decimal places stored for a rate.
 const DIGITS_MAX: usize = 8;
-/// Digits that must be left of a rate that has more behind the point.
+/// The minimum number of significant digits that must remain after rounding.
 const DIGITS_LEFT_MIN: usize = 4;
-/// What stands where there is no rate.
+/// Placeholders for a missing rate.
 const NONE: [&str; 5] = ["", "-", "–", "N/A", "n/a"];
-/// How many of a currency a column may say the price of, as in `100HUF`.
+/// The quantities that a column may quote a price for, as in `100HUF`.
 const UNITS: [u32; 7] = [1, 10, 100, 1_000, 10_000, 100_000, 1_000_000];
-/// The line of units below the table of the National Bank of Poland, whose headings have them too.
+/// Labels the row of units below the National Bank of Poland's table. Its headings have the same units.
 const UNITS_BELOW: &str = "liczba jednostek";
 
-/// The columns of a table: those of a list, and one a currency.
+/// The known columns: those of a table with one row per currency, plus one column per currency.
 pub(crate) static FIELDS: LazyLock<Vec<Field>> = LazyLock::new(|| {
     let field = |name, also| Field { name, also };
     let list = [
@@ -74,40 +74,40 @@ pub(crate) static FIELDS: LazyLock<Vec<Field>> = LazyLock::new(|| {
     ];
     let columns = Currency::codes().map(|code| {
         let with_unit = |unit| &*format!("{unit}{}", code.to_lowercase()).leak();
-        // Once a process, and it ends soon.
+        // The leak happens once, in a short-lived process.
         field(code, UNITS.map(with_unit).to_vec().leak())
     });
     list.into_iter().chain(columns).collect()
 });
 
-/// What a file does not say, or says in two ways.
+/// Options for information that a file omits or leaves ambiguous.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct RateOptions {
-    /// What the others are compared with.
+    /// The base currency.
     pub(crate) base: Option<Currency>,
-    /// What the rates are prices in, where they are prices.
+    /// The home currency, if the file quotes prices.
     pub(crate) prices_in: Option<Currency>,
-    /// The day.
+    /// The date of the rates.
     pub(crate) date: Option<Date>,
-    /// What separates decimals.
+    /// The decimal separator.
     pub(crate) decimal: Option<DecimalSign>,
 }
 
-/// What currencies are worth on a day.
+/// The exchange rates of one day.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct RateList {
     pub(crate) base: Currency,
     pub(crate) date: Date,
     pub(crate) rates: BTreeMap<String, Worth>,
-    /// What was left out, for people.
+    /// Notes for the user about skipped data.
     pub(crate) notes: Vec<String>,
 }
 
-/// A rate as it stands in the file.
+/// An unparsed rate from the file.
 pub(super) struct Entry {
     pub(super) line: u64,
     pub(super) code: String,
-    /// How many of the currency it is for, where the file says that.
+    /// The quantity of the currency that is quoted, if the file states it.
     pub(super) unit: Option<u32>,
     pub(super) text: String,
 }
@@ -117,13 +117,13 @@ pub(super) struct Entry {
 pub(super) struct Day {
     date: Option<Date>,
     pub(super) entries: Vec<Entry>,
-    /// A day that stands above the table.
+    /// A date found above the table.
     above: Option<Date>,
     notes: Vec<String>,
 }
 
 impl Day {
-    /// Takes a rate of some day, if none of a later one is there.
+    /// Adds a rate, keeping only the rates of the newest date.
     pub(super) fn take(&mut self, date: Option<Date>, entry: Entry) {
         if date > self.date {
             self.date = date;
@@ -135,7 +135,7 @@ impl Day {
     }
 }
 
-/// Reads a file, or names what is wrong.
+/// Parses a file, or returns its errors.
 pub(crate) fn read(
     bytes: &[u8],
     format: Format<'_>,
@@ -159,7 +159,7 @@ pub(crate) fn read(
     listed(day, given)
 }
 
-/// The encoding of a text that is not UTF-8. Codes and numbers are the same in all that it may be.
+/// Guesses the encoding of non-UTF-8 text. Currency codes and numbers are the same in all candidate encodings.
 fn likely_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
     let is_known = std::str::from_utf8(bytes).is_ok() || Encoding::for_bom(bytes).is_some();
     if is_known || is_workbook(bytes) || bytes.contains(&0) {
@@ -170,7 +170,7 @@ fn likely_encoding(bytes: &[u8]) -> Option<&'static Encoding> {
     Some(detector.guess(None, Utf8Detection::Deny))
 }
 
-/// The one table of an archive; anything else as it is.
+/// Extracts the only table of a ZIP archive. Other input is returned unchanged.
 fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, Mistake> {
     let Ok(mut archive) = zip::ZipArchive::new(Cursor::new(bytes)) else {
         return Ok(bytes.into());
@@ -207,7 +207,7 @@ fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, Mistake> {
     Ok(content.into())
 }
 
-/// `JPY`, `100 JPY` or `JPY100`: the code, and how many of it a rate is for.
+/// Splits `JPY`, `100 JPY` or `JPY100` into the code and the quoted quantity.
 pub(super) fn currency_in(text: &str) -> (String, Option<u32>) {
     let is_digit = |c: char| c.is_ascii_digit();
     let text = text.trim();
@@ -218,7 +218,7 @@ pub(super) fn currency_in(text: &str) -> (String, Option<u32>) {
     (code.trim().to_uppercase(), unit.parse().ok())
 }
 
-/// The day that stands above a table, if one does.
+/// The date in the rows above a table, if there is exactly one.
 fn day_above(rows: &[Row]) -> Option<Date> {
     let mut days: Vec<Date> = Vec::new();
     for cell in rows.iter().flat_map(|row| &row.cells) {
@@ -234,7 +234,7 @@ fn day_above(rows: &[Row]) -> Option<Date> {
     }
 }
 
-/// Whether a row says something of the columns, one a currency, and no rates: names, or how many of each they are for.
+/// Whether a row annotates the currency columns with names or units, instead of holding rates.
 fn is_remark(row: &Row, columns: &[(&str, Option<u32>, usize)]) -> bool {
     let is_word = |(_, _, place): &(&str, Option<u32>, usize)| {
         let cell = row.cell(*place);
@@ -381,7 +381,7 @@ fn listed(mut day: Day, given: RateOptions) -> Result<RateList, Vec<Mistake>> {
     )
 }
 
-/// Rates that say how much of each currency one of the base is worth.
+/// Collects rates that are quoted as units of each currency per unit of `base`.
 fn compared(
     listed: &[Price],
     base: Currency,
@@ -406,13 +406,13 @@ fn compared(
     rates
 }
 
-/// Which sign separates the decimals, as all rates of a file together show it.
+/// Infers the decimal separator from all rates in the file.
 fn decimal_sign<'a, T: Iterator<Item = &'a str>>(texts: impl Fn() -> T) -> Option<DecimalSign> {
     let signs = [
         (DecimalSign::Point, '.', ','),
         (DecimalSign::Comma, ',', '.'),
     ];
-    // The last of two, or the only one before more or less than three digits.
+    // A sign is decimal if it follows the other sign, or is the only one and is not followed by exactly three digits.
     let shows = |text: &str, sign: char, other: char| {
         text.split_once(sign).is_some_and(|(before, behind)| {
             let is_last = !behind.contains([sign, other]);
@@ -428,7 +428,7 @@ fn decimal_sign<'a, T: Iterator<Item = &'a str>>(texts: impl Fn() -> T) -> Optio
     }
 }
 
-/// Reads a rate; one with more digits than are kept is rounded, if enough of it is left.
+/// Parses a rate. Excess decimal places are rounded, provided enough significant digits remain.
 fn worth(text: &str, decimal: DecimalSign) -> Option<Worth> {
     let (point, thousands) = match decimal {
         DecimalSign::Point => ('.', ','),
@@ -509,7 +509,7 @@ mod tests {
         format!("{} {}{rates}", listed.date, listed.base.code())
     }
 
-    /// Each of them asks one thing, and what it asks for is enough.
+    /// Each file fails with a single error that asks for `--prices-in`, and parses once that is given.
     #[test]
     fn lists_of_national_banks_are_turned_round() {
         let czech = "18 Dec 2026 #245\nCountry|Currency|Amount|Code|Rate\nEMU|euro|1|EUR|25.000\n\

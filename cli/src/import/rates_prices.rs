@@ -1,4 +1,4 @@
-//! Lists that say what an amount of each currency costs, as national banks do, turned round.
+//! Inverts rates that are quoted as prices in a home currency, as national banks publish them.
 
 use std::collections::BTreeMap;
 
@@ -8,21 +8,21 @@ use processing_unit::payments::wallet::RATE_SCALE;
 
 use super::Mistake;
 
-/// What is left of a rate has four digits at least.
+/// An inverted rate must keep at least four significant digits.
 const SCALED_MIN: u128 = 1_000;
 
-/// A line of a list.
+/// One quoted price.
 pub(super) struct Price {
     pub(super) line: u64,
     pub(super) currency: Currency,
-    /// So many of it ...
+    /// The quoted quantity of the currency.
     pub(super) unit: u32,
-    /// ... cost so much.
+    /// The price of that quantity.
     pub(super) worth: Worth,
 }
 
-/// How much of each currency one of another is worth, by what they cost in the currency `home`. Unless `wanted` says so,
-/// they are compared with the euro, as the European Central Bank does, if that is in the list.
+/// Converts prices in `home` to units of each currency per unit of a base currency. The base is `wanted`, else the euro (as at
+/// the European Central Bank) if it is listed, else `home`.
 pub(super) fn turned(
     prices: &[Price],
     home: Currency,

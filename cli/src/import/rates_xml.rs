@@ -1,5 +1,5 @@
-//! Rates in XML, as banks publish them: a rate is an element with attributes, or with elements, that have its currency, what
-//! it is, and sometimes how many of the currency it is for.
+//! Parses banks' exchange rates in XML. Each rate is an element whose attributes or children hold the currency, the rate, and
+//! optionally the quoted quantity.
 //!
 //! ```text
 //!   <Cube time='2026-12-18'><Cube currency='USD' rate='1.0843'/>…</Cube>
@@ -14,13 +14,13 @@ use super::Mistake;
 use super::rates::{Day, Entry, currency_in};
 use crate::import::date;
 
-/// How banks call what a rate has, in lower case.
+/// The attribute and element names that banks use, in lower case.
 const CODES: [&str; 5] = ["currency", "code", "charcode", "waehrung", "kod"];
 const UNITS: [&str; 2] = ["nominal", "mnozstvi"];
 const RATES: [&str; 5] = ["rate", "value", "kurs", "kurz", "mid"];
 const DATES: [&str; 4] = ["time", "date", "datum", "effectivedate"];
 
-/// An element that has begun.
+/// An XML element that is still open.
 #[derive(Default)]
 struct Element {
     name: String,
@@ -33,7 +33,7 @@ impl Element {
     fn take(&mut self, name: &str, text: &str) {
         if CODES.contains(&name) {
             let (code, unit) = currency_in(text);
-            // The name of a currency may stand beside its code.
+            // A currency's name may appear alongside its code; skip the name.
             if code.len() == 3 {
                 self.code = Some(code);
                 self.unit = unit.or(self.unit);
@@ -55,7 +55,7 @@ impl Element {
     }
 }
 
-/// The lines of a text, counted once.
+/// Converts ascending byte offsets to line numbers in a single pass.
 struct Lines<'a> {
     text: &'a str,
     counted: usize,

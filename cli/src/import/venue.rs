@@ -1,6 +1,6 @@
-//! The body of `POST /v1/events`: the hall of a plan, and what a venue in JSON and the command line say besides.
+//! Builds the body of `POST /v1/events` from a seating plan, the event fields of a JSON venue file, and command-line options.
 //!
-//! What only the grid can say (limits on lengths and numbers) it says when the body arrives.
+//! Limits on lengths and counts are checked by the grid when it receives the request.
 
 use jiff::{SignedDuration, Timestamp};
 use plans::{ImportOptions, Plan, Source};
@@ -14,9 +14,9 @@ use sheets::columns::{Columns, is_near};
 use sheets::located::{Document, Fields, Located};
 use sheets::{Mistake, unless};
 
-/// When an event starts that says nothing of it: in 30 days.
+/// The default time until the event starts: 30 days.
 const STARTS_IN_HOURS: i64 = 30 * 24;
-/// What one buyer may have where the file says nothing, and no table is larger.
+/// The default limit per buyer. It is raised to the size of the largest table.
 const MAX_SEATS_PER_BUYER: u32 = 8;
 
 const EVENT_FIELDS: &[&str] = &[
@@ -39,26 +39,22 @@ const EVENT_FIELDS: &[&str] = &[
     "billing",
 ];
 
-/// What the command line says instead of the file.
+/// Command-line options that override the file.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Overrides {
-    /// The sale's name.
     pub(crate) name: Option<String>,
-    /// When the event starts.
     pub(crate) starts_at: Option<Timestamp>,
-    /// When the sale opens.
+    /// When the on-sale starts.
     pub(crate) on_sale_at: Option<Timestamp>,
-    /// Seats a buyer.
     pub(crate) max_seats_per_buyer: Option<u32>,
-    /// How long a hold lasts.
     pub(crate) hold_seconds: Option<u64>,
 }
 
-/// The fields of a body that are not its hall.
+/// The fields of the request body other than the seating plan.
 #[derive(Debug)]
 pub(crate) struct Terms(Value);
 
-/// Reads a file, or names every mistake in it.
+/// Parses a file, or returns all its errors.
 pub(crate) fn read(
     source: &Source<'_>,
     columns: Columns,
@@ -158,7 +154,7 @@ fn terms<'a>(
     Terms(body)
 }
 
-/// A field that is read as the grid will read it.
+/// Validates a field by parsing it with the type that the grid uses.
 fn checked<'a, T: DeserializeOwned + Serialize>(
     document: &mut Document<'a>,
     fields: &Fields<'a>,
@@ -169,7 +165,7 @@ fn checked<'a, T: DeserializeOwned + Serialize>(
 }
 
 impl Terms {
-    /// The whole body, unless nothing says what some seats cost. `file_name` names an event that nothing else does.
+    /// Builds the whole body; fails if the currency or a price is missing. `file_name` is the event's fallback name.
     pub(crate) fn body(self, plan: &Plan, file_name: &str) -> Result<Value, Vec<Mistake>> {
         let unpriced = plan.categories.iter().filter(|it| it.price.is_none());
         let mut missing: Vec<String> = unpriced
@@ -213,8 +209,8 @@ fn time<'a>(document: &mut Document<'a>, value: &Located<'a>) -> Option<Timestam
     }
 }
 
-/// Whether a field of the venue is a text about it that changes nothing: a number may be a fee, a list may be seats, and
-/// a name that is nearly known is a misspelt one.
+/// Whether an unknown field is a harmless text remark. A number might be a fee, a list might be seats, and a name close to a
+/// known one is probably a typo.
 fn is_remark(field: &Located<'_>) -> bool {
     let is_slip = |known: &&str| is_near(field.path(), known);
     field.json().starts_with('"') && !EVENT_FIELDS.iter().any(is_slip)
@@ -306,7 +302,7 @@ mod tests {
         let text = "```json\n// of the architect\n{\"name\":\"Arena\",\"currency\":\" eur\",\"remarks\":\"checked\",\n\
             \"max_seats_per_buyer\":\"4\",\"hold_seconds\":null,\n\
             \"sections\":[{\"name\":\"A\",\"price\":\"5 // 6\",\"rows\":[{\"name\":\"1\",\"seats\":2.0},]}]}\n```\n";
-        // What stands in quotes is no comment, and what is wrong is named where it is.
+        // `//` inside a string is not a comment, and the error has the right line number.
         let mistakes = read(text, &Overrides::default()).expect_err("no price");
         assert_eq!((mistakes.len(), mistakes[0].line), (1, 5), "{mistakes:?}");
         let right = text.replace("5 // 6", "5");

@@ -2,13 +2,12 @@
 //!
 //! ```text
 //!   DIR/manifest.json    the grid, its partitions, and each file's size, checksum, index and state hash
-//!   DIR/pN.snap          partition N, consistent in itself, at the index that the manifest says
-//!   DIR/*.key            the grid's secrets, where this machine has them
+//!   DIR/pN.snap          a consistent snapshot of partition N, at the index in the manifest
+//!   DIR/*.key            the grid's secret keys, if this machine has them
 //! ```
 //!
-//! All partitions are copied as of one moment, so that each cross-partition message is in the backup exactly once. The
-//! manifest is written last, so a directory without one is an incomplete backup. The database is not copied: it has its
-//! own tools.
+//! All partitions are copied as of one moment, so that each cross-partition message is in the backup exactly once. The manifest
+//! is written last, so a directory without one is an incomplete backup. The database is not copied: it has its own tools.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -34,31 +33,29 @@ use crate::status::cluster::{self, ClusterStatus};
 /// The newest format that this build reads.
 const FORMAT: u32 = 1;
 const MANIFEST: &str = "manifest.json";
-/// How long the copies may take. A node writes one partition after another.
+/// The download timeout. It is long because a node writes its partitions' snapshots one at a time.
 const TRANSFER_WAIT: Duration = Duration::from_secs(3_600);
-/// How far ahead the moment lies that all partitions are copied at: each must hear of it before.
+/// How far in the future the common snapshot time is set. Every partition must receive the request before then.
 const MOMENT_AHEAD_MS: u64 = 2_000;
-/// How long a partition may be without a leader before a backup is given up.
+/// How long a partition may be without a leader before the backup fails.
 const LEADER_WAIT: Duration = Duration::from_secs(60);
 const LEADER_PAUSE: Duration = Duration::from_millis(500);
-/// How often all partitions are copied before a backup is given up.
+/// The maximum number of attempts to copy all partitions.
 const COPY_ATTEMPTS_MAX: u32 = 5;
 
-/// `manifest.json`.
+/// The content of `manifest.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Manifest {
     format: u32,
-    /// The grid it is of.
+    /// The grid that was backed up.
     pub(crate) grid_id: Uuid,
-    /// Its partitions.
     pub(crate) partitions: u32,
-    /// When it was made.
     pub(crate) created_at: String,
-    /// By which build.
+    /// The version of the build that made the backup.
     pub(crate) version: String,
-    /// One a partition.
+    /// One file per partition.
     pub(crate) files: Vec<BackupFile>,
-    /// Whether the key of ticket codes is with it.
+    /// Whether the backup includes `ticket.key`.
     ticket_key: bool,
     /// The possible data loss, if the backup was salvaged from surviving nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -68,15 +65,13 @@ pub(crate) struct Manifest {
 /// One partition's file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct BackupFile {
-    /// The partition.
     pub(crate) partition: u32,
-    /// Its name in the directory.
+    /// The file name within the backup directory.
     pub(crate) file: String,
-    /// The log index it stands at.
+    /// The last log index that the snapshot includes.
     pub(crate) index: u64,
-    /// Its size.
     pub(crate) bytes: u64,
-    /// Its checksum, in hexadecimal.
+    /// The file's checksum, in hexadecimal.
     pub(crate) blake3: String,
     /// The running state hash at its index.
     pub(crate) state_hash: String,
@@ -85,11 +80,11 @@ pub(crate) struct BackupFile {
 /// The inputs of a restore.
 #[derive(Debug)]
 pub(crate) struct BackupRestoreOptions {
-    /// Where it is.
+    /// The backup directory.
     pub(crate) directory: PathBuf,
-    /// Nodes of the new grid.
+    /// The number of nodes in the new grid.
     pub(crate) nodes: u32,
-    /// Its configuration.
+    /// The new grid's configuration file.
     pub(crate) config: Option<PathBuf>,
 }
 
@@ -98,7 +93,7 @@ pub(crate) struct BackupRestoreOptions {
 pub(crate) struct RestoredBackup {
     /// The new grid.
     pub(crate) grid_id: Uuid,
-    /// The one the backup is of.
+    /// The grid that was backed up.
     pub(crate) from_grid: Uuid,
     pub(crate) nodes: u32,
     pub(crate) partitions: u32,
@@ -113,7 +108,7 @@ fn unusable(directory: &Path, why: &str) -> anyhow::Error {
     Failure::BadInput(format!("the backup in {} {why}", directory.display())).into()
 }
 
-/// Copies every partition into a directory that is made for it.
+/// Creates `directory` and backs up every partition into it.
 pub(crate) async fn create(context: &Context, directory: &Path) -> anyhow::Result<Manifest> {
     let api = context.api()?;
     let cluster = ClusterStatus::fetch(&api).await?;
@@ -165,12 +160,12 @@ pub(crate) fn finish(
 
 /// The partitions' leaders, and the grid's time.
 struct BackupSources {
-    /// Partitions with the gateways of their leaders.
+    /// Each partition with the URL of its leader's gateway.
     gateways: Vec<(u32, String)>,
     clock_ms: u64,
 }
 
-/// Waits until every partition has a leader: a backup need not fail because a node was started again just now.
+/// Waits until every partition has a leader, so that a recent node restart does not fail the backup.
 async fn sources(api: &Api) -> anyhow::Result<BackupSources> {
     let began = Instant::now();
     loop {
@@ -202,7 +197,7 @@ async fn sources(api: &Api) -> anyhow::Result<BackupSources> {
     }
 }
 
-/// Copies all partitions of one moment, and begins anew with a later one where a leader went away meanwhile.
+/// Copies all partitions as of one moment. If a leader fails meanwhile, starts over with a later moment.
 async fn copy_all(
     context: &Context,
     api: &Api,
@@ -218,7 +213,7 @@ async fn copy_all(
             bar.inc(1);
             copied
         });
-        // All at once: every partition must know of the moment before it comes.
+        // Concurrently, because every partition must receive its request before the moment passes.
         let copies = futures_util::future::try_join_all(copies).await;
         bar.finish_and_clear();
         match copies {
@@ -234,7 +229,7 @@ async fn copy_all(
     }
 }
 
-/// Whether a node did not answer as it should, rather than this machine's disk.
+/// Whether the error came from a request to a node, rather than from the local disk.
 fn is_the_grids(error: &anyhow::Error) -> bool {
     error
         .chain()
@@ -254,7 +249,7 @@ fn remove_if_there(path: &Path) -> anyhow::Result<()> {
     }
 }
 
-/// A file that has come.
+/// A downloaded snapshot.
 struct CopiedFile {
     partition: u32,
     name: String,
@@ -262,7 +257,7 @@ struct CopiedFile {
     blake3: String,
 }
 
-/// Copies one partition's state of a moment from the gateway of the node that leads it.
+/// Downloads a partition's snapshot as of `moment` from its leader's gateway.
 async fn copy(
     api: &Api,
     url: &str,
@@ -331,7 +326,6 @@ pub(crate) fn describe(
     })
 }
 
-/// Reads a backup's manifest.
 fn read_manifest(directory: &Path) -> anyhow::Result<Manifest> {
     let text = fs::read(directory.join(MANIFEST)).map_err(|error| {
         unusable(
@@ -362,7 +356,7 @@ fn read_manifest(directory: &Path) -> anyhow::Result<Manifest> {
     Ok(manifest)
 }
 
-/// Reads everything again and compares it with the manifest.
+/// Checks every snapshot of a backup against the manifest.
 pub(crate) fn verify(directory: &Path) -> anyhow::Result<Manifest> {
     let manifest = read_manifest(directory)?;
     for file in &manifest.files {
@@ -387,7 +381,7 @@ pub(crate) fn verify(directory: &Path) -> anyhow::Result<Manifest> {
     Ok(manifest)
 }
 
-/// Makes a new grid of a backup, in an empty data directory.
+/// Creates a new grid from a backup, in an empty data directory.
 pub(crate) fn restore(
     context: &mut Context,
     order: &BackupRestoreOptions,

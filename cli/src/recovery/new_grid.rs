@@ -1,8 +1,7 @@
-//! A grid that is made in an empty data directory from what another one has left: nodes that have never run,
-//! with states planted for them.
+//! Creates a grid in an empty data directory, by seeding new nodes with another grid's state.
 //!
-//! `grid.json` is written last. Until then the directory holds no grid, and what was planted is of no use: it
-//! is removed when the making fails. What a crash leaves of it has to be removed by hand.
+//! `grid.json` is written last; until then the directory holds no grid. The seeded node directories are removed on failure.
+//! After a crash, they must be removed by hand.
 
 use std::path::{Path, PathBuf};
 
@@ -17,10 +16,10 @@ use crate::data_dir::{DataDir, GridFile, NodeEntry, UpLock};
 use crate::failure::Failure;
 use crate::supervise::free_ports;
 
-/// A grid in the making. The data directory is locked meanwhile.
+/// A grid under construction. It holds the data directory's lock.
 #[derive(Debug)]
 pub(crate) struct NewGrid {
-    /// Its id: it will take another way than the one that it is made from.
+    /// A new ID, because the grid's history will diverge from the original's.
     pub(crate) grid_id: Uuid,
     partitions: u32,
     nodes: Vec<NodeEntry>,
@@ -48,7 +47,7 @@ impl Drop for NewGrid {
 }
 
 impl NewGrid {
-    /// Takes the data directory, which must hold no grid.
+    /// Locks the data directory, which must hold no grid.
     pub(crate) fn begin(
         context: &mut Context,
         partitions: u32,
@@ -88,7 +87,6 @@ impl NewGrid {
         })
     }
 
-    /// Where it is made.
     pub(crate) fn path(&self) -> PathBuf {
         self.data_dir.path().to_owned()
     }
@@ -98,7 +96,7 @@ impl NewGrid {
         founding_holders(partition, &ids, self.partitions, self.replicas)
     }
 
-    /// Plants a snapshot of another grid for everyone who will hold the partition. Blocking.
+    /// Installs another grid's snapshot on every node that will hold the partition. Blocking.
     pub(crate) fn plant_snapshot(
         &self,
         partition: PartitionId,
@@ -114,7 +112,7 @@ impl NewGrid {
         Ok(())
     }
 
-    /// Plants a state for everyone who will hold its partition. Blocking.
+    /// Installs a state on every node that will hold its partition. Blocking.
     pub(crate) fn plant_state(&self, state: &PartitionState<Unit>) -> anyhow::Result<()> {
         let partition = state.partition();
         let holders = self.holders(partition);
@@ -145,7 +143,7 @@ impl NewGrid {
         }
     }
 
-    /// Makes it a grid.
+    /// Writes `grid.json`, which completes the grid.
     pub(crate) fn finish(mut self) -> anyhow::Result<()> {
         let file = GridFile::new(self.grid_id, self.partitions, self.nodes.clone());
         self.data_dir.write(&file)?;

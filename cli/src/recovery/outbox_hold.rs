@@ -13,7 +13,7 @@ use crate::status::cluster::ClusterStatus;
 pub(crate) const RESTORE_NOTICE: &str = "The restored grid holds its outbox jobs (payments, refunds, emails, webhooks), new ones too, so that no \
      customer is charged twice. Once the old grid is gone for good, start this one and run `grid outbox release`";
 
-/// How long one gateway may take.
+/// The timeout per gateway.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a release waits for partitions without a leader.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -78,7 +78,7 @@ pub(crate) async fn release(api: &Api) -> anyhow::Result<usize> {
     }
 }
 
-/// Only the leader's gateway accepts the order, so each gateway is tried. The next status shows whether it worked.
+/// Only the leader's gateway accepts the request, so each gateway is tried. The next status shows whether it worked.
 async fn release_partition(api: &Api, partition: u32) {
     // The route wants a job number, which a release ignores.
     let path = format!("/admin/v1/errands/{partition}/0/release");

@@ -1,16 +1,16 @@
-//! `grid restore`: a new grid made from the log that the pump has written to the database.
+//! `grid restore`: creates a new grid from the log that the pump has archived in the database.
 //!
 //! ```text
-//!   how far does the database reach? ─► partitions, some at a time: newest state ─► blocks after it
-//!   ─► planted for the nodes that will hold it ─► the database goes to the new grid ─► grid.json
+//!   check the archive's extent ─► per partition, several at a time: newest snapshot ─► replay later blocks
+//!   ─► install on the partition's nodes ─► transfer the database to the new grid ─► grid.json
 //! ```
 //!
-//! The old grid is locked out of the database in one transaction, which is also the check that its pump has
-//! not written meanwhile. What a crash leaves before `grid.json` is no grid, and the restore can be begun
-//! again in another directory: the database then says which grid it was given to last.
+//! One transaction fences the old grid out of the database and checks that its pump has not written meanwhile. A crash before
+//! `grid.json` is written leaves no grid, and the restore can be repeated in another directory: the database records which grid
+//! it was last transferred to.
 //!
-//! With a time to stop at, the tables hold what happened later, so they cannot go on with the new grid; the
-//! database is left to the old one.
+//! In a point-in-time restore, the tables contain later changes, so the new grid cannot continue with them. The database stays
+//! with the old grid.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -35,82 +35,81 @@ use crate::failure::Failure;
 use crate::recovery::new_grid::NewGrid;
 use crate::recovery::restore_keys::{RestoreKeys, write_all};
 
-/// Partitions that are restored at a time on a machine with fewer cores.
+/// The lower bound of partitions restored concurrently, regardless of the number of cores.
 const AT_A_TIME_MIN: usize = 2;
-/// And on one with more: each has a state in memory and a database connection.
+/// The upper bound: each restore holds a state in memory and a database connection.
 const AT_A_TIME_MAX: usize = 8;
 
-/// What to restore, and how.
+/// The inputs of a restore from the database.
 #[derive(Clone, Debug)]
 pub(crate) struct DatabaseRestoreOptions {
     pub(crate) database_url: String,
-    /// Nodes of the new grid.
+    /// The number of nodes in the new grid.
     pub(crate) nodes: u32,
-    /// Its configuration.
+    /// The new grid's configuration file.
     pub(crate) config: Option<PathBuf>,
-    /// Nothing that happened later.
+    /// The cut-off of a point-in-time restore.
     pub(crate) until: Option<jiff::Timestamp>,
-    /// Whether what the database lacks may be lost.
+    /// Whether to proceed even if the database may lack accepted commands.
     pub(crate) accept_data_loss: bool,
-    /// The old grid's secrets.
+    /// The old grid's secret keys.
     pub(crate) keys: RestoreKeys,
-    /// Who restores.
+    /// Identifies the operator who runs the restore.
     pub(crate) by: String,
 }
 
-/// What was made.
+/// The result of a restore from the database.
 #[derive(Debug, Serialize)]
 pub(crate) struct RestoredGrid {
     /// The new grid.
     pub(crate) grid_id: Uuid,
-    /// The one that wrote the database.
+    /// The grid that wrote the database.
     pub(crate) from_grid: Uuid,
     pub(crate) nodes: u32,
     pub(crate) data_dir: PathBuf,
     pub(crate) until: Option<jiff::Timestamp>,
-    /// Whether the new grid goes on with the same database.
+    /// Whether the new grid continues with the same database.
     pub(crate) continued: bool,
-    /// Whether the old grid may have accepted what is not in the database.
+    /// Whether the old grid may have accepted commands that are not in the database.
     pub(crate) accepted_data_loss: bool,
-    /// Entries that its pump knew of and had not written.
+    /// The number of entries that the old pump knew of but had not written.
     pub(crate) missing_entries: u64,
-    /// The old grid's secrets that the new one has.
+    /// The file names of the secret keys copied from the old grid.
     pub(crate) keys: Vec<&'static str>,
     pub(crate) took_ms: u64,
     pub(crate) partitions: Vec<RestoredPartition>,
 }
 
-/// One partition.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct RestoredPartition {
     pub(crate) partition: u32,
-    /// Its last entry.
+    /// The index of the last restored entry.
     pub(crate) index: u64,
-    /// When that was accepted.
+    /// The time of that entry.
     pub(crate) at: jiff::Timestamp,
-    /// The running state hash after it.
+    /// The running state hash after that entry.
     pub(crate) state_hash: String,
-    /// The last entry after which the hash was compared with the old grid's, and was the same.
+    /// The last index at which the state hash was verified against the old grid's.
     pub(crate) proven_index: u64,
-    /// The archived state that it began from; 0 for the log's beginning.
+    /// The index of the archived snapshot that the replay started from; 0 for the start of the log.
     pub(crate) base_index: u64,
-    /// Entries applied after that.
+    /// The number of entries replayed.
     pub(crate) entries: u64,
-    /// And what they took up in the database.
+    /// The size of the replayed entries in the database.
     pub(crate) block_bytes: u64,
     pub(crate) took_ms: u64,
 }
 
-/// What the database lacks, as far as it says so itself.
+/// The data that may be missing from the database, according to its own records.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct MissingData {
-    /// Partitions of a grid that was not stopped in good order.
+    /// The number of partitions that were not shut down cleanly.
     partitions: usize,
-    /// Entries that the pump knew of.
+    /// The number of entries that the pump knew of but had not written.
     known_entries: u64,
-    /// Partitions whose pump was paused.
+    /// The number of partitions whose pump was paused.
     paused: usize,
-    /// The earliest of their last writes.
+    /// The earliest last-write time among the affected partitions.
     written_at_ms: Option<i64>,
 }
 
@@ -126,7 +125,7 @@ impl Cause for ArchiveError {
     }
 }
 
-/// Says which key is missing, and where it may be.
+/// Builds an error that explains which key is missing and where to find it.
 fn no_key(error: &ArchiveError, named: &[ArchiveKey]) -> Failure {
     let named = match named {
         [] => "No ticket.key was named".to_owned(),
@@ -149,7 +148,7 @@ fn time(ms: i64) -> String {
     jiff::Timestamp::from_millisecond(ms).map_or_else(|_| ms.to_string(), |at| at.to_string())
 }
 
-/// Looks whether every partition can be made anew up to what the tables hold, and what is missing then.
+/// Checks that every partition can be rebuilt up to the tables' checkpoint, and reports the data that would still be missing.
 fn assess(reach: &ArchiveReach) -> Result<MissingData, Failure> {
     let mut lack = MissingData::default();
     for partition in (0..reach.partitions).map(PartitionId) {
@@ -158,7 +157,7 @@ fn assess(reach: &ArchiveReach) -> Result<MissingData, Failure> {
             .iter()
             .find(|found| found.partition == partition)
         else {
-            // Its pump has never written, so nobody knows what it had.
+            // The partition's pump never wrote, so the extent of the loss is unknown.
             lack.partitions += 1;
             continue;
         };
@@ -191,7 +190,7 @@ impl MissingData {
         self.partitions == 0
     }
 
-    /// Refuses to lose what nobody has agreed to lose.
+    /// Fails if data may be lost and the operator has not accepted that.
     fn check(&self, is_accepted: bool) -> Result<(), Failure> {
         if self.is_nothing() || is_accepted {
             return Ok(());
@@ -220,7 +219,7 @@ impl MissingData {
     }
 }
 
-/// Refuses a moment that lies before what is archived.
+/// Rejects a time before the start of the archive.
 fn check_until(reach: &ArchiveReach, until: jiff::Timestamp) -> Result<(), Failure> {
     let latest = reach
         .reach
@@ -230,7 +229,7 @@ fn check_until(reach: &ArchiveReach, until: jiff::Timestamp) -> Result<(), Failu
         Some(earliest) if earliest > until.as_millisecond() => {
             let is_empty =
                 |partition: &PartitionReach| partition.first_index.is_none_or(|first| first <= 1);
-            // A log whose beginning is archived had nothing in it before.
+            // If the archive starts with the log's first entry, the partition was empty before that.
             if reach
                 .reach
                 .iter()
@@ -249,7 +248,6 @@ fn check_until(reach: &ArchiveReach, until: jiff::Timestamp) -> Result<(), Failu
     }
 }
 
-/// Makes the grid.
 pub(crate) async fn restore(
     context: &mut Context,
     order: &DatabaseRestoreOptions,
@@ -347,7 +345,7 @@ fn target(order: &DatabaseRestoreOptions, found: &PartitionReach) -> Target {
     }
 }
 
-/// Brings every partition back, as many at a time as there are cores.
+/// Restores all partitions, with concurrency based on the number of cores.
 async fn restore_partitions(
     context: &Context,
     order: &DatabaseRestoreOptions,
@@ -378,7 +376,7 @@ async fn restore_partitions(
         match ended? {
             Ok(one) => restored.extend(one),
             Err(error) => {
-                // The others are of no use. What is being planted ends first, or it would stay.
+                // Cancel the other restores, then wait for writes in progress, whose files would otherwise survive the cleanup.
                 restores.shutdown().await;
                 let _all = turns.acquire_many(u32::try_from(at_a_time)?).await;
                 return Err(error);
@@ -390,13 +388,12 @@ async fn restore_partitions(
     Ok(restored)
 }
 
-/// About how many entries a partition's restore applies.
+/// Estimates the number of entries that a partition's restore replays.
 fn to_apply(found: &PartitionReach) -> u64 {
     let base = found.newest_base_index.unwrap_or(0);
     found.applied_index.saturating_sub(base)
 }
 
-/// One partition's restore.
 struct PartitionRestore {
     partition: PartitionId,
     target: Target,
@@ -407,8 +404,7 @@ struct PartitionRestore {
 }
 
 impl PartitionRestore {
-    /// `None` for a partition in which nothing had happened. The turn lasts until nothing is written any more, also where
-    /// nobody waits for the restore.
+    /// Returns `None` for a partition with an empty log. The permit is held until all writes finish, even if the task is cancelled.
     async fn restore(
         self,
         turn: OwnedSemaphorePermit,

@@ -12,28 +12,28 @@ use data_pump::archive::ArchiveKey;
 use crate::failure::Failure;
 use crate::security::keys::ticket_key_of;
 
-/// The key of ticket codes; the one that every grid has.
+/// The key that signs ticket codes. Every grid has one.
 pub(crate) const TICKET_KEY: &str = "ticket.key";
-/// All of them, as files of a data directory and of a backup.
+/// The names of all key files in a data directory or backup.
 const FILES: [&str; 3] = [TICKET_KEY, "identity.key", "audit.key"];
 
-/// A secret by its file's name, with what is in the file.
+/// A key file's name and content.
 pub(crate) type RestoreKey = (&'static str, Vec<u8>);
 
-/// Where the secrets of an old grid are.
+/// The locations of the old grid's secret keys.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RestoreKeys {
-    /// A folder with all of them, or with some.
+    /// A directory with some or all of the keys.
     pub(crate) directory: Option<PathBuf>,
-    /// The ticket key's file alone.
+    /// A ticket key file, which takes precedence over the directory's.
     pub(crate) ticket_key: Option<PathBuf>,
 }
 
 impl RestoreKeys {
-    /// Reads them.
+    /// Reads the key files.
     ///
     /// # Errors
-    /// [`Failure::Usage`] for a file that cannot be read, or a folder without any.
+    /// [`Failure::Usage`] if a file cannot be read, or the directory has no keys.
     pub(crate) fn read(&self) -> Result<Vec<RestoreKey>, Failure> {
         let mut keys = match &self.directory {
             Some(directory) => read_all(directory)?,
@@ -53,11 +53,11 @@ impl RestoreKeys {
         Ok(keys)
     }
 
-    /// What opens the old grid's archive: by the folder's ticket key, and by the one that is named, which may be a newer
-    /// one.
+    /// The candidate keys for decrypting the old grid's archive. They derive from the directory's ticket key and from the
+    /// explicitly given one, which may be newer.
     ///
     /// # Errors
-    /// [`Failure::Usage`] for a file without such a key.
+    /// [`Failure::Usage`] if a file holds no valid ticket key.
     pub(crate) fn archive_keys(&self) -> Result<Vec<ArchiveKey>, Failure> {
         let of_folder = self.directory.iter().map(|folder| folder.join(TICKET_KEY));
         of_folder
@@ -72,10 +72,10 @@ fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
     Failure::Usage(format!("{} cannot be read: {error}", path.display()))
 }
 
-/// Those that a folder has.
+/// Reads the key files that exist in a directory.
 ///
 /// # Errors
-/// [`Failure::Usage`] for a file that is there and cannot be read.
+/// [`Failure::Usage`] if an existing file cannot be read.
 pub(crate) fn read_all(directory: &Path) -> Result<Vec<RestoreKey>, Failure> {
     let mut keys = Vec::new();
     for name in FILES {
@@ -89,13 +89,13 @@ pub(crate) fn read_all(directory: &Path) -> Result<Vec<RestoreKey>, Failure> {
     Ok(keys)
 }
 
-/// Puts them into a folder that has none.
+/// Writes the key files, which must not exist yet.
 pub(crate) fn write_all(directory: &Path, keys: &[RestoreKey]) -> anyhow::Result<()> {
     keys.iter()
         .try_for_each(|(name, key)| write_synced(&directory.join(name), key))
 }
 
-/// A new file that its owner alone may read.
+/// Creates a new file that only its owner may read.
 pub(crate) fn private_file(path: &Path) -> anyhow::Result<File> {
     OpenOptions::new()
         .create_new(true)
@@ -105,7 +105,7 @@ pub(crate) fn private_file(path: &Path) -> anyhow::Result<File> {
         .with_context(|| format!("cannot write {}", path.display()))
 }
 
-/// Writes such a file, and syncs it.
+/// Writes a new owner-only file, and syncs it.
 pub(crate) fn write_synced(path: &Path, content: &[u8]) -> anyhow::Result<()> {
     let mut file = private_file(path)?;
     file.write_all(content)?;

@@ -1,8 +1,7 @@
 //! Makes a backup from the directories of surviving nodes, after most nodes are lost for good.
 //!
-//! Each partition comes from the survivor with the most complete log. Unlike in a normal backup, the partitions do not
-//! stand at one moment, so the [`Losses`] that may result are shown before the backup is completed, and kept in its
-//! manifest.
+//! Each partition comes from the survivor with the most complete log. Unlike in a normal backup, the partitions are not from the
+//! same point in time, so the possible [`Losses`] are shown before the backup is completed, and kept in its manifest.
 
 mod losses;
 

@@ -1,27 +1,25 @@
-//! From single changes to log entries, which is how they happened.
+//! Groups change events by the log entry that produced them.
 
 use std::ops::ControlFlow;
 
 use grid_core::{PartitionId, Timestamp};
 use processing_unit::Change;
 
-/// What one log entry did to the auction or event.
+/// The change events of one log entry for the replayed entity.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Entry {
-    /// Whose log.
     pub(crate) partition: PartitionId,
-    /// Its place there.
+    /// The log index.
     pub(crate) index: u64,
-    /// Its time.
     pub(crate) at: Timestamp,
-    /// With their places among all of the entry's changes.
+    /// Each change event with its sequence number among all of the entry's changes.
     pub(crate) changes: Vec<(u32, Change)>,
 }
 
-/// Collects changes and hands over whole entries.
+/// Collects change events and emits complete entries.
 ///
-/// Invariant: entries are handed over in ascending order. A change that came already is passed over, so
-/// a source may be read again from an earlier place.
+/// Invariant: entries are emitted in ascending order. Duplicate changes are skipped, so a source may be reread from an earlier
+/// position.
 pub(crate) struct Entries<'a> {
     pending: Option<Entry>,
     last: Option<(u64, u32)>,
@@ -30,7 +28,7 @@ pub(crate) struct Entries<'a> {
 }
 
 impl<'a> Entries<'a> {
-    /// Hands entries to `take` until that has enough or fails.
+    /// Entries go to `take` until it returns `Break` or an error.
     pub(crate) fn new(take: &'a mut dyn FnMut(Entry) -> anyhow::Result<ControlFlow<()>>) -> Self {
         Self {
             pending: None,
@@ -40,12 +38,12 @@ impl<'a> Entries<'a> {
         }
     }
 
-    /// Whether anything came.
+    /// Whether no change has been pushed yet.
     pub(crate) fn is_empty(&self) -> bool {
         self.last.is_none()
     }
 
-    /// Takes a change; `Break` when no more are wanted.
+    /// Adds a change; returns `Break` if no more are wanted.
     pub(crate) fn push(
         &mut self,
         (partition, index, seq): (PartitionId, u64, u32),
@@ -87,12 +85,12 @@ impl<'a> Entries<'a> {
         ControlFlow::Break(())
     }
 
-    /// Whether `take` has had enough.
+    /// Whether `take` has returned `Break` or an error.
     pub(crate) fn has_ended(&self) -> bool {
         self.ended.is_some()
     }
 
-    /// Hands over what is left.
+    /// Emits the pending entry.
     pub(crate) fn finish(mut self) -> anyhow::Result<()> {
         let _ = self.hand_over();
         self.ended.unwrap_or(Ok(()))

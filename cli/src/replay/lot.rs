@@ -1,4 +1,4 @@
-//! One lot out of the history of its sale.
+//! Filters a sale's history down to one lot.
 
 use processing_unit::auctions::saleroom::Change as SaleChange;
 use processing_unit::domains::DomainChange as Any;
@@ -18,7 +18,7 @@ pub(crate) fn of_sale(change: &Change) -> Option<&SaleChange> {
 }
 
 impl Entry {
-    /// Keeps what is about this lot, or the sale as a whole. Says whether the lot is listed here.
+    /// Keeps the changes that concern this lot or the whole sale. Returns whether this entry lists the lot.
     pub(crate) fn narrow_to(&mut self, lot: u32) -> bool {
         let mut is_listed = false;
         self.changes.retain(|(_, change)| match of_sale(change) {

@@ -35,12 +35,11 @@ pub(crate) use text::{Text, alias_of};
 pub(crate) use unit::{UnitFormat, UnitHistory};
 pub(crate) use wire::Wire;
 
-/// Where a history's entries go, in the log's order.
+/// Renders a history's entries, in log order.
 pub(crate) trait Renderer {
-    /// Takes the next entry. One that is not shown happened before the part that was asked for: it only
-    /// counts for what follows.
+    /// Processes the next entry. Without `is_shown`, the entry precedes the requested range and only updates the renderer's state.
     fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()>;
 
-    /// Ends, and says how many steps were told.
+    /// Completes the output, and returns the number of steps rendered.
     fn finish(&mut self) -> anyhow::Result<u64>;
 }

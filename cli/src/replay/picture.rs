@@ -1,9 +1,8 @@
-//! A time-lapse picture: SVG that shows the whole history at once, and plays it.
+//! Renders a history as a time-lapse SVG, without scripts.
 //!
-//! The picture stands still and complete where nothing can play it; elsewhere a curtain opens from left
-//! to right, once at the beginning and again on a click. It needs no script.
+//! Viewers without animation support show the complete picture. Others reveal it from left to right, on load and again on a click.
 //!
-//! What it is drawn from is bounded, however long the history: beyond that, points are left out evenly.
+//! Memory is bounded regardless of the history's length: excess points are downsampled evenly.
 
 mod auction;
 mod event;
@@ -22,7 +21,7 @@ use event::EventPicture;
 
 /// Collects a history and draws it to `out` at the end.
 pub(crate) struct Picture<W> {
-    /// Whether to show what only the host and staff may know.
+    /// Whether to show data that is restricted to the host and staff.
     is_private: bool,
     out: W,
     of: Option<EntityPicture>,
@@ -35,7 +34,6 @@ enum EntityPicture {
 }
 
 impl<W: Write> Picture<W> {
-    /// With or without what only the host and staff may know.
     pub(crate) fn new(is_private: bool, out: W) -> Self {
         Self {
             is_private,
@@ -111,7 +109,7 @@ mod tests {
     fn an_auction_becomes_a_picture() {
         let svg = drawn(&sample::auction(), false);
         insta::assert_snapshot!("auction", svg);
-        // What people wrote is text, not markup, and the reserve is the host's.
+        // User input is escaped, and the reserve is private.
         assert!(svg.contains("Clock &lt;with&gt; chimes"), "{svg}");
         assert!(!svg.contains("reserve 120.00"), "{svg}");
         let private = drawn(&sample::auction(), true);

@@ -1,4 +1,4 @@
-//! Histories for this folder's tests.
+//! Test fixtures: sample histories.
 
 use std::sync::Arc;
 
@@ -194,7 +194,7 @@ fn sold(hold: u128, seats: &[u32]) -> Change {
     })
 }
 
-/// A hall of 45 seats of which some are sold, some come back, some stay held.
+/// A hall of 45 seats, of which some are sold, some are released and some stay held.
 pub(super) fn event() -> Vec<Entry> {
     let rows = |names: &[&str], seats: u32| {
         names
@@ -262,7 +262,7 @@ pub(super) fn event() -> Vec<Entry> {
     ]
 }
 
-/// The same, and then seats are added and held back, and two that are sold are taken out.
+/// Like [`event`], after which seats are added and held back, and two sold seats are removed.
 pub(super) fn edited_event() -> Vec<Entry> {
     use box_office::Change as C;
 

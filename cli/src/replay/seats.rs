@@ -1,22 +1,18 @@
-//! Where an event's seats stand on the way through its history, in a few bytes a seat.
+//! Tracks the states of an event's seats during a replay, in a few bytes per seat.
 
 use grid_core::Timestamp;
 use processing_unit::ticketing::box_office::{Change, NewEvent, SeatIndex, SeatUse};
 
-/// A seat's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SeatState {
-    /// On sale.
     Free,
-    /// Held by a buyer.
     Held,
-    /// Sold.
     Sold,
-    /// Held back, or taken out.
+    /// Held back from sale, or removed.
     Kept,
 }
 
-/// How many seats are in which state.
+/// The number of seats in each state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct SeatCounts {
     pub(super) free: u32,
@@ -38,25 +34,25 @@ impl SeatCounts {
 
 /// All seats of an event.
 ///
-/// Invariant: the counts are those of the states.
+/// Invariant: `counts` matches `states`.
 #[derive(Debug, Default)]
 pub(super) struct SeatBoard {
     labels: Vec<Box<str>>,
     states: Vec<SeatState>,
-    /// When each came into its state.
+    /// When each seat entered its current state.
     since: Vec<Timestamp>,
     counts: SeatCounts,
 }
 
 impl SeatBoard {
-    /// All seats free.
+    /// All seats start free.
     pub(super) fn new(event: &NewEvent) -> Self {
         let mut board = Self::default();
         board.add_seats(event);
         board
     }
 
-    /// Those that it has not yet, which come last.
+    /// Appends the event's seats that the board lacks. New seats always come last.
     fn add_seats(&mut self, event: &NewEvent) {
         for seat in event.hall().skip(self.labels.len()) {
             self.labels.push(seat.label().into());
@@ -66,12 +62,11 @@ impl SeatBoard {
         }
     }
 
-    /// Follows a change that happened at no known time.
+    /// Applies a change without recording its time.
     pub(super) fn apply(&mut self, change: &Change) {
         self.apply_at(change, Timestamp::ZERO);
     }
 
-    /// Follows a change.
     pub(super) fn apply_at(&mut self, change: &Change, at: Timestamp) {
         match change {
             Change::EventCreated { .. }
@@ -112,17 +107,16 @@ impl SeatBoard {
         }
     }
 
-    /// How many are in which state.
     pub(super) fn counts(&self) -> SeatCounts {
         self.counts
     }
 
-    /// A seat's label; empty for one that the event does not have.
+    /// A seat's label; empty for an unknown seat.
     pub(super) fn label(&self, seat: SeatIndex) -> &str {
         self.labels.get(seat as usize).map_or("", |label| label)
     }
 
-    /// A seat's state, and since when it has it.
+    /// A seat's state, and when it entered that state.
     pub(super) fn state(&self, seat: usize) -> (SeatState, Timestamp) {
         let state = self.states.get(seat).copied().unwrap_or(SeatState::Free);
         let since = self.since.get(seat).copied().unwrap_or(Timestamp::ZERO);

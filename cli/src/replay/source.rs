@@ -1,8 +1,8 @@
-//! Where a history comes from: what the database has of it, then what the grid's own log adds.
+//! Reads a history: first from the database, then the remainder from the grid's log.
 //!
-//! The database finds one auction's changes without reading the others' and remembers when the nodes'
-//! logs no longer do; the grid knows what has not been written yet. Both give the same changes, so
-//! whoever reads on after the other loses and repeats nothing.
+//! The database can select one auction's changes without scanning the others, and keeps them after the nodes have purged their
+//! logs. The grid has the changes that are not written yet. Both yield the same changes, so switching sources loses and repeats
+//! nothing.
 
 use std::ops::ControlFlow;
 use std::time::Duration;
@@ -19,11 +19,11 @@ use super::entries::Entries;
 use crate::api::Api;
 use crate::failure::Failure;
 
-/// How long the next piece of a node's answer may take; it may have to read a snapshot first.
+/// The timeout for the next chunk of a response. The node may have to load a snapshot first.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(120);
-/// How often an answer that was cut off is taken up again.
+/// The maximum number of times that a truncated response is resumed.
 const RESUMPTIONS_MAX: u32 = 5;
-/// The longest line of an answer, in bytes: an event with all its seats is far shorter.
+/// The maximum length of a response line. Even an event with all its seats is far shorter.
 const LINE_BYTES_MAX: usize = 64 << 20;
 
 /// The sources to read a history from.
@@ -37,32 +37,30 @@ pub(crate) enum SourceChoice {
     Database,
 }
 
-/// What a history is read from.
 #[derive(Debug)]
 pub(crate) struct HistorySources {
-    /// The database, if one is known...
     pub(crate) database_url: Option<String>,
-    /// ... and whether it must answer, having been asked for by name.
+    /// Whether the database was requested explicitly, which makes its failure an error.
     pub(crate) needs_database: bool,
-    /// The grid's gateways, if they are known.
+    /// The gateway client, if any gateways are known.
     pub(crate) api: Option<Api>,
     /// Whether the ID is the partition key of a deployed unit's entity.
     pub(crate) is_of_unit: bool,
 }
 
-/// What was read.
+/// The sources that were used, and how far each was read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ReadSummary {
     /// How far the database was read.
     pub(crate) database_upto: Option<u64>,
     /// How far the grid's log was read.
     pub(crate) grid_upto: Option<u64>,
-    /// Why one of them was left out.
+    /// The reasons why a source was skipped.
     pub(crate) notes: Vec<String>,
 }
 
 impl HistorySources {
-    /// Hands over every entry of the history in order, until `take` has enough.
+    /// Calls `take` with each entry of the history in order, until it returns `Break`.
     pub(crate) async fn read(
         &self,
         id: Uuid,
@@ -116,7 +114,7 @@ impl HistorySources {
                 came.notes.push("the database has nothing of it".to_owned());
                 Ok(None)
             }
-            // Nothing was handed over yet, so the grid can tell all of it.
+            // No entry was emitted yet, so the grid can supply the whole history.
             Err(error) if !self.needs_database && entries.is_empty() => {
                 came.notes
                     .push(format!("the database is left out: {error}"));
@@ -151,7 +149,7 @@ impl HistorySources {
         };
         match reading.read(api, id, bar, entries).await {
             Ok(()) => came.grid_upto = reading.upto_index,
-            // The database has told what it knows, which is better than nothing.
+            // A partial history from the database is better than none.
             Err(error) if reach.is_some() => {
                 let text = format!("what the database does not have yet is missing: {error:#}");
                 came.notes.push(text);
@@ -201,21 +199,21 @@ async fn read_stored(
     Ok(Some(reach))
 }
 
-/// Why the log of a grid was not read to its end.
+/// Why reading a response from the grid's log stopped.
 enum Interruption {
-    /// May go on from where it was.
+    /// Reading can resume from the last position.
     Resumable(String),
-    /// No more is wanted, or to be had.
+    /// No more entries are wanted or available.
     Final(anyhow::Result<()>),
 }
 
-/// One reading of a grid's log, over as many answers as it takes.
+/// Reads a grid's log, resuming over as many responses as needed.
 struct LogReader {
     /// The grid that the database belongs to.
     grid_id: Option<Uuid>,
-    /// Covered so far.
+    /// The last index read so far.
     after_index: u64,
-    /// Where the log ended when it was last asked for.
+    /// The end of the log at the time of the latest request.
     upto_index: Option<u64>,
     /// The query parameter that selects the changes.
     selection: &'static str,
@@ -322,11 +320,11 @@ fn too_short() -> Failure {
     }
 }
 
-/// An answer, line by line.
+/// Splits a streaming response into lines.
 struct Lines {
     response: reqwest::Response,
     buffer: Vec<u8>,
-    /// Where in the buffer the next line begins, and up to where no end of it was found.
+    /// The buffer offset of the next line. `searched` is the offset up to which no newline was found.
     begin: usize,
     searched: usize,
 }
@@ -393,7 +391,7 @@ mod tests {
         }))
     }
 
-    /// A gateway that answers one request after the other with these lines, and what it was asked.
+    /// A mock gateway that sends these responses in order. Its task returns the request lines that it received.
     async fn gateway(
         answers: Vec<Vec<HistoryLine>>,
     ) -> (Api, tokio::task::JoinHandle<Vec<String>>) {
@@ -413,7 +411,7 @@ mod tests {
                     serde_json::to_writer(&mut answer, line).expect("plain");
                     answer.push(b'\n');
                 }
-                // In two pieces, so that a line is cut.
+                // Send two chunks, so that a line is split.
                 let (first, second) = answer.split_at(answer.len() / 2);
                 socket.write_all(first).await.expect("sent");
                 socket.flush().await.expect("sent");

@@ -1,4 +1,4 @@
-//! A line a step, for people.
+//! Renders a history as text, one line per step.
 
 mod auction;
 mod edits;
@@ -23,12 +23,12 @@ use sale::SaleText;
 
 /// Writes lines to `out`.
 pub(crate) struct Text<W> {
-    /// Whether to show what only the host and staff may know.
+    /// Whether to show data that is restricted to the host and staff.
     is_private: bool,
     is_of_one_lot: bool,
     out: W,
     of: Option<EntityText>,
-    /// What was told first, and is shown above the first line.
+    /// Built from the entity's creation, and printed above the first line.
     heading: String,
     told: u64,
 }
@@ -40,7 +40,6 @@ enum EntityText {
 }
 
 impl<W: Write> Text<W> {
-    /// With or without what only the host and staff may know.
     pub(crate) fn new(is_private: bool, out: W) -> Self {
         Self {
             is_private,

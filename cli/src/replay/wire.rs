@@ -1,4 +1,4 @@
-//! The messages that subscribers got, one a line, byte for byte.
+//! Renders the messages that subscribers received, byte for byte, one per line.
 
 use std::io::Write;
 
@@ -15,7 +15,7 @@ pub(crate) struct Wire<W> {
 }
 
 impl<W: Write> Wire<W> {
-    /// As `viewer` got them; without one, as everybody did whom nothing concerned in person.
+    /// Renders the messages as `viewer` received them, or without a viewer as an uninvolved subscriber did.
     pub(crate) fn new(viewer: Option<UserId>, out: W) -> Self {
         Self {
             retelling: EventReplay::new(viewer),

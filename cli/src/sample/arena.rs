@@ -2,24 +2,24 @@
 
 use serde_json::{Value, json};
 
-/// Seats of the whole arena.
+/// The total number of seats.
 const SEATS: u32 = 20_000;
 
 /// A ring of sections.
 struct Ring {
-    /// Names of its sections, from the best to the worst.
+    /// The section names, from best to worst.
     names: Vec<String>,
-    /// Prices of its best and its worst section, in whole euros.
+    /// The prices of the best and the worst section, in whole euros.
     price: (u32, u32),
-    /// Rows of a section.
+    /// Rows per section.
     rows: u32,
-    /// Seats of a section's first row and by how many each row behind it is longer.
+    /// The seats in a section's first row, and the increase per row.
     seats: (u32, u32),
     /// Whether rows have letters rather than numbers.
     lettered: bool,
 }
 
-/// Sections numbered around the bowl come best at the long sides, so from the middle outwards.
+/// Numbers the sections around the bowl, and orders them best first: from the middle of each long side outwards.
 fn around(first: u32, count: u32) -> Vec<String> {
     let mut order: Vec<u32> = (0..count).collect();
     let half = count / 2;
@@ -84,7 +84,7 @@ fn row_name(place: u32, lettered: bool) -> String {
     }
 }
 
-/// The sections of a ring.
+/// Each section's name, price and seats per row.
 fn sections(ring: &Ring) -> Vec<(String, u32, Vec<u32>)> {
     let last = (ring.names.len() as u32 - 1).max(1);
     ring.names
@@ -105,7 +105,7 @@ fn sections(ring: &Ring) -> Vec<(String, u32, Vec<u32>)> {
         .collect()
 }
 
-/// The arena as a request body, pretty-printed, a row a line.
+/// The arena as a request body, pretty-printed with one row per line.
 pub(crate) fn venue() -> anyhow::Result<String> {
     let mut all: Vec<(String, u32, Vec<u32>, bool)> = Vec::new();
     for ring in rings() {
@@ -146,7 +146,7 @@ pub(crate) fn venue() -> anyhow::Result<String> {
     Ok(text)
 }
 
-/// Makes the back rows longer or shorter, one seat each in turn, until the arena has its size.
+/// Adds or removes one seat at a time in the back rows, until the total is [`SEATS`].
 fn fit(all: &mut [(String, u32, Vec<u32>, bool)]) -> anyhow::Result<()> {
     let total = |all: &[(String, u32, Vec<u32>, bool)]| -> u32 {
         all.iter().flat_map(|(_, _, rows, _)| rows).sum()

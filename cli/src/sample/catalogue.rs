@@ -6,7 +6,7 @@ use crate::sequence::Sequence;
 const LOTS: u64 = 500;
 const SEED: u64 = 2_026;
 
-/// A category: its name, makers, things, remarks, and the range of low estimates in whole euros.
+/// A category: its name, makers, object types, remarks, and the range of low estimates in whole euros.
 type Category = (
     &'static str,
     &'static [&'static str],
@@ -222,7 +222,7 @@ const CATEGORIES: &[Category] = &[
     ),
 ];
 
-/// The step that auctioneers round to.
+/// Rounds down to a typical auction increment.
 fn rounded(amount: u64) -> u64 {
     let step = match amount {
         0..=99 => 5,
@@ -237,7 +237,7 @@ fn rounded(amount: u64) -> u64 {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sample {
     pub(crate) number: u64,
-    /// Decides what the catalogue does not say, such as how it looks; it stays when the number changes.
+    /// Determines details that are not in the catalogue, such as the appearance. Renumbering the lot does not change it.
     pub(super) seed: u64,
     pub(super) category: &'static str,
     pub(super) maker: &'static str,
@@ -248,7 +248,7 @@ pub(crate) struct Sample {
     pub(super) high: u64,
     pub(super) start: u64,
     pub(super) reserve: Option<u64>,
-    /// To a charity.
+    /// Whether the lot was donated to a charity.
     pub(super) is_gift: bool,
     pub(super) is_live: bool,
 }
@@ -263,7 +263,7 @@ impl Sample {
         format!("{maker} {thing}, about {year}, {remark}")
     }
 
-    /// For [`COLUMNS`].
+    /// The values for [`COLUMNS`].
     pub(super) fn cells(&self) -> [String; 9] {
         let amount = |whole: u64| format!("{whole}.00");
         [
@@ -280,7 +280,7 @@ impl Sample {
     }
 }
 
-/// All of them.
+/// Generates all lots, deterministically.
 pub(super) fn samples() -> Vec<Sample> {
     let mut sequence = Sequence::new(SEED);
     let sample = |number| {
@@ -291,7 +291,7 @@ pub(super) fn samples() -> Vec<Sample> {
             *sequence.pick(remarks),
         );
         let year = 1_780 + sequence.below(200);
-        // Most lots are cheap: the product of two draws leans to the low end.
+        // Most lots are cheap: the product of two random numbers is skewed towards the low end.
         let lean = sequence.below(1_000) * sequence.below(1_000) / 1_000;
         let low = rounded(least + (most - least) * lean / 1_000);
         let start = rounded(low * 2 / 3);

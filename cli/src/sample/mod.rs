@@ -11,7 +11,7 @@ pub(crate) use arena::venue;
 pub(crate) use catalogue::{Sample, lots};
 pub(crate) use sale::{charity, live, sale, table};
 
-/// A club with a standing floor, tables and a gallery, as a chart of seats.io. It is written by hand.
+/// A hand-written seats.io chart of a club with a standing floor, tables and a gallery.
 pub(crate) const CLUB: &str = include_str!("../../../samples/club.seatsio.json");
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! What is on in the demo's town. Everybody and everything in it is made up.
+//! The demo's programme of shows. All people and places are fictional.
 
 use anyhow::{Context as _, anyhow};
 use jiff::{Span, Timestamp, Zoned};
@@ -20,7 +20,7 @@ const CLUB_PRICES: [(&str, &str); 5] = [
 const THEATRE: &str = "Old Corn Theatre";
 const THEATRE_ADDRESS: &str = "3 Granary Square\nHarbour Town";
 
-/// What a poster shows.
+/// The subject of a poster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Motif {
     Aurora,
@@ -29,19 +29,19 @@ pub(crate) enum Motif {
     Candles,
 }
 
-/// A show, with who gives it.
+/// A show and its artist.
 #[derive(Debug)]
 pub(crate) struct Bill {
     pub(crate) motif: Motif,
     /// The `about` of `set_artist`.
     pub(crate) artist: Value,
-    /// The body of `create_event`; of the arena's, which is made without it, only `about`.
+    /// The body of `create_event`. The arena's event is created separately, so its bill has only `about`.
     pub(crate) event: Value,
-    /// Those after the first.
+    /// The dates after the first performance.
     pub(crate) dates: Vec<Timestamp>,
 }
 
-/// So many days from now, by the clocks of the town.
+/// The given local time, `days` days from now.
 pub(crate) fn evening(
     now: &Zoned,
     days: i64,
@@ -54,7 +54,7 @@ pub(crate) fn evening(
     Ok(then.timestamp())
 }
 
-/// In how many days the arena's concert begins, and when.
+/// The start of the arena's concert: days from now, and the local hour and minute.
 pub(crate) const CONCERT: (i64, (i8, i8)) = (30, (20, 0));
 
 /// The arena's concert.
@@ -78,12 +78,12 @@ pub(crate) fn concert(now: &Zoned) -> anyhow::Result<Bill> {
     })
 }
 
-/// The other shows. They come after the concert, which stays the first of every list.
+/// The other shows. They are scheduled after the concert, so that it stays first in every list.
 pub(crate) fn bills(now: &Zoned) -> anyhow::Result<Vec<Bill>> {
     Ok(vec![jazz(now)?, dance(now)?, strings(now)?])
 }
 
-/// An event in a hall, with what all have in common.
+/// Adds a hall and the settings that all shows share to an event.
 fn staged(mut event: Value, mut hall: Value) -> Value {
     event["sections"] = hall["sections"].take();
     event["about"]["landmarks"] = hall["landmarks"].take();

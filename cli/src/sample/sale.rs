@@ -1,4 +1,4 @@
-//! The sample lots as sales have them: in sections, with sellers, shipping and tax rules.
+//! Arranges the sample lots as sales, with sections, sellers, shipping and tax rules.
 
 use processing_unit::auctions::saleroom::{Closing, NewLot, TaxRule};
 use processing_unit::{Money, UserId};
@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::catalogue::{Sample, samples};
 use crate::import::lots::{COLUMNS, euro};
 
-/// In the order of the sale: each with its categories, and what it costs to send such a lot, in euros.
+/// The sections in sale order, each with its categories and its shipping cost per lot, in euros.
 const SECTIONS: [(&str, &[&str], Option<u64>); 6] = [
     (
         "Paintings, prints and photographs",
@@ -20,7 +20,7 @@ const SECTIONS: [(&str, &[&str], Option<u64>); 6] = [
     ("Books and memorabilia", &["books", "memorabilia"], Some(9)),
     ("Wine", &["wine"], Some(30)),
 ];
-/// Who consigned; the lots of nobody are the house's.
+/// The consignors; `None` is the auction house itself.
 const SELLERS: [Option<u128>; 4] = [
     None,
     Some(0xaaaa_aaaa_aaaa_4aaa_8aaa_aaaa_aaaa_aaaa),
@@ -34,7 +34,7 @@ const CONDITIONS: [&str; 5] = [
     "Fair: signs of use throughout.",
     "Excellent. No damage was found.",
 ];
-/// What friends of the charity have given.
+/// The objects donated to the charity.
 const GIFTS: [&str; 8] = [
     "match shirt",
     "six bottles",
@@ -45,7 +45,7 @@ const GIFTS: [&str; 8] = [
     "botanical plates",
     "pearl necklace",
 ];
-/// The least bid for a gift, in euros.
+/// The starting bid for a donated lot, in euros.
 const GIFT_START: u64 = 10;
 /// The live sale has one in this many lots.
 const LIVE_EVERY: usize = 32;
@@ -62,7 +62,7 @@ pub(crate) fn sale() -> Vec<Sample> {
     numbered(lots.into_iter())
 }
 
-/// A few, as the gifts of a silent auction.
+/// A few donated lots for a silent auction.
 pub(crate) fn charity() -> Vec<Sample> {
     let lots = samples();
     let gift = |thing: &&str| lots.iter().find(|lot| lot.thing == *thing);
@@ -89,7 +89,7 @@ impl Sample {
         sections.position(|(_, categories, _)| categories.contains(&self.category))
     }
 
-    /// Without its pictures.
+    /// Builds the lot, without pictures.
     pub(crate) fn lot(&self) -> NewLot {
         let euros = |whole: u64| Money {
             minor: whole.cast_signed() * 100,

@@ -1,11 +1,11 @@
-//! A theatre of 240 seats as it stands: curved stalls between two aisles, and a circle in two halves.
+//! A theatre of 240 seats with drawing coordinates: curved stalls with two aisles, and a circle in two halves.
 
 use serde_json::{Value, json};
 
-/// How far apart seats are drawn, and rows.
+/// The spacing of seats and of rows.
 const SEAT: i32 = 30;
 const ROW: i32 = 40;
-/// Where the middle of the hall is.
+/// The x coordinate of the hall's centre.
 const MIDDLE: i32 = 360;
 const STALLS_ROWS: [&str; 10] = ["A", "B", "C", "D", "E", "F", "G", "H", "J", "K"];
 const STALLS_SEATS: i32 = 18;
@@ -45,7 +45,7 @@ fn stalls_row((place, name): (i32, &str)) -> Value {
     }
     match name {
         "A" => (row["accessible"], row["companion"]) = (json!(["1", "18"]), json!(["2", "17"])),
-        // The sound desk stands there.
+        // These seats are held back for the sound desk.
         "K" => row["held_back"] = names(8..=11),
         _ => {}
     }
@@ -67,7 +67,7 @@ fn circle(name: &str, side: i32) -> Value {
     json!({"name": name, "price": "34.00", "rank": 2, "rows": rows.collect::<Vec<_>>()})
 }
 
-/// Its `sections` and `landmarks`.
+/// The theatre's `sections` and `landmarks`.
 pub(super) fn hall() -> Value {
     let stalls: Vec<Value> = (0..).zip(STALLS_ROWS).map(stalls_row).collect();
     json!({

@@ -1,12 +1,11 @@
-//! The node's audit log: logins, refusals and purchases, one JSON document a line, in files of their own.
+//! The node's audit log: logins, rejections and purchases, as JSON lines in dedicated files.
 //!
 //! ```text
 //!   gateway ─tracing, target `audit`─► queue (bounded) ─► one thread ─► audit.log ─full─► audit.log.1 … .8
 //! ```
 //!
-//! Bounds: [`FILES_MAX`] full files are kept beside the present one, each of about [`FILE_BYTES_MAX`].
-//! Whoever logs never waits for the disk: when the queue is full, records are lost, counted, and the
-//! count is written when there is room again.
+//! Bounds: [`FILES_MAX`] rotated files are kept besides the current one, each of about [`FILE_BYTES_MAX`]. Logging never blocks
+//! on the disk: when the queue is full, records are dropped and counted, and the count is written once there is room.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, BufWriter, Write};
@@ -22,17 +21,17 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::registry::LookupSpan;
 
-/// A file beyond this is set aside.
+/// The size at which the file is rotated.
 const FILE_BYTES_MAX: u64 = 16 << 20;
-/// Files that were set aside; the oldest goes.
+/// The number of rotated files kept; the oldest is deleted.
 const FILES_MAX: u32 = 8;
-/// Records that wait for the disk.
+/// The capacity of the queue.
 const RECORDS_MAX: usize = 16_384;
 
 static RECORDS: OnceLock<SyncSender<Vec<u8>>> = OnceLock::new();
 static LOST: AtomicU64 = AtomicU64::new(0);
 
-/// Takes one formatted record at a time.
+/// Enqueues one formatted record per write.
 #[derive(Clone, Copy)]
 struct Records;
 
@@ -51,13 +50,13 @@ impl Write for Records {
     }
 }
 
-/// What is collected. Not a closure: a filter that does not say its highest level has everything that any
-/// library would ever trace handed to it, thousands of times a request.
+/// The filter for audit records. It is not a closure, because a filter without a maximum level hint receives every trace event
+/// of every library, thousands per request.
 fn wanted() -> Targets {
     Targets::new().with_target(AUDIT_LOG, LevelFilter::INFO)
 }
 
-/// Collects the records; they go nowhere before [`open`].
+/// The tracing layer that collects audit records. They are discarded until [`open`] is called.
 pub(crate) fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
     tracing_subscriber::fmt::layer()
         .json()
@@ -70,10 +69,10 @@ pub(crate) fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
         .with_filter(wanted())
 }
 
-/// Writes them to `audit.log` in a node's directory from now on. Once a process.
+/// Starts writing records to `audit.log` in a node's directory. Call it once per process.
 ///
 /// # Errors
-/// When the file cannot be written.
+/// If the file cannot be opened.
 pub(crate) fn open(directory: &Path) -> io::Result<()> {
     let file = AuditFile::open(directory.join("audit.log"), FILE_BYTES_MAX)?;
     let (sender, records) = sync_channel(RECORDS_MAX);
@@ -96,7 +95,7 @@ fn keep(mut file: AuditFile, records: &Receiver<Vec<u8>>) {
     }
 }
 
-/// Writes all that waits.
+/// Writes the count of dropped records and the queued records, then flushes.
 fn write(
     file: &mut AuditFile,
     first: &[u8],

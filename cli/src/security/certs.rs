@@ -1,13 +1,13 @@
-//! A private CA and the certificates of nodes and gateways, as files of one directory.
+//! A private CA and the certificates of nodes and gateways, stored in one directory.
 //!
 //! ```text
-//!   ca.crt  ca.key          the CA; its key makes new nodes and belongs on no node
-//!   node-N.crt  node-N.key  what node N shows to the others
-//!   gateway-N.crt  …-N.key  what a gateway of its own shows to the nodes
+//!   ca.crt  ca.key          the CA; its key can admit new nodes, so keep it off the nodes
+//!   node-N.crt  node-N.key  authenticate node N to its peers
+//!   gateway-N.crt  …-N.key  authenticate a standalone gateway to the nodes
 //! ```
 //!
-//! All files are their owner's only. A certificate made again replaces the former one; running nodes take
-//! it up for their next connections.
+//! All files are readable only by their owner. A reissued certificate replaces the old one; running nodes use it for new
+//! connections.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -26,37 +26,32 @@ use crate::failure::Failure;
 use crate::private_file;
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
-/// How long a CA made by `grid up` is good, in days.
+/// The validity period of a CA that `grid up` creates.
 pub(crate) const CA_DAYS: u32 = 3_650;
-/// How long a node's certificate made by `grid up` is good, in days.
+/// The validity period of a node certificate that `grid up` issues.
 pub(crate) const NODE_DAYS: u32 = 825;
-/// `grid up` makes a node's certificate again when it has less than this left, in days.
+/// `grid up` renews a node's certificate when it expires in fewer days than this.
 const RENEW_DAYS: i64 = 30;
 
-/// The directory.
+/// A directory of certificates and keys.
 #[derive(Clone, Debug)]
 pub(crate) struct Certificates {
     directory: PathBuf,
 }
 
-/// A certificate in words.
+/// A certificate's details, for display.
 #[derive(Debug, Serialize)]
 pub(crate) struct Certificate {
-    /// Its file.
     pub(crate) file: PathBuf,
-    /// Whose it is.
     pub(crate) subject: String,
-    /// Who signed it.
     pub(crate) issuer: String,
-    /// The names and addresses that it is for.
+    /// The subject alternative names: DNS names and IP addresses.
     pub(crate) names: Vec<String>,
-    /// Whether it may sign others.
     pub(crate) is_ca: bool,
-    /// The end of its time, RFC 3339.
+    /// The expiry time, in RFC 3339.
     pub(crate) not_after: String,
-    /// How much of it is left; below zero, it has expired.
+    /// Negative if the certificate has expired.
     pub(crate) days_left: i64,
-    /// Its number.
     pub(crate) serial: String,
 }
 
@@ -65,7 +60,6 @@ impl Certificates {
         Self { directory }
     }
 
-    /// Where the files are.
     pub(crate) fn path(&self) -> &Path {
         &self.directory
     }
@@ -91,12 +85,11 @@ impl Certificates {
         (file("crt"), file("key"))
     }
 
-    /// Whether there is a CA.
     pub(crate) fn has_ca(&self) -> bool {
         self.ca().exists()
     }
 
-    /// Makes a CA. One that is there is never replaced: every node would refuse the others.
+    /// Creates a CA. An existing CA is never replaced, because the nodes would then reject each other.
     pub(crate) fn create_ca(&self, days: u32) -> anyhow::Result<Certificate> {
         if self.has_ca() || self.ca_key().exists() {
             let text = format!(
@@ -118,7 +111,7 @@ impl Certificates {
         read(&self.ca())
     }
 
-    /// Makes a node's certificate, or makes it again.
+    /// Issues or reissues a node's certificate.
     pub(crate) fn create_node(
         &self,
         node: u64,
@@ -135,8 +128,7 @@ impl Certificates {
         self.sign(params, self.node(node))
     }
 
-    /// Makes the certificate of a gateway of its own, or makes it again. It is good for dialling nodes as a
-    /// gateway, and for nothing else.
+    /// Issues or reissues a standalone gateway's certificate. It is valid only for connecting to nodes as a gateway.
     pub(crate) fn create_gateway(&self, gateway: u64, days: u32) -> anyhow::Result<Certificate> {
         let names = vec![grid::gateway_certificate_name()];
         let mut params = self.params(&format!("gateway-{gateway}"), names, days)?;
@@ -144,7 +136,7 @@ impl Certificates {
         self.sign(params, self.gateway(gateway))
     }
 
-    /// Makes the key of a certificate and signs it with the CA's.
+    /// Generates a key pair and signs its certificate with the CA's key.
     fn sign(
         &self,
         mut params: CertificateParams,
@@ -172,7 +164,7 @@ impl Certificates {
         read(&certificate_file)
     }
 
-    /// Makes what `node` lacks: the CA, a certificate, or a new one for one that soon expires.
+    /// Creates the CA if it is missing, and issues the node's certificate if it is missing or expires soon.
     pub(crate) fn provide(&self, node: u64, addresses: &[String]) -> anyhow::Result<()> {
         if !self.has_ca() {
             self.create_ca(CA_DAYS)?;
@@ -183,7 +175,7 @@ impl Certificates {
         Ok(())
     }
 
-    /// The same for a gateway, where there is a CA.
+    /// Issues a gateway's certificate if it is missing or expires soon. The CA must exist.
     pub(crate) fn provide_gateway(&self, gateway: u64) -> anyhow::Result<()> {
         if !is_good(&self.gateway(gateway)) {
             self.create_gateway(gateway, NODE_DAYS)?;
@@ -224,14 +216,14 @@ impl Certificates {
         params.distinguished_name = name;
         let now = SystemTime::now().duration_since(UNIX_EPOCH)?;
         let epoch = date_time_ymd(1970, 1, 1);
-        // The nodes' clocks may differ.
+        // Backdate by a day to allow for clock skew.
         params.not_before = epoch + now.saturating_sub(DAY);
         params.not_after = epoch + now + DAY * days;
         Ok(params)
     }
 }
 
-/// Whether a certificate and its key are there, and are for a while yet.
+/// Whether a certificate and its key exist, and the certificate is not due for renewal.
 fn is_good((certificate_file, key_file): &(PathBuf, PathBuf)) -> bool {
     certificate_file.exists()
         && key_file.exists()
@@ -267,7 +259,7 @@ pub(crate) fn read(path: &Path) -> anyhow::Result<Certificate> {
     })
 }
 
-/// A name that a certificate is for.
+/// Formats a subject alternative name.
 fn name(name: &GeneralName<'_>) -> String {
     match name {
         GeneralName::DNSName(name) => (*name).to_owned(),

@@ -1,6 +1,6 @@
-//! The keys of a data directory, and those in files that were named.
+//! Loads keys from a data directory or from explicitly given files.
 //!
-//! The directory keeps secrets; what kind of key each of them is, only the gateway and the pump know.
+//! The directory stores untyped secrets; only the gateway and the pump define the key types.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -20,31 +20,26 @@ use crate::security::certs::Certificates;
 const TICKET_KEY: &str = "ticket.key";
 const IDENTITY_KEY: &str = "identity.key";
 const AUDIT_KEY: &str = "audit.key";
-/// How long a token for one request is good.
+/// The lifetime of a per-request token.
 const TOKEN_LIFE_S: u64 = 120;
 
-/// What is in a data directory for whoever signs or checks something.
+/// Access to the signing and verification keys of a data directory.
 pub(crate) trait Keys {
-    /// The secret for ticket codes, made at the first call.
+    /// The secret for ticket codes, generated on first use.
     fn ticket_key(&self) -> anyhow::Result<[u8; SECRET_BYTES]>;
-    /// Where it lies.
     fn ticket_key_path(&self) -> PathBuf;
-    /// What opens the archive of the log in the database, if the ticket key is here.
+    /// The key that decrypts the log archive in the database, if the ticket key exists.
     fn archive_key(&self) -> Result<Option<ArchiveKey>, Failure>;
-    /// The secret for the grid's own tokens, made at the first call.
+    /// The key that signs the grid's own tokens, generated on first use.
     fn identity_key(&self) -> anyhow::Result<IdentityKey>;
-    /// The same, if one was made here.
+    /// The identity key, if it exists.
     fn known_identity_key(&self) -> anyhow::Result<Option<IdentityKey>>;
-    /// Where it lies.
     fn identity_key_path(&self) -> PathBuf;
-    /// Where its public half lies.
     fn identity_public_key_path(&self) -> PathBuf;
-    /// The secret with which the audit trail is signed, made at the first call, with the public key for
-    /// others beside it.
+    /// The key that signs the audit trail, generated on first use. Its public key is written next to it.
     fn audit_key(&self) -> anyhow::Result<AuditKey>;
-    /// The key that checks the audit trail, if one was made here.
+    /// The key that verifies the audit trail, if it exists.
     fn audit_public_key(&self) -> anyhow::Result<Option<AuditPublicKey>>;
-    /// Where the audit key lies.
     fn audit_key_path(&self) -> PathBuf;
     /// The certificates of the nodes.
     fn certificates(&self) -> Certificates;
@@ -111,7 +106,7 @@ impl Keys for DataDir {
     }
 }
 
-/// Writes a public key, unless it is there.
+/// Writes a public key, unless the file already holds it.
 fn publish(directory: &DataDir, path: &Path, key: &str) -> anyhow::Result<()> {
     let public = format!("{key}\n");
     if fs::read_to_string(path).is_ok_and(|text| text == public) {
@@ -121,7 +116,7 @@ fn publish(directory: &DataDir, path: &Path, key: &str) -> anyhow::Result<()> {
     Ok(fs::write(path, public).map_err(unusable)?)
 }
 
-/// What makes tokens of the grid's own key, each for a moment; nothing where a directory has no such key.
+/// A signer that issues short-lived tokens with the directory's identity key; `None` if there is no such key.
 pub(crate) fn signer(directory: &DataDir) -> anyhow::Result<Option<Signer>> {
     Ok(directory.known_identity_key()?.map(signer_of))
 }
@@ -144,7 +139,7 @@ pub(crate) fn now_s() -> u64 {
     u64::try_from(Timestamp::now().as_second()).unwrap_or(0)
 }
 
-/// The secret for the grid's own tokens in a file that was named.
+/// Reads the key that signs the grid's own tokens from a file.
 pub(crate) fn identity_key_of(path: &Path) -> anyhow::Result<IdentityKey> {
     private_file::warn_if_open(path);
     let unusable = |why: &str| Failure::Usage(format!("{}: {why}", path.display()));
@@ -154,7 +149,7 @@ pub(crate) fn identity_key_of(path: &Path) -> anyhow::Result<IdentityKey> {
     Ok(IdentityKey::from_seed(&seed))
 }
 
-/// The key in a file that was named with which the grid's own tokens are checked.
+/// Reads the public key that verifies the grid's own tokens from a file.
 pub(crate) fn identity_public_key_of(path: &Path) -> anyhow::Result<IdentityPublicKey> {
     let unusable = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
     let text = fs::read_to_string(path).map_err(|error| unusable(error.to_string()))?;
@@ -162,7 +157,7 @@ pub(crate) fn identity_public_key_of(path: &Path) -> anyhow::Result<IdentityPubl
         .map_err(|error: gateway::IdentityPublicKeyError| unusable(error.to_string()).into())
 }
 
-/// The secret for ticket codes in a file that was named.
+/// Reads the secret for ticket codes from a file.
 pub(crate) fn ticket_key_of(path: &Path) -> Result<[u8; SECRET_BYTES], Failure> {
     private_file::warn_if_open(path);
     let text = fs::read_to_string(path).ok();
@@ -175,8 +170,8 @@ pub(crate) fn ticket_key_of(path: &Path) -> Result<[u8; SECRET_BYTES], Failure> 
         })
 }
 
-/// A node's admin token: as a command finds it, or in the file that the node's settings name; one is made in the
-/// node's directory when nothing else is said.
+/// Resolves a node's admin token from the flag, else the environment, else the file in the settings, else the node's directory,
+/// where it is generated on first use.
 pub(crate) fn admin_token_of_node(
     flag: Option<&Path>,
     setting: Option<&Path>,

@@ -1,20 +1,19 @@
-//! Keeps the password of `--database-url` off the command line, which every account of the machine can read.
+//! Keeps the password of `--database-url` off the command line, which all local users can read.
 //!
-//! The program starts itself again, in the same process, with the password left out there and the whole address in its
-//! environment, which only the process's owner can read. Other accounts can see it for that moment; `DATABASE_URL` avoids
-//! even that.
+//! The program re-executes itself with the password masked in its arguments and the full URL in its environment, which only the
+//! process's owner can read. Other users can see the password until then; `DATABASE_URL` avoids even that.
 
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 const OPTION: &str = "--database-url";
-/// Has the whole address.
+/// Carries the full URL across the `exec`.
 const VARIABLE: &str = "GRID_WHOLE_DATABASE_URL";
-/// Stands in the place of a password.
+/// Replaces the password.
 const HIDDEN: &str = "***";
 
-/// An address without its password.
+/// Masks the password in a URL.
 pub(crate) fn without_password(url: &str) -> String {
     let mut shown = url.to_owned();
     if let Some(begin) = url.find("://").map(|place| place + 3) {
@@ -36,7 +35,7 @@ pub(crate) fn without_password(url: &str) -> String {
     shown
 }
 
-/// The place of the address among arguments, and where it begins there.
+/// The index of the argument that holds the URL, and the URL's offset within it.
 fn find(arguments: &[OsString]) -> Option<(usize, usize)> {
     let texts = arguments.iter().map(|argument| argument.to_str());
     for (place, text) in texts.enumerate() {
@@ -53,7 +52,7 @@ fn find(arguments: &[OsString]) -> Option<(usize, usize)> {
     None
 }
 
-/// The arguments of this process, with the whole address.
+/// The process's arguments with the full URL. Re-executes the program first if they expose a password.
 pub(crate) fn arguments() -> Vec<OsString> {
     let mut arguments: Vec<OsString> = std::env::args_os().collect();
     let Some((place, begin)) = find(&arguments) else {
@@ -75,7 +74,7 @@ pub(crate) fn arguments() -> Vec<OsString> {
         let whole = url.to_owned();
         let mut shown_arguments = arguments.clone();
         shown_arguments[place] = format!("{option}{shown}").into();
-        // It comes back only where the program cannot be started again; then it goes on as it is.
+        // `exec` returns only on failure; the program then continues with its original arguments.
         let _ = Command::new(program)
             .arg0(&shown_arguments[0])
             .args(&shown_arguments[1..])

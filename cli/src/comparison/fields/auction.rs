@@ -1,4 +1,4 @@
-//! Auctions, their bids, and who placed those.
+//! The comparable fields of an auction, its bids and its bidders.
 
 use data_pump::verify::{DatabaseError, Verifier, WrittenAuction};
 use jiff::Timestamp;
@@ -52,7 +52,7 @@ struct Bidder {
 }
 
 impl AuctionView {
-    /// As SQL should have it. What the grid does not tell here is left empty, and is no fact.
+    /// Converts to the expected SQL row. Columns that this response lacks are left empty and are not compared.
     fn into_row(self) -> anyhow::Result<WrittenAuction> {
         let minor = |money: Option<&Money>| money.map(Money::minor).transpose();
         let (estimate, outcome) = (self.estimate.as_ref(), self.outcome.as_ref());
@@ -88,7 +88,7 @@ fn or_none(value: Option<impl ToString>) -> String {
     value.map_or(NONE.to_owned(), |value| value.to_string())
 }
 
-/// An auction without its bids.
+/// The auction's own fields, without its bids.
 fn terms(row: WrittenAuction) -> Fields {
     let estimate = row.estimate_low.zip(row.estimate_high);
     let estimate = estimate.map(|(low, high)| format!("{low} to {high}"));
@@ -114,7 +114,7 @@ fn terms(row: WrittenAuction) -> Fields {
     ])
 }
 
-/// By whom is a fact apart, since the grid tells it apart.
+/// The bidder is a separate field, because it comes from a separate request.
 fn bidder(fields: &mut Fields, bid_id: Uuid, bidder: Uuid) {
     fields.insert(format!("the bidder of {bid_id}"), bidder.to_string());
 }

@@ -1,4 +1,4 @@
-//! Sales: the event, its seats, who holds them, its tickets.
+//! The comparable fields of an event, its seats, holds and tickets.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ struct Event {
     show: Option<Show>,
 }
 
-/// An event of an older build has none until it is edited.
+/// An event created by an older build lacks this until it is edited.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
 struct Show {
     #[serde(default)]
@@ -75,7 +75,7 @@ impl Event {
     }
 }
 
-/// Who has seats.
+/// A hold or purchase, with its buyer.
 #[derive(Debug, Deserialize)]
 struct Holder {
     hold_id: Uuid,
@@ -85,7 +85,7 @@ struct Holder {
     payment_reference: Option<String>,
 }
 
-/// Seats are counted as clients see them here, section by section, where those that were added later have higher indexes.
+/// `index` is the seat's position as clients see it, section by section, although seats added later have higher internal indexes.
 fn seat(fields: &mut Fields, index: usize, state: &str, label: &str, price: i64) {
     fields.insert(
         format!("seat {index:06}"),
@@ -93,7 +93,7 @@ fn seat(fields: &mut Fields, index: usize, state: &str, label: &str, price: i64)
     );
 }
 
-/// Read apart from the seat's state, and so a fact apart: while a seat is sold, the two may not fit each other.
+/// The holder is a separate field, because it is read separately from the seat's state: during sales, the two may be inconsistent.
 fn holder_of_seat(fields: &mut Fields, index: usize, hold_id: Uuid, buyer: Uuid) {
     fields.insert(
         format!("the holder of seat {index:06}"),

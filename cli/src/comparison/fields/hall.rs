@@ -1,4 +1,4 @@
-//! What the grid's layout says that each seat costs, where that need not be what its section says.
+//! Reads per-seat prices, which override the section's price, from the grid's layout.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +31,7 @@ struct OwnPrice {
     seats: Vec<String>,
 }
 
-/// By label, in minor units: the prices of the seats that have one of their own, in a hall that is no older than a version.
+/// The per-seat prices in minor units, by seat label, from a layout of at least `version`.
 pub(super) async fn own_prices(
     api: &Api,
     (event_id, version): (Uuid, u32),

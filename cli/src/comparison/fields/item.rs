@@ -1,4 +1,4 @@
-//! Items.
+//! The comparable fields of an item.
 
 use data_pump::verify::{DatabaseError, Verifier, WrittenItem};
 use serde::Deserialize;

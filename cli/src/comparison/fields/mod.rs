@@ -17,16 +17,15 @@ use uuid::Uuid;
 
 use crate::api::Api;
 
-/// By name, such as `seat 000012`.
+/// Values by field name, such as `seat 000012`.
 pub(crate) type Fields = BTreeMap<String, String>;
 
-/// What a fact is called that the one side has and the other has not.
+/// The placeholder for a field that one side lacks.
 pub(crate) const NONE: &str = "none";
 
-/// Facts that differ, with the word of either side.
+/// The fields that differ, with each side's value.
 pub(crate) type Differences = BTreeMap<String, (String, String)>;
 
-/// What two sides do not say alike.
 pub(crate) fn different(one: &Fields, other: &Fields) -> Differences {
     let names: BTreeSet<&String> = one.keys().chain(other.keys()).collect();
     let word = |word: Option<&String>| word.map_or(NONE.to_owned(), String::clone);
@@ -39,7 +38,7 @@ pub(crate) fn different(one: &Fields, other: &Fields) -> Differences {
         .collect()
 }
 
-/// What the grid says.
+/// Reads an entity's fields from the grid.
 pub(crate) async fn in_grid(api: &Api, kind: EntityKind, entity: Uuid) -> anyhow::Result<Fields> {
     match kind {
         EntityKind::Event => event::in_grid(api, entity).await,
@@ -48,7 +47,7 @@ pub(crate) async fn in_grid(api: &Api, kind: EntityKind, entity: Uuid) -> anyhow
     }
 }
 
-/// What SQL says; nothing when it is not there.
+/// Reads an entity's fields from SQL; empty if the entity is missing.
 pub(crate) async fn in_sql(
     verifier: &mut Verifier,
     kind: EntityKind,
@@ -61,7 +60,7 @@ pub(crate) async fn in_sql(
     }
 }
 
-/// Facts that an entity has one of.
+/// Builds the fields that occur once per entity.
 fn named<const N: usize>(fields: [(&str, String); N]) -> Fields {
     let fields = fields.into_iter();
     fields
@@ -69,7 +68,7 @@ fn named<const N: usize>(fields: [(&str, String); N]) -> Fields {
         .collect()
 }
 
-/// A time as the grid gives it.
+/// Formats a time as the API does.
 fn time(at_ms: i64) -> String {
     let at = Timestamp::from_millisecond(at_ms).unwrap_or(Timestamp::MAX);
     format!("{at:.3}")

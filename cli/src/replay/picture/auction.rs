@@ -1,5 +1,4 @@
-//! An auction as a picture: the price in steps, a dot a bid in its bidder's colour, the marks of its
-//! clock, and the hammer.
+//! Draws an auction: the price as a step line, one dot per bid in its bidder's colour, the end times, and the hammer.
 
 use std::collections::BTreeMap;
 
@@ -20,17 +19,16 @@ const LEFT: f64 = 88.0;
 const RIGHT: f64 = 800.0;
 const TOP: f64 = 100.0;
 const BOTTOM: f64 = 470.0;
-/// Where the names of the colours are.
 const LEGEND_LEFT: f64 = 822.0;
 const LEGEND_LINE_PX: f64 = 22.0;
-/// What a title has room for.
+/// The maximum length of the title.
 const TITLE_CHARS: usize = 80;
-/// Points that the picture is drawn from, at most.
+/// The maximum number of bids drawn.
 const BIDS_MAX: usize = 1_500;
 const EXTENSIONS_MAX: usize = 100;
-/// Up to so many bids, each dot has a rim.
+/// Dots have an outline only up to this number of bids.
 const RIMMED_BIDS_MAX: usize = 200;
-/// Bidders with a colour of their own: those with the most bids.
+/// The number of most active bidders who get their own colour.
 const BIDDERS_MAX: usize = COLOURS.len() - 1;
 
 #[derive(Clone, Copy, Debug)]
@@ -40,16 +38,15 @@ struct Dot {
     amount: i64,
 }
 
-/// The price from some moment on; `None` while no bid stands.
+/// The price from `at` onwards; `None` while there is no valid bid.
 #[derive(Clone, Copy, Debug)]
 struct Step {
     at: Timestamp,
     price: Option<i64>,
-    /// Who raised it.
+    /// The bidder who raised the price.
     alias: Option<u32>,
 }
 
-/// How it went out.
 #[derive(Clone, Copy, Debug)]
 enum AuctionEnd {
     Sold { alias: u32, amount: i64 },
@@ -57,7 +54,7 @@ enum AuctionEnd {
     Cancelled,
 }
 
-/// What a picture of an auction is drawn from.
+/// The data collected for an auction's picture.
 #[derive(Debug)]
 pub(super) struct AuctionPicture {
     terms: NewAuction,
@@ -68,11 +65,11 @@ pub(super) struct AuctionPicture {
     bids: Sampled<Dot>,
     withdrawn: Sampled<Step>,
     steps: Sampled<Step>,
-    /// Ends that were moved.
+    /// End times that an extension replaced.
     former_ends: Sampled<Timestamp>,
     extensions: u32,
     reserve_met_at: Option<Timestamp>,
-    /// By alias: how many bids, and whose.
+    /// The bid count and user ID for each alias.
     bidders: BTreeMap<u32, (u32, UserId)>,
     accepted: u32,
     end: Option<(Timestamp, AuctionEnd)>,
@@ -98,7 +95,7 @@ impl AuctionPicture {
         }
     }
 
-    /// Takes what happened next. What is not shown only says where the picture begins.
+    /// Records the next change. Without `is_shown`, it only sets the picture's initial state.
     pub(super) fn step(&mut self, at: Timestamp, change: &Change, is_shown: bool) {
         self.latest = at;
         if !is_shown {
@@ -192,7 +189,6 @@ impl AuctionPicture {
         )
     }
 
-    /// The picture.
     pub(super) fn draw(self) -> String {
         let title = shortened(&self.terms.title, TITLE_CHARS);
         let mut svg = Svg::new(WIDTH_PX, HEIGHT_PX, &title);
@@ -246,7 +242,7 @@ impl AuctionPicture {
         ValueAxis::new((low, high), (TOP, BOTTOM))
     }
 
-    /// Bidders with a colour, those with the most bids first.
+    /// Assigns colours to the most active bidders, in descending order of bids.
     fn colours(&self) -> Vec<(u32, &'static str)> {
         let mut most: Vec<(u32, u32)> = self
             .bidders
@@ -254,7 +250,7 @@ impl AuctionPicture {
             .map(|(alias, (bids, _))| (*bids, *alias))
             .collect();
         most.sort_by_key(|(bids, alias)| (std::cmp::Reverse(*bids), *alias));
-        // The winner has one, however few the bids were.
+        // The winner always gets a colour, even with few bids.
         if let Some((_, AuctionEnd::Sold { alias, .. })) = self.end
             && let Some(place) = most.iter().position(|(_, of)| *of == alias)
             && place >= BIDDERS_MAX
@@ -306,7 +302,7 @@ impl AuctionPicture {
                 px(BOTTOM - 9.0)
             );
             svg.raw(&format!("<polygon points=\"{points}\" fill=\"#b00020\"/>"));
-            // Towards the middle, where there is room.
+            // Put the label on the side facing the middle, where there is room.
             let (shift, anchor) = if x > (LEFT + RIGHT) / 2.0 {
                 (-9.0, Anchor::End)
             } else {
@@ -317,7 +313,7 @@ impl AuctionPicture {
         }
     }
 
-    /// The price as a line in steps with its ground.
+    /// Draws the price as a step line with a shaded area below it.
     fn draw_price(&self, svg: &mut Svg, time: &TimeAxis, prices: &ValueAxis, to: Timestamp) {
         let mut line = String::new();
         let mut ground = String::new();
@@ -352,7 +348,7 @@ impl AuctionPicture {
             let found = colours.iter().find(|(of, _)| *of == alias);
             found.map_or(COLOURS[BIDDERS_MAX], |(_, colour)| colour)
         };
-        // Many dots lie on each other, and would be rims only.
+        // With many overlapping dots, outlines would hide the fill.
         let style = if self.bids.iter().count() > RIMMED_BIDS_MAX {
             "r=\"2.5\""
         } else {
@@ -405,7 +401,7 @@ impl AuctionPicture {
         svg.text((x + 4.0, TOP - 8.0), Anchor::End, (INK, 12), &label);
     }
 
-    /// The clock and the price at each step, for while it plays.
+    /// The time and price of each step, shown during the animation.
     fn captions(&self, time: &TimeAxis) -> Vec<(f64, String)> {
         let mut captions = vec![(
             LEFT,

@@ -1,4 +1,4 @@
-//! A sale as a picture: how many seats were held and sold when, and which were sold first.
+//! Draws an event's on-sale: held and sold seats over time, and a seat map coloured by time of sale.
 
 use std::fmt::Write as _;
 
@@ -25,23 +25,23 @@ const MAP_WIDTH: f64 = 960.0;
 const MAP_HEIGHT_MAX: f64 = 460.0;
 const MAP_GAP: f64 = 16.0;
 const SECTION_LABEL_PX: f64 = 16.0;
-/// Sides of a seat's square, with its gap, that are tried from the largest on.
+/// Candidate sizes of a seat's square, including its gap, tried from largest to smallest.
 const CELLS_PX: [f64; 11] = [16.0, 13.0, 11.0, 9.0, 7.0, 6.0, 5.0, 4.0, 3.0, 2.5, 2.0];
-/// Pictures of more seats have no map.
+/// Larger events are drawn without a seat map.
 const MAP_SEATS_MAX: usize = 60_000;
-/// Standing places are one row, which no map would be wide enough for.
+/// Standing places form a single row, which is wrapped at this width to fit the map.
 const STANDING_ABREAST: u32 = 60;
 const TITLE_CHARS: usize = 90;
-/// Points that the curve is drawn from, at most.
+/// The maximum number of points in the curve.
 const POINTS_MAX: usize = 1_500;
-/// Groups of seats that appear together while it plays.
+/// The number of time buckets. Seats in the same bucket appear together during the animation.
 const MOMENTS: usize = 48;
 
 const SOLD: &str = "#0072b2";
 const HELD: &str = "#e69f00";
 const FREE: &str = "#dcdcdc";
 const KEPT: &str = "#8c8c8c";
-/// From the first seat sold to the last: dark to light, also without colours.
+/// From the first seat sold to the last. The ramp runs from dark to light, so it also works in greyscale.
 const MOMENT_COLOURS: [&str; 12] = [
     "#440154", "#482173", "#433e85", "#38598c", "#2d708e", "#25858e", "#1e9b8a", "#2ab07f",
     "#52c569", "#86d549", "#c2df23", "#fde725",
@@ -53,7 +53,7 @@ struct Point {
     counts: SeatCounts,
 }
 
-/// A section on the map: seats by row.
+/// A section on the map, with the seat count of each row.
 #[derive(Debug)]
 struct SectionShape {
     name: String,
@@ -84,7 +84,7 @@ impl SectionShape {
     }
 }
 
-/// What a picture of a sale is drawn from.
+/// The data collected for an event's picture.
 #[derive(Debug)]
 pub(super) struct EventPicture {
     title: String,
@@ -108,7 +108,7 @@ impl EventPicture {
         }
     }
 
-    /// Takes what happened next. What is not shown only says how the picture begins.
+    /// Records the next change. Without `is_shown`, it only sets the picture's initial state.
     pub(super) fn step(&mut self, at: Timestamp, change: &Change, is_shown: bool) {
         self.board.apply_at(change, at);
         if let Change::EventEdited { event, .. } = change {
@@ -124,7 +124,6 @@ impl EventPicture {
         self.points.push(Point { at, counts });
     }
 
-    /// The picture.
     pub(super) fn draw(self) -> String {
         let times: Vec<Timestamp> = self.points.iter().map(|point| point.at).collect();
         let first = times.first().copied().unwrap_or(self.on_sale_at);
@@ -134,7 +133,7 @@ impl EventPicture {
         } else {
             first
         };
-        // A sale prepared long ago has nothing to show of the time before its first hold.
+        // Omit a long idle period before the first hold.
         let from = if first.millis_since(opens) > last.millis_since(first).saturating_mul(10) {
             first
         } else {
@@ -198,7 +197,7 @@ impl EventPicture {
         )
     }
 
-    /// Sold seats at the bottom, held ones on them, free ones above, and on top those that are not for sale, or not there yet.
+    /// Draws stacked areas, from the bottom: sold, held, free, and seats that are not for sale or not yet added.
     fn draw_areas(&self, svg: &mut Svg, time: &TimeAxis, seats: &ValueAxis) {
         let (top, height) = (
             seats.y(i64::from(self.total)),
@@ -339,7 +338,7 @@ impl EventPicture {
             .filter(|(_, path)| !path.is_empty())
         {
             let colour = MOMENT_COLOURS[number * MOMENT_COLOURS.len() / MOMENTS];
-            // Until then the seat was not sold, and stands as if it had been free.
+            // Until the animation reaches the time of sale, the seat is drawn as free.
             let share = (number as f64 + 0.5) / MOMENTS as f64;
             let hidden = film.hidden_until(film.left + share * (film.right - film.left));
             svg.raw(&format!("<path d=\"{path}\" fill=\"{FREE}\"/>"));
@@ -357,17 +356,17 @@ fn title(event: &NewEvent) -> String {
     shortened(&parts.join(", "), TITLE_CHARS)
 }
 
-/// Which group of seats a place of the time axis belongs to.
+/// The time bucket of an x coordinate.
 fn moment(film: &Film, x: f64) -> usize {
     let share = (x - film.left) / (film.right - film.left);
     ((share * MOMENTS as f64) as usize).min(MOMENTS - 1)
 }
 
-/// Where the sections are.
+/// The layout of the seat map.
 #[derive(Debug)]
 struct Map {
     cell: f64,
-    /// By section, the upper left corner.
+    /// The upper left corner of each section.
     places: Vec<(f64, f64)>,
     height: f64,
 }
@@ -384,7 +383,7 @@ impl Map {
             .find(|map| map.height <= MAP_HEIGHT_MAX)
     }
 
-    /// Sections beside each other as long as there is room, then below.
+    /// Places the sections from left to right, wrapping at the map's width.
     fn with(sections: &[SectionShape], cell: f64) -> Option<Self> {
         let (mut x, mut y, mut line_height) = (0.0, 0.0, 0.0_f64);
         let mut places = Vec::with_capacity(sections.len());

@@ -1,20 +1,18 @@
-//! How a picture plays: a curtain opens over its plot, and captions follow it.
+//! Animates a picture: a curtain reveals the plot, and captions follow its progress.
 //!
-//! Everything is declared with SMIL and returns to what it was at the end, so that the still picture is
-//! the complete one.
+//! All animations use SMIL and revert when they end, so the static picture is the complete one.
 
 use std::fmt::Write as _;
 
 use crate::drawing::svg::{Anchor, FAINT_INK, INK, Svg, px, text_element};
 
-/// How long it plays.
 const DURATION_S: f64 = 12.0;
-/// The complete picture is seen for a moment before it plays.
+/// How long the complete picture is shown before the animation starts.
 const DELAY_S: f64 = 0.8;
-/// The most captions, which follow each other while it plays.
+/// The maximum number of successive captions in the animation.
 const CAPTIONS_MAX: usize = 120;
 
-/// The plot that is opened from left to right.
+/// The bounds of the plot, which is revealed from left to right.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Film {
     pub(super) left: f64,
@@ -24,13 +22,13 @@ pub(super) struct Film {
 }
 
 impl Film {
-    /// When the curtain passes this place, in seconds after the beginning.
+    /// When the curtain passes `x`, in seconds from the start.
     fn passes_s(&self, x: f64) -> f64 {
         let share = (x - self.left) / (self.right - self.left).max(1.0);
         share.clamp(0.0, 1.0) * DURATION_S
     }
 
-    /// Draws the curtain, a line where it ends, and what plays it again.
+    /// Draws the curtain, a line at its edge, and the replay button.
     pub(super) fn curtain(&self, svg: &mut Svg, button: (f64, f64)) {
         let (left, right, top) = (px(self.left), px(self.right), px(self.top));
         let (width, height) = (px(self.right - self.left), px(self.bottom - self.top));
@@ -59,8 +57,8 @@ impl Film {
         svg.raw(&again);
     }
 
-    /// Draws captions at one place, each from where the curtain passes its point up to the next one's;
-    /// the last one stands when nothing plays.
+    /// Draws captions at one position. Each is visible from when the curtain passes its x coordinate until the next one appears.
+    /// The static picture shows the last caption.
     pub(super) fn captions(&self, svg: &mut Svg, at: (f64, f64), captions: &[(f64, String)]) {
         let step = captions.len().div_ceil(CAPTIONS_MAX).max(1);
         let mut shown: Vec<&(f64, String)> = captions.iter().step_by(step).collect();
@@ -80,7 +78,7 @@ impl Film {
                     }
                     set("visible", from_s, for_s)
                 }
-                // It stands, but not before its time.
+                // The last caption is visible by default, so hide it until its time.
                 None if from_s > 0.01 => set("hidden", 0.0, from_s),
                 None => String::new(),
             };
@@ -95,7 +93,7 @@ impl Film {
         }
     }
 
-    /// What hides something until the curtain passes this place.
+    /// The SMIL element that hides its parent until the curtain passes `x`.
     pub(super) fn hidden_until(&self, x: f64) -> String {
         match self.passes_s(x) {
             until_s if until_s > 0.01 => set("hidden", 0.0, until_s),
@@ -104,7 +102,7 @@ impl Film {
     }
 }
 
-/// So long after the beginning, of the first time and of every click.
+/// A SMIL `begin` value: `after_s` seconds into the initial playback and into each replay.
 fn begin(after_s: f64) -> String {
     let mut text = format!("{}s;play.click", seconds(DELAY_S + after_s));
     if after_s > 0.0 {

@@ -1,6 +1,6 @@
-//! A bounded choice of a long row of things, evenly over the whole row.
+//! Downsamples a long sequence evenly, in bounded memory.
 
-/// Keeps every first, second, fourth … of what is pushed, as many as there is room for, and the last.
+/// Keeps every nth value, doubling n whenever the buffer is full. The last value is always kept.
 #[derive(Clone, Debug)]
 pub(super) struct Sampled<T> {
     kept: Vec<T>,
@@ -11,7 +11,7 @@ pub(super) struct Sampled<T> {
 }
 
 impl<T: Clone> Sampled<T> {
-    /// Keeps at most `max`, and the last.
+    /// Keeps at most `max` values, plus the last.
     pub(super) fn new(max: usize) -> Self {
         Self {
             kept: Vec::new(),
@@ -41,12 +41,11 @@ impl<T: Clone> Sampled<T> {
         self.pushed += 1;
     }
 
-    /// What was kept, in the order in which it came.
+    /// The kept values, in insertion order.
     pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = &T> + Clone {
         self.kept.iter().chain(&self.last)
     }
 
-    /// Forgets everything.
     pub(super) fn clear(&mut self) {
         *self = Self::new(self.max);
     }

@@ -1,4 +1,4 @@
-//! An auction's steps in words: when, how long to the close, who, what, and the prices.
+//! Describes an auction's steps: time, time to the close, bidder, action and prices.
 
 use std::fmt::Write as _;
 
@@ -11,7 +11,7 @@ use super::invoices::Invoices;
 use crate::common::time_format;
 use crate::output::grouped;
 
-/// An auction on its way through its history.
+/// The state of an auction during a text replay.
 pub(super) struct AuctionText {
     terms: NewAuction,
     is_private: bool,
@@ -39,7 +39,7 @@ impl AuctionText {
         self.currency().format_amount(minor)
     }
 
-    /// The terms, and what the columns are.
+    /// The auction's terms and the column headers.
     pub(super) fn heading(&self, host: UserId) -> String {
         let terms = &self.terms;
         let mut text = format!("{}\nauction {}", terms.title, terms.auction_id);
@@ -145,7 +145,7 @@ impl AuctionText {
                 let leads = current_price.map_or("nobody leads".to_owned(), |price| {
                     format!("{} leads", self.amount(price))
                 });
-                // Whether the reserve is still met is told again with the next bid.
+                // The next bid reports again whether the reserve is met.
                 self.reserve_was_met = false;
                 let mut what = format!(
                     "withdraws a bid  {leads}  next {}  {}",
@@ -172,7 +172,7 @@ impl AuctionText {
         })
     }
 
-    /// What has happened to the winner's invoice, if anything.
+    /// Describes the change to the winner's invoice, if any.
     pub(super) fn invoice(&mut self, at: Timestamp, invoice: &Invoice) -> Option<String> {
         let what = self.invoices.describe_change(invoice)?;
         Some(self.step(at, "the winner", &what))

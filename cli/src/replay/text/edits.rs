@@ -1,4 +1,4 @@
-//! What an edit of an event has changed, in words: its change and its fact only say what holds afterwards.
+//! Describes an event edit by comparing old and new terms, because its change events carry only the new state.
 
 use processing_unit::ticketing::box_office::{NewEvent, SeatIndex};
 use processing_unit::ticketing::show::ShowTerms;
@@ -6,7 +6,7 @@ use processing_unit::ticketing::show::ShowTerms;
 use super::auction::count;
 use crate::common::time_format;
 
-/// `seats` are new or have another price.
+/// `seats` are the added or repriced seats.
 pub(super) fn of_terms(old: &NewEvent, new: &NewEvent, seats: &[SeatIndex]) -> String {
     let known = old.seat_count();
     let repriced = seats.partition_point(|seat| (*seat as usize) < known);
@@ -30,7 +30,8 @@ pub(super) fn of_terms(old: &NewEvent, new: &NewEvent, seats: &[SeatIndex]) -> S
     }
 }
 
-/// Which parts differ, and of their contents only the sale's end: the rest is long, or the house's own business.
+/// Names the parts that changed. Only the end of the on-sale is shown with its value: the rest is long, or confidential to the
+/// organiser.
 pub(super) fn of_show(old: Option<&ShowTerms>, new: &ShowTerms) -> String {
     fn differs<T: Default + PartialEq>(old: Option<&T>, new: &T) -> bool {
         old.map_or_else(|| *new != T::default(), |old| old != new)

@@ -1,4 +1,4 @@
-//! A sale's steps in words: when, how long since it opened, what is left, which hold, what happened.
+//! Describes an event's on-sale steps: time, time since the opening, seat counts, hold and action.
 
 use std::fmt::Write as _;
 
@@ -15,18 +15,18 @@ use super::edits;
 use crate::common::time_format;
 use crate::replay::seats::SeatBoard;
 
-/// Seats that a line names; the rest are counted.
+/// The maximum number of seats named in a line; the rest are counted.
 const SEATS_NAMED_MAX: usize = 6;
-/// Digits of a hold's id that are shown: enough to tell the holds of one sale apart.
+/// The number of digits shown of a hold ID, enough to distinguish the holds of one event.
 const HOLD_DIGITS: usize = 8;
 
-/// A sale on its way through its history.
+/// The state of an event during a text replay.
 pub(super) struct EventText {
     terms: NewEvent,
-    /// Since its first edit.
+    /// `None` until the first edit.
     show: Option<ShowTerms>,
     is_private: bool,
-    /// Whether the next hold and sale are no purchase: they give other seats to tickets that have just ended.
+    /// Whether the next hold and sale reseat tickets that have just ended, rather than being a purchase.
     is_moving: bool,
     board: SeatBoard,
 }
@@ -42,7 +42,7 @@ impl EventText {
         }
     }
 
-    /// What is sold, and what the columns are.
+    /// The event's details and the column headers.
     pub(super) fn heading(&self, host: UserId) -> String {
         let mut text = self.terms.name.clone();
         let place = [self.terms.artist.as_str(), self.terms.venue.as_str()];
@@ -69,7 +69,6 @@ impl EventText {
         text
     }
 
-    /// A change as a line.
     pub(super) fn line(&mut self, at: Timestamp, change: &Change) -> Option<String> {
         self.board.apply(change);
         let (hold, buyer, what) = match change {
@@ -147,8 +146,8 @@ impl EventText {
         Some(self.step(at, *hold, *buyer, &what))
     }
 
-    /// A fact of the declared domains as a line, if it is this event's. Most are told by their names, and to the
-    /// host and staff with the keys of their records in SQL: nobody here knows what of their content may be shown.
+    /// Describes a declared domain's change event, if it belongs to this event. Most are shown by name only, because this module
+    /// cannot know which of their content is public. The private form adds the keys of their SQL records.
     pub(super) fn domain_change(&mut self, at: Timestamp, fact: &DomainChange) -> Option<String> {
         let kind = fact.kind();
         if kind.entity != self.terms.event_id.0 {
@@ -158,7 +157,7 @@ impl EventText {
             DomainChange::Show(show::Change::Edited(edited)) => {
                 return Some(self.show_edited(at, edited));
             }
-            // It follows each edit, for whoever has the event's page open.
+            // This change follows every edit, only to notify clients that have the event's page open.
             DomainChange::Show(show::Change::Changed(_)) => return None,
             DomainChange::Tickets(order::Change::Changed(changed)) => match changed.order.counter {
                 Some(counter) if counter.way == PaidBy::Cash => {

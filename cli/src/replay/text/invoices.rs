@@ -1,4 +1,5 @@
-//! Invoices and credit notes in words. Each fact has a whole invoice, so what happened is how it differs from the one before.
+//! Describes changes to invoices and credit notes. Each change event carries the whole invoice, so it is compared with the
+//! previous version.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -7,12 +8,12 @@ use processing_unit::auctions::saleroom::{CreditReason, Invoice, InvoiceState, P
 
 use crate::common::time_format;
 
-/// How each invoice stood last, by its number, without its lines.
+/// The latest version of each invoice, by number, without its lines.
 #[derive(Default)]
 pub(super) struct Invoices(BTreeMap<u32, Invoice>);
 
 impl Invoices {
-    /// What has happened to it; `None` for what its credit note will say, or only its buyer is told.
+    /// Returns `None` for changes that a credit note will describe, or that only the buyer is notified of.
     pub(super) fn describe_change(&mut self, now: &Invoice) -> Option<String> {
         let mut kept = now.clone();
         kept.lines = Vec::new();

@@ -1,4 +1,4 @@
-//! The steps of a sale with lots in words: when, which lot, which paddle, what, and why the price is what it is.
+//! Describes the steps of a sale with lots: time, lot, paddle, action, and the reason for the price.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -15,10 +15,10 @@ use super::invoices::Invoices;
 use super::live;
 use crate::common::time_format;
 
-/// A sale on its way through its history. It grows with its lots, paddles and invoices, not with its steps.
+/// The state of a sale during a text replay. It grows with the number of lots, paddles and invoices, not with the number of steps.
 pub(super) struct SaleText {
     is_private: bool,
-    /// Whether one lot is told, to which registrations are nothing.
+    /// Whether a single lot is replayed, in which case registrations are omitted.
     is_of_one_lot: bool,
     stage: SaleStage,
     people: BTreeMap<u32, UserId>,
@@ -26,7 +26,7 @@ pub(super) struct SaleText {
     invoices: Invoices,
 }
 
-/// What a line is about and says.
+/// The subject and text of one line.
 struct StepLine {
     lot: Option<u32>,
     paddle: Option<u32>,
@@ -45,7 +45,7 @@ impl SaleText {
         }
     }
 
-    /// The terms, and what the columns are.
+    /// The sale's title and the column headers.
     pub(super) fn heading(&self, sale: &SaleSet) -> String {
         let terms = &sale.terms;
         let mut text = format!("{}\nsale {}", terms.title, sale.sale_id);
@@ -60,7 +60,7 @@ impl SaleText {
         text
     }
 
-    /// A fact as a line, if it says anything new.
+    /// Formats a change event; `None` if it adds no information.
     pub(super) fn line(&mut self, at: Timestamp, fact: &Change) -> Option<String> {
         let step_line = |lot, paddle, what| StepLine { lot, paddle, what };
         let step_line = match fact {
@@ -188,7 +188,7 @@ impl SaleText {
         what
     }
 
-    /// Only the private form has corrections, because they tell when a reserve was lowered.
+    /// Only the private form has corrections, because they reveal when a reserve was lowered.
     fn correction(&self, correction: &Correction) -> Option<String> {
         let (number, fields) = (correction.number.unwrap_or(0), correction.fields.iter());
         let what = match correction.kind {
@@ -253,7 +253,7 @@ impl SaleText {
             .amount
             .map_or_else(String::new, |own| format!(" {own}"));
         let mut what = match (step.event, now.state) {
-            // What is listed has said it.
+            // The line for the lot's listing already covers this change.
             (LotEvent::Changed, _) if before == Some(now.ends_at.0) => return None,
             (LotEvent::Changed, _) => "is changed".to_owned(),
             (LotEvent::Added, _) => "is added".to_owned(),
@@ -295,7 +295,7 @@ impl SaleText {
     }
 }
 
-/// Who leads, for how much, and why.
+/// Describes the leading paddle, the price, and the reason for that price.
 fn leading_bid(now: &LotNow) -> String {
     let (Some(leader), Some(price), Some(why)) = (now.leader, now.price, now.why) else {
         return "nobody leads".to_owned();

@@ -3,7 +3,7 @@
 use super::pen::Ink::{Ball, Flat, Lit, Round, Veil};
 use super::pen::{BLACK, Colour, DEEP, GOLD, Pen, Shape, WOODS, disc, oval, tone, turned};
 
-/// What the parts of one piece have in common.
+/// The style shared by all parts of one piece.
 #[derive(Clone, Copy)]
 struct Style {
     wood: Colour,
@@ -61,7 +61,7 @@ impl Style {
         pen.within(shape, |pen| pen.strewn(50, (30., 100.), grain));
     }
 
-    /// Four of them, so far from the middle and from so far down to the floor.
+    /// Draws four legs, `x` from the centre, from `top` down to the floor.
     fn legs(self, pen: &mut Pen, x: f32, top: f32) {
         let at = |part: f32| top + (112. - top) * part;
         let radii: &[f32] = match self.has_turned_legs {
@@ -79,7 +79,7 @@ impl Style {
         }
     }
 
-    /// A body of half a width, a top and a foot, with so many fronts across and down.
+    /// Draws a cabinet body from its half-width, top and bottom, with a grid of drawer fronts.
     fn case(self, pen: &mut Pen, (half, top, foot): (f32, f32, f32), (across, down): (u16, u16)) {
         self.board(pen, &[-half, top, 2. * half, foot - top].into());
         let (edge, back) = (half + 5., half - 14.);

@@ -20,19 +20,19 @@ const WIDTH_PX: u32 = 800;
 const HEIGHT_PX: u32 = 600;
 const BACKDROPS: [pen::Colour; 6] = [0xd9d4cb, 0xcfd4d8, 0xd8d0c0, 0xc9d0c8, 0xdad2d0, 0xc4c8d0];
 
-/// How many pictures a lot has: as a whole, from near, and for every other lot in a dark room.
+/// The number of pictures of a lot: an overview, a close-up, and for every second lot one on a dark backdrop.
 pub(crate) const fn count(lot: &Sample) -> u64 {
     2 + lot.seed % 2
 }
 
-/// The JPEG of a lot's picture, from 0.
+/// Draws one of a lot's pictures as a JPEG. `view` starts at 0.
 pub(crate) fn draw(lot: &Sample, view: u64) -> anyhow::Result<Vec<u8>> {
     let paper = Pixmap::new(WIDTH_PX, HEIGHT_PX).context("no room for a picture")?;
     let mut pen = Pen::new(paper, lot.seed);
-    // Thrown for every view, so that the same dice are left for the thing itself.
+    // Every view consumes these random numbers, so that the object itself looks the same in all views.
     let (backdrop, near) = (pen.pick(&BACKDROPS), pen.between(1.8, 2.3));
     let (x, y) = (pen.between(-45., 45.), pen.between(-40., 40.));
-    // These have nothing in their middle.
+    // These objects have an empty centre, so the close-up aims at their edge.
     let is_hollow = matches!(lot.thing, "pearl necklace" | "gold bracelet");
     let y = if is_hollow { -65. * near } else { y };
     let backdrop = if view == 2 {
@@ -97,7 +97,7 @@ mod tests {
         assert_eq!(BTreeSet::from(drawn).len(), 4);
     }
 
-    /// An outline that cannot be read would panic.
+    /// Also checks that all SVG paths parse, because an invalid one panics.
     #[test]
     fn every_kind_of_thing_is_drawn_and_none_like_another() {
         let kind = |lot: Sample| {

@@ -1,4 +1,4 @@
-//! What hangs on walls or stands on shelves: art in its frame, books, and memorabilia.
+//! Framed art, books and memorabilia.
 
 use super::pen::Ink::{Fade, Flat, Glow, Lit, Metal, Round, Veil};
 use super::pen::{BLACK, Colour, DEEP, GOLD, PAPER, Pen, Shape, WHITE, WOODS};
@@ -7,7 +7,7 @@ use super::scenes;
 
 const SEPIA: Colour = 0xff_e6_c4;
 
-/// A scene, cut to half so wide and half so high.
+/// Draws a scene, clipped to the given half-width and half-height.
 fn view(pen: &mut Pen, title: &str, (across, down): (f32, f32), tint: Option<Colour>) {
     pen.within(&panel(across, down), |pen| {
         let scale = (across / 130.).max(down / 100.);

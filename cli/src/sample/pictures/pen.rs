@@ -1,4 +1,5 @@
-//! What sample pictures are drawn with. The paper is 400 by 300 units, with its middle at 0 and `y` growing downwards.
+//! Drawing primitives for the sample pictures. The canvas is 400 by 300 units, with the origin at its centre and `y` growing
+//! downwards.
 
 use std::f32::consts::TAU;
 
@@ -18,7 +19,7 @@ pub(super) const WHITE: Colour = 0xff_ff_ff;
 pub(super) const PAPER: Colour = 0xf3_ec_da;
 pub(super) const GOLD: Colour = 0xd2_a5_45;
 pub(super) const SILVER: Colour = 0xb4_ba_c2;
-/// Of cloth, leather and stones.
+/// Deep colours for cloth, leather and gems.
 pub(super) const DEEP: [Colour; 8] = [
     0x8c1f2b, 0x1f3f73, 0x1f5a44, 0x5b2a63, 0xa8611c, 0x1d5f70, 0x3a3f4a, 0xb03a22,
 ];
@@ -28,19 +29,19 @@ pub(super) const WOODS: [Colour; 5] = [0x6b3420, 0x8a5429, 0xa96f38, 0x55301f, 0
 #[derive(Clone, Copy)]
 pub(super) enum Ink {
     Flat(Colour),
-    /// With an opacity.
+    /// A translucent colour, with its opacity.
     Veil(Colour, f32),
-    /// From top to bottom.
+    /// A gradient from top to bottom.
     Fade(Colour, Colour),
-    /// Lighter above.
+    /// Lit from above.
     Lit(Colour),
-    /// As a column in the light.
+    /// Shaded like a cylinder.
     Round(Colour),
-    /// As a ball in the light.
+    /// Shaded like a sphere.
     Ball(Colour),
-    /// With what it mirrors.
+    /// Shaded with metallic reflections.
     Metal(Colour),
-    /// Fading out from the middle, with an opacity there.
+    /// A radial fade, with the opacity at its centre.
     Glow(Colour, f32),
 }
 
@@ -48,7 +49,7 @@ pub(super) enum Ink {
 #[derive(Clone)]
 pub(super) struct Shape(Option<Path>);
 
-/// As SVG writes paths.
+/// Parses SVG path syntax.
 impl From<&str> for Shape {
     fn from(text: &str) -> Self {
         let mut path = PathBuilder::new();
@@ -87,7 +88,7 @@ impl From<[f32; 4]> for Shape {
     }
 }
 
-/// A rectangle about the middle, by half its sides.
+/// A rectangle centred on the origin, given its half-width and half-height.
 pub(super) fn panel(across: f32, down: f32) -> Shape {
     [-across, -down, 2. * across, 2. * down].into()
 }
@@ -101,7 +102,7 @@ pub(super) fn disc(x: f32, y: f32, radius: f32) -> Shape {
     oval(x, y, radius, radius)
 }
 
-/// What a lathe makes, by radii at heights from the top down. A pair that comes twice is an edge.
+/// The outline of a lathe-turned object, from (radius, y) pairs listed from the top. A repeated pair makes a sharp edge.
 pub(super) fn turned(profile: &[(f32, f32)]) -> Shape {
     let mut path = PathBuilder::new();
     let left = profile.iter().rev().map(|(radius, y)| (-radius, *y));
@@ -121,19 +122,19 @@ pub(super) fn turned(profile: &[(f32, f32)]) -> Shape {
     Shape(path.finish())
 }
 
-/// Towards white for up to 1, towards black for down to -1.
+/// Lightens a colour (`by` up to 1 for white) or darkens it (down to -1 for black).
 pub(super) fn tone(colour: Colour, by: f32) -> Colour {
     let goal = if by > 0. { 255. } else { 0. };
     let mixed = |part: u8| (f32::from(part) + (goal - f32::from(part)) * by.abs()) as u8;
     u32::from_be_bytes(colour.to_be_bytes().map(mixed)) & WHITE
 }
 
-/// Draws, and throws the dice that make one lot differ from the next.
+/// A canvas with a seeded random number generator, which varies the lots' appearance.
 pub(super) struct Pen {
     pub(super) paper: Pixmap,
     place: Transform,
     mask: Option<Mask>,
-    /// What stands for white where there are no colours.
+    /// In monochrome mode, the colour that replaces white.
     tint: Option<Colour>,
     dice: Sequence,
 }
@@ -242,12 +243,12 @@ impl Pen {
         self.line(shape, 0.7, Ink::Veil(BLACK, 0.35));
     }
 
-    /// Of what stands on the floor.
+    /// Draws the shadow of an object on the floor.
     pub(super) fn shadow(&mut self, y: f32, across: f32) {
         self.fill(oval(6., y, across * 1.35, 12.), Ink::Glow(BLACK, 0.45));
     }
 
-    /// Of what hangs on the wall, or lies flat.
+    /// Draws the drop shadow of an object that hangs on a wall or lies flat.
     pub(super) fn lift(&mut self, shape: &Shape) {
         self.at(3., 5., 1., |pen| {
             for width in [12., 7., 2.] {
@@ -275,13 +276,13 @@ impl Pen {
         self.moved(Transform::from_rotate(degrees), draw);
     }
 
-    /// Draws something and its mirror image.
+    /// Draws a figure and its mirror image.
     pub(super) fn both(&mut self, draw: impl Fn(&mut Self)) {
         draw(self);
         self.stretched(-1., 1., draw);
     }
 
-    /// Draws something at so many places of an oval, each with its top outwards.
+    /// Draws `count` copies around an ellipse, each pointing outwards.
     pub(super) fn around(&mut self, count: u16, radii: (f32, f32), draw: impl Fn(&mut Self)) {
         for place in 0..count {
             let angle = TAU * f32::from(place) / f32::from(count);
@@ -290,7 +291,7 @@ impl Pen {
         }
     }
 
-    /// Draws something so many times side by side, about the middle.
+    /// Draws `count` copies side by side, centred on the origin.
     pub(super) fn row(&mut self, count: u16, step: f32, mut draw: impl FnMut(&mut Self)) {
         for place in 0..count {
             let x = step * (f32::from(place) - f32::from(count - 1) / 2.);
@@ -298,7 +299,7 @@ impl Pen {
         }
     }
 
-    /// Draws something so many times, anywhere so far from the middle.
+    /// Draws `count` copies at random positions within `reach` of the origin.
     pub(super) fn strewn(&mut self, count: u16, reach: (f32, f32), draw: impl Fn(&mut Self)) {
         for _ in 0..count {
             let (x, y) = (self.between(-1., 1.), self.between(-1., 1.));
@@ -307,7 +308,7 @@ impl Pen {
         }
     }
 
-    /// Draws nothing outside a shape.
+    /// Clips drawing to a shape.
     pub(super) fn within(&mut self, shape: &Shape, draw: impl FnOnce(&mut Self)) {
         let mut mask = Mask::new(self.paper.width(), self.paper.height());
         if let (Some(mask), Shape(Some(path))) = (&mut mask, shape) {
@@ -325,7 +326,7 @@ impl Pen {
         self.tint = None;
     }
 
-    /// Lines of print that are too small to read, downwards from the middle.
+    /// Draws lines of illegible placeholder text, downwards from the origin.
     pub(super) fn words(&mut self, lines: u16, across: f32, size: f32, ink: Ink) {
         for line in 0..lines {
             let end = across * self.between(0.6, 1.);

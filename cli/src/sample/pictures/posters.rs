@@ -1,4 +1,4 @@
-//! The posters of the demo's shows. They have no words, and what matters is in the middle: pages cut them to fit.
+//! Posters for the demo's shows. They have no text, and their subject is centred, because pages crop them to fit.
 
 use super::music;
 use super::pen::Ink::{Ball, Fade, Flat, Glow, Lit, Round, Veil};

@@ -1,10 +1,10 @@
-//! What paintings, prints and photographs show. Each fills 260 by 200 units.
+//! The scenes in paintings, prints and photographs. Each fills 260 by 200 units.
 
 use super::pen::Ink::{Ball, Fade, Flat, Glow, Lit, Round, Veil};
 use super::pen::{BLACK, Colour, DEEP, GOLD, PAPER, Pen, WHITE, disc, oval, panel, tone};
 
 const SKIN: Colour = 0xe2_b4_94;
-/// Above, and at the horizon.
+/// The colours at the top and at the horizon.
 const SKIES: [(Colour, Colour); 5] = [
     (0x3d4f7c, 0xf2a65e),
     (0x6f9cc4, 0xf1e6c8),
@@ -30,7 +30,7 @@ pub(super) fn draw(pen: &mut Pen, title: &str) {
     }
 }
 
-/// Returns its upper and its lower colour.
+/// Draws the sky, and returns its top and horizon colours.
 fn sky(pen: &mut Pen, horizon: f32) -> (Colour, Colour) {
     let (above, below) = pen.pick(&SKIES);
     pen.fill([-130., -100., 260., 101. + horizon], Fade(above, below));
@@ -270,7 +270,7 @@ fn herons(pen: &mut Pen) {
     });
 }
 
-/// With an umbrella, the feet at 0.
+/// Draws a pedestrian with an umbrella, with the feet at the origin.
 fn walker(pen: &mut Pen) {
     let (coat, umbrella) = (pen.pick(&DEEP), pen.pick(&DEEP));
     pen.line("M-3 -18L-6 0M3 -18L6 0", 3., Flat(BLACK));

@@ -1,4 +1,4 @@
-//! What stands on tables: silver, ceramics and wine.
+//! Tableware: silver, ceramics and wine.
 
 use super::pen::Ink::{Ball, Flat, Glow, Lit, Metal, Round, Veil};
 use super::pen::{BLACK, Colour, DEEP, GOLD, PAPER, Pen, SILVER, Shape, WHITE, WOODS};
@@ -7,7 +7,7 @@ use super::pen::{disc, oval, panel, tone, turned};
 const PORCELAIN: Colour = 0xf2_f4_f4;
 const COBALT: Colour = 0x24_44_9a;
 
-/// A turned shape of radii at even steps, from `top` down to the floor.
+/// A lathe-turned shape with evenly spaced radii, from `top` down to the floor.
 fn thrown(top: f32, radii: &[f32]) -> Shape {
     let step = (110. - top) / (radii.len() - 1) as f32;
     let heights = (0..).map(|place| top + step * place as f32);
