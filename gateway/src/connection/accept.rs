@@ -1,4 +1,4 @@
-//! Letting clients in: a socket that listens, TLS where it has a certificate, and HTTP up to an upgrade.
+//! Accepts client connections: the listener, TLS if a certificate is configured, and HTTP until a WebSocket upgrade.
 
 use std::io;
 use std::net::SocketAddr;
@@ -31,22 +31,20 @@ use crate::people::PeerAddress;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
-/// How long a connection is kept for its next request, as long as half of the gateway's places are free. Balancers
-/// keep theirs for 60 s (those of AWS and Azure, and nginx) or 90 s (what is written in Go) unless told otherwise.
-/// Whoever closes first must be they: what they send on a connection that this side is just closing is lost, and
-/// their client is told 502.
+/// The keep-alive timeout while at least half of the gateway's connection slots are free. By default, load balancers keep idle
+/// connections for 60 s (AWS, Azure, nginx) or 90 s (those written in Go). The balancer must close first: a request that it sends
+/// while the gateway is closing the connection is lost, and its client gets a 502.
 const KEEP_ALIVE_MS: u64 = 100_000;
-/// The same for trusted proxies, which are few and known: Google's balancers keep theirs for 600 s, whatever they are
-/// told.
+/// The keep-alive timeout for trusted proxies, which are few. Google's load balancers have a fixed timeout of 600 s.
 const PROXY_KEEP_ALIVE_MS: u64 = 620_000;
-/// Headers of one request.
+/// The maximum number of headers in a request.
 const HEADERS_MAX: usize = 64;
-/// Buffer of one HTTP connection, in bytes; also the longest request line with its headers.
+/// The buffer size of an HTTP connection. It also limits the combined size of the request line and headers.
 const HTTP_BUFFER_BYTES_MAX: usize = 32 << 10;
-/// The accept loop pauses this long when the system has no sockets left.
+/// The pause after a failed `accept`, typically because the system has run out of sockets.
 const ACCEPT_RETRY_MS: u64 = 50;
 
-/// A socket that clients come in by.
+/// A listener for client connections.
 #[derive(Debug)]
 pub(crate) struct Door {
     listener: TcpListener,
@@ -67,7 +65,7 @@ impl Door {
         })
     }
 
-    /// Lets clients in for as long as anybody is to be let in.
+    /// Accepts connections until the gateway closes its listeners.
     pub(crate) async fn serve(self, shared: Arc<Shared>, places: Arc<Semaphore>) {
         tokio::select! {
             () = shared.tasks.closing.cancelled() => {}
@@ -76,7 +74,7 @@ impl Door {
         }
     }
 
-    /// Looks after the certificate, where there is one.
+    /// Reloads the TLS certificate, if any, when it changes. Never returns.
     async fn keep_current(&self, shared: &Shared) {
         let interval = Duration::from_millis(shared.settings.tls.reload_interval_ms);
         match &self.encryption {
@@ -87,7 +85,7 @@ impl Door {
 
     async fn accept(&self, shared: &Arc<Shared>, places: &Arc<Semaphore>) {
         let router = router::router(Arc::clone(shared));
-        // A browser takes it to be about every port of the name, and this machine's has others.
+        // HSTS applies to all ports of a host name, so on loopback it would affect other local services.
         let is_public = !self.address.ip().is_loopback();
         let router = match &self.encryption {
             Some(_) if is_public => router.layer(middleware::map_response(router::stay_encrypted)),
@@ -114,14 +112,14 @@ impl Door {
             let (permit, peer) = match admitted {
                 Ok(admitted) => admitted,
                 Err(failure) => {
-                    // Whoever waits for a handshake would not understand words.
+                    // A client that expects a TLS handshake cannot read a plain-text response.
                     if self.encryption.is_none() {
                         refuse(stream, &failure).await;
                     }
                     continue;
                 }
             };
-            // Replies are small and wanted at once; a failure only costs time.
+            // Replies are small and latency-sensitive. A failure here only adds latency.
             let _ = stream.set_nodelay(true);
             let permit = ConnectionPermit(Arc::new(permit));
             let (shared, router) = (Arc::clone(shared), router.clone());
@@ -139,8 +137,7 @@ impl Door {
     }
 }
 
-/// Answers a connection that is not let in, before it has asked for anything. The answer fits into an empty
-/// socket's buffer, so this does not wait.
+/// Sends a rejection without reading a request. The response fits into an empty socket buffer, so this does not block.
 async fn refuse(mut stream: TcpStream, failure: &Failure) {
     let _ = stream.try_write(rejection_response(failure).as_bytes());
     let _ = stream.shutdown().await;
@@ -161,7 +158,7 @@ fn rejection_response(failure: &Failure) -> String {
     )
 }
 
-/// Serves one connection that must first be encrypted.
+/// Performs the TLS handshake, then serves the connection.
 async fn serve_sealed(
     shared: &Shared,
     router: Router,
@@ -196,7 +193,7 @@ async fn serve_sealed(
     tracing::debug!(error = failed, "a TLS handshake failed");
 }
 
-/// Serves one connection's HTTP requests, up to an upgrade.
+/// Serves a connection's HTTP requests until it closes or is upgraded.
 async fn serve<I>(
     shared: &Shared,
     router: Router,
@@ -211,7 +208,7 @@ async fn serve<I>(
     let keep_alive_ms = match shared.edge.is_proxy(peer.address) {
         true => PROXY_KEEP_ALIVE_MS,
         false if 2 * free >= shared.settings.connections_max => KEEP_ALIVE_MS,
-        // Browsers leave several connections behind, whose places are wanted now.
+        // Browsers leave several idle connections open, and slots are now scarce.
         false => header_timeout_ms,
     };
     let router = TowerToHyperService::new(router);
@@ -230,7 +227,7 @@ async fn serve<I>(
         let answering = hyper::service::Service::call(&router, request);
         async move {
             if !has_place {
-                // It crossed with the end of the connection: clients send it again on another.
+                // The request raced with the connection's eviction. Clients retry it on another connection.
                 std::future::pending::<()>().await;
             }
             answering.await.map(|response| exchanges.answer(response))
@@ -240,7 +237,7 @@ async fn serve<I>(
     let stream = TimedSocket::new(stream, Arc::clone(&exchanges), answer_timeout);
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
-        // It counts from the last answer on, so it is also how long the next request may take to come.
+        // This timer starts at the previous response, so it is also the keep-alive timeout.
         .header_read_timeout(Duration::from_millis(keep_alive_ms.max(header_timeout_ms)))
         .max_headers(HEADERS_MAX)
         .max_buf_size(HTTP_BUFFER_BYTES_MAX)
@@ -259,11 +256,11 @@ async fn serve<I>(
         () = first_is_late => return,
         () = exchanges.is_wanted() => {
             connection.as_mut().graceful_shutdown();
-            // The new one is there already: a goodbye that would have to wait is left out.
+            // The replacing connection is already open, so skip the graceful shutdown if it would block.
             let _ = connection.as_mut().now_or_never();
             return;
         }
-        // What is being answered is answered.
+        // Finish the request in progress.
         () = shared.tasks.stopping.cancelled() => {
             connection.as_mut().graceful_shutdown();
             connection.await

@@ -1,8 +1,8 @@
-//! How much work one gateway has under way at a time, by requests and by the bytes of their bodies.
+//! Admission control: limits a gateway's in-flight requests by count and by total body size.
 //!
-//! The queues behind a gateway are bounded too, but what waits in them is held here as well: the
-//! message, its parsed form, the reply's buffer. So a gateway counts what it has taken in and refuses the
-//! rest with `overloaded`. A part of its room is kept for work that drains.
+//! The queues behind a gateway are bounded too, but each queued request also holds memory here: the message, its parsed form and
+//! the reply buffer. So the gateway rejects requests over the limit with `overloaded`. Part of the capacity is reserved for
+//! draining commands.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,10 +12,10 @@ use grid::CommandClass;
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
-/// What a client is told to wait when the gateway has too much to do.
+/// The retry delay that is returned with `overloaded`.
 const WORK_RETRY_AFTER_MS: u64 = 250;
 
-/// What is under way.
+/// Counts in-flight requests and their bytes.
 #[derive(Debug)]
 pub(crate) struct Admission {
     requests: AtomicUsize,
@@ -24,7 +24,7 @@ pub(crate) struct Admission {
     bytes_max: usize,
 }
 
-/// A request's room; free again when it is dropped.
+/// A request's share of the capacity, released on drop.
 #[derive(Debug)]
 pub(crate) struct WorkPermit {
     admission: Arc<Admission>,
@@ -50,10 +50,10 @@ impl Admission {
         })
     }
 
-    /// Takes a request in. A request alone is taken in whatever its size.
+    /// Admits a request. If no other request is in flight, it is admitted regardless of its size.
     ///
     /// # Errors
-    /// `overloaded`, with a time to wait; nothing was done.
+    /// `overloaded`, with a retry delay. The request has had no effect.
     pub(crate) fn admit(
         self: &Arc<Self>,
         class: CommandClass,

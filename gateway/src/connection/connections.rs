@@ -1,4 +1,4 @@
-//! The WebSockets that are open.
+//! The registry of open WebSocket connections.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,10 +10,9 @@ use crate::edge::Chance;
 use crate::people::{Caller, Identity};
 use crate::topics::{EndReason, Outlet};
 
-/// The clients of a gateway that stops come back spread over so long that the others let in about so many a
-/// second...
+/// The target rate at which the clients of a stopping gateway reconnect to the other gateways.
 const RECONNECTS_PER_S: u64 = 4_000;
-/// ... and over no less than this.
+/// The minimum window over which those reconnects are spread.
 const RECONNECT_MS_SPREAD_MIN: u64 = 50;
 
 /// The open connections of this gateway, at most `connections_max`.
@@ -35,7 +34,7 @@ impl Connections {
         self.open.lock().remove(&number);
     }
 
-    /// Asks every connection to say goodbye.
+    /// Makes every connection drain and send `goodbye`.
     pub(crate) fn drain(&self) {
         let open = self.open.lock();
         self.drained.store(open.len() as u64, Ordering::Relaxed);
@@ -44,12 +43,12 @@ impl Connections {
         }
     }
 
-    /// Those that are open, for [`Self::send_away`].
+    /// The IDs of the open connections, for [`Self::send_away`].
     pub(crate) fn numbers(&self) -> Vec<u64> {
         self.open.lock().keys().copied().collect()
     }
 
-    /// Asks these to say goodbye.
+    /// Makes the given connections drain and send `goodbye`.
     pub(crate) fn send_away(&self, numbers: &[u64]) {
         let open = self.open.lock();
         for (outlet, _) in numbers.iter().filter_map(|number| open.get(number)) {
@@ -57,14 +56,14 @@ impl Connections {
         }
     }
 
-    /// Notes what a connection's fresh token says.
+    /// Updates a connection's caller after a token refresh.
     pub(super) fn renew(&self, number: u64, renewed: Caller) {
         if let Some((_, caller)) = self.open.lock().get_mut(&number) {
             *caller = renewed;
         }
     }
 
-    /// Ends the connections of whoever's session was taken back, for as long as the gateway runs.
+    /// Closes connections whose session is revoked. Runs for the lifetime of the gateway.
     pub(crate) async fn close_revoked(&self, identity: &Identity) {
         loop {
             identity.revoked().await;
@@ -82,15 +81,14 @@ impl Connections {
         }
     }
 
-    /// When a client comes back that is sent away since the gateway stops: no later than the number of its clients
-    /// demands.
+    /// A random reconnect delay for a client of a stopping gateway. The window grows with the number of drained connections.
     pub(super) fn reconnect_after_ms(&self, chance: &Chance) -> u64 {
         let drained = self.drained.load(Ordering::Relaxed);
         1 + chance.unique() as u64 % reconnect_spread_ms(drained)
     }
 }
 
-/// Over how long the clients of a stopping gateway come back.
+/// The window over which the clients of a stopping gateway reconnect.
 fn reconnect_spread_ms(clients: u64) -> u64 {
     (clients.saturating_mul(1_000) / RECONNECTS_PER_S).max(RECONNECT_MS_SPREAD_MIN)
 }

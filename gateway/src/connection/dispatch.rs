@@ -1,4 +1,4 @@
-//! From a message to the work that it asks for: whether it may, and what is done for it.
+//! Dispatches WebSocket messages: rate limiting, authorisation, and starting each request.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +27,7 @@ use crate::protocol::waiting::JOIN_QUEUE;
 use crate::topics::{ResumeRequest, Subscriber};
 
 impl Session {
-    /// Begins what a message asks for, or answers it at once.
+    /// Starts the request in a message, or replies to it immediately.
     pub(super) fn take_request(&mut self, text: &str) {
         let allowed = self.count_message();
         let envelope = match Envelope::read(text) {
@@ -71,7 +71,7 @@ impl Session {
                 if self.outlet.contains(topic) {
                     self.unsubscribe(topic);
                 }
-                // What was queued of the topic goes before the reply.
+                // Events that are already queued for the topic must precede the reply.
                 self.drain_queue();
                 let id = envelope.id.as_deref();
                 self.reply(RequestKind::Unsubscribe, id, &Empty {});
@@ -108,7 +108,7 @@ impl Session {
         }
     }
 
-    /// Whether its address and user may ask for so much, and for this.
+    /// Checks the rate limits of the IP address and the user, and authorises the request.
     fn admit_request(&self, request: &Request) -> Result<(), Failure> {
         let (action, called) = match request {
             Request::Call(called) => (called.call.action, Some(called)),
@@ -126,7 +126,7 @@ impl Session {
                 )
             }
             Request::Subscribe { .. } => (Action::WATCH, None),
-            // Each command of a batch is looked at by itself.
+            // Each command of a batch is checked separately.
             Request::Unsubscribe { .. }
             | Request::Ping
             | Request::Authenticate { .. }
@@ -142,7 +142,7 @@ impl Session {
         })
     }
 
-    /// The same of a command in a batch, which is answered by itself where it may not.
+    /// Applies [`Self::admit_request`] to one command of a batch. A rejected command gets its own error reply.
     fn admit_batched(&self, call: Result<Envelope, BadMessage>) -> Result<Envelope, Bytes> {
         let refuse = |id: Option<&str>, failure| message::error(id, &failure);
         let envelope =

@@ -12,20 +12,20 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::transport::ConnectionSocket;
 
-/// The longest frame that goes the short way, in bytes.
+/// The largest frame that takes the fast path.
 pub(super) const SHORT_FRAME_BYTES_MAX: usize = 1 << 10;
 /// The first byte of a text frame that is a whole message, without extensions (RFC 6455, section 5.2).
 const WHOLE_TEXT: u8 = 0x81;
 /// In the second byte: the payload is masked, as every client's must be.
 const MASKED: u8 = 0x80;
-/// In the second byte: the length is in the next two.
+/// In the second byte: the length is in the next two bytes.
 const LONGER: u8 = 126;
 const MASK_BYTES: usize = 4;
 
-/// The text of `bytes`, if they are exactly one frame with a whole text message of at most `bytes_max`.
+/// Unmasks and returns the text if `bytes` is exactly one frame with a complete text message of at most `bytes_max`.
 ///
 /// # Errors
-/// The bytes as they came, where they are anything else.
+/// Returns any other input unchanged.
 pub(super) fn whole_text(bytes: &mut [u8], bytes_max: usize) -> Result<&str, &[u8]> {
     let (start, length) = match *bytes {
         [WHOLE_TEXT, second, high, low, ..] if second == MASKED | LONGER => {
@@ -59,13 +59,13 @@ fn unmask(payload: &mut [u8], mask: [u8; MASK_BYTES]) {
     }
 }
 
-/// A connection's socket as the library has it.
+/// The socket as the WebSocket library sees it.
 #[derive(Debug)]
 pub(super) struct LibrarySocket {
     pub(super) socket: ConnectionSocket,
-    /// Read already, and the library's.
+    /// Bytes that were already read from the socket, and that the library has yet to consume.
     unread: Bytes,
-    /// No fewer bytes than the library has of messages to come, `unread` included.
+    /// An upper bound on the library's buffered bytes of upcoming messages, including `unread`.
     held: usize,
 }
 
@@ -78,18 +78,18 @@ impl LibrarySocket {
         }
     }
 
-    /// Whether the next byte of the socket begins a message, for certain. After one that came in several frames nobody knows.
+    /// Whether the socket's next byte is certain to start a message. After a fragmented message, this is no longer known.
     pub(super) const fn is_between_messages(&self) -> bool {
         self.held == 0
     }
 
-    /// Has the library read what cannot go the short way.
+    /// Hands the library bytes that the fast path cannot handle.
     pub(super) fn hand_over(&mut self, read: &[u8]) {
         self.held = read.len();
         self.unread = Bytes::copy_from_slice(read);
     }
 
-    /// Notes that the library has told a message of so many bytes, whose frame was no shorter than it must be.
+    /// Records that the library returned a message with a payload of `bytes`. Assumes the shortest possible frame header.
     pub(super) fn note_received(&mut self, bytes: usize) {
         let head = match bytes {
             0..126 => 2,

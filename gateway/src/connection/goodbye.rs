@@ -18,11 +18,11 @@ use crate::protocol::code::ErrorCode;
 use crate::protocol::message;
 use crate::topics::EndReason;
 
-/// The longest that a goodbye may take.
+/// The timeout for sending the goodbye.
 const GOODBYE_TIMEOUT_MS: u64 = 4_000;
-/// After the goodbye, what the client still sends is read and dropped for this long.
+/// How long further input from the client is read and discarded after the goodbye.
 const LINGER_TIMEOUT_MS: u64 = 1_000;
-/// See [`LINGER_TIMEOUT_MS`]: at most this many bytes.
+/// The maximum number of bytes that are discarded during [`LINGER_TIMEOUT_MS`].
 const LINGER_BYTES_MAX: usize = 4 << 20;
 
 /// Why a connection ends.
@@ -30,7 +30,7 @@ const LINGER_BYTES_MAX: usize = 4 << 20;
 pub(crate) enum Ending {
     /// The client closed.
     Closed,
-    /// The socket broke; there is nobody to talk to.
+    /// The socket failed, so no goodbye can be sent.
     Broken,
     Draining,
     SlowConsumer,
@@ -39,11 +39,11 @@ pub(crate) enum Ending {
     MessageTooLarge,
     InvalidUtf8,
     ProtocolError,
-    /// Control frames without end.
+    /// The client sent too many control frames.
     Flood,
-    /// The token has run out.
+    /// The token expired.
     SessionExpired,
-    /// The token was taken back.
+    /// The token was revoked.
     SessionRevoked,
 }
 
@@ -101,8 +101,8 @@ impl Ending {
     }
 }
 
-/// Ends the connection, in bounded time. `frames` go out before the goodbye; the first is
-/// what is left of one that has begun to, or empty.
+/// Closes the connection within a bounded time. `frames` are sent before the goodbye. The first of them is the remainder of a
+/// partially written frame, or empty.
 pub(crate) async fn say(
     mut socket: WebSocketStream<LibrarySocket>,
     ending: Ending,
@@ -113,7 +113,7 @@ pub(crate) async fn say(
     match ending {
         Ending::Broken => return,
         Ending::Closed => {
-            // Drives the reply to the client's close frame out.
+            // Polling flushes the reply to the client's close frame.
             let closed = async { while let Some(Ok(_)) = socket.next().await {} };
             let _ = tokio::time::timeout(timeout, closed).await;
             return;
@@ -125,7 +125,7 @@ pub(crate) async fn say(
         if let Some(begun) = frames.next() {
             socket.get_mut().write_all(begun).await?;
         }
-        // A pong may have begun where none of them had.
+        // If no frame was partially written, a pong may have been.
         socket.flush().await?;
         for frame in frames {
             socket.get_mut().write_all(frame).await?;
@@ -153,8 +153,8 @@ fn text(frame: Bytes) -> Result<Message, Error> {
     ))
 }
 
-/// Closing a socket with unread bytes resets it, which could destroy the goodbye on its way. So the
-/// writing side is shut first, and what still comes is read and dropped for a while.
+/// Closing a socket with unread bytes resets it, which could discard the goodbye in transit. So this shuts down the write side
+/// first, then reads and discards input for a while.
 async fn linger(mut stream: LibrarySocket) {
     if stream.shutdown().await.is_err() {
         return;

@@ -1,4 +1,4 @@
-//! The requests of one connection that are under way. Most connections have one at a time, which needs no set around it.
+//! The in-flight requests of one connection. Most connections have only one at a time, which is stored without allocating a set.
 
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -10,11 +10,11 @@ use super::work::WorkOutcome;
 
 type Work = Pin<Box<dyn Future<Output = WorkOutcome> + Send>>;
 
-/// Invariant: requests are polled first in the order in which they came, and so reach the grid in it.
+/// Invariant: requests are first polled in arrival order, and so reach the grid in that order.
 #[derive(Default)]
 pub(super) struct InFlight {
     first: Option<Work>,
-    /// Made when there are any.
+    /// Allocated on demand.
     others: Option<FuturesUnordered<Work>>,
 }
 
@@ -30,7 +30,7 @@ impl InFlight {
         usize::from(self.first.is_some()) + self.others.as_ref().map_or(0, FuturesUnordered::len)
     }
 
-    /// One that has ended, if there is one; else the task is woken when there is.
+    /// Returns the outcome of a finished request, or registers the task to be woken when one finishes.
     pub(super) fn take_done(&mut self, cx: &mut Context<'_>) -> Option<WorkOutcome> {
         if let Some(first) = &mut self.first
             && let Poll::Ready(done) = first.as_mut().poll(cx)

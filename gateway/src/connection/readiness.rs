@@ -23,17 +23,18 @@ use uuid::Uuid;
 
 use crate::grid::Grid;
 
-/// How long no partition may answer. Several elections long, and shorter than a request's timeout.
+/// How long the gateway stays ready without a response from any partition. Longer than several elections, and shorter than the
+/// request timeout.
 const SILENCE_MAX: Duration = Duration::from_millis(5_000);
-/// How often one partition is asked, in turn.
+/// The pause between probes. Each probe goes to the next partition, round-robin.
 const ASK_PAUSE: Duration = Duration::from_millis(1_000);
 /// The pause after a failed round, so that a recovery shows soon.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// How long it may take, before others are asked...
+/// The timeout of a single probe, after which other partitions are probed.
 const ONE_WAIT: Duration = Duration::from_millis(1_000);
-/// ... this many at once...
+/// How many other partitions are then probed concurrently.
 const OTHERS_MAX: usize = 16;
-/// ... of which one must answer in this time.
+/// The time within which one of those partitions must respond.
 const OTHERS_WAIT: Duration = Duration::from_millis(3_000);
 
 #[derive(Debug, Default)]
@@ -48,7 +49,7 @@ pub(crate) struct Readiness {
 }
 
 impl Readiness {
-    /// The rule, given whether every partition has a leader now.
+    /// Applies the module's readiness rule. `is_whole` is whether every partition currently has a leader.
     pub(crate) fn is_ready(&self, is_whole: bool, now: Instant) -> bool {
         let answered = *self.answered.lock();
         if answered.is_none_or(|at| now.saturating_duration_since(at) > SILENCE_MAX) {
@@ -61,7 +62,7 @@ impl Readiness {
         *self.answered.lock() = Some(now);
     }
 
-    /// Asks the partitions for as long as the gateway runs.
+    /// Probes the partitions for the lifetime of the gateway.
     pub(crate) async fn keep_polling(&self, grid: &Grid) {
         let others = OTHERS_MAX.min(grid.layout.partitions() as usize);
         let partitions: Vec<PartitionId> = grid.layout.iter().collect();
@@ -84,7 +85,7 @@ async fn does_any_answer(
 ) -> bool {
     let deadline = Instant::now() + wait;
     let query = |partition| {
-        // That there is no such auction is an answer too.
+        // "No such auction" also counts as a response.
         let auction_id = AuctionId(Uuid::nil());
         let query = Query::Auction(auction::Query::Auction { auction_id });
         let read = Read::Linearizable;

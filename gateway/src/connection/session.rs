@@ -1,12 +1,10 @@
-//! One WebSocket's session, one task: reads requests, works on them, writes replies and events.
+//! A WebSocket session: one task that reads requests, runs them, and writes replies and events.
 //!
-//! The task is one hand-written poll loop rather than a `select!`: each time it is woken it takes in all
-//! messages that are there, collects all finished work and all queued events, and flushes once. While
-//! the client does not take what is written, nothing more is read from it and nothing is taken from the
-//! hub's queue; that queue is bounded, and a full one ends the connection.
+//! The task is a hand-written poll loop rather than a `select!`. On each wake-up it reads all available messages, collects all
+//! finished requests and queued events, and flushes once. While writes are blocked, it reads neither from the client nor from the
+//! hub's queue. That queue is bounded, and the connection is closed when it is full.
 //!
-//! While the task has nothing to write, the hub writes events to the socket itself (see [`Outlet`]), and
-//! the task sleeps on.
+//! While the task has nothing to write, the hub writes events directly to the socket (see [`Outlet`]) without waking the task.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -34,31 +32,31 @@ use crate::quotas::has_staff_role;
 use crate::shared::Shared;
 use crate::topics::{EndReason, Outlet};
 
-/// Messages that one connection may send at once after a pause ...
+/// The burst size of a connection's message rate limit.
 const MESSAGES_BURST_MAX: u64 = 4_000;
-/// ... and then one each time that so long has passed: 2,000 a second.
+/// The refill interval of that limit: 2,000 messages a second.
 const MESSAGE_PAUSE: Duration = Duration::from_micros(500);
-/// A client that takes nothing for this long is a slow consumer.
+/// A client that blocks writes for this long is a slow consumer.
 const WRITE_TIMEOUT_MS: u64 = 20_000;
 
 /// Without a staff role, a connection is not read while its long messages in flight have this many bytes. A gateway would
 /// otherwise hold 64 of the longest messages for each free guest.
 const LONG_BYTES_IN_FLIGHT_MAX: usize = 32 << 10;
 
-/// What one connection may send.
+/// The message rate limit of one connection.
 const MESSAGES: RateLimit = RateLimit::burst(MESSAGES_BURST_MAX, MESSAGE_PAUSE);
 
-/// What clients ask is in `dispatch`.
+/// A connection's state. Its request handling is in `dispatch`.
 pub(super) struct Session {
     pub(super) shared: Arc<Shared>,
     pub(super) socket: Socket,
     pub(super) caller: Caller,
-    /// What its address and user still may.
+    /// The rate limits of the connection's IP address and user.
     pub(super) quota: Quota,
     pub(super) number: u64,
     pub(super) outlet: Arc<Outlet>,
     pub(super) in_flight: InFlight,
-    /// The bytes of long messages that were read since nothing was in flight.
+    /// The total size of the long messages read since the last time that no request was in flight.
     long_bytes: usize,
     pub(super) queues: Queues,
     messages: Rate,
@@ -66,20 +64,21 @@ pub(super) struct Session {
     heard: Instant,
     pinged: Instant,
     timer: Pin<Box<Sleep>>,
-    /// When that is due: before, it need not be looked at.
+    /// The timer's deadline. The timer need not be polled before then.
     timer_due: Instant,
-    /// When the client's token runs out.
+    /// When the client's token expires.
     end: Option<Instant>,
 }
 
-/// When a caller's session ends, by this machine's clock.
+/// When the caller's session expires, by the local clock.
 fn end_of(caller: &Caller, now: Instant) -> Option<Instant> {
     let end_ms = i64::try_from(caller.expires_at_s?.checked_mul(1_000)?).ok()?;
     let left_ms = end_ms.saturating_sub(jiff::Timestamp::now().as_millisecond());
     Some(now + Duration::from_millis(u64::try_from(left_ms).unwrap_or(0)))
 }
 
-/// Who writes to a connection: the hub as well, unless what is written must be sealed in order.
+/// Creates the connection's outlet and socket. The hub may also write to a plain socket, but not to a TLS stream, whose writes
+/// must be encrypted in order.
 fn open(shared: &Shared, transport: Transport) -> (Arc<Outlet>, ConnectionSocket) {
     let settings = &shared.settings;
     let maxima = (settings.subscriptions_max, settings.send_queue_max);
@@ -111,7 +110,7 @@ pub(super) async fn run(
     };
     let socket = Socket::new(stream, read, message_bytes_max).await;
     let number = shared.connections.open(Arc::clone(&outlet), caller);
-    // Also where that came to be while the connection was made.
+    // Revocation or shutdown may have happened while the connection was being set up.
     if shared.identity.is_revoked(&caller) {
         outlet.end(EndReason::Revoked);
     }
@@ -149,8 +148,7 @@ pub(super) async fn run(
     } = session;
     drop(in_flight);
     queues.leave_all(&shared.lobby, (caller.user, number));
-    // From here on nothing is written but what is in hand, unless the client is too slow for it, and the
-    // goodbye.
+    // From here on, only pending frames and the goodbye are written. A slow consumer's pending frames are dropped.
     outlet.end(match ending {
         Ending::SlowConsumer => EndReason::SlowConsumer,
         _ => EndReason::Draining,
@@ -172,14 +170,14 @@ pub(super) async fn run(
     };
     let goodbye = message::goodbye(ending.reason(), retry_after_ms, &cursors);
     let (stream, unsent) = socket.end(ending);
-    // Apart from the connection's own memory, which would hold the room for it all along.
+    // Boxed, so that the session's future does not reserve this memory for its whole lifetime.
     Box::pin(goodbye::say(stream, ending, unsent, goodbye)).await;
 }
 
 impl Session {
     fn poll_run(&mut self, cx: &mut Context<'_>) -> Poll<Ending> {
         self.outlet.register(cx.waker());
-        // Once the socket has nothing, it wakes this task when it has: asking again before costs as much as a message.
+        // An empty socket wakes this task when data arrives. Polling it again before then costs as much as a message.
         let mut is_dry = false;
         let mut now = Instant::now();
         loop {
@@ -199,7 +197,7 @@ impl Session {
             }
             if !is_draining && !is_dry {
                 match self.poll_requests(cx, &mut is_dry) {
-                    // With nothing more to read, what was begun is polled below, and wakes this task.
+                    // If the socket is empty, no further pass is needed: new requests are polled below, and wake this task.
                     Ok(took) => moved |= took && !is_dry,
                     Err(ending) => return Poll::Ready(ending),
                 }
@@ -221,7 +219,7 @@ impl Session {
             match self.socket.poll_write(cx, room) {
                 Poll::Ready(Ok(())) => {
                     self.socket.blocked = None;
-                    // Whoever drains keeps the pen, and waits only for what is in flight.
+                    // A draining session keeps write ownership of the socket, and waits only for in-flight requests.
                     let may_rest = self.outlet.rest_pen();
                     moved |= was_blocked || !(may_rest || is_draining);
                     if is_draining && self.in_flight.len() == 0 && self.socket.waiting() == 0 {
@@ -240,7 +238,7 @@ impl Session {
         }
     }
 
-    /// Pings, and ends what is silent or stuck for too long.
+    /// Sends pings, and ends a connection that is idle, expired or blocked for too long.
     fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<Ending> {
         while self.timer.as_mut().poll(cx).is_ready() {
             let settings = &self.shared.settings;
@@ -258,7 +256,7 @@ impl Session {
                 return Poll::Ready(Ending::SlowConsumer);
             }
             let ping_interval = Duration::from_millis(settings.ping_interval_ms.max(1));
-            // Also where the client speaks all the time: proxies close what this side is silent on.
+            // Ping even if the client keeps sending: proxies close connections on which the server is silent.
             let mut ping_due = self.pinged + ping_interval;
             if now >= ping_due {
                 self.pinged = now;
@@ -286,7 +284,7 @@ impl Session {
         self.long_bytes < LONG_BYTES_IN_FLIGHT_MAX || has_staff_role(&self.shared, self.caller)
     }
 
-    /// Takes in what the client sent, as far as there is room to work on it.
+    /// Reads the client's messages while there is capacity to process them.
     fn poll_requests(&mut self, cx: &mut Context<'_>, is_dry: &mut bool) -> Result<bool, Ending> {
         let mut took = false;
         let mut frame = [0; SHORT_FRAME_BYTES_MAX];
@@ -326,7 +324,7 @@ impl Session {
                     self.refuse(RequestKind::Unreadable, None, failure);
                 }
                 Message::Close(_) => return Err(Ending::Closed),
-                // They are answered without a request; too many of them are an attack on the processor.
+                // Control frames bypass request handling, so they are rate-limited here to bound their CPU cost.
                 Message::Ping(_) | Message::Pong(_) | Message::Frame(_) => {
                     if self.count_message().is_err() {
                         return Err(Ending::Flood);
@@ -337,16 +335,16 @@ impl Session {
         Ok(took)
     }
 
-    /// Counts the message that was heard last.
+    /// Counts the last received message against the connection's rate limit.
     ///
     /// # Errors
-    /// There are too many: the time in ms after which there may be another.
+    /// The retry delay in milliseconds, if the limit is exceeded.
     pub(super) fn count_message(&self) -> Result<(), u64> {
         let since = self.heard.saturating_duration_since(self.opened);
         self.messages.take(MESSAGES, since.as_nanos() as u64)
     }
 
-    /// The client has shown a fresh token.
+    /// Applies a refreshed token.
     fn renewed(&mut self, caller: Caller) {
         self.caller = caller;
         self.end = end_of(&caller, Instant::now());
@@ -354,7 +352,7 @@ impl Session {
         if self.shared.identity.is_revoked(&caller) {
             self.outlet.end(EndReason::Revoked);
         }
-        // At once, by whatever time the task has read last.
+        // A past deadline fires the timer immediately, even if the loop's cached time is old.
         self.wake_at(self.opened);
     }
 
@@ -375,7 +373,7 @@ impl Session {
         };
         match result {
             Ok(opening) => {
-                // What the hub queued before this belongs before what it will queue after.
+                // Flush the events that the hub queued earlier, so that they precede the new subscription's events.
                 self.drain_queue();
                 let due = self.outlet.opened(topic, generation, opening.live_after);
                 if let Some(due) = due {
@@ -398,19 +396,19 @@ impl Session {
         }
     }
 
-    /// Takes events while the client takes them too.
+    /// Moves queued events to the socket, unless writes are blocked.
     fn take_events(&mut self) -> bool {
         if self.socket.blocked.is_some() {
             return false;
         }
         let mut took = self.drain_queue();
-        // Seat updates were left out while something waited; they follow what waited.
+        // Seat updates were skipped while the queue was not empty. Catch up now, after the queued events.
         while let Some(topic) = self.outlet.behind() {
             took = true;
             match self.shared.hub.catch_up(topic, &self.outlet) {
                 Some(update) => self.socket.say(&update),
                 None => {
-                    // The hub knows the topic no more: the client must read it anew.
+                    // The hub no longer has the topic, so the client must resync.
                     self.outlet.end(EndReason::Resync);
                     break;
                 }
@@ -433,13 +431,13 @@ impl Session {
 mod tests {
     use super::*;
 
-    /// How large what a function of four arguments returns is.
+    /// The size of the future that a function of four arguments returns.
     fn bytes_of<A, B, C, D, F: Future>(_: impl Fn(A, B, C, D) -> F) -> usize {
         size_of::<F>()
     }
 
-    /// Every connection has one for as long as it is open. What it holds for its last moments only, a
-    /// goodbye's buffer say, belongs into a box that is made then.
+    /// Every open connection holds this future. State that is needed only at the end, such as the goodbye's buffer, should be
+    /// boxed at that point.
     #[test]
     fn a_connection_is_small() {
         let bytes = bytes_of(run);

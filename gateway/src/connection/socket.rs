@@ -1,8 +1,8 @@
-//! One client's WebSocket, with what waits to be written to it.
+//! A client's WebSocket and its queue of outgoing frames.
 //!
-//! The WebSocket library is left to read what is not [short and whole](super::fast_read), and to answer pings. Frames do not go
-//! through it: it would copy each into a buffer that every connection then keeps. It writes only between them, since nothing
-//! is read and no ping is sent while the client takes nothing.
+//! The WebSocket library reads the messages that miss the [fast path](super::fast_read), and answers pings. Outgoing frames
+//! bypass it, because it would copy each into a buffer that every connection then keeps. The library writes only between those
+//! frames, since nothing is read and no ping is sent while writes are blocked.
 
 use std::collections::VecDeque;
 use std::io::ErrorKind;
@@ -22,19 +22,18 @@ use super::goodbye::Ending;
 use super::transport::ConnectionSocket;
 use crate::protocol::frame::Frame;
 
-/// Read buffer of a WebSocket, in bytes; every connection keeps one. Longer messages get a longer one.
+/// The size of the read buffer that every connection keeps. It grows for longer messages.
 const READ_BUFFER_BYTES: usize = 2 << 10;
-/// Pings, pongs and the goodbye are handed to the system at this many bytes.
+/// The library's write buffer for pings, pongs and the goodbye is flushed at this size.
 const CONTROL_BUFFER_BYTES: usize = 1 << 10;
-/// What waits for a client is written together up to this many bytes, so that many short answers cost one
-/// call of the system; a longer message goes alone.
+/// Queued frames are coalesced up to this size, so that many short replies cost one system call. A longer frame is written alone.
 const WRITE_BATCH_BYTES_MAX: usize = 16 << 10;
 
-/// What a client has sent.
+/// A message from the client.
 pub(super) enum Incoming<'a> {
-    /// The short way.
+    /// Read by the fast path.
     Text(&'a str),
-    /// By the library.
+    /// Read by the library.
     Message(Message),
 }
 
@@ -43,16 +42,16 @@ pub(super) struct Socket {
     /// Whether the library may have something to write: a ping or a pong.
     is_library_writing: bool,
     message_bytes_max: usize,
-    /// Whole frames to write; bounded by what is in flight and what one opening replays.
+    /// Complete frames to write. Bounded by the in-flight requests and the replay of one new subscription.
     out: VecDeque<Bytes>,
-    /// What the stream has not taken yet of frames that are being written.
+    /// The unwritten remainder of the current batch of frames.
     writing: Bytes,
-    /// Since when the client takes nothing.
+    /// When writes became blocked, if they are.
     pub(super) blocked: Option<Instant>,
 }
 
 impl Socket {
-    /// `read` is what came with the upgrade.
+    /// `read` holds the bytes that were read together with the upgrade request.
     pub(super) async fn new(
         stream: ConnectionSocket,
         read: Vec<u8>,
@@ -75,7 +74,7 @@ impl Socket {
         }
     }
 
-    /// The next message, which may lie in `room`; `None` after the last.
+    /// Polls for the next message, which may borrow from `room`. Returns `None` at the end of the stream.
     pub(super) fn poll_next<'a>(
         &mut self,
         cx: &mut Context<'_>,
@@ -104,23 +103,23 @@ impl Socket {
         Pin::new(&mut self.stream).start_send(Message::Ping(Bytes::new()))
     }
 
-    /// Puts a message behind those that wait to be written.
+    /// Frames a text message and queues it.
     pub(super) fn say(&mut self, text: &[u8]) {
         self.push(Frame::text(text).into_wire());
     }
 
-    /// The same of one that has its frame.
+    /// Queues a message that is already framed.
     pub(super) fn push(&mut self, frame: Bytes) {
         self.out.push_back(frame);
     }
 
-    /// How many messages wait.
+    /// The number of queued messages.
     pub(super) fn waiting(&self) -> usize {
         self.out.len()
     }
 
-    /// Writes all that waits and flushes. `Pending` means that the client does not take it. Room for more than
-    /// `kept` messages is given back.
+    /// Writes all queued frames and flushes. `Pending` means that the client is not reading. The queue's memory is freed if its
+    /// capacity exceeds `kept` messages.
     pub(super) fn poll_write(
         &mut self,
         cx: &mut Context<'_>,
@@ -161,8 +160,8 @@ impl Socket {
         Poll::Ready(Ok(()))
     }
 
-    /// The stream, and what must go out before a goodbye: what has begun to, and all that waits unless the client does
-    /// not take it anyway.
+    /// Returns the stream and the frames to send before the goodbye: the partially written batch, then the queue unless the
+    /// client is a slow consumer.
     pub(super) fn end(self, ending: Ending) -> (WebSocketStream<LibrarySocket>, VecDeque<Bytes>) {
         let mut unsent = match ending {
             Ending::Closed | Ending::Broken => return (self.stream, VecDeque::new()),
@@ -174,7 +173,7 @@ impl Socket {
     }
 }
 
-/// The next frames to write, in one piece of at most [`WRITE_BATCH_BYTES_MAX`], or one longer frame.
+/// Coalesces the next frames into a batch of at most [`WRITE_BATCH_BYTES_MAX`], or returns one longer frame.
 fn next_batch(out: &mut VecDeque<Bytes>) -> Option<Bytes> {
     let first = out.pop_front()?;
     let mut bytes = first.len();

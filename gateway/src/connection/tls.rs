@@ -1,15 +1,15 @@
-//! The encrypted socket: TLS 1.2 and 1.3, with a certificate that may be replaced while it runs.
+//! The TLS listener: TLS 1.2 and 1.3, with a certificate that can be replaced at run time.
 //!
 //! ```text
-//!   files ── every reload_interval_ms ──► changed, and fit each other? ──► the next handshakes
+//!   files ── every reload_interval_ms ──► changed, and key matches? ──► used for new handshakes
 //!                                              └ no: the old one stays; a warning and a counter
 //! ```
 //!
-//! Sessions are resumed by tickets, so that a crowd that comes back costs no signature each. A request in
-//! the first flight (0-RTT) could be repeated by whoever hears it, so there is none.
+//! Session tickets allow resumption, so that a mass reconnect does not cost a signature per client. 0-RTT is disabled, because an
+//! eavesdropper could replay an early request.
 //!
-//! It deliberately does not: ask clients for certificates, fetch certificates from anybody, or end
-//! connections when their certificate is replaced.
+//! By design, the listener does not request client certificates, obtain certificates from a CA, or close connections when the
+//! certificate is replaced.
 
 use std::io;
 use std::path::PathBuf;
@@ -29,58 +29,58 @@ use tokio_rustls::server::TlsStream;
 /// The first byte of every TLS connection: a handshake record.
 const HANDSHAKE_RECORD: u8 = 22;
 
-/// The encrypted socket of a gateway, for [`crate::GatewayOptions`].
+/// The TLS listener of a gateway, for [`crate::GatewayOptions`].
 #[derive(Debug)]
 pub struct TlsOptions {
     /// The bound socket.
     pub listener: std::net::TcpListener,
-    /// The certificate with its chain, in PEM, the gateway's own first.
+    /// The certificate chain in PEM, leaf certificate first.
     pub certificate_file: PathBuf,
-    /// Its secret key, in PEM.
+    /// The certificate's private key, in PEM.
     pub key_file: PathBuf,
 }
 
-/// Why a certificate cannot be used. Correct the files; a running gateway takes them up by itself.
+/// Why a certificate cannot be used. Correct the files; a running gateway reloads them automatically.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
-    /// The file system's word.
+    /// A file cannot be read.
     #[error("{}: {source}", file.display())]
     Read {
-        /// Which file.
+        /// The file's path.
         file: PathBuf,
-        /// The system's error.
+        /// The I/O error.
         source: io::Error,
     },
-    /// It holds something else.
+    /// A file does not contain the expected PEM item.
     #[error("{} holds no {what} in PEM", file.display())]
     Empty {
-        /// Which file.
+        /// The file's path.
         file: PathBuf,
-        /// What was looked for.
+        /// The missing item: a certificate or a key.
         what: &'static str,
     },
-    /// The two do not belong together, or are of a kind that is not known.
+    /// The key does not match the certificate, or their type is unsupported.
     #[error("the key in {} cannot be used with the certificate in {}: {source}", key_file.display(), certificate_file.display())]
     Unfit {
-        /// The certificate.
+        /// The certificate's path.
         certificate_file: PathBuf,
-        /// The key.
+        /// The key's path.
         key_file: PathBuf,
-        /// What the library has against them.
+        /// The reason that rustls gives.
         source: rustls::Error,
     },
-    /// The cryptography does not start.
+    /// The cryptography provider cannot be initialised.
     #[error("TLS cannot be set up: {0}")]
     Unavailable(#[source] rustls::Error),
 }
 
-/// What the files say.
+/// The contents of the certificate and key files.
 struct Texts {
     certificate: Vec<u8>,
     key: Vec<u8>,
 }
 
-/// The certificate that new connections are shown.
+/// The certificate that is presented to new connections.
 #[derive(Debug)]
 struct CurrentCertificate(RwLock<Arc<CertifiedKey>>);
 
@@ -95,7 +95,7 @@ pub(crate) struct Encryption {
     shown: Arc<CurrentCertificate>,
     certificate_file: PathBuf,
     key_file: PathBuf,
-    /// Of what was read at the start.
+    /// The hashes of the files as read at start-up.
     loaded: (u64, u64),
 }
 
@@ -106,7 +106,7 @@ impl std::fmt::Debug for Encryption {
 }
 
 impl Encryption {
-    /// Reads the files.
+    /// Loads the certificate and its key.
     ///
     /// # Errors
     /// See [`TlsError`].
@@ -131,17 +131,17 @@ impl Encryption {
         })
     }
 
-    /// The handshake. It is the caller's to give up on it.
+    /// Performs the handshake. The caller must apply a timeout.
     ///
     /// # Errors
-    /// The client's or the network's.
+    /// If the handshake or the connection fails.
     pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
         self.acceptor.accept(stream).await
     }
 
-    /// Takes up a certificate that has changed, for ever.
+    /// Reloads the certificate whenever its files change. Never returns.
     pub(crate) async fn keep_current(&self, interval: Duration) {
-        // Good or not: one word about each.
+        // Log each version of the files only once, whether or not it is valid.
         let mut looked_at = Some(self.loaded);
         loop {
             tokio::time::sleep(interval).await;
@@ -173,10 +173,10 @@ impl Encryption {
     }
 }
 
-/// Whether what comes first is TLS. Waits for the first byte.
+/// Waits for the first byte, and returns whether it starts a TLS handshake.
 ///
 /// # Errors
-/// The network's.
+/// If the connection fails.
 pub(crate) async fn is_tls(stream: &TcpStream) -> io::Result<bool> {
     let mut first = [0];
     Ok(stream.peek(&mut first).await? == 1 && first == [HANDSHAKE_RECORD])
@@ -234,7 +234,7 @@ mod tests {
 
     use super::*;
 
-    /// Writes a certificate of its own maker's, and returns it.
+    /// Writes a self-signed certificate and its key, and returns the certificate.
     fn issue(directory: &Path) -> CertificateDer<'static> {
         let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("made");
         std::fs::write(directory.join("crt"), made.cert.pem()).expect("written");
@@ -246,7 +246,7 @@ mod tests {
         Encryption::new(directory.join("crt"), directory.join("key"))
     }
 
-    /// The certificate that a client of this version is shown.
+    /// The certificate that is presented to a client with this TLS version.
     async fn shown(
         encryption: &Encryption,
         trusted: &CertificateDer<'static>,
@@ -295,7 +295,7 @@ mod tests {
         let interval = Duration::from_millis(5);
         let keeping = encryption.keep_current(interval);
         let changing = async {
-            // Half of a change: the old one stays.
+            // A half-finished update leaves the old certificate in use.
             let path = directory.path();
             std::fs::write(path.join("key"), "half").expect("written");
             tokio::time::sleep(interval * 4).await;

@@ -1,5 +1,5 @@
-//! A connection's socket as its task uses it. In plain text the hub writes to the same one through the
-//! [`Outlet`]; an encrypted one is the task's alone, since what is written must be sealed in order.
+//! A connection's socket as its task uses it. The hub also writes to a plain socket, through the [`Outlet`]. A TLS stream belongs
+//! to the task alone, because writes must be encrypted in order.
 
 use std::io::{self, Read};
 use std::pin::Pin;
@@ -13,7 +13,7 @@ use tokio_rustls::server::TlsStream;
 
 use crate::topics::Outlet;
 
-/// What a client connected with.
+/// A client's plain or TLS stream.
 #[derive(Debug)]
 pub(super) enum Transport {
     Plain(TcpStream),
@@ -22,7 +22,7 @@ pub(super) enum Transport {
 
 #[derive(Debug)]
 pub(super) enum ConnectionSocket {
-    /// The outlet has the stream.
+    /// The outlet owns the stream.
     Shared(Arc<Outlet>),
     Sealed(Box<TlsStream<TcpStream>>),
 }
@@ -48,9 +48,9 @@ impl AsyncRead for ConnectionSocket {
     }
 }
 
-/// Reads what is there. A read that leaves room in the buffer has taken all of it, and the stream is then known
-/// to be empty: the next read waits for the kernel's word instead of asking in vain. (A `TcpStream` that is read
-/// as such does the same; its `try_read` does not.)
+/// Reads the available bytes. A read that does not fill the buffer has emptied the socket, so readiness is cleared and the next
+/// read waits for the kernel's notification instead of wasting a system call. (The `poll_read` of `TcpStream` does the same, but
+/// its `try_read` does not.)
 fn try_read(stream: &TcpStream, buffer: &mut ReadBuf<'_>) -> io::Result<()> {
     let room = buffer.initialize_unfilled();
     let mut read = None;

@@ -24,7 +24,7 @@ use crate::protocol::SUBPROTOCOL;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
-/// A connection's place among `connections_max`; it is free again when the last clone is dropped.
+/// One of the `connections_max` connection slots, released when the last clone is dropped.
 #[derive(Clone, Debug)]
 pub(crate) struct ConnectionPermit(pub(crate) Arc<OwnedSemaphorePermit>);
 
@@ -81,7 +81,7 @@ pub(crate) async fn upgrade(
     Ok(response)
 }
 
-/// What the client connected with, and what it has sent since.
+/// Recovers the underlying stream, and the bytes that were read after the upgrade request.
 fn transport(upgraded: Upgraded) -> Option<(Transport, Vec<u8>)> {
     let upgraded = match upgraded.downcast::<TokioIo<TimedSocket<TcpStream>>>() {
         Ok(parts) => {

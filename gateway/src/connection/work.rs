@@ -1,4 +1,4 @@
-//! One request's work, from the readable message to what is sent back.
+//! Runs a parsed WebSocket request and produces its reply.
 
 use std::sync::Arc;
 
@@ -22,13 +22,12 @@ use crate::quotas::has_staff_role;
 use crate::shared::Shared;
 use crate::topics::{Opening, ResumeRequest, Subscriber};
 
-/// The longest list or hall that a message is answered with, in bytes: many answers may wait for a client that does not read.
+/// The maximum size of a list or seat map in a WebSocket reply. Many replies can queue up for a client that does not read.
 const LONG_ANSWER_BYTES_MAX: usize = 128 << 10;
 
-/// What came of a request.
 #[derive(Debug)]
 pub(crate) enum WorkOutcome {
-    /// Send this.
+    /// A serialised reply to send.
     Reply(Bytes),
     /// A subscription is open, or failed to open.
     Opened {
@@ -36,7 +35,7 @@ pub(crate) enum WorkOutcome {
         generation: u64,
         result: Result<Opening, Bytes>,
     },
-    /// A fresh token was looked at.
+    /// A token refresh finished. `caller` is `None` if it failed.
     Renewed {
         caller: Option<Caller>,
         reply: Bytes,
@@ -54,9 +53,9 @@ pub(crate) fn kind_of(request: &Request) -> RequestKind {
     }
 }
 
-/// Carries a command out. The permit is its room in the gateway, free again when it has ended.
+/// Runs a command, and releases its admission permit when it finishes.
 ///
-/// No `async fn`, which would have room for what it is given twice.
+/// Not an `async fn`, whose future would store the arguments twice.
 #[expect(clippy::manual_async_fn, reason = "see above")]
 pub(crate) fn command(
     shared: Arc<Shared>,
@@ -71,10 +70,10 @@ pub(crate) fn command(
     }
 }
 
-/// The calls of a batch that run together for a caller without a staff role. Each takes some KiB while it runs.
+/// The concurrency limit within a batch for callers without a staff role. Each running call takes a few KiB.
 const PUBLIC_CALLS_AT_A_TIME: usize = 32;
 
-/// Carries out commands together, and answers them in one message.
+/// Runs a batch's commands concurrently, and returns their replies in one message.
 pub(crate) async fn batch(
     shared: Arc<Shared>,
     caller: Caller,
@@ -153,7 +152,7 @@ fn begin<'a>(
     }))
 }
 
-/// Looks at a fresh token.
+/// Verifies a refreshed token.
 pub(crate) async fn renew(
     shared: Arc<Shared>,
     caller: Caller,
@@ -174,7 +173,6 @@ pub(crate) async fn renew(
     }
 }
 
-/// Opens a subscription.
 pub(crate) async fn subscribe(
     shared: Arc<Shared>,
     subscriber: Subscriber,

@@ -1,5 +1,5 @@
-//! Every body that an address takes, as a function from bytes to what is wrong with them: for the fuzzer, and
-//! for the test that none is forgotten.
+//! The decoders of HTTP request bodies, each as a function from bytes to a result. Used by the fuzzer, and by the test that no
+//! decoder is missing.
 
 use processing_unit::accounts::person::ShowAccessCode;
 use processing_unit::auctions::auction::ItemChoice;
@@ -33,14 +33,14 @@ fn read<T: DeserializeOwned + JsonSchema>(bytes: &[u8], purpose: Purpose) -> Res
     read.map(|(value, _)| value).map_err(Failure::bad_request)
 }
 
-/// Reads the body of what acts upon something.
+/// Parses the body of a request that acts on an existing entity.
 fn act<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<T, Failure> {
     read(bytes, Purpose::Act)
 }
 
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
-/// By a name that is fit for a folder.
+/// The decoders, each with the name of its corpus folder.
 pub(crate) const BODIES: [(&str, Decoder); 30] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Purpose::Create)?;
@@ -119,7 +119,7 @@ mod tests {
     #[test]
     fn every_body_that_is_read_is_here() {
         let by_handlers = sources().matches(concat!("body", ".json")).count();
-        // What is a domain's command as it stands is short, and read by nothing but its type.
+        // Declared commands are exempt: they are short, and parsed only by their type's deserialiser.
         let calls = CALLS
             .iter()
             .filter(|call| call.is_command() && call.takes_something());

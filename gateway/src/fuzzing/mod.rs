@@ -33,36 +33,36 @@ use crate::protocol::request::{CallMessage, Envelope, Request};
 use decoders::BODIES;
 use mutate::{Chance, mutate};
 
-/// The message decoder's name among the targets.
+/// The target name of the WebSocket message decoder.
 const MESSAGE: &str = "message";
-/// The longest answer to what cannot be read, in bytes: with the sender's own id and a quotation.
+/// The maximum size of the error response to invalid input, including the echoed request ID and quoted input.
 const ANSWER_BYTES_MAX: usize = 2 << 10;
-/// Inputs of one target that are kept; further kinds of outcomes are counted only.
+/// The maximum number of outcome kinds, and so of new inputs, that are kept per target.
 const KEPT_MAX: usize = 200;
-/// Longer inputs are not kept, in bytes.
+/// The maximum size of a kept input.
 const KEPT_BYTES_MAX: usize = 4 << 10;
 
-/// An input that must not be: it is to be kept as a test when it is corrected.
+/// An input that exposes a bug. Keep it as a regression test once the bug is fixed.
 #[derive(Debug, thiserror::Error)]
 #[error("{target}: {what}: {}", String::from_utf8_lossy(.input))]
 pub struct Finding {
-    /// Which decoder.
+    /// The decoder's name.
     pub target: &'static str,
-    /// What was sent.
+    /// The bytes given to the decoder.
     pub input: Vec<u8>,
-    /// What is wrong with what came of it.
+    /// A description of the faulty outcome.
     pub what: String,
 }
 
 /// A corpus that cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum CorpusError {
-    /// A file or folder of it. Correct its path or rights.
+    /// A file or folder cannot be accessed. Correct its path or permissions.
     #[error("the corpus at {path}: {source}")]
     Io {
         /// The file or folder.
         path: String,
-        /// The system's error.
+        /// The I/O error.
         source: std::io::Error,
     },
 }
@@ -75,7 +75,7 @@ struct Target {
     kinds: BTreeMap<String, u64>,
 }
 
-/// See the module.
+/// An outcome-guided fuzzer for the gateway's message and body decoders.
 #[derive(Debug)]
 pub struct Fuzzer {
     targets: Vec<Target>,
@@ -95,7 +95,7 @@ impl Fuzzer {
     /// Starts from a corpus: a folder for each target, a file for each input.
     ///
     /// # Errors
-    /// [`CorpusError`] where a file is there and cannot be read.
+    /// [`CorpusError`] if an existing file cannot be read.
     pub fn new(corpus: &Path, seed: u64) -> Result<Self, CorpusError> {
         let mut targets = Vec::new();
         let names = std::iter::once(MESSAGE).chain(BODIES.iter().map(|(name, _)| *name));
@@ -125,7 +125,7 @@ impl Fuzzer {
         })
     }
 
-    /// Sends every input of the corpus as it is.
+    /// Runs every input of the corpus without mutating it.
     ///
     /// # Errors
     /// The first [`Finding`].
@@ -141,7 +141,7 @@ impl Fuzzer {
         Ok(())
     }
 
-    /// Sends so many changed inputs.
+    /// Runs the given number of mutated inputs.
     ///
     /// # Errors
     /// The first [`Finding`].
@@ -171,17 +171,17 @@ impl Fuzzer {
         Ok(())
     }
 
-    /// How many inputs were sent, and how many kinds of outcomes they had.
+    /// The number of inputs run, and the number of distinct outcome kinds.
     #[must_use]
     pub fn tally(&self) -> (u64, usize) {
         let kinds = self.targets.iter().map(|target| target.kinds.len());
         (self.inputs, kinds.sum())
     }
 
-    /// Writes what was kept to a corpus.
+    /// Writes the kept inputs to a corpus.
     ///
     /// # Errors
-    /// [`CorpusError`] where that is not possible.
+    /// [`CorpusError`] if a folder or file cannot be written.
     pub fn keep(&self, corpus: &Path) -> Result<(), CorpusError> {
         for target in &self.targets {
             let folder = corpus.join(target.name);
@@ -196,7 +196,7 @@ impl Fuzzer {
     }
 }
 
-/// Sends one input; the kind of its outcome.
+/// Runs one input and returns the kind of its outcome.
 fn outcome(target: &'static str, input: &[u8]) -> Result<String, Box<Finding>> {
     let finding = |what: String| {
         Box::new(Finding {
@@ -225,7 +225,7 @@ fn outcome(target: &'static str, input: &[u8]) -> Result<String, Box<Finding>> {
     Ok(kind_of(text.unwrap_or_default()))
 }
 
-/// An explanation without its digits and quotations.
+/// Normalises an error message by removing digits and quoted text.
 fn kind_of(text: &str) -> String {
     let mut is_quoted = false;
     let plain = text.chars().filter(|letter| {
@@ -235,10 +235,10 @@ fn kind_of(text: &str) -> String {
     plain.take(80).collect()
 }
 
-/// The answer to an input that is refused, as it would be sent.
+/// The serialised error response, or `None` if the input is accepted.
 fn decode(target: &str, input: &[u8]) -> Option<Vec<u8>> {
     if target == MESSAGE {
-        // Other bytes never get here: the connection ends with them.
+        // Invalid UTF-8 never reaches this decoder, because it closes the connection.
         let text = String::from_utf8_lossy(input);
         return decode_message(&text).map(|answer| answer.to_vec());
     }
@@ -263,7 +263,7 @@ fn decode_message(text: &str) -> Option<bytes::Bytes> {
     }
 }
 
-/// As far as it goes without a grid.
+/// Decodes a call as far as is possible without a grid.
 fn decode_call(called: &CallMessage) -> Result<(), Failure> {
     let (call, sent) = (called.call, called.sent());
     call.address_in(sent)?;

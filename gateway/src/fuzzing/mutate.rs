@@ -1,6 +1,6 @@
-//! Changes to JSON texts: some keep them nearly well-formed, some do not.
+//! Mutations of JSON text. Some keep it nearly well-formed, and others do not.
 
-/// What is put in or over: syntax, edges of numbers and of Unicode, and the protocol's own words.
+/// The dictionary for insertions and replacements: JSON syntax, edge cases of numbers and Unicode, and protocol keywords.
 const WORDS: [&[u8]; 48] = [
     b"{",
     b"}",
@@ -54,7 +54,7 @@ const WORDS: [&[u8]; 48] = [
 /// No mutation makes an input longer than this, in bytes.
 pub(super) const INPUT_BYTES_MAX: usize = 64 << 10;
 
-/// SplitMix64: the same numbers for the same seed, everywhere.
+/// A SplitMix64 generator: a seed gives the same numbers on every platform.
 #[derive(Debug)]
 pub(super) struct Chance(pub(super) u64);
 
@@ -67,12 +67,12 @@ impl Chance {
         mixed ^ (mixed >> 31)
     }
 
-    /// A number below `end`; 0 where that is 0.
+    /// A number below `end`, or 0 if `end` is 0.
     pub(super) fn below(&mut self, end: usize) -> usize {
         (self.next() % end.max(1) as u64) as usize
     }
 
-    /// A part of something so long: its start, and an end up to `longest` behind it.
+    /// A random range of at most `longest` bytes within `length` bytes.
     fn part(&mut self, length: usize, longest: usize) -> std::ops::Range<usize> {
         let start = self.below(length + 1);
         let end = (start + self.below(longest + 1)).min(length);
@@ -80,7 +80,7 @@ impl Chance {
     }
 }
 
-/// Changes an input in one to four places; `other` lends it a part.
+/// Applies one to four mutations to an input. `other` is the source for splicing.
 pub(super) fn mutate(chance: &mut Chance, input: &[u8], other: &[u8]) -> Vec<u8> {
     let mut bytes = input.to_vec();
     for _ in 0..=chance.below(4) {

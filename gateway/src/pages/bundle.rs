@@ -1,12 +1,12 @@
-//! Joins a page's script with the modules that it imports, so that a browser asks once instead of a dozen times, one
-//! after the other. Each module becomes a function that runs once, after those that it imports, and returns what it
-//! exports; it may wait, as a module may. Comments that begin a line, types and indentation are left out.
+//! Bundles a page's script with the modules that it imports, so that a browser makes one request instead of a dozen in sequence.
+//! Each module becomes an async function that runs once, after its imports, and returns its exports. Comments that begin a line,
+//! type annotations and indentation are stripped.
 //!
-//! What a module loads later, by `import("./name.js")`, is a piece: that module with those that the script lacks. Pieces find
-//! the script's modules, and each other's, in one object, `$$`, so that none runs twice.
+//! A dynamic `import("./name.js")` loads a chunk (a "piece" in the code): that module, plus its imports that the main script
+//! lacks. Chunks find the script's modules, and each other's, in the shared object `$$`, so that no module runs twice.
 //!
-//! It understands what the pages' modules use: names imported or handed on in one line, exports of functions, classes and
-//! constants, and no circles. Tests see that they use nothing else.
+//! Only the syntax that the pages use is supported: single-line named imports and re-exports, and exported functions, classes and
+//! constants. Import cycles are not supported. Tests check that the modules keep to this subset.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -16,18 +16,18 @@ const LATER: &str = "import(\"./";
 /// The text of a module by its name, such as `money.js`.
 type Read<'web> = &'web dyn Fn(&str) -> &'web str;
 
-/// A script, and what it may load later.
+/// A bundled script and its lazily loaded chunks.
 #[derive(Debug)]
 pub(super) struct Joined<'web> {
     script: String,
-    /// By the module that is asked for.
+    /// The chunks, keyed by the dynamically imported module.
     pub(super) pieces: BTreeMap<&'web str, String>,
-    /// The script's modules that pieces use.
+    /// The script's modules that chunks use.
     lent: BTreeSet<&'web str>,
 }
 
 impl Joined<'_> {
-    /// The script as one module without imports; `address` says where a piece is served.
+    /// The script as one module without static imports. `address` returns a chunk's URL.
     pub(super) fn script(&self, address: impl Fn(&str) -> String) -> String {
         if self.pieces.is_empty() {
             return self.script.clone();
@@ -49,15 +49,15 @@ impl Joined<'_> {
 
 struct Bundle<'web, 'script> {
     read: Read<'web>,
-    /// For a piece: the modules of its script.
+    /// For a chunk, the modules of its main script.
     around: Option<&'script BTreeSet<&'web str>>,
     joined: BTreeSet<&'web str>,
-    /// What these load later.
+    /// The dynamic imports of the bundled modules.
     later: Vec<&'web str>,
     text: String,
 }
 
-/// A module and all that it needs, now and later.
+/// Bundles a module with all its static and dynamic imports.
 pub(super) fn bundle<'web>(entry: &'web str, read: Read<'web>) -> Joined<'web> {
     let Bundle {
         joined: own,
@@ -82,7 +82,7 @@ pub(super) fn bundle<'web>(entry: &'web str, read: Read<'web>) -> Joined<'web> {
     }
 }
 
-/// What a line imports or hands on, and of which module.
+/// Parses an import or re-export line into its names and its source module.
 pub(super) fn import_of(line: &str) -> Option<(&str, &str)> {
     let rest = line.strip_prefix("import {");
     let rest = rest.or_else(|| line.strip_prefix("export {"))?;
@@ -90,14 +90,14 @@ pub(super) fn import_of(line: &str) -> Option<(&str, &str)> {
     Some((names, module.strip_suffix("\";")?))
 }
 
-/// What a declaration declares: `grid` of `const grid = …`.
+/// The declared name, such as `grid` in `const grid = …`.
 fn declared(declaration: &str) -> &str {
     let is_keyword = |word: &&str| matches!(*word, "async" | "function" | "class" | "const");
     let mut words = declaration.split([' ', '(', '{', '=', ';']);
     words.find(|word| !is_keyword(word)).unwrap_or_default()
 }
 
-/// A line without the comment that it begins with, which may have begun before it and go on after it.
+/// Strips a line's leading comment. `is_in_comment` tracks block comments across lines.
 fn uncommented<'line>(line: &'line str, is_in_comment: &mut bool) -> &'line str {
     let start = line.trim_start();
     if *is_in_comment || start.starts_with("/**") {
@@ -108,7 +108,7 @@ fn uncommented<'line>(line: &'line str, is_in_comment: &mut bool) -> &'line str 
     if start.starts_with("//") { "" } else { line }
 }
 
-/// The parts of a line between the types that stand in it.
+/// The parts of a line between its inline type annotations.
 fn untyped(line: &str) -> impl Iterator<Item = &str> {
     let mut rest = Some(line.trim_start());
     std::iter::from_fn(move || {
@@ -120,7 +120,7 @@ fn untyped(line: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Where a module's exports are kept.
+/// The name of the variable that holds a module's exports.
 fn variable(module: &str) -> String {
     format!("${}", module.trim_end_matches(".js").replace('-', "_"))
 }
@@ -155,7 +155,7 @@ impl<'web, 'script> Bundle<'web, 'script> {
         let _ = writeln!(self.text, "const {variable} = await {value};");
     }
 
-    /// What runs a module, once those that it imports are joined.
+    /// Bundles a module's imports, and returns the expression that runs the module.
     fn running(&mut self, module: &str) -> String {
         let source = (self.read)(module);
         let mut body = String::with_capacity(source.len());

@@ -1,7 +1,7 @@
-//! A file as browsers get it: with its type, with a tag made of its content, and compressed for those that take it so.
+//! A static file as it is served: with a content type, a content hash as its `ETag`, and gzip for clients that accept it.
 //!
-//! Only what is the same for everybody is compressed, never an answer that holds something of a visitor's: how long that becomes
-//! would tell others what is in it.
+//! Only content that is the same for all users is compressed. The compressed length of a response with a visitor's data could
+//! leak that data.
 
 use std::io::Write;
 use std::sync::OnceLock;
@@ -13,22 +13,22 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use xxhash_rust::xxh3::xxh3_128;
 
-/// A page asks for its files under addresses that change with their content, so what is there never does.
+/// For URLs that contain the content hash, and whose content therefore never changes.
 const FOR_EVER: HeaderValue = HeaderValue::from_static("public, max-age=31536000, immutable");
-/// Kept, but asked about each time: a new program's files fit together.
+/// Cached but always revalidated, so that files of different builds are not mixed.
 const ASK_EACH_TIME: HeaderValue = HeaderValue::from_static("no-cache");
 
 #[derive(Debug)]
 pub(super) struct File {
     kind: &'static str,
     pub(super) bytes: Bytes,
-    /// Of the content, in hexadecimal digits.
+    /// The content hash, in hexadecimal.
     pub(super) tag: String,
-    /// Made for the first who takes it; `None` where that is no shorter.
+    /// The gzipped content, computed on first use. `None` if it is not shorter.
     packed: OnceLock<Option<Bytes>>,
 }
 
-/// What is shorter when compressed, as gzip.
+/// Compresses with gzip. Returns `None` if the result is not shorter.
 pub(crate) fn pack(bytes: &[u8]) -> Option<Bytes> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
     encoder.write_all(bytes).ok()?;
@@ -36,7 +36,7 @@ pub(crate) fn pack(bytes: &[u8]) -> Option<Bytes> {
     (packed.len() < bytes.len()).then(|| packed.into())
 }
 
-/// Whether a client takes gzip.
+/// Whether `Accept-Encoding` allows gzip.
 pub(crate) fn takes_gzip(request: &HeaderMap) -> bool {
     let values = request.get_all(header::ACCEPT_ENCODING).iter();
     values
@@ -65,7 +65,7 @@ fn kind_of(name: &str) -> &'static str {
 }
 
 impl File {
-    /// The name's ending says what kind it is.
+    /// The extension of `name` determines the content type.
     pub(super) fn new(name: &str, bytes: Bytes) -> Self {
         Self {
             kind: kind_of(name),
@@ -75,13 +75,13 @@ impl File {
         }
     }
 
-    /// The file, or only its tag where the browser has it. `version` is the tag that the address names.
+    /// Responds with the file, or with 304 if the browser has it cached. `version` is the content hash in the URL.
     pub(super) fn answer(&self, request: &HeaderMap, version: Option<&str>) -> Response {
         let packed = match takes_gzip(request) {
             true => self.packed.get_or_init(|| pack(&self.bytes)).as_ref(),
             false => None,
         };
-        // Each form of it has a tag of its own, as RFC 9110 wants it.
+        // RFC 9110 requires a distinct ETag for each encoding.
         let form = packed.map_or("", |_| "-gzip");
         let etag = format!("\"{}{form}\"", self.tag);
         let mut response = if is_known(request, &etag) {
@@ -110,7 +110,7 @@ impl File {
     }
 }
 
-/// Whether `If-None-Match` names the tag; a weak one counts, as RFC 9110 wants it.
+/// Whether `If-None-Match` matches the tag, by the weak comparison that RFC 9110 requires.
 fn is_known(request: &HeaderMap, etag: &str) -> bool {
     let tags = request.get_all(header::IF_NONE_MATCH).iter();
     tags.filter_map(|value| value.to_str().ok())

@@ -19,7 +19,7 @@ impl std::fmt::Debug for WebFiles {
     }
 }
 
-/// Addresses leave out the area's folder, so that moving a file breaks no link. Only `languages/` stays.
+/// URLs omit the area's folder, so that moving a file breaks no link. Only `languages/` stays.
 fn served_name(path: &str) -> String {
     let name = path.rsplit_once('/').map_or(path, |(_, name)| name);
     match path.starts_with("languages/") {
@@ -66,7 +66,7 @@ impl WebFiles {
         read_folder(folder, "", &mut files).map(|()| Self(files))
     }
 
-    /// The folder in [`EDITED_VARIABLE`] as it is now.
+    /// Reads the current contents of the folder that [`EDITED_VARIABLE`] names.
     pub(super) fn being_edited() -> Option<Self> {
         if !cfg!(debug_assertions) {
             return None;

@@ -1,4 +1,4 @@
-//! What the house puts around its pages: its name, colours, logo, links and clock.
+//! The operator's branding of the pages: name, colours, logo, links and time zone.
 
 use std::fs;
 use std::io::{self, Read};
@@ -7,19 +7,19 @@ use std::path::Path;
 use bytes::Bytes;
 use grid_config::BrandingSettings;
 
-/// Every visitor loads it.
+/// Kept small because every visitor loads the logo.
 const LOGO_BYTES_MAX: u64 = 256 << 10;
 
 #[derive(Debug)]
 pub(super) struct Frame {
     time_zone: String,
     house: BrandingSettings,
-    /// With the name that it is served by.
+    /// The logo's served file name and its content.
     pub(super) logo: Option<(&'static str, Bytes)>,
 }
 
 impl Frame {
-    /// A logo that cannot be used keeps no gateway from selling.
+    /// An unusable logo causes only a warning, so that the gateway still starts.
     pub(super) fn new(time_zone: String, house: &BrandingSettings) -> Self {
         let logo = house.logo_file.as_deref().and_then(|path| {
             let warn = |error: &io::Error| {
@@ -35,7 +35,7 @@ impl Frame {
         }
     }
 
-    /// What the shell's places are filled with, as HTML. A link that the house does not have is not among them.
+    /// The HTML-escaped values of the placeholders in `shell.html`. Links that are not configured are omitted.
     pub(super) fn places(&self) -> impl Iterator<Item = (&'static str, String)> {
         let house = &self.house;
         let places = [
@@ -63,7 +63,7 @@ impl Frame {
         manifest.to_string()
     }
 
-    /// Rules to follow those of the pages.
+    /// The CSS rules for the operator's colours, to be appended to the pages' styles.
     pub(super) fn style(&self) -> String {
         let colours = [
             ("light", self.house.colour),
@@ -90,7 +90,7 @@ fn read_logo(path: &Path) -> io::Result<(&'static str, Bytes)> {
     Ok((if is_png { "logo.png" } else { "logo.svg" }, bytes.into()))
 }
 
-/// Braces too, for they mark the shell's places.
+/// Escapes text for HTML. Opening braces are escaped too, because they mark placeholders in `shell.html`.
 pub(super) fn escaped(text: &str) -> String {
     text.replace('&', "&amp;")
         .replace('<', "&lt;")

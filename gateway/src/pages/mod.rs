@@ -5,10 +5,9 @@
 //! the API like any other client, so this module never needs the caller's identity. [`folder`] has the source files, and
 //! [`site`] the files as they are served.
 //!
-//! Invariants: every file has an `ETag` and a content type that browsers may not sniff; a page may use only scripts and
-//! styles from these files, may not be framed, and may reach no other host than the identity provider and, if it shows video, the
-//! media server and external streams; client input never
-//! becomes a path on disk.
+//! Invariants: every file has an `ETag` and a content type that browsers may not sniff; a page may use only scripts and styles
+//! from these files, may not be framed, and may reach no other host than the identity provider and, if it shows video, the media
+//! server and external streams; client input never becomes a path on disk.
 
 mod bundle;
 pub(crate) mod file;
@@ -41,9 +40,9 @@ use frame::Frame;
 use sharing::{Sharing, Subject};
 use site::Site;
 
-/// When a sitemap that could not be made may be asked for again.
+/// The retry delay after the sitemap could not be generated.
 const SITEMAP_AGAIN_MS: u64 = 60_000;
-/// So many of the languages that a browser names are looked at.
+/// The maximum number of `Accept-Language` entries that are considered.
 const LANGUAGES_READ_MAX: usize = 16;
 
 /// Pages may load their own files and call the gateway and `origins`. Nothing may be inline.
@@ -101,7 +100,7 @@ const SECURITY_HEADERS: [(HeaderName, &str); 6] = [
 #[derive(Debug)]
 pub(crate) struct Pages {
     frame: Frame,
-    /// Another takes its place only where somebody is changing the files: see [`WebFiles::being_edited`].
+    /// Replaced only while the files are being edited: see [`WebFiles::being_edited`].
     site: Mutex<Arc<Site>>,
     sharing: Sharing,
     policy: HeaderValue,
@@ -112,8 +111,8 @@ fn no_file() -> Response {
     Problem::from(Failure::not_found("there is no such file")).into_response()
 }
 
-/// Has a browser ask for a page's sentences beside its script, not after it, in the language that the script will choose unless
-/// the visitor has chosen another.
+/// A `Link` header that preloads a page's translations in parallel with its script. It names the language that the script will
+/// choose unless the visitor has selected another.
 fn early_sentences(site: &Site, main: &str, request: &HeaderMap) -> Option<HeaderValue> {
     let named = request.get(header::ACCEPT_LANGUAGE)?.to_str().ok()?;
     let tags = named.split(',').take(LANGUAGES_READ_MAX);
@@ -125,7 +124,7 @@ fn early_sentences(site: &Site, main: &str, request: &HeaderMap) -> Option<Heade
 }
 
 impl Pages {
-    /// `provider_origin` is where people log in, such as `https://id.example`; `time_zone` is the house's, such as
+    /// `provider_origin` is the identity provider's origin, such as `https://id.example`. `time_zone` is the operator's, such as
     /// `Europe/Berlin`.
     pub(crate) fn new(
         files: &WebFiles,
@@ -164,7 +163,7 @@ impl Pages {
         response
     }
 
-    /// The file of that name; `version` as its address names it.
+    /// Serves a file by name. `version` is the URL's `v` parameter.
     fn file(&self, name: &str, request: &HeaderMap, version: Option<&str>) -> Response {
         let owned = version.and_then(|version| version.rsplit_once('_'));
         let (owner, tag) = owned.unzip();
@@ -173,7 +172,7 @@ impl Pages {
         file.map_or_else(no_file, |file| self.answer(file, request, tag.or(version)))
     }
 
-    /// A page, with its card where there is one at hand.
+    /// Serves a page, with its link preview card if one is available in time.
     async fn page(&self, shared: &Shared, main: &str, uri: &Uri, request: &HeaderMap) -> Response {
         let site = self.site();
         let Some(plain) = site.file(main, None) else {
@@ -214,7 +213,7 @@ impl Pages {
         self.answer(&file, request, None)
     }
 
-    /// For a person who came to an address that there is not.
+    /// The HTML 404 page.
     pub(crate) fn missing(&self, request: &HeaderMap) -> Response {
         let mut request = request.clone();
         request.remove(header::IF_NONE_MATCH);
@@ -223,7 +222,7 @@ impl Pages {
         response
     }
 
-    /// The pages' addresses.
+    /// The routes of the pages and static files.
     pub(crate) fn router(self: &Arc<Self>) -> Router<Arc<Shared>> {
         let at = |name: &'static str| {
             let pages = Arc::clone(self);
@@ -245,7 +244,7 @@ impl Pages {
         };
         let mut router = Router::new()
             .route("/web/{*file}", get(any))
-            // A service worker serves only what lies below its own address.
+            // A service worker's scope is limited to paths below its own URL.
             .route("/offline.js", at("offline.js"))
             .route("/openapi.json", at("openapi.json"))
             .route("/asyncapi.json", at("asyncapi.json"))

@@ -1,10 +1,10 @@
-//! The part of a language's file that one page says, so that no page loads the sentences of all others.
+//! Extracts the translations that one page uses from a language file, so that no page loads those of all the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-/// What the pages' HTML has in place of some characters; `&amp;` last, for it may begin another.
+/// The HTML entities that the pages use. `&amp;` is decoded last, because its result could start another entity.
 const ENTITIES: [(&str, &str); 6] = [
     ("&lt;", "<"),
     ("&gt;", ">"),
@@ -14,15 +14,15 @@ const ENTITIES: [(&str, &str); 6] = [
     ("&amp;", "&"),
 ];
 
-/// A file of `languages/`, by the English sentence.
+/// A file of `languages/`: translations keyed by the English text.
 pub(super) type Language = BTreeMap<String, Value>;
 
-/// All that may be a sentence of a page. What is none is in no language's file, and does no harm.
+/// A page's candidate translation keys. False candidates are harmless, because no language file contains them.
 #[derive(Debug, Default)]
 pub(super) struct SentenceKeys(BTreeSet<String>);
 
 impl SentenceKeys {
-    /// Takes the texts and the values of attributes.
+    /// Collects text nodes and attribute values.
     pub(super) fn read_html(&mut self, html: &str) {
         for part in html.split(['<', '>']) {
             for text in [part].into_iter().chain(part.split('"')) {
@@ -38,7 +38,7 @@ impl SentenceKeys {
         }
     }
 
-    /// Takes the literal of each `t("…")`, which `scripts/lint` holds to the spelling of JSON.
+    /// Collects the literal of each `t("…")`. `scripts/lint` ensures that these are valid JSON strings.
     pub(super) fn read_script(&mut self, script: &str) {
         for (at, call) in script.match_indices("t(") {
             let rest = script[at + call.len()..].trim_start();
@@ -49,7 +49,7 @@ impl SentenceKeys {
         }
     }
 
-    /// Those that a language has, as JSON.
+    /// The translations of these keys in `language`, as JSON.
     pub(super) fn of(&self, language: &Language) -> String {
         let known = self.0.iter().filter_map(|key| language.get_key_value(key));
         serde_json::to_string(&known.collect::<BTreeMap<_, _>>()).unwrap_or_default()

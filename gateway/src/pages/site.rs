@@ -1,9 +1,9 @@
-//! The files as they are served. What all pages share is written once, in `shell.html`, and put around each page's own part;
-//! `pages.json` says which pages there are. A page's script comes in one piece ([`bundle`]); of the styles and of each language it
-//! gets what it uses. That is made when the page is first asked for. The modules that scripts are made of are there for others' pages.
+//! The files as they are served. `pages.json` lists the pages, and the shared layout in `shell.html` wraps each page's content. A
+//! page gets one bundled script ([`bundle`]), and only the styles and translations that it uses. These files are built on the
+//! page's first request. The unbundled modules are served too, for third-party pages.
 //!
-//! A page's own files have the names of those that they are made of, and `?v=PAGE_TAG` says whose they are. While a grid is
-//! upgraded, a page may ask a gateway of another build: that has a file of the name too.
+//! A page's generated files keep the names of their sources, and `?v=PAGE_TAG` identifies the page. So during a rolling upgrade,
+//! a gateway of another build still has a file of the requested name.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -20,19 +20,19 @@ use super::styles::Words;
 
 const STYLE: &str = "style.css";
 const LANGUAGES: &str = "languages/";
-/// Its few sentences stand in the page, which so needs no further answer before it shows.
+/// Its few entries are inlined in the page, so that rendering needs no further request.
 const ENGLISH: &str = "languages/en.json";
-/// Where the pieces of a script are: `later/event.js/seatmap.js`.
+/// The path prefix of a script's lazily loaded chunks, as in `later/event.js/seatmap.js`.
 const LATER: &str = "later/";
 
-/// A line of `pages.json`.
+/// An entry of `pages.json`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Page {
-    /// Its address, where it has one.
+    /// The page's route, if it has one.
     pub(super) at: Option<String>,
     pub(super) title: String,
-    /// The file with what only it has.
+    /// The HTML file with the page's own content.
     pub(super) main: String,
     pub(super) script: String,
     /// Whether it may reach the media server and external streams, and use the microphone.
@@ -48,12 +48,12 @@ impl Page {
     }
 }
 
-/// By their names.
+/// Files by name.
 #[derive(Debug, Default)]
 struct Files(BTreeMap<String, File>);
 
 impl Files {
-    /// Returns its address, which changes with its content. `owner` is empty, or a page's name and `_`.
+    /// Adds a file and returns its URL, which contains the content hash. `owner` is empty, or a page's name followed by `_`.
     fn add(&mut self, owner: &str, name: &str, bytes: Bytes) -> String {
         let file = File::new(name, bytes);
         let address = format!("/web/{name}?v={owner}{}", file.tag);
@@ -66,13 +66,13 @@ impl Files {
 pub(super) struct Site {
     pub(super) pages: Vec<Page>,
     pub(super) folder: WebFiles,
-    /// Those that are no page's own.
+    /// The files that are not specific to a page.
     files: Files,
-    /// All sheets, and the house's colours.
+    /// All style sheets concatenated, followed by the operator's colours.
     style: String,
-    /// By the name of the file.
+    /// Keyed by file name.
     languages: OnceLock<BTreeMap<String, Language>>,
-    /// What fills the shell of every page.
+    /// The placeholder values that all pages share.
     places: BTreeMap<&'static str, String>,
 }
 
@@ -109,7 +109,7 @@ impl Site {
         }
     }
 
-    /// The file of a name, as that page has it, if one is named.
+    /// Looks up a file by name, preferring the version generated for the page `owner`.
     pub(super) fn file(&self, name: &str, owner: Option<&str>) -> Option<&File> {
         let script = name.strip_prefix(LATER).and_then(|it| it.split('/').next());
         let script = script.unwrap_or(name);
@@ -121,7 +121,7 @@ impl Site {
         own.or_else(|| self.files.0.get(name))
     }
 
-    /// Where a page gets its sentences in a language, such as `de`, if there is that one.
+    /// The URL of a page's translations for a language such as `de`, if that language exists.
     pub(super) fn sentences_address(&self, main: &str, tag: &str) -> Option<String> {
         let (name, owner) = (
             format!("{LANGUAGES}{tag}.json"),
@@ -180,7 +180,7 @@ impl Site {
     }
 }
 
-/// The shell with each `{{place}}` filled. A line with a place that nothing is given for is left out.
+/// Substitutes each `{{place}}` in the shell. A line whose placeholder has no value is omitted.
 fn filled(shell: &str, places: &BTreeMap<&str, String>) -> String {
     let lines = shell.split_inclusive('\n').filter_map(|line| {
         let mut parts = line.split("{{");

@@ -1,7 +1,7 @@
-//! The rules of the style sheets that can apply on one page.
+//! Removes the CSS rules that cannot apply to a page.
 //!
-//! A rule is left out where the first class or id of each of its selectors is no word of the page's HTML and scripts. Later
-//! ones are not looked at: `.badge.good` may get its second from data.
+//! A rule is removed if, for each of its selectors, the first class or ID does not occur in the page's HTML or scripts. Later
+//! classes are ignored, because the second class of `.badge.good` may come from data.
 
 use std::collections::BTreeSet;
 
@@ -12,16 +12,16 @@ const fn is_of_name(character: char) -> bool {
     character.is_ascii_alphanumeric() || character == '-' || character == '_'
 }
 
-/// The words of a page.
+/// The candidate class names and IDs of a page.
 #[derive(Debug)]
 pub(super) struct Words<'page> {
     whole: BTreeSet<&'page str>,
-    /// Those that begin or end with a hyphen: a script may make a name of them.
+    /// Words that begin or end with a hyphen, from which a script may build a name.
     parts: Vec<&'page str>,
 }
 
 impl<'page> Words<'page> {
-    /// Classes and ids stand in quotes, in HTML as in scripts: of each line that counts which lies between its first and its last.
+    /// Classes and IDs are quoted in both HTML and scripts, so only the text between each line's first and last quote is scanned.
     pub(super) fn of(texts: impl Iterator<Item = &'page str>) -> Self {
         let mut whole = BTreeSet::new();
         for line in texts.flat_map(str::lines) {
@@ -59,7 +59,7 @@ impl<'page> Words<'page> {
         })
     }
 
-    /// Those rules of a sheet, without its comments.
+    /// The rules of `sheet` that can apply to the page, without comments.
     pub(super) fn rules_of(&self, sheet: &str) -> String {
         let mut parts = sheet.split("/*");
         let mut plain = parts.next().unwrap_or_default().to_owned();
@@ -84,7 +84,7 @@ impl<'page> Words<'page> {
     }
 }
 
-/// What stands before the first braces, in them, and after them.
+/// Splits off the first rule, and returns its prelude, its body and the remaining text.
 fn first_rule(rules: &str) -> Option<(&str, &str, &str)> {
     let (head, rest) = rules.split_once('{')?;
     let (mut depth, mut is_quoted) = (1, false);

@@ -1,4 +1,4 @@
-//! What holds of all pages and files, and between the client and its descriptions.
+//! Invariants of all pages and files, and consistency between the JavaScript client and the API descriptions.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -27,13 +27,13 @@ fn served<'site>(site: &'site Site, name: &str, owner: Option<&str>) -> &'site s
     std::str::from_utf8(&site.file(name, owner).expect("served").bytes).expect("text")
 }
 
-/// Each page, whole.
+/// Each page with its complete HTML.
 fn wholes() -> impl Iterator<Item = (&'static site::Page, &'static str)> {
     let pages = SITE.pages.iter();
     pages.map(|page| (page, served(&SITE, &page.main, None)))
 }
 
-/// Each amount as a language shows it, typed back.
+/// Checks that amounts formatted for each locale parse back to the same value.
 const TYPE_BACK: &str = r#"
     const { default: { currencyFormat, typed, withoutSign } } = await import("data:text/javascript," + encodeURIComponent(process.argv[1]));
     const wrong = [];
@@ -107,14 +107,14 @@ fn only_the_files_of_the_folder_are_served() {
 #[test]
 fn the_descriptions_and_the_client_know_every_code() {
     let codes = ErrorCode::ALL.map(|(_, name, _)| name);
-    // Those of domains that are declared once come last, and are nothing that the client treats by itself.
+    // The codes of declared domains come last. The client has no special handling for them.
     let described_codes = [&codes[..], &own_codes()].concat();
     for name in ["openapi.json", "asyncapi.json"] {
         let document: serde_json::Value = serde_json::from_str(named(name)).expect("JSON");
         let described = &document["components"]["schemas"]["Code"]["enum"];
         assert_eq!(described, &serde_json::json!(described_codes), "{name}");
     }
-    // The client's own ones come after the gateway's.
+    // The client's own codes come after the gateway's.
     let script = between(named("spacegrid.js"), "const CLASSES = {\n", "};");
     let classes = script
         .lines()
@@ -273,7 +273,7 @@ fn what_a_page_links_is_served_and_kept_for_ever() {
     }
 }
 
-/// `scripts/lint` sees that a language has no sentence which nobody says.
+/// `scripts/lint` checks that language files have no unused entries.
 #[test]
 fn every_sentence_reaches_a_page_and_no_page_gets_them_all() {
     let name = "languages/de.json";
@@ -306,7 +306,7 @@ fn a_browser_is_told_early_of_the_sentences_that_it_will_want() {
     }
 }
 
-/// With gzip, in kB, in English and at most in any language. On slow 3G 5 kB are a tenth of a second.
+/// Gzipped size budgets in kB, for English and for the largest language. On slow 3G, 5 kB take a tenth of a second.
 const FIRST_LOADS_MAX: [(&str, usize, usize); 2] = [("index", 45, 56), ("event", 65, 82)];
 
 #[test]
@@ -328,7 +328,7 @@ fn the_pages_that_everybody_opens_stay_light() {
     }
 }
 
-/// [`bundle`] understands nothing else.
+/// [`bundle`] supports no other syntax.
 #[test]
 fn modules_import_and_export_as_they_can_be_joined() {
     for module in FOLDER.names().filter(|name| name.ends_with(".js")) {
@@ -355,7 +355,7 @@ fn modules_import_and_export_as_they_can_be_joined() {
     }
 }
 
-/// Whether a module needs another, by whatever way.
+/// Whether `module` imports `other`, directly or transitively.
 fn imports(module: &str, other: &str, depth: usize) -> bool {
     assert!(depth < FOLDER.names().count(), "{module} is in a circle");
     let mut imported = named(module).lines().filter_map(bundle::import_of);

@@ -13,26 +13,25 @@ use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
 
-/// Large pictures that are remembered: 55 MiB at worst.
+/// The number of cached large pictures: 55 MiB at worst.
 const LARGE_MAX: usize = 128;
-/// Small ones: 72 MiB at worst, and half of that with photographs.
+/// The number of cached small pictures: 72 MiB at worst, and half of that for photographs.
 const SMALL_MAX: usize = 1_536;
-/// Pictures of which it is remembered that they could not be had, ...
+/// The number of cached failures.
 const MISSED_MAX: usize = 1_024;
-/// ... and for how long.
+/// How long a failure is cached.
 const MISSED_FOR: Duration = Duration::from_secs(2);
-/// Questions that a gateway has open at a time, so that pictures never fill a pump's queue.
+/// The maximum number of concurrent fetches per gateway, so that pictures never fill a pump's queue.
 const TURNS: usize = 4;
 
 type PictureKey = (PictureId, PictureSize);
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct PictureCache {
     large: Cache<PictureId, Bytes>,
     small: Cache<PictureId, Bytes>,
     missed: Cache<PictureKey, (Instant, Failure)>,
-    /// All who want one picture wait for the same turn, and find it remembered when the first has had it.
+    /// Locks striped by picture ID. Concurrent requests for one picture wait for the first, and then find it in the cache.
     turns: [Mutex<()>; TURNS],
 }
 
@@ -82,7 +81,7 @@ impl PictureCache {
         turn.map_err(|_| later())
     }
 
-    /// A picture, for which the database is asked once however many want it.
+    /// Returns a picture through the cache. Concurrent requests for it share one database query.
     pub(super) async fn jpeg(&self, grid: &Grid, wanted: PictureKey) -> Result<Bytes, Failure> {
         self.once(wanted, grid.deadline(), fetch_picture(grid, wanted))
             .await
@@ -109,13 +108,13 @@ impl PictureCache {
         found
     }
 
-    /// A picture as the database has it now.
+    /// Fetches a picture from the database, bypassing the cache.
     pub(super) async fn anew(&self, grid: &Grid, wanted: PictureKey) -> Result<Bytes, Failure> {
         let _turn = self.turn(wanted.0, grid.deadline()).await?;
         fetch_picture(grid, wanted).await
     }
 
-    /// Has the database keep a picture.
+    /// Stores a picture in the database.
     pub(super) async fn keep(
         &self,
         grid: &Grid,

@@ -1,4 +1,4 @@
-//! The addresses at which pictures are sent and shown.
+//! The routes for uploading and downloading pictures.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::shared::Shared;
 const HEADERS: [(HeaderName, &str); 3] = [
     (header::CONTENT_TYPE, "image/jpeg"),
     (header::CACHE_CONTROL, "public, max-age=31536000, immutable"),
-    // The house's own site and its mails show them too.
+    // The operator's own website and emails embed the pictures too.
     (
         HeaderName::from_static("cross-origin-resource-policy"),
         "cross-origin",
@@ -70,7 +70,7 @@ async fn show(
     let id = id.filter(|id| pictures::written(*id) == text);
     let id = id.ok_or_else(|| Failure::bad_request("a picture's id is 32 of 0-9 and a-f"))?;
     let jpeg = match method {
-        // Whoever asks so wants to know whether to send it again, which only the database can say.
+        // Clients use HEAD to decide whether to upload a picture again, so it must bypass the cache.
         Method::HEAD => shared.picture_cache.anew(&shared.grid, (id, size)).await?,
         _ => shared.picture_cache.jpeg(&shared.grid, (id, size)).await?,
     };

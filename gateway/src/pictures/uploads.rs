@@ -14,18 +14,18 @@ use crate::body_budget::{BodyBudget, Lane};
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 
-/// Files that arrive or wait at a time; the next is refused with `overloaded`.
+/// The maximum number of concurrent uploads. Further ones are rejected with `overloaded`.
 const FILES_MAX: usize = 8;
-/// Pictures that are unpacked at a time.
+/// The maximum number of pictures that are decoded concurrently.
 const UNPACKED_MAX: usize = 1;
-/// When whoever was refused tries again, in ms.
+/// The retry delay for a rejected upload.
 const RETRY_AFTER_MS: u64 = 1_000;
 /// How long a file may take to arrive: 25 MB at 2 Mbit/s.
 const ARRIVAL_WAIT: Duration = Duration::from_secs(100);
 /// The memory that decoding the largest picture takes.
 const DECODING_BYTES: usize = 600 << 20;
 
-/// See the module.
+/// Limits concurrent uploads and decoding.
 #[derive(Debug)]
 pub(crate) struct PictureUploads {
     files: Semaphore,
@@ -86,7 +86,7 @@ impl PictureUploads {
         let turn = turn.map_err(|_| busy())?;
         let decoding = budget.to_decode(DECODING_BYTES).await?;
         let prepared = tokio::task::spawn_blocking(move || {
-            // The work goes on when its client has gone.
+            // Decoding continues if the client disconnects, so this task holds the permits.
             let _held = (turn, received, decoding);
             pictures::prepare(&file).map(|prepared| (pictures::id_of(&file), prepared))
         });

@@ -12,10 +12,10 @@ use serde_json::value::RawValue;
 
 use super::text::Text;
 
-/// The longest amount, in bytes of its text: anything longer is no amount of money.
+/// The maximum length of an amount's text. No valid amount is longer.
 const AMOUNT_BYTES_MAX: usize = 32;
 
-/// Money as clients get it.
+/// Money as it is sent to clients.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct MoneyView {
     pub(crate) amount: String,
@@ -32,7 +32,7 @@ impl JsonSchema for MoneyView {
     }
 }
 
-/// Money as a client wrote it; whether it fits the currency is for [`crate::convert`] to say.
+/// Money as a client sent it. [`crate::convert`] validates it against the currency.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct AmountText {
     pub(crate) amount: String,
@@ -47,7 +47,7 @@ struct Object<'a> {
     currency: Option<Text<'a>>,
 }
 
-/// The value is no amount in any of the accepted forms.
+/// The value matches none of the accepted forms of an amount.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("an amount is a decimal string such as \"150.00\", alone or with its currency")]
 pub(crate) struct NotAnAmount;

@@ -1,4 +1,4 @@
-//! What clients send about auctions and seats.
+//! The request bodies for auctions and ticketing.
 
 use processing_unit::auctions::auction::Details;
 use processing_unit::ticketing::box_office::Point;

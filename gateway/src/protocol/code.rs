@@ -14,7 +14,7 @@ pub(crate) fn own_codes() -> Vec<&'static str> {
     .concat()
 }
 
-/// What went wrong, as a client's program reads it.
+/// A machine-readable error code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorCode {
     BadRequest,
@@ -43,7 +43,7 @@ pub(crate) enum ErrorCode {
     Unavailable,
     MessageTooLarge,
     Internal,
-    /// By a domain that is declared once, which has codes of its own.
+    /// A rejection by a declared domain, which has its own codes.
     Refused,
 }
 
@@ -79,17 +79,16 @@ impl ErrorCode {
         (Self::Refused, "refused", 409),
     ];
 
-    /// Its name on the wire.
+    /// The code's name on the wire.
     pub(crate) const fn as_str(self) -> &'static str {
         Self::ALL[self as usize].1
     }
 
-    /// The HTTP status that goes with it.
     pub(crate) const fn http_status(self) -> u16 {
         Self::ALL[self as usize].2
     }
 
-    /// Whether the service did not do what it was there for; anything else is an answer.
+    /// Whether the code is a service failure, as opposed to a normal rejection of the request.
     pub(crate) const fn is_the_services_fault(self) -> bool {
         matches!(self, Self::Overloaded | Self::Unavailable | Self::Internal)
     }
@@ -101,7 +100,7 @@ mod tests {
 
     #[test]
     fn the_client_knows_every_code() {
-        // Codes of domains that are declared once are `Other` to the client, with their name beside it.
+        // The client maps the codes of declared domains to `Other`, with the code's name.
         for (place, (code, name, _)) in ErrorCode::ALL.into_iter().enumerate() {
             assert_eq!(code as usize, place, "{name} is looked up by its place");
             if code != ErrorCode::Refused {

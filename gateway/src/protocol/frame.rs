@@ -1,6 +1,6 @@
-//! A message as it goes over the wire: one WebSocket frame, made once for all who get it.
+//! An outgoing WebSocket frame, encoded once for all its recipients.
 //!
-//! Frames from a server are not masked, so the same bytes are good for every client.
+//! Server frames are not masked, so every client can be sent the same bytes.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
@@ -9,7 +9,7 @@ const FINAL_TEXT: u8 = 0x81;
 /// The longest payload whose length is in the second byte.
 const SHORT_BYTES_MAX: usize = 125;
 
-/// A text message with its frame around it.
+/// A text message with its frame header.
 #[derive(Clone, Debug)]
 pub(crate) struct Frame {
     wire: Bytes,
@@ -17,7 +17,6 @@ pub(crate) struct Frame {
 }
 
 impl Frame {
-    /// Puts a frame around a text.
     pub(crate) fn text(payload: &[u8]) -> Self {
         let mut wire = BytesMut::with_capacity(payload.len() + 10);
         wire.put_u8(FINAL_TEXT);
@@ -42,17 +41,16 @@ impl Frame {
         }
     }
 
-    /// The whole frame.
+    /// The whole frame, including its header.
     pub(crate) fn wire(&self) -> &Bytes {
         &self.wire
     }
 
-    /// The same, where nobody else needs it.
     pub(crate) fn into_wire(self) -> Bytes {
         self.wire
     }
 
-    /// The text alone.
+    /// The text without the frame header.
     pub(crate) fn payload(&self) -> Bytes {
         self.wire.slice(self.head..)
     }

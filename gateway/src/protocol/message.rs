@@ -1,4 +1,4 @@
-//! What a client is sent over a WebSocket, serialised.
+//! Serialises the WebSocket messages from server to client.
 
 use bytes::Bytes;
 use grid_core::Cursor;
@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 use super::topic::{Fields, Topic};
 use crate::failure::{Detail, Failure};
 
-/// Room for a usual reply, in bytes, so that its buffer grows once at most.
+/// The initial buffer capacity, chosen so that a typical reply reallocates at most once.
 const REPLY_BYTES: usize = 256;
 
 #[derive(Serialize)]
@@ -57,15 +57,15 @@ struct TopicMessage<'a, T> {
     updates_per_s: Option<f64>,
 }
 
-/// What the first answer to a subscription says besides its data.
+/// The metadata in the first reply to a subscription.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SubscribedHead<'a> {
-    /// The request's.
+    /// The request ID.
     pub(crate) id: Option<&'a str>,
     pub(crate) topic: Topic,
-    /// Stands for the history that cursors are of.
+    /// Identifies the history that the cursors refer to.
     pub(crate) epoch: &'a str,
-    /// How often merged updates come at most, for whoever asked for them.
+    /// The maximum rate of merged updates, if the client requested them.
     pub(crate) updates_per_s: Option<f64>,
 }
 
@@ -82,7 +82,7 @@ struct Goodbye {
     resume: Vec<Resume>,
 }
 
-/// Where a subscription can be taken up again.
+/// The cursor from which a subscription can be resumed.
 #[derive(Serialize)]
 struct Resume {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -96,7 +96,7 @@ struct Resume {
     from: String,
 }
 
-/// The id was validated when it came in.
+/// The ID was validated when the request was parsed.
 fn raw(id: Option<&str>) -> Option<&RawValue> {
     serde_json::from_str(id?).ok()
 }
@@ -109,7 +109,7 @@ fn bytes<T: Serialize>(value: &T) -> Bytes {
     Bytes::from(buffer)
 }
 
-/// A positive reply.
+/// A success reply.
 pub(crate) fn reply<T: Serialize>(id: Option<&str>, data: &T) -> Bytes {
     bytes(&Reply {
         kind: "reply",
@@ -118,7 +118,7 @@ pub(crate) fn reply<T: Serialize>(id: Option<&str>, data: &T) -> Bytes {
     })
 }
 
-/// The same of data that is JSON already.
+/// A success reply whose data is already serialised.
 pub(crate) fn reply_of(id: Option<&str>, json: &[u8]) -> Bytes {
     let (name, id) = id.map_or(("", ""), |id| (r#","id":"#, id));
     let head = [r#"{"type":"reply""#, name, id, r#","data":"#].map(str::as_bytes);
@@ -138,14 +138,14 @@ pub(crate) fn error(id: Option<&str>, failure: &Failure) -> Bytes {
     })
 }
 
-/// The answers to a batch, each as it would be by itself.
+/// The reply to a batch. Each entry has the same form as a standalone reply.
 pub(crate) fn answers(id: Option<&str>, answers: &[Bytes]) -> Bytes {
     let answers: Vec<&[u8]> = answers.iter().map(|answer| &answer[..]).collect();
     let data = [&b"{\"answers\":["[..], &answers.join(&b','), b"]}"];
     reply_of(id, &data.concat())
 }
 
-/// What is said of a topic, and nothing besides.
+/// A topic message without any of the optional metadata.
 fn about<'a, T>(kind: &'static str, topic: Topic, data: &'a T) -> TopicMessage<'a, T> {
     let Fields {
         auction_id,
@@ -168,7 +168,7 @@ fn about<'a, T>(kind: &'static str, topic: Topic, data: &'a T) -> TopicMessage<'
     }
 }
 
-/// An event.
+/// An event of a subscribed topic.
 pub(crate) fn topic<T: Serialize>(
     kind: &'static str,
     topic: Topic,
@@ -183,7 +183,7 @@ pub(crate) fn topic<T: Serialize>(
     })
 }
 
-/// A topic as it stands at a cursor.
+/// A topic's state at a cursor.
 pub(crate) fn snapshot<T: Serialize>(
     head: SubscribedHead<'_>,
     data: &T,
@@ -200,7 +200,7 @@ pub(crate) fn snapshot<T: Serialize>(
     })
 }
 
-/// The answer to a subscription that resumes.
+/// The reply to a resumed subscription.
 pub(crate) fn resumed(head: SubscribedHead<'_>, mode: &'static str) -> Bytes {
     bytes(&TopicMessage {
         id: raw(head.id),
@@ -210,8 +210,8 @@ pub(crate) fn resumed(head: SubscribedHead<'_>, mode: &'static str) -> Bytes {
     })
 }
 
-/// The last message before the server closes: why, when to come back, and from where the open
-/// subscriptions go on.
+/// The last message before the server closes the connection: the reason, the reconnect delay, and the resume cursors of the open
+/// subscriptions.
 pub(crate) fn goodbye(
     reason: &'static str,
     retry_after_ms: u64,

@@ -1,34 +1,33 @@
-//! How often a subscriber wants to be told of what may be merged.
+//! The rate at which a subscriber receives updates that can be merged.
 //!
-//! There are a few paces rather than one a client: all who share one are told at one time, with the same
-//! bytes. What a client asks for is rounded down to the next of them.
+//! There are a few fixed rates rather than one per client, so that all subscribers with the same rate get the same bytes at the
+//! same time. A requested rate is rounded down to the next fixed one.
 
 use serde::Deserialize;
 
-/// The pauses between two merged updates that a client may choose among, in ms, the shortest first. Each is one
-/// more time at which a partition's topics are told.
+/// The available intervals between merged updates, shortest first. Each one adds a publishing pass over a partition's topics.
 const UPDATE_INTERVALS_MS: [u64; 5] = [200, 500, 1_000, 2_000, 5_000];
-/// A client that asks for more gets so many merged updates a second at most...
+/// Higher requested rates are capped at this one.
 const UPDATES_PER_S_MAX: f64 = 1_000.0 / UPDATE_INTERVALS_MS[0] as f64;
-/// ... and fewer than this cannot be had.
+/// Lower requested rates are rejected.
 const UPDATES_PER_S_MIN: f64 = 1_000.0 / UPDATE_INTERVALS_MS[UPDATE_INTERVALS_MS.len() - 1] as f64;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Pace {
-    /// Each event of an auction when it happens; seats as often as the gateway tells anybody of them.
+    /// Every auction event as it happens, and seat updates at the gateway's full rate.
     #[default]
     AsItComes,
-    /// The latest only, with a pause between two updates: the place of its length in [`UPDATE_INTERVALS_MS`].
+    /// Only the latest state, at the interval with this index in [`UPDATE_INTERVALS_MS`].
     Merged(usize),
 }
 
-/// How often a client wants updates, a second.
+/// The update rate that a client requests.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(transparent)]
 pub(super) struct UpdatesPerS(f64);
 
 impl UpdatesPerS {
-    /// The fastest pace that is no faster.
+    /// The fastest pace that does not exceed the requested rate.
     pub(super) fn pace(self) -> Result<Pace, String> {
         let wanted = self.0.min(UPDATES_PER_S_MAX);
         let keeps_to_it = |interval_ms: &u64| updates_per_s(*interval_ms) <= wanted;
@@ -40,7 +39,7 @@ impl UpdatesPerS {
 }
 
 impl Pace {
-    /// How many there are.
+    /// The number of paces.
     pub(crate) const COUNT: usize = 1 + UPDATE_INTERVALS_MS.len();
 
     /// Every pace, in the order of [`Self::place`].
@@ -48,12 +47,12 @@ impl Pace {
         std::iter::once(Self::AsItComes).chain(Self::merged())
     }
 
-    /// Those of whoever asked for merged updates.
+    /// Every pace that merges updates.
     pub(crate) fn merged() -> impl Iterator<Item = Self> {
         (0..UPDATE_INTERVALS_MS.len()).map(Self::Merged)
     }
 
-    /// Its place in a table of all paces.
+    /// The index in a table of all paces.
     pub(crate) fn place(self) -> usize {
         match self {
             Self::AsItComes => 0,
@@ -61,7 +60,7 @@ impl Pace {
         }
     }
 
-    /// The pause between two updates, for whoever asked for one.
+    /// The interval between merged updates, or `None` if updates are not merged.
     pub(crate) fn interval_ms(self) -> Option<u64> {
         match self {
             Self::AsItComes => None,
@@ -69,7 +68,7 @@ impl Pace {
         }
     }
 
-    /// For seats, which nobody is told of more often than every `seat_interval_ms`.
+    /// The effective pace for seat updates, which are never sent more often than every `seat_interval_ms`.
     pub(crate) fn of_seats(self, seat_interval_ms: u64) -> Self {
         match self.interval_ms() {
             Some(interval_ms) if interval_ms > seat_interval_ms => self,
@@ -78,7 +77,7 @@ impl Pace {
     }
 }
 
-/// How many updates a second there are at most, that long apart.
+/// Converts an interval to a rate.
 pub(crate) fn updates_per_s(interval_ms: u64) -> f64 {
     1_000.0 / interval_ms.max(1) as f64
 }

@@ -1,4 +1,4 @@
-//! Lists, a page at a time.
+//! Pagination of lists.
 
 use std::str::FromStr;
 
@@ -7,9 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::failure::Failure;
 
-/// The most entries of a page.
+/// The maximum page size.
 pub(crate) const PAGE_LIMIT_MAX: usize = 1_000;
-/// Entries of a page unless asked otherwise.
 const PAGE_LIMIT_DEFAULT: usize = 100;
 
 /// The page size: 100 by default, at most 1,000.
@@ -32,7 +31,7 @@ impl Limit {
 pub(crate) struct After(Option<String>);
 
 impl After {
-    /// As what the list is ordered by.
+    /// Parses the cursor as the list's sort key.
     pub(crate) fn get<T: FromStr>(&self) -> Result<Option<T>, Failure> {
         let read = self.0.as_deref().map(str::parse).transpose();
         read.map_err(|_| Failure::bad_request("`after` is no cursor of this list"))
@@ -73,7 +72,7 @@ impl<T> Page<T> {
         }
     }
 
-    /// A page that may have `limit` items; a full one names the cursor of its last.
+    /// Builds a page. If it has `limit` items, `next` is the cursor of the last one.
     pub(crate) fn of<C: ToString>(items: Vec<T>, limit: usize, cursor: impl Fn(&T) -> C) -> Self {
         let last = items.last().filter(|_| items.len() == limit);
         Self {

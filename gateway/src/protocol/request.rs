@@ -1,4 +1,4 @@
-//! What a client sends over a WebSocket.
+//! Parses the WebSocket messages from client to server.
 
 use processing_unit::units::{self, Address};
 use serde::Deserialize;
@@ -12,19 +12,19 @@ use super::topic::Topic;
 use super::waiting::JOIN_QUEUE;
 use crate::calls::{self, Call, Sent};
 
-/// The longest request id, in bytes of JSON.
+/// The maximum length of a request ID, as JSON.
 const ID_BYTES_MAX: usize = 128;
 
-/// The most commands in a batch.
+/// The maximum number of commands in a batch.
 const BATCH_CALLS_MAX: usize = 256;
 
-/// What a message asks to be done.
+/// The operation that a message requests.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Request {
     Subscribe {
         topic: Topic,
         from: Option<String>,
-        /// The history that `from` is of.
+        /// Identifies the history that `from` refers to.
         epoch: Option<String>,
         pace: Pace,
         /// For a topic of a deployed unit.
@@ -34,20 +34,20 @@ pub(crate) enum Request {
         topic: Topic,
     },
     Ping,
-    /// A fresh token of the same person, before the last one runs out.
+    /// Refreshes the connection's token before it expires. The user must stay the same.
     Authenticate {
         token: Token,
     },
     Call(CallMessage),
-    /// Commands that are answered together; those that cannot be read, by themselves.
+    /// Commands that are answered in one message. A malformed command gets its own error entry.
     Batch(Vec<Result<Envelope, BadMessage>>),
 }
 
-/// One of the table of calls.
+/// A request for a call in the call table.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct CallMessage {
     pub(crate) call: &'static Call,
-    /// The message's `data`, or all of the message.
+    /// The message's `data`, or the whole message if `is_flat` is set.
     json: Box<str>,
     is_flat: bool,
 }
@@ -60,7 +60,7 @@ impl CallMessage {
         }
     }
 
-    /// The event that it is about.
+    /// The request's `event_id`, if it has one.
     pub(crate) fn event(&self) -> Option<Uuid> {
         #[derive(Deserialize)]
         struct About {
@@ -70,7 +70,7 @@ impl CallMessage {
     }
 }
 
-/// A token, which no log shows.
+/// A token that is redacted in logs.
 #[derive(PartialEq, Eq)]
 pub(crate) struct Token(pub(crate) String);
 
@@ -80,19 +80,19 @@ impl std::fmt::Debug for Token {
     }
 }
 
-/// A message with what belongs to every message.
+/// A request with the fields that all messages share.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Envelope {
-    /// The client's own id, as JSON.
+    /// The client's request ID, as JSON.
     pub(crate) id: Option<Box<str>>,
     pub(crate) key: Option<String>,
     pub(crate) request: Request,
 }
 
-/// A message that cannot be carried out.
+/// A malformed message.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct BadMessage {
-    /// The id, where it could be read.
+    /// The request ID, if it could be parsed.
     pub(crate) id: Option<Box<str>>,
     pub(crate) reason: String,
 }
@@ -133,7 +133,7 @@ struct OnlyId<'a> {
 }
 
 impl Envelope {
-    /// Reads a text message. The id of a bad one is read wherever the JSON itself is well-formed.
+    /// Parses a text message. The error includes the request ID whenever the JSON itself is well-formed.
     pub(crate) fn read(text: &str) -> Result<Self, BadMessage> {
         shape::check(text.as_bytes()).map_err(|error| BadMessage {
             id: None,
@@ -166,8 +166,8 @@ impl Envelope {
     }
 }
 
-/// The id as it will be echoed: any number or string of moderate length that every parser reads back, so no
-/// number beyond all bounds and no half of a character.
+/// Validates a request ID for echoing. It must be a short number or string that every JSON parser can read back, which excludes
+/// numbers that overflow and lone surrogates.
 fn echoable(raw: &RawValue) -> Result<Option<Box<str>>, &'static str> {
     let json = raw.get();
     let is_whole = json.len() <= ID_BYTES_MAX
@@ -254,7 +254,7 @@ fn required<T>(value: Option<T>, field: &str) -> Result<T, String> {
     value.ok_or_else(|| format!("`{field}` is missing"))
 }
 
-/// Reads the commands of a batch. What needs the connection itself cannot be in one, nor what may have a long answer.
+/// Parses the commands of a batch. Requests that need the connection, or that may have a long reply, are not allowed in one.
 fn batch(calls: &[&RawValue]) -> Result<Vec<Result<Envelope, BadMessage>>, String> {
     if calls.is_empty() || calls.len() > BATCH_CALLS_MAX {
         return Err(format!(
@@ -285,7 +285,7 @@ mod tests {
     use crate::failure::Failure;
     use crate::protocol::body::{BidBody, HoldBody};
 
-    /// What the function of a message's call is given.
+    /// The path parameters and the body that a message's call handler receives.
     fn given<S>(text: &str) -> Result<(Vec<String>, S), Failure>
     where
         S: serde::de::DeserializeOwned + schemars::JsonSchema,
@@ -396,7 +396,7 @@ mod tests {
         ] {
             assert_eq!(bad(text).id, None, "{text}");
         }
-        // Nobody could read them in an answer.
+        // Clients could not parse these IDs in a reply.
         for id in ["71e999", r#""\ud800""#] {
             let text = format!(r#"{{"type":"ping","id":{id}}}"#);
             assert_eq!(bad(&text).id, None, "{text}");

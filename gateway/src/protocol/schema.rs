@@ -1,4 +1,4 @@
-//! What clients send and get, as JSON Schema; and the texts among it that have a form of their own.
+//! JSON Schema helpers for requests and responses, and the schemas of values with a special format.
 
 use std::borrow::Cow;
 
@@ -6,14 +6,14 @@ use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde_json::{Value, json};
 
-/// Describes one type.
+/// Generates the schema of one type.
 pub(crate) type Describe = fn(&mut SchemaGenerator) -> Schema;
 
 pub(crate) fn describe<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
     generator.subschema_for::<T>()
 }
 
-/// A schema that stands by itself.
+/// A self-contained schema, with all subschemas inlined.
 pub(crate) fn whole(describe: Describe) -> Value {
     let settings = SchemaSettings::draft2020_12().with(|settings| {
         settings.inline_subschemas = true;
@@ -22,7 +22,7 @@ pub(crate) fn whole(describe: Describe) -> Value {
     describe(&mut settings.into_generator()).to_value()
 }
 
-/// The schema of an object, with the fields that stand for an address.
+/// Adds a call's path parameters to an object schema, as required fields.
 pub(crate) fn with_address(schema: Option<Value>, address: &[String]) -> Option<Value> {
     if address.is_empty() {
         return schema;
@@ -40,7 +40,7 @@ pub(crate) fn with_address(schema: Option<Value>, address: &[String]) -> Option<
     Some(schema)
 }
 
-/// Names for `#[schemars(with = …)]`.
+/// Declares marker types for `#[schemars(with = …)]`.
 macro_rules! forms {
     ($($Name:ident $schema:tt)*) => {$(
         #[derive(Debug)]

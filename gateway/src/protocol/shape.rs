@@ -1,23 +1,22 @@
-//! The outer shape of a JSON document, before anything is made of it.
+//! Checks the structural limits of a JSON document before it is parsed.
 //!
-//! What a client sends is parsed by types, which ignore what they do not know; ignored values cost time
-//! and stack all the same. So nesting and the length of numbers are bounded first, in one pass over the bytes
-//! that keeps nothing.
+//! Deserialisers skip unknown fields, but skipped values still cost time and stack. So nesting depth and number length are
+//! bounded first, in one pass that allocates nothing.
 //!
-//! What it deliberately does not do: validate. Whatever passes is still for the parser to refuse.
+//! This check does not validate the JSON. The parser may still reject a document that passes.
 
 use crate::failure::Failure;
 
-/// The longest HTTP body but that of a new event, in bytes.
+/// The default size limit of a request body. Some calls set their own.
 pub(crate) const BODY_BYTES_MAX: usize = 256 << 10;
-/// The deepest nesting; a venue has six levels.
+/// The maximum nesting depth. A venue needs six levels.
 const DEPTH_MAX: usize = 16;
-/// The longest number, in bytes; a request's id may be one.
+/// The maximum length of a number. A request ID may be a number.
 const NUMBER_BYTES_MAX: usize = 128;
-/// The longest explanation that a client gets, in bytes: parsers quote what they did not expect.
+/// The maximum length of a parse error sent to a client, because parsers quote the unexpected input.
 const REASON_BYTES_MAX: usize = 200;
 
-/// A document that is not parsed. The client must send another.
+/// A document exceeds a structural limit. Retrying it unchanged cannot succeed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ShapeError {
     /// Beyond [`DEPTH_MAX`].
@@ -28,7 +27,7 @@ pub(crate) enum ShapeError {
     NumberTooLong,
 }
 
-/// Refuses what is nested too deeply or has numbers without end.
+/// Rejects excessive nesting and overlong numbers.
 ///
 /// # Errors
 /// See [`ShapeError`].
@@ -69,7 +68,7 @@ pub(crate) fn harmless(mut bytes: Vec<u8>) -> Result<String, Failure> {
     String::from_utf8(bytes).map_err(|_| Failure::bad_request("the body is no UTF-8"))
 }
 
-/// Goes on behind the quote that ends a string.
+/// Advances past the closing quote of a string.
 fn skip_string(bytes: &mut std::slice::Iter<'_, u8>) {
     while let Some(byte) = bytes.next() {
         match byte {
@@ -82,7 +81,7 @@ fn skip_string(bytes: &mut std::slice::Iter<'_, u8>) {
     }
 }
 
-/// What a parser says, in bounded length.
+/// A parser's error message, truncated to [`REASON_BYTES_MAX`].
 pub(crate) fn reason(error: &serde_json::Error) -> String {
     let mut text = error.to_string();
     if text.len() > REASON_BYTES_MAX {

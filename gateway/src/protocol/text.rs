@@ -1,4 +1,4 @@
-//! A string of a message, borrowed from it where JSON allows (no escapes).
+//! A JSON string that borrows from its message unless it contains escapes.
 
 use std::borrow::Cow;
 use std::fmt;

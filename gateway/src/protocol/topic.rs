@@ -1,20 +1,19 @@
-//! What clients watch.
+//! The topics that clients subscribe to.
 
 use uuid::Uuid;
 
-/// What concerns a person alone, as a kind of topic.
+/// The topic kind for a user's private events.
 pub(crate) const OWN: &str = "own";
 
-/// Something to subscribe to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Topic {
     Auction(Uuid),
     Event(Uuid),
-    /// Of a domain that is declared once: which kind, and what it is about. See [`crate::calls::watched()`].
+    /// A topic of a declared domain: its kind and its entity's ID. See [`crate::calls::watched()`].
     Declared(&'static str, Uuid),
 }
 
-/// By which fields a message names a topic; a released client knows `own` without an id.
+/// The message fields that identify a topic. `own` has no ID, because released clients expect none.
 pub(super) struct Fields {
     pub(super) auction_id: Option<Uuid>,
     pub(super) event_id: Option<Uuid>,
@@ -23,19 +22,19 @@ pub(super) struct Fields {
 }
 
 impl Topic {
-    /// What the topic is about, such as an auction, an event or a person.
+    /// The ID of the topic's entity, such as an auction, an event or a user.
     pub(crate) const fn id(self) -> Uuid {
         match self {
             Self::Auction(id) | Self::Event(id) | Self::Declared(_, id) => id,
         }
     }
 
-    /// Whether it is what concerns a person alone: whoever subscribes, whatever the id.
+    /// Whether this is the subscriber's private topic, regardless of the ID.
     pub(crate) fn is_own(self) -> bool {
         matches!(self, Self::Declared(OWN, _))
     }
 
-    /// As that person watches it.
+    /// Binds a private topic to the given user. Other topics are unchanged.
     pub(crate) fn of(self, person: Uuid) -> Self {
         match self.is_own() {
             true => Self::Declared(OWN, person),

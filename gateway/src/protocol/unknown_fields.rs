@@ -19,34 +19,34 @@ use super::body::{AuctionBody, BidBody, EventBody, HoldBody};
 use super::waiting::RoomBody;
 use super::{schema, shape};
 
-/// The most fields that an answer names; a request may have any number.
+/// The maximum number of ignored fields that a response lists. A request may have any number.
 const NAMED_MAX: usize = 32;
-/// The longest name that can be a slip, in bytes; of longer ones the beginning is told.
+/// The maximum length of a name that is checked for typos. Longer names are truncated in the response.
 const NAME_BYTES_MAX: usize = 64;
-/// Words that say too little for two names to be alike by them.
+/// Words that are too generic to make two names similar.
 const FAINT_WORDS: [&str; 4] = ["id", "is", "of", "max"];
 
-/// What people write to keep seats from being sold. Where that is dropped, the seats would be anybody's.
+/// Field names that clients use to withhold seats from sale. Ignoring one would put those seats on sale.
 const KEEPS_FROM_SALE: [&str; 3] = ["held_back", "blocked", "not_for_sale"];
 
-/// Fields that came after the first releases, by words that programs written for those may use for their own.
+/// Fields added after the first releases. Older clients may use these names for their own data.
 const CAME_LATER: [&str; 9] = [
     "about", "billing", "capacity", "code", "codes", "groups", "phases", "rank", "total",
 ];
 
-/// What a request is for.
+/// The kind of request, which determines how strictly unknown fields are treated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// It makes something whose terms stay.
+    /// Creates an entity with lasting terms.
     Create,
-    /// It does something to what is there.
+    /// Acts on an existing entity.
     Act,
 }
 
-/// Reads a JSON document, and names the fields in it that its type does not have, but for the outermost that are expected.
+/// Parses a JSON document and lists its unknown fields, except the top-level ones that `is_expected` accepts.
 ///
 /// # Errors
-/// What is wrong, in a few words: no such document, or a field that is likely to be meant for another.
+/// A short message if the document is invalid, or has an unknown field that is probably a mistake.
 pub(crate) fn read<T: DeserializeOwned + JsonSchema>(
     json: &str,
     purpose: Purpose,
@@ -70,14 +70,14 @@ pub(crate) fn read<T: DeserializeOwned + JsonSchema>(
     Ok((value, unread.into_iter().collect()))
 }
 
-/// Made once a type: some programs send a field of their own with every request.
+/// Cached per type, because some clients send an extra field with every request.
 fn schema_of<T: JsonSchema>() -> Arc<Value> {
     static MADE: Mutex<BTreeMap<Cow<'static, str>, Arc<Value>>> = Mutex::new(BTreeMap::new());
     let make = || Arc::new(schema::whole(schema::describe::<T>));
     Arc::clone(MADE.lock().entry(T::schema_id()).or_insert_with(make))
 }
 
-/// Notes what a value has and its schema has not, such as `sections[].rows[].colour`.
+/// Collects the paths of the fields that are not in the schema, such as `sections[].rows[].colour`.
 fn look(
     (value, schema): (&Value, &Value),
     path: &str,
@@ -111,7 +111,7 @@ fn look(
     Ok(())
 }
 
-/// Why a field that nobody reads had better not be dropped.
+/// The reason to reject an unknown field instead of ignoring it, if any.
 fn objection<'a>(
     name: &str,
     mut lacking: impl Iterator<Item = &'a String>,
@@ -130,7 +130,7 @@ fn objection<'a>(
         .then(|| "does not belong here, but elsewhere in a request".to_owned())
 }
 
-/// Whether some request has a field of this name, where its terms are.
+/// Whether the terms of an auction, item, event, section, hold, bid or waiting room have a field of this name.
 fn is_of_a_request(name: &str) -> bool {
     let places = [
         (schema_of::<AuctionBody>(), ""),
@@ -146,8 +146,8 @@ fn is_of_a_request(name: &str) -> bool {
     terms.any(|terms| terms["properties"].get(name).is_some())
 }
 
-/// Whether one name is likely to be a slip for the other: written in another way, with a letter or two changed, or with
-/// a word more or less.
+/// Whether one name is probably a typo for the other: they differ in case style, by one or two letters, or by added or missing
+/// words.
 fn resembles(one: &str, other: &str) -> bool {
     if one.len() > NAME_BYTES_MAX {
         return false;
@@ -168,7 +168,7 @@ fn resembles(one: &str, other: &str) -> bool {
         || has_all(&other, &one)
 }
 
-/// The words of `reserve_price`, `reservePrice` or `Reserve-Price`.
+/// Splits a name such as `reserve_price`, `reservePrice` or `Reserve-Price` into lower-case words.
 fn words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut was_lower = false;

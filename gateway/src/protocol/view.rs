@@ -1,4 +1,4 @@
-//! What clients get to see: replies, resources of the HTTP interface, data of events.
+//! The types sent to clients: replies, HTTP resources and event payloads.
 
 use processing_unit::auctions::auction::Details;
 use processing_unit::ticketing::show::ShowCard;

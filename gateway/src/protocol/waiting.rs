@@ -1,4 +1,4 @@
-//! What clients send about waiting rooms, and what they see of them.
+//! The request and response types of waiting rooms.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::schema::{QueueState, RoomPhase, Time};
 
-/// The call after which a connection is told of a room.
+/// The call after which a connection receives a waiting room's updates.
 pub(crate) const JOIN_QUEUE: &str = "join_queue";
 
 /// A waiting room.

@@ -1,4 +1,4 @@
-//! Good answers of handlers.
+//! Builds the successful responses of HTTP handlers.
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -9,9 +9,9 @@ use crate::failure::Failure;
 use crate::grid::Reflected;
 use crate::protocol::code::ErrorCode;
 
-/// The log position that an answer reflects, as a cursor.
+/// The log position that a response reflects, as a cursor.
 const POSITION_HEADER: &str = "grid-position";
-/// How old the answer to a stale read with a bound may be, in milliseconds.
+/// The maximum age of the data returned by a bounded-staleness read, in milliseconds.
 const AGE_HEADER: &str = "grid-age-ms";
 
 fn written(value: &impl Serialize) -> Result<Vec<u8>, Failure> {
@@ -19,7 +19,6 @@ fn written(value: &impl Serialize) -> Result<Vec<u8>, Failure> {
         .map_err(|_| Failure::new(ErrorCode::Internal, "the response cannot be written"))
 }
 
-/// A JSON response.
 pub(super) fn json<T: Serialize>(status: StatusCode, value: &T) -> Result<Response, Problem> {
     Ok(answered(status, written(value)?, None))
 }
@@ -28,7 +27,7 @@ pub(crate) fn ok<T: Serialize>(value: &T) -> Result<Response, Problem> {
     json(StatusCode::OK, value)
 }
 
-/// The same with what the answer reflects.
+/// Like [`ok`], with headers for the log position and age of the data.
 pub(crate) fn ok_at<T: Serialize>(value: &T, reflected: Reflected) -> Result<Response, Problem> {
     Ok(answered(StatusCode::OK, written(value)?, Some(reflected)))
 }
@@ -37,7 +36,7 @@ pub(crate) fn created<T: Serialize>(value: &T) -> Result<Response, Problem> {
     json(StatusCode::CREATED, value)
 }
 
-/// A response of JSON that is written already.
+/// Builds a response from JSON that is already serialised.
 pub(super) fn answered(
     status: StatusCode,
     body: Vec<u8>,

@@ -1,4 +1,4 @@
-//! The addresses of the table of calls.
+//! The HTTP routes that are generated from the call table.
 
 use std::sync::Arc;
 
@@ -38,7 +38,7 @@ pub(super) fn routes() -> Router<Arc<Shared>> {
     })
 }
 
-/// The call that a request is, once it is routed.
+/// Looks up the call of a request that has been routed.
 pub(super) fn call_of(request: &Request) -> Option<&'static Call> {
     let pattern = request.extensions().get::<MatchedPath>()?.as_str();
     if pattern == units::HANDLER_PATH {
@@ -55,13 +55,13 @@ pub(super) fn call_of(request: &Request) -> Option<&'static Call> {
         .find(is_its)
 }
 
-/// What a request counts for in the rates of its address and its user.
+/// A request's cost against the rate limits of its IP address and its user.
 pub(super) fn price(call: Option<&Call>, uri: &Uri) -> u64 {
     let price = match call {
         Some(call) => call.price,
-        // A ticket that is to be printed is looked for everywhere.
+        // Printing a ticket searches all partitions for it.
         None if uri.path().starts_with("/v1/me/") => Price::AllPartitions,
-        // Drawing an order's pages is as much work.
+        // Rendering an order's PDF costs about as much.
         None if uri.path().ends_with("/pdf") => Price::AllPartitions,
         None => Price::One,
     };
@@ -87,7 +87,7 @@ fn caller_and_key(
     ))
 }
 
-/// Serves a unit's handler at its own path, as the call that it stands for.
+/// Serves a unit's handler at its own path, by translating the request to the equivalent call.
 async fn serve_unit(
     State(shared): State<Arc<Shared>>,
     request: Request,

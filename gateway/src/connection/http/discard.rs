@@ -17,11 +17,11 @@ use tokio::time::timeout;
 
 use crate::body_budget::SMALL_BYTES_MAX;
 
-/// The most that is discarded of one body: well above the largest picture.
+/// The maximum number of bytes discarded per body, well above the size of the largest picture.
 const DISCARDED_BYTES_MAX: u64 = 64 << 20;
-/// How long discarding may take in all.
+/// The overall timeout for discarding a body.
 const TOTAL_WAIT: Duration = Duration::from_secs(10);
-/// How long it waits for a client that has stopped sending.
+/// How long to wait for a client that has stopped sending.
 const IDLE_WAIT: Duration = Duration::from_secs(2);
 
 /// Makes a large or chunked body discard its rest when it is dropped.

@@ -1,4 +1,4 @@
-//! Reading requests: who asks, under which key, with which body and page.
+//! Request extractors: the caller, the idempotency key, the body and pagination.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ use crate::shared::Shared;
 
 const KEY_HEADER: &str = "idempotency-key";
 
-/// A caller who must be known, with the key of their command.
+/// An authenticated caller, with the request's idempotency key.
 #[derive(Debug)]
 pub(crate) struct AuthenticatedCaller {
     pub(crate) caller: Caller,
@@ -43,7 +43,7 @@ impl AuthenticatedCaller {
         }
     }
 
-    /// Refuses whoever is no manager, with this text.
+    /// Returns `forbidden` with `text` unless the caller is a manager.
     pub(crate) fn must_manage(&self, text: &'static str) -> Result<(), Failure> {
         match self.caller.is_manager {
             true => Ok(()),
@@ -64,7 +64,7 @@ impl<S: Sync> FromRequestParts<S> for AuthenticatedCaller {
     }
 }
 
-/// What was found out before the handler.
+/// The caller that the authentication middleware found, if any.
 pub(super) fn identified(parts: &Parts) -> Option<Caller> {
     let found = parts.extensions.get::<Identified>();
     found.and_then(|found| found.0)
@@ -82,7 +82,7 @@ pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Fai
         .transpose()
 }
 
-/// Which page of a list, from the query string.
+/// The pagination parameters of the query string.
 #[derive(Debug)]
 pub(crate) struct Listing(pub(crate) Paging);
 
@@ -94,12 +94,12 @@ impl<S: Sync> FromRequestParts<S> for Listing {
     }
 }
 
-/// How fresh an answer must be: `?read=stale`, perhaps with `&max_age_ms=500`, `?read=CURSOR`, or else the
-/// latest.
+/// Parses the read consistency: `?read=stale`, optionally with `&max_age_ms=500`, or `?read=CURSOR`. The default is a
+/// linearizable read.
 pub(super) fn fresh(uri: &Uri) -> Result<Read, Failure> {
     let query = uri.query().unwrap_or_default();
     let value = |name| query.split('&').find_map(|pair| pair.strip_prefix(name));
-    // A cursor's colons may come escaped.
+    // A cursor's colons may be percent-encoded.
     let read = value("read=").map(|text| text.replace("%3A", ":").replace("%3a", ":"));
     match (read.as_deref(), value("max_age_ms=").map(str::parse)) {
         (None | Some("latest"), None) => Ok(Read::Linearizable),
@@ -115,19 +115,19 @@ pub(super) fn fresh(uri: &Uri) -> Result<Read, Failure> {
     }
 }
 
-/// An id in a path or a parameter.
+/// Parses an ID from a path or a query parameter.
 pub(crate) fn id(text: &str) -> Result<Uuid, Failure> {
     Uuid::try_parse(text).map_err(|_| Failure::bad_request("an id in the address is no UUID"))
 }
 
-/// A partition's number in a path.
+/// Parses a partition number from a path.
 pub(crate) fn partition(text: &str) -> Result<PartitionId, Failure> {
     text.parse()
         .map(PartitionId)
         .map_err(|_| Failure::bad_request("a partition is a number"))
 }
 
-/// A body that is still to be read, and where to note the fields in it that nobody reads.
+/// A request body that has not been read yet, with the collector for its ignored fields.
 #[derive(Debug)]
 pub(crate) struct Body {
     body: axum::body::Body,
@@ -153,14 +153,14 @@ impl Body {
         self.unread.clone()
     }
 
-    /// Starts to read a body of at most `limit` bytes, or fewer if the settings say so.
+    /// Starts to read a body of at most `limit` bytes, or the configured maximum if that is lower.
     pub(super) async fn start_reading(self, limit: usize) -> Result<BodyReader, Failure> {
         let settings = &self.shared.settings;
         let time = Duration::from_millis(settings.edge.body_timeout_ms);
         BodyReader::start(self.body, limit.min(settings.body_bytes_max), time).await
     }
 
-    /// Reads and parses the body of a route that is no call. A large one uses the public share of the body budget.
+    /// Reads and parses the body of a route outside the call table. A large body uses the public share of the body budget.
     async fn parse<T: Send + 'static>(
         self,
         parse: fn(String) -> Result<T, Failure>,
@@ -182,7 +182,7 @@ impl Body {
         parsing.await.map_err(failed)?
     }
 
-    /// Reads a file. The caller bounds the number of such reads at a time.
+    /// Reads a file. The caller must limit the number of concurrent reads.
     pub(crate) async fn bytes(self, limit: usize) -> Result<Vec<u8>, Failure> {
         self.start_reading(limit).await?.finish().await
     }

@@ -22,7 +22,7 @@ use crate::people::{Caller, Identified, PeerAddress};
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
-/// Lets a request through with its [`Identified`] sender, or answers with why not.
+/// Forwards the request with its [`Identified`] caller, or responds with the rejection.
 pub(super) async fn identify(
     State(shared): State<Arc<Shared>>,
     request: Request,
@@ -39,7 +39,7 @@ pub(super) async fn identify(
     }
 }
 
-/// The event that an address is about.
+/// The event ID in a request path, if any.
 fn event_in(path: &str) -> Option<Uuid> {
     let rest = path.strip_prefix("/v1/events/")?;
     Uuid::try_parse(rest.split('/').next()?).ok()
@@ -62,7 +62,7 @@ async fn identified(
     if path == "/metrics" || path.starts_with("/passes/v1/") {
         return Ok(Identified(None));
     }
-    // What has no handler is answered by the fallback, whoever asks.
+    // Requests that match no route go to the fallback without authentication.
     let Some(pattern) = request.extensions.get::<MatchedPath>() else {
         return Ok(Identified(None));
     };

@@ -1,5 +1,5 @@
-//! Around everything that is served: the way by which a request came, the rate of the client's address, and the
-//! headers that keep a browser from making more of an answer than it is.
+//! The outermost middleware: checks the host name and proxy headers, rate-limits by IP address, and adds default security
+//! headers.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::failure::Failure;
 use crate::people::PeerAddress;
 use crate::shared::Shared;
 
-/// Of every answer that does not say otherwise: it is data, not a page, and nobody may frame it.
+/// Defaults for every response: browsers must treat it as data, not as a page, and must not frame it.
 const HEADERS: [(HeaderName, HeaderValue); 5] = [
     (
         header::CONTENT_SECURITY_POLICY,
@@ -37,7 +37,7 @@ const HEADERS: [(HeaderName, HeaderValue); 5] = [
     ),
 ];
 
-/// Lets a request through, or answers `forbidden` or `rate_limited`.
+/// Forwards the request, or responds with `forbidden` or `rate_limited`.
 pub(super) async fn limit(
     State(shared): State<Arc<Shared>>,
     request: Request,
@@ -58,7 +58,7 @@ pub(super) async fn limit(
 }
 
 fn admit(shared: &Shared, request: &Request) -> Result<(), Failure> {
-    // Supervisors ask for these by any name, and learn nothing.
+    // Health checkers use arbitrary host names, and these routes reveal nothing sensitive.
     if !matches!(request.uri().path(), "/health" | "/ready") {
         shared
             .identity

@@ -1,4 +1,4 @@
-//! Around what is asked of the gateway, pages aside: the request's id, its room, its count, and what every answer says.
+//! Middleware for API requests, but not pages: request IDs, admission control, metrics and common response headers.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -21,13 +21,12 @@ use crate::people::PeerAddress;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
-/// Most bytes of a client's own id of its request; a longer one is replaced.
+/// The maximum length of a client-supplied request ID. A longer one is replaced.
 const REQUEST_ID_BYTES_MAX: usize = 128;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
-/// Counts the request, checks the origin of what changes something, and adds the headers that every
-/// response has.
+/// Checks the request's origin, applies admission control, records metrics and adds the common response headers.
 pub(super) async fn observe(
     State(shared): State<Arc<Shared>>,
     mut request: Request,
@@ -74,7 +73,7 @@ pub(super) async fn observe(
     response
 }
 
-/// The client's id of its request, where that is fit for a log; otherwise a new one.
+/// The client's request ID if it is safe to log, otherwise a new one.
 fn request_id(shared: &Shared, headers: &HeaderMap) -> HeaderValue {
     let is_fit = |value: &&HeaderValue| {
         (1..=REQUEST_ID_BYTES_MAX).contains(&value.len())
@@ -87,13 +86,13 @@ fn request_id(shared: &Shared, headers: &HeaderMap) -> HeaderValue {
         .unwrap_or(HeaderValue::from_static("unknown"))
 }
 
-/// Whether an address is for clients, not for operators and their tools.
+/// Whether a path belongs to the client API, as opposed to the routes for operators and their tools.
 fn is_of_clients(path: &str) -> bool {
     path.starts_with("/v1/")
 }
 
-/// Room for a request, by the length that it announces. What operators and door staff ask to see how the
-/// grid is doing needs none.
+/// Admits a request by its announced length. Routes outside the client API are exempt, so that the grid can still be monitored
+/// under overload.
 fn admit(shared: &Shared, request: &Request) -> Result<Option<WorkPermit>, Failure> {
     let path = request.uri().path();
     if !is_of_clients(path) {

@@ -36,7 +36,7 @@ struct Health {
 struct Ready {
     ready: bool,
     partitions: u32,
-    /// Partitions that cannot be served just now, as far as is known here.
+    /// The partitions that this gateway knows to be unavailable.
     without_leader: Vec<PartitionId>,
     draining: bool,
     /// A clock jump that the grid has not accepted, and its remedy.
@@ -59,7 +59,7 @@ async fn ready(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
     let partitions = || shared.grid.layout.iter();
     let is_whole = partitions().all(|partition| shared.is_ready_for(partition));
     let is_served = shared.readiness.is_ready(is_whole, Instant::now());
-    // Leaders are known for all partitions and none answers: they have all lost their quorum.
+    // Every partition has a known leader but none responds, so all have lost their quorum.
     let are_all_lost = is_whole && !is_served;
     let without_leader = partitions()
         .filter(|partition| {
@@ -108,7 +108,7 @@ fn may_read_metrics(shared: &Shared, headers: &HeaderMap) -> bool {
     shared.identity.is_trusted() || is_operator() || is_collector()
 }
 
-/// Prometheus' text format.
+/// Serves the metrics in the Prometheus text format.
 async fn metrics(
     State(shared): State<Arc<Shared>>,
     headers: HeaderMap,

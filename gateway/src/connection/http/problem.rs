@@ -15,17 +15,16 @@ struct Document<'a> {
     status: u16,
     code: &'static str,
     detail: &'a str,
-    /// What a program needs beside the code; `detail` is the text for people, as the RFC wants it.
+    /// Machine-readable details. The RFC reserves `detail` for human-readable text.
     #[serde(skip_serializing_if = "Option::is_none")]
     data: Option<&'a Detail>,
 }
 
-/// An error response.
 #[derive(Debug)]
 pub(crate) struct Problem(Box<Response>);
 
 impl Problem {
-    /// A response that was made by hand.
+    /// Wraps a custom response.
     pub(crate) fn other(response: Response) -> Self {
         Self(Box::new(response))
     }
@@ -48,7 +47,7 @@ fn status(failure: &Failure) -> StatusCode {
     StatusCode::from_u16(failure.code.http_status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
 }
 
-/// The status of a failure and its document.
+/// The HTTP status and the serialised problem document of a failure.
 pub(crate) fn document(failure: &Failure) -> (StatusCode, Vec<u8>) {
     let status = status(failure);
     (status, body(status, failure))
@@ -66,7 +65,7 @@ fn body(status: StatusCode, failure: &Failure) -> Vec<u8> {
     serde_json::to_vec(&document).unwrap_or_default()
 }
 
-/// The document of a failure, under a status of its own.
+/// Builds a failure's problem response with an explicit status.
 pub(crate) fn problem(status: StatusCode, failure: &Failure) -> Response {
     let mut response = (status, body(status, failure)).into_response();
     let headers = response.headers_mut();
@@ -86,7 +85,7 @@ pub(crate) fn problem(status: StatusCode, failure: &Failure) -> Response {
     response
 }
 
-/// The answer to a method that an address does not have.
+/// The 405 response for a method that the route does not support.
 pub(super) fn no_method() -> Problem {
     let failure = Failure::bad_request("the address does not have that method");
     Problem::other(problem(StatusCode::METHOD_NOT_ALLOWED, &failure))

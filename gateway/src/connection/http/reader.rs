@@ -44,12 +44,12 @@ impl BodyReader {
         Ok(reader)
     }
 
-    /// Of a large body: the bytes so far, and the most that it can have in all.
+    /// For a large body, the bytes read so far and an upper bound on the total length.
     pub(super) fn if_large(&self) -> Option<(&[u8], usize)> {
         (self.bytes.len() > SMALL_BYTES_MAX).then_some((&self.bytes, self.length))
     }
 
-    /// The whole body.
+    /// Reads the remainder and returns the whole body.
     pub(super) async fn finish(mut self) -> Result<Vec<u8>, Failure> {
         if self.if_large().is_some() {
             // Growing by doubling would take more than was reserved.

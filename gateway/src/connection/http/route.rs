@@ -1,12 +1,11 @@
-//! Where to connect: `GET /v1/route`.
+//! Gateway discovery: `GET /v1/route`.
 //!
-//! Every gateway follows every partition once, whoever watches, so nothing is won by having all watchers of
-//! an auction in one place; the work is in telling each of them. They are therefore spread over all gateways
-//! that are there, each answer in an order of its own: with chance alone, 100,000 of them come within one
-//! percent of as many at each of six. A gateway that has just started, or come back, gets its part of those
-//! who ask from then on; nobody is moved.
+//! Every gateway follows each partition once, regardless of its subscribers, so nothing is gained by putting all subscribers of
+//! an auction on one gateway: the cost is the fan-out. Each response therefore lists the gateways in a new random order, which
+//! spreads 100,000 clients over six gateways evenly to within one percent. A new or restarted gateway gets its share of later
+//! requests. Connected clients are not moved.
 //!
-//! An address that means the machine of whoever uses it is told on this machine only.
+//! Loopback and unspecified addresses are returned only to clients on this machine.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -23,10 +22,10 @@ use crate::failure::Failure;
 use crate::people::PeerAddress;
 use crate::shared::Shared;
 
-/// The most gateways that a client is told of.
+/// The maximum number of gateways in a response.
 const ROUTE_GATEWAYS_MAX: usize = 16;
 
-/// What the client is about to watch or do.
+/// The auction or event that the client is about to use.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct About {
@@ -36,9 +35,9 @@ pub(super) struct About {
 
 #[derive(Serialize)]
 struct Route {
-    /// To be tried in this order.
+    /// In the order in which the client should try them.
     gateways: Vec<GatewayAddress>,
-    /// How long to wait where none of them answers.
+    /// The retry delay if no gateway responds.
     retry_after_ms: u64,
 }
 
@@ -49,7 +48,7 @@ struct GatewayAddress {
 }
 
 impl GatewayAddress {
-    /// `None` for an address that is not an HTTP one.
+    /// Returns `None` unless the URL is HTTP or HTTPS.
     fn at(url: String) -> Option<Self> {
         let rest = url.strip_prefix("http")?;
         let websocket = format!("ws{}/v1/ws", rest.trim_end_matches('/'));
@@ -57,7 +56,7 @@ impl GatewayAddress {
     }
 }
 
-/// Whether an address leads to the same gateway from everywhere.
+/// Whether a URL reaches the same gateway from every machine.
 fn is_for_everybody(url: &str) -> bool {
     let Ok(url) = url.parse::<Uri>() else {
         return false;
@@ -100,7 +99,7 @@ pub(super) async fn route(
     })
 }
 
-/// Every order is as likely as any other.
+/// An unbiased Fisher-Yates shuffle.
 fn shuffle<T>(items: &mut [T], mut random: impl FnMut() -> u128) {
     for last in (1..items.len()).rev() {
         items.swap(last, (random() % (last as u128 + 1)) as usize);

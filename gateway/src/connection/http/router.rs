@@ -1,4 +1,4 @@
-//! All addresses.
+//! Assembles all HTTP routes and their middleware.
 
 use std::future::Ready;
 use std::sync::Arc;
@@ -59,7 +59,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .with_state(shared)
 }
 
-/// Has a browser that came over TLS come over TLS for the next year.
+/// Adds an HSTS header, so that the browser uses only TLS for the next year.
 pub(crate) async fn stay_encrypted(mut response: Response) -> Response {
     let a_year = HeaderValue::from_static("max-age=31536000");
     response
@@ -68,7 +68,7 @@ pub(crate) async fn stay_encrypted(mut response: Response) -> Response {
     response
 }
 
-/// Answers people with a page, and programs with a problem.
+/// The 404 handler: an HTML page for browsers, and a problem document for API clients.
 fn no_route(pages: Arc<Pages>) -> impl Fn(Request) -> Ready<Response> + Clone {
     move |request| {
         let accepted = request.headers().get_all(header::ACCEPT).iter();
@@ -82,7 +82,7 @@ fn no_route(pages: Arc<Pages>) -> impl Fn(Request) -> Ready<Response> + Clone {
     }
 }
 
-/// The text of this crate, for tests of what all handlers have in common.
+/// The source code of this crate, for tests that check a property of all handlers.
 #[cfg(test)]
 pub(crate) fn sources() -> String {
     fn read(folder: &std::path::Path) -> String {

@@ -1,4 +1,4 @@
-//! Names the fields of a request that nobody read in its answer: `"ignored":["colour"]`.
+//! Lists a request's ignored fields in its response: `"ignored":["colour"]`.
 
 use std::sync::Arc;
 
@@ -6,22 +6,21 @@ use axum::body::{Body, to_bytes};
 use axum::response::Response;
 use parking_lot::Mutex;
 
-/// The longest answer to what creates or changes something, in bytes; a hold of many tickets is a few kilobytes.
+/// The maximum size of a command's response. A hold of many tickets takes a few kilobytes.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
-/// The fields of one request, noted where its body is read and told where its answer leaves.
+/// The ignored fields of one request, recorded when its body is parsed and added to its response.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Unread(Arc<Mutex<Vec<String>>>);
 
 impl Unread {
-    /// Keeps what was found.
     pub(super) fn note(&self, fields: Vec<String>) {
         if !fields.is_empty() {
             *self.0.lock() = fields;
         }
     }
 
-    /// Adds the fields to a good answer, which is a JSON object. A refusal says what matters by itself.
+    /// Adds the fields to a successful response, which is a JSON object. Error responses are left unchanged.
     pub(super) async fn add_to(self, response: Response) -> Response {
         let fields = std::mem::take(&mut *self.0.lock());
         if fields.is_empty() || !response.status().is_success() {

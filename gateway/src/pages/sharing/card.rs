@@ -1,4 +1,4 @@
-//! What a page says of itself in its head: title, description, Open Graph, and schema.org as JSON-LD.
+//! A page's link preview metadata: title, description, Open Graph, and schema.org as JSON-LD.
 
 use std::fmt::Write;
 
@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::pages::frame::escaped;
 
-/// Messengers and search engines show no more of a description, and every visitor loads it.
+/// Messengers and search engines truncate longer descriptions, and every visitor loads the text.
 const SUMMARY_CHARS_MAX: usize = 200;
 
 #[derive(Debug, Default)]
@@ -14,12 +14,12 @@ pub(super) struct Card {
     pub(super) title: String,
     /// See [`summary`].
     pub(super) description: String,
-    /// Its id.
+    /// The picture's ID.
     pub(super) picture: Option<String>,
     pub(super) data: Option<Value>,
 }
 
-/// Those of some texts that there are, in one line that is not too long.
+/// Joins the non-empty parts into one line, truncated to [`SUMMARY_CHARS_MAX`].
 pub(super) fn summary(parts: &[Option<&str>]) -> String {
     let parts = parts.iter().flatten().map(|part| part.trim());
     let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
@@ -36,7 +36,7 @@ pub(super) fn picture_address(origin: &str, id: &str) -> String {
 }
 
 impl Card {
-    /// What stands in the place of the plain page's title.
+    /// The HTML that replaces the plain page's `<title>` element.
     pub(super) fn head(&self, house: &str, origin: &str, address: &str) -> String {
         let url = format!("{origin}{address}");
         let picture = self.picture.as_ref().map(|id| picture_address(origin, id));
@@ -65,7 +65,7 @@ impl Card {
             }
         }
         if let Some(data) = &self.data {
-            // In a script entities mean nothing, and only `<` can end it or begin a comment.
+            // Entities are not decoded inside a script element, and only `<` can close it or start a comment.
             let data = data.to_string().replace('<', "\\u003c");
             let _ = write!(
                 head,
@@ -76,7 +76,7 @@ impl Card {
     }
 }
 
-/// A page with such a head.
+/// Replaces a page's `<title>` element with `head`.
 pub(super) fn put_in(page: &str, head: &str) -> Option<String> {
     let (before, rest) = page.split_once("<title>")?;
     let (_, after) = rest.split_once("</title>")?;

@@ -1,4 +1,4 @@
-//! The cards of events and artists. An event is also told as schema.org's `Event`, with what Google's search for events reads.
+//! The cards of events and artists. An event also gets a schema.org `Event` with the fields that Google's event search reads.
 
 use jiff::tz::TimeZone;
 use processing_unit::domains::{self, DomainQuery};
@@ -16,16 +16,16 @@ use super::subject::Subject;
 use crate::convert;
 use crate::shared::Shared;
 
-/// Events of a partition that begin at one time, among which an event's counts are looked for.
+/// How many of a partition's events with the same start time are searched for an event's seat counts.
 const ALONGSIDE_MAX: u32 = 8;
-/// Pictures that are named.
+/// The maximum number of pictures in the structured data.
 const PICTURES_MAX: usize = 3;
 
-/// An event as it stands at some time.
+/// An event's state at the time `now`.
 struct EventState {
     show: Show,
     rules: SaleRules,
-    /// The hall's.
+    /// The venue's time zone.
     zone: TimeZone,
     is_sold_out: bool,
     now: Moment,
@@ -81,7 +81,7 @@ pub(super) async fn of_artist(shared: &Shared, artist_id: Uuid) -> Option<Card> 
     })
 }
 
-/// An object without the fields that say nothing.
+/// Removes null and empty fields from an object.
 fn filled(mut object: Value) -> Value {
     if let Some(fields) = object.as_object_mut() {
         fields.retain(|_, value| !value.is_null() && value != "" && *value != json!([]));
@@ -95,14 +95,14 @@ impl EventState {
         Some(at.to_zoned(self.zone.clone()).strftime(format).to_string())
     }
 
-    /// By the hall's clock, with its offset.
+    /// Formats a time in the venue's time zone, with its UTC offset.
     fn time(&self, at: Moment) -> Option<String> {
         self.written(at, "%Y-%m-%dT%H:%M:%S%:z")
     }
 
     fn card(&self, origin: &str) -> Card {
         let Self { show, rules, .. } = self;
-        // In figures, for a card has no language.
+        // A numeric date, because a card is not localised.
         let time = self.written(show.starts_at, "%Y-%m-%d %H:%M");
         let reason = rules.cancelled.as_ref().and_then(|it| it.reason.as_deref());
         let returned = reason.or(show.about.description.as_deref());
@@ -157,7 +157,7 @@ impl EventState {
         }))
     }
 
-    /// The lowest price that holds now, all in. None where nothing is or will be sold, as far as is known.
+    /// The offer with the lowest current all-in price. `None` if no tickets are on sale or expected to go on sale.
     fn offer(&self, url: &str) -> Option<Value> {
         let (show, now) = (&self.show, self.now.0);
         let is_over = show.off_sale_at.is_some_and(|end| end.0 <= now);

@@ -1,4 +1,5 @@
-//! The cards of sales, their lots and single auctions. They name no price: whoever shows a card keeps it for days.
+//! The cards of sales, their lots and single auctions. They omit prices, because messengers and search engines cache cards for
+//! days.
 
 use grid::Read;
 use processing_unit::AuctionId;

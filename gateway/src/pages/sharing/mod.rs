@@ -24,27 +24,27 @@ use crate::cache::Cache;
 use crate::shared::Shared;
 pub(super) use subject::Subject;
 
-/// Pages that are remembered, of some 20 kB each.
+/// The maximum number of cached pages, of about 20 kB each.
 const REMEMBERED_MAX: usize = 512;
 /// Their total size before compression, in bytes.
 const REMEMBERED_BYTES_MAX: usize = 32 << 20;
-/// What the grid said holds for so long, ...
+/// How long a generated page is cached.
 const FRESH_FOR: Duration = Duration::from_secs(10);
-/// ... and that it said nothing for so long.
+/// How long a missing or failed result is cached.
 const MISSED_FOR: Duration = Duration::from_secs(2);
-/// A page does not wait longer for its card, ...
+/// How long a page request waits for its card.
 const CARD_PATIENCE: Duration = Duration::from_millis(250);
-/// ... nor the sitemap for all partitions.
+/// How long a sitemap request waits for all partitions.
 const SITEMAP_PATIENCE: Duration = Duration::from_secs(2);
-/// What a gateway asks for at a time. Whoever comes besides gets what is remembered, or the plain page.
+/// The maximum number of concurrent lookups per gateway. Further requests get the cached page, or the plain one.
 const TURNS: usize = 4;
-/// Of a host's name, with its port.
+/// The maximum length of a host name with its port.
 const HOST_BYTES_MAX: usize = 260;
 
-/// See the module.
+/// Generates and caches the sitemap and the pages with cards.
 #[derive(Debug)]
 pub(super) struct Sharing {
-    /// With until when it holds; by a hash of all that it is made of besides the grid's answers.
+    /// Each file with its expiry time, keyed by a hash of all its inputs other than the query results.
     remembered: Cache<u128, (Instant, Option<Arc<File>>)>,
     turns: Semaphore,
 }
@@ -61,7 +61,7 @@ impl Default for Sharing {
 }
 
 impl Sharing {
-    /// A page with the card of what it is about.
+    /// Returns `plain` with the card of `subject` inserted.
     pub(super) async fn page(
         &self,
         shared: &Shared,
@@ -86,7 +86,7 @@ impl Sharing {
         self.once(&name, CARD_PATIENCE, making).await
     }
 
-    /// The addresses of what is on.
+    /// The sitemap of upcoming events and running sales.
     pub(super) async fn sitemap(&self, shared: &Shared, origin: &str) -> Option<Arc<File>> {
         let making = async {
             let text = sitemap::write(shared, origin).await?;
@@ -107,7 +107,7 @@ impl Sharing {
         let Some(_turn) = turn.flatten() else {
             return old;
         };
-        // Those who come meanwhile do not ask too.
+        // Extend the old entry, so that concurrent requests do not repeat the query.
         self.remembered.insert(key, (now + patience, old));
         let made = tokio::time::timeout(patience, making).await.ok().flatten();
         let made = made.map(Arc::new);
@@ -118,7 +118,8 @@ impl Sharing {
     }
 }
 
-/// How the public reaches the house, such as `https://tickets.example`. None where it may not look, or the request names no host.
+/// The site's public origin, such as `https://tickets.example`. `None` if anonymous viewing is disabled, or the request has no
+/// valid host.
 pub(super) fn origin(settings: &GatewaySettings, uri: &Uri, request: &HeaderMap) -> Option<String> {
     if !settings.identity.guests_may_watch {
         return None;
@@ -136,7 +137,7 @@ pub(super) fn origin(settings: &GatewaySettings, uri: &Uri, request: &HeaderMap)
         .then(|| format!("{scheme}://{host}"))
 }
 
-/// What `/robots.txt` says.
+/// The content of `/robots.txt`.
 pub(super) fn robots(origin: Option<&str>) -> File {
     let rules = origin.map_or_else(
         || "Disallow: /".to_owned(),

@@ -1,4 +1,4 @@
-//! `/sitemap.xml`: the lists, and the next events, their artists and the running sales, as many as each partition tells in one answer.
+//! `/sitemap.xml`: the list pages, upcoming events, their artists and running sales, up to one page of results per partition.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -19,7 +19,7 @@ const LISTS: [&str; 3] = ["/", "/events", "/auctions"];
 /// The format allows 50,000.
 const ADDRESSES_MAX: usize = 10_000;
 
-/// None where a partition does not answer.
+/// Returns `None` if any partition fails to respond.
 pub(super) async fn write(shared: &Shared, origin: &str) -> Option<String> {
     let grid = &shared.grid;
     let mut subjects = BTreeSet::new();

@@ -1,4 +1,4 @@
-//! What a page is about, by its address.
+//! The entity that a page shows, derived from its URL.
 
 use axum::http::Uri;
 use uuid::Uuid;
@@ -9,12 +9,12 @@ pub(crate) enum Subject {
     Artist(Uuid),
     Auction(Uuid),
     Sale(Uuid),
-    /// Of a sale.
+    /// A sale's ID and a lot number.
     Lot(Uuid, u32),
 }
 
 impl Subject {
-    /// None of a page that is about nothing which people pass on.
+    /// Returns `None` for a page that shows no shareable entity.
     pub(crate) fn of(uri: &Uri) -> Option<Self> {
         let (kind, id) = uri.path().strip_prefix('/')?.split_once('/')?;
         let id = id.parse().ok()?;
