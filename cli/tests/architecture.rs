@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Files longer than this, tests not counted, hold more than one idea.
+/// The maximum length of a file, not counting its tests. A longer file should be split.
 const FILE_LINES_MAX: usize = 620;
 
 fn root() -> PathBuf {
@@ -194,7 +194,7 @@ fn the_pure_crates_have_no_way_to_the_outside() {
     }
 }
 
-/// Each domain can be read without the others that do not concern it.
+/// A domain must be readable without knowing unrelated domains.
 #[test]
 fn no_domain_knows_the_list_of_them() {
     let folder = root().join("processing-unit/src");
@@ -246,7 +246,7 @@ fn a_dependency_with_a_known_fault_is_found() {
 #[test]
 fn openraft_is_named_in_one_folder_only() {
     let raft = root().join("grid/src/raft");
-    // The runtime that it runs on is a part of the machine.
+    // The async runtime counts as part of the platform.
     let platform = root().join("grid/src/platform");
     for folder in crates() {
         for path in sources(&root().join(folder).join("src")) {

@@ -1,5 +1,5 @@
-//! A grid of one node with a gateway, or of three, and clients for it. Every wait ends by an event, or fails the test
-//! after [`PATIENCE`].
+//! A grid of one or three nodes with gateways, and clients for it. Every wait ends on a condition, or fails the test after
+//! [`PATIENCE`].
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::TcpListener;
@@ -21,7 +21,6 @@ use uuid::Uuid;
 /// How long anything may take before the test fails.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
 
-/// The operator's secret.
 pub(crate) const ADMIN_TOKEN: &str =
     "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff";
 
@@ -32,7 +31,7 @@ pub(crate) async fn patiently<T>(what: &str, future: impl Future<Output = T>) ->
         .unwrap_or_else(|_| panic!("{what} took too long"))
 }
 
-/// One node, its gateway, and where its data lies.
+/// One node, its gateway, and its data directory.
 pub(crate) struct Grid {
     pub(crate) gateway: Option<Gateway>,
     pub(crate) node: Option<GridNode<Unit>>,
@@ -45,7 +44,7 @@ pub(crate) struct Grid {
 /// A node's place in its grid.
 pub(crate) struct NodePlace {
     pub(crate) id: u64,
-    /// Where each node listens for the others.
+    /// The peer address of each node.
     pub(crate) members: BTreeMap<u64, String>,
     pub(crate) listener: TcpListener,
     pub(crate) directory: tempfile::TempDir,
@@ -59,7 +58,7 @@ pub(crate) fn web_files() -> &'static gateway::WebFiles {
     FILES.get_or_init(|| gateway::WebFiles::read(folder.as_ref()).expect("the pages"))
 }
 
-/// A person for one test.
+/// The ID of a test user.
 pub(crate) fn person(number: u128) -> Uuid {
     Uuid::from_u128(0xa11ce << 64 | number)
 }
@@ -74,7 +73,7 @@ impl Grid {
         Self::start_with("", Mode::Trusted, None, change).await
     }
 
-    /// The same with a node that remembers nothing but the last change: the rest is in its log.
+    /// Like `with`, but the node's change feed keeps only the last change in memory. Earlier changes must be read from the log.
     pub(crate) async fn forgetful(change: impl FnOnce(&mut GatewaySettings)) -> Self {
         let settings = NodeSettings {
             feed_bytes_max: 1,
@@ -85,17 +84,17 @@ impl Grid {
         grid
     }
 
-    /// The same in another mode.
+    /// Like `with`, in the given mode.
     pub(crate) async fn in_mode(mode: Mode, change: impl FnOnce(&mut GatewaySettings)) -> Self {
         Self::start_with("", mode, None, change).await
     }
 
-    /// Starts with an address that clients are told.
+    /// Starts with the address that the gateway advertises to clients.
     pub(crate) async fn with_address(gateway_address: &str, mode: Mode) -> Self {
         Self::start_with(gateway_address, mode, None, |_| ()).await
     }
 
-    /// Starts with another socket, for clients that speak TLS.
+    /// Starts with an additional TLS listener.
     pub(crate) async fn with_tls(
         mode: Mode,
         tls: TlsOptions,
@@ -104,7 +103,7 @@ impl Grid {
         Self::start_with("", mode, Some(tls), change).await
     }
 
-    /// From now on everybody comes by this address.
+    /// Sends all later requests to this address.
     pub(crate) fn come_by(&mut self, address: std::net::SocketAddr) {
         self.address = address.to_string();
     }
@@ -202,12 +201,12 @@ impl Grid {
         }
     }
 
-    /// Waits until the gateway says so.
+    /// Waits until the gateway reports that it is ready.
     pub(crate) async fn is_ready(&self) {
         self.says_ready(StatusCode::OK).await;
     }
 
-    /// Waits until `/ready` is answered like that.
+    /// Waits until `/ready` returns this status.
     pub(crate) async fn says_ready(&self, status: StatusCode) {
         patiently("readiness", async {
             while self.get("/ready").await.0 != status {
@@ -217,7 +216,7 @@ impl Grid {
         .await;
     }
 
-    /// Stops, and leaves what the node has written.
+    /// Stops the node, and returns its data directory.
     pub(crate) async fn halt(mut self) -> tempfile::TempDir {
         if let Some(gateway) = self.gateway.take() {
             gateway.shutdown().await;
@@ -232,7 +231,7 @@ impl Grid {
         self.halt().await;
     }
 
-    /// Where the node listens for others.
+    /// The node's peer address.
     pub(crate) fn peers(&self) -> &str {
         &self.peers
     }
@@ -245,7 +244,7 @@ impl Grid {
         format!("http://{}{path}", self.address)
     }
 
-    /// A request as a person, with its status and JSON.
+    /// Sends a request as a user, and returns the status and the JSON body.
     pub(crate) async fn call(
         &self,
         method: Method,
@@ -276,14 +275,14 @@ impl Grid {
         self.call(Method::GET, path, None, &[], None).await
     }
 
-    /// What an operator reads.
+    /// Sends a GET with the admin token.
     pub(crate) async fn admin(&self, path: &str) -> (StatusCode, Value) {
         let token = format!("Bearer {ADMIN_TOKEN}");
         let headers = [("authorization", token.as_str())];
         self.call(Method::GET, path, None, &headers, None).await
     }
 
-    /// What an operator orders.
+    /// Sends a POST with the admin token.
     pub(crate) async fn order(&self, path: &str, body: Value) -> (StatusCode, Value) {
         let token = format!("Bearer {ADMIN_TOKEN}");
         let headers = [("authorization", token.as_str())];
@@ -322,7 +321,7 @@ impl Grid {
         connected.expect("a connection")
     }
 
-    /// Opens a WebSocket, or says with which status that was refused.
+    /// Opens a WebSocket, or returns the status of the rejection.
     pub(crate) async fn try_connect(
         &self,
         query: &str,
@@ -351,7 +350,7 @@ impl Grid {
     }
 }
 
-/// Of a node that is alone.
+/// The place of the only node in a grid.
 fn one_place(settings: NodeSettings) -> NodePlace {
     let listener = free_port();
     let peers = listener.local_addr().expect("bound").to_string();
@@ -410,19 +409,19 @@ pub(crate) fn text(value: &Value) -> String {
 pub(crate) struct Client {
     pub(crate) socket: WebSocketStream<MaybeTlsStream<TcpStream>>,
     next_id: u64,
-    /// Events that came while an answer was waited for.
+    /// Events that arrived while the client waited for a reply.
     kept: VecDeque<Value>,
 }
 
 impl Client {
-    /// Has the system keep little for it that it has not read.
+    /// Shrinks the socket's buffers.
     pub(crate) fn receive_little(&self) {
         let MaybeTlsStream::Plain(stream) = self.socket.get_ref() else {
             panic!("in plain text");
         };
         let socket = socket2::SockRef::from(stream);
         socket.set_recv_buffer_size(65_536).expect("set");
-        // A server that says goodbye reads only so much more; what it leaves unread resets the connection.
+        // After its goodbye the server reads only a limited number of bytes. Unread bytes reset the connection.
         socket.set_send_buffer_size(65_536).expect("set");
     }
 

@@ -1,4 +1,4 @@
-//! Gateways whose replicas are behind, and gateways that a majority is out of reach of.
+//! Gateways whose replicas lag, and gateways that cannot reach a majority.
 
 use std::time::{Duration, Instant};
 
@@ -11,9 +11,9 @@ use serde_json::json;
 
 use crate::harness::{Grid, NodePlace, free_port, patiently, person};
 
-/// A follower learns that an entry is decided a moment after whoever asked for it.
+/// A follower learns of a commit slightly later than the client does.
 const ROUNDS: u128 = 20;
-/// By when a gateway without a majority must say that it is not ready.
+/// The time within which a gateway without a majority must report that it is not ready.
 const UNREADY_MAX: Duration = Duration::from_secs(12);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -87,7 +87,7 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
     };
     alone_says(StatusCode::OK).await;
 
-    // One of three is lost: its partitions get other leaders, and no gateway is taken away meanwhile.
+    // One node of three is lost. Its partitions elect new leaders, and the other gateways stay ready meanwhile.
     let address = three.peers().to_owned();
     let directory = three.halt().await;
     let lost = Instant::now();
@@ -98,7 +98,7 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
 
-    // Nothing can be decided any more, whatever the last node believes to lead.
+    // No entry can be committed now, even in partitions that the last node believes it leads.
     two.stop().await;
     let lost = Instant::now();
     one.says_ready(StatusCode::SERVICE_UNAVAILABLE).await;

@@ -95,7 +95,7 @@ async fn a_rust_program_bids_and_buys() {
     grid.stop().await;
 }
 
-/// A way to the gateway that breaks whenever `cuts` changes.
+/// A proxy to the gateway that drops its connections whenever `cuts` changes.
 async fn breakable(to: String) -> (SocketAddr, watch::Sender<u32>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("bound");
@@ -138,7 +138,7 @@ async fn a_client_that_is_cut_off_again_and_again_is_told_everything_once() {
                 .await
                 .expect("accepted");
             if amount == first + 5 {
-                // What was sent and not taken yet is told again.
+                // Events that were sent but not yet consumed are delivered again.
                 cuts.send_replace(amount);
             }
         }

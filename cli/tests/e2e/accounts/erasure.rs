@@ -14,7 +14,8 @@ use crate::storage::restores::{buy, restore, server, verify};
 use crate::support::nodes::NODES;
 use crate::support::{Grid, person, text, wait_for};
 
-/// Her name, address and login, the end of her browser's address, what she calls it, and how the hash of any password begins.
+/// The strings that must disappear: the user's name, email address and login, the end of her push endpoint, her device's label, and
+/// the prefix of every password hash.
 const TRACES: [&str; 6] = [
     "Annabella Quandt",
     "quandt@forgotten.example",
@@ -23,15 +24,14 @@ const TRACES: [&str; 6] = [
     "Quandt's phone",
     "$argon2id$",
 ];
-/// How long a day lasts here.
+/// The real duration of one simulated day.
 const DAY: Duration = Duration::from_secs(4);
-/// By when nothing may be left in the nodes' files, ...
+/// The days after which no trace may remain in the nodes' files.
 const DAYS_MAX: i64 = 20;
-/// ... and in the archive.
+/// The days after which no trace may remain in the archive.
 const ARCHIVED_DAYS_MAX: i64 = 40;
 
-/// The files of nodes that have a trace. `grep` looks through them: a test's own code, which nobody optimises, takes
-/// minutes for that.
+/// The node files that contain a trace. Uses `grep`, because unoptimised test code would take minutes.
 fn files_with_traces(folder: &Path) -> Vec<String> {
     let mut grep = Command::new("grep");
     grep.env("LC_ALL", "C")
@@ -41,12 +41,12 @@ fn files_with_traces(folder: &Path) -> Vec<String> {
         grep.arg("--regexp").arg(trace);
     }
     let found = grep.arg(folder).output().expect("grep");
-    // A file may have gone meanwhile, which `grep` takes for a failure.
+    // `grep` reports a failure if a file is deleted during the search, so its exit code is ignored.
     let files = String::from_utf8_lossy(&found.stdout).into_owned();
     files.lines().map(str::to_owned).collect()
 }
 
-/// The tables with a trace, or with a log that reaches back to when there was one.
+/// The tables that contain a trace, or a log that reaches back before the erasure.
 async fn tables_with_traces(database: &mut PgConnection, forgotten: &[(i32, i64)]) -> Vec<String> {
     let tables = "SELECT format('%I', table_name) FROM information_schema.tables
                   WHERE table_schema = current_schema() AND table_type = 'BASE TABLE'";
@@ -66,7 +66,7 @@ async fn tables_with_traces(database: &mut PgConnection, forgotten: &[(i32, i64)
             found.push(table);
         }
     }
-    // What is compressed there cannot be searched; where it begins says what it can have.
+    // The archived log is compressed and cannot be searched, so check that it starts after the erasure.
     for (partition, index) in forgotten {
         for (table, column) in [
             ("log_entries", "first_index"),
@@ -88,7 +88,7 @@ async fn tables_with_traces(database: &mut PgConnection, forgotten: &[(i32, i64)
     found
 }
 
-/// How far the archive of each partition reaches.
+/// The end of each partition's archived log.
 async fn archived(database: &mut PgConnection) -> Vec<(i32, i64)> {
     let rows = "SELECT partition, coalesce(last_index, 0) FROM log_archive ORDER BY partition";
     let rows = sqlx::query(rows)
@@ -98,13 +98,13 @@ async fn archived(database: &mut PgConnection) -> Vec<(i32, i64)> {
     rows.iter().map(|row| (row.get(0), row.get(1))).collect()
 }
 
-/// Has somebody leave all the traces.
+/// Registers a user, so that all of `TRACES` are stored.
 async fn register(grid: &Grid, mails: &Mails, user: uuid::Uuid) {
     let [name, mail, login, browser, label, _] = TRACES;
     let code = mails.code(grid, mail).await;
     let shown = json!({"who": mail, "code": code, "name": name, "label": label, "new_password": "three tired otters"});
     let entered = grid.post("/v1/accounts/login", user, shown).await;
-    // The generator of the curve is as good a key as any.
+    // The curve's generator point serves as a valid public key.
     let key =
         "BGsX0fLhLEJH-Lzm5WOkQPJ3A32BLeszoPShOUXYmMKWT-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU";
     let endpoint = format!("{}{browser}", mails.sandbox.url);
@@ -165,7 +165,7 @@ async fn whoever_is_forgotten_is_found_nowhere_once_the_time_has_passed() {
         .await
         .expect("connected");
     let forgotten = archived(&mut sql).await;
-    // Something happens everywhere afterwards, as in any grid.
+    // Later writes reach every partition, as in any grid in use.
     for buyer in 2..40 {
         grid.post("/v1/person/set", person(buyer), json!({"language": "de"}))
             .await;
@@ -182,7 +182,7 @@ async fn whoever_is_forgotten_is_found_nowhere_once_the_time_has_passed() {
     }
     println!("{days} days later nothing is left in the nodes' files");
     clock.set(NODES[0], ARCHIVED_DAYS_MAX * DAY_S);
-    // The archive is looked through once a minute, after a new state is there.
+    // The archive is pruned once a minute, and only after a new snapshot has been archived.
     let states = "SELECT count(DISTINCT partition) FROM log_snapshots";
     wait_for("each partition has a new state", async || {
         let states = sqlx::query_scalar(states).fetch_one(&mut sql).await;

@@ -10,11 +10,11 @@ use tokio::sync::watch;
 use crate::support::nodes::NODES;
 use crate::support::{Grid, kill_at_once, text, wait_for};
 
-/// A mail server that can be away, and which is the only push service as well.
+/// A mail server that the test can take down. It is also the only push service.
 pub(crate) struct Mails {
     pub(crate) sandbox: Sandbox,
     is_there: watch::Sender<bool>,
-    /// The settings of a grid that uses it.
+    /// The configuration of a grid that uses this server.
     pub(crate) config: String,
 }
 
@@ -52,7 +52,7 @@ impl Mails {
         }
     }
 
-    /// The texts of those to an address that have these words.
+    /// The texts of the emails to `address` that contain `words`.
     async fn to(&self, address: &str, words: &str) -> Vec<String> {
         let asked = reqwest::get(format!("{}/mail.json", self.sandbox.url)).await;
         let all: Vec<Value> = asked.expect("mails").json().await.expect("JSON");
@@ -61,7 +61,7 @@ impl Mails {
         texts.filter(|text| text.contains(words)).collect()
     }
 
-    /// Has the first code sent to an address, and reads it.
+    /// Requests the first login code for an address, and reads it from the email.
     pub(crate) async fn code(&self, grid: &Grid, address: &str) -> String {
         send(grid, None, "/v1/accounts/code", json!({ "who": address })).await;
         let mail = wait_for("the code", async || {
@@ -76,7 +76,7 @@ impl Mails {
     }
 }
 
-/// A command with the token of a login, which must be done.
+/// Sends a command with a login's token. The command must succeed.
 pub(crate) async fn send(grid: &Grid, login: Option<&Value>, path: &str, body: Value) -> Value {
     let mut request = reqwest::Client::new().post(format!("{}{path}", grid.gateway(0)));
     if let Some(login) = login {

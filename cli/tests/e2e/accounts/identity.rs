@@ -1,4 +1,4 @@
-//! A grid whose buyers show tokens, from the command line's own key to the sale and the revocation.
+//! A grid in mode `token`: tokens signed with the command line's key, a purchase, and a revocation.
 
 use std::path::Path;
 
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::support::{Grid, grid as grid_alone, person, text, wait_for};
 
-/// Where there is no data directory a command shows the token that it is given.
+/// Without a data directory, a command authenticates with the token that it is given.
 fn sells_from_elsewhere(folder: &Path, gateway: &str, token: &str) {
     let file = folder.join("host.token");
     std::fs::write(&file, token).expect("written");
@@ -115,7 +115,7 @@ async fn a_token_buys_a_seat_until_it_is_taken_back_on_every_gateway() {
     let (status, _) = call(1, Method::GET, "/admin/status", token, json!({})).await;
     assert_eq!(status, StatusCode::UNAUTHORIZED);
 
-    // What happened is in the audit log of the node where it did, without secrets.
+    // Each action is in the audit log of the node that handled it, without secrets.
     let expected = [
         json!({"event": "purchase", "outcome": "ok", "user": buyer}),
         json!({"event": "refusal", "action": "origin", "origin": "https://evil.example"}),

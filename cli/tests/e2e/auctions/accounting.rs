@@ -11,7 +11,7 @@ use crate::support::{Grid, grid_command, person, text, wait_for};
 
 const HOST: u128 = 1;
 const SELLER: u128 = 11;
-/// Wins the first two lots and pays; the second is taken back.
+/// Wins the first two lots and pays, then returns the second.
 const ANN: u128 = 101;
 /// Wins the third, and does not pay yet.
 const BEN: u128 = 102;
@@ -129,7 +129,7 @@ async fn sold_and_paid(grid: &Grid) -> String {
     sale_id
 }
 
-/// These columns of a sale's rows.
+/// The given columns of a sale's rows in a report.
 fn report(grid: &Grid, (name, sale_id): (&str, &str), columns: &str) -> Vec<String> {
     let report = grid.run(&["report", name, "--sale", sale_id]).done();
     let row = |row: &Value| {
@@ -266,7 +266,7 @@ async fn a_lost_posting_is_found(grid: &Grid, data_dir: &Path) {
 }
 
 fn measure(grid: &Grid, arguments: &[&str]) -> Value {
-    // It waits, and the grid's supervisor needs the thread.
+    // The command blocks, and the grid's supervisor needs this thread.
     tokio::task::block_in_place(|| grid.run(arguments)).done()
 }
 

@@ -1,4 +1,4 @@
-//! Sales with pictures: the demo's, and one that is imported from files as people have them.
+//! Sales with pictures: the demo's sale, and one that is imported from typical user files.
 
 use std::path::Path;
 
@@ -67,7 +67,7 @@ async fn what_is_unfit_is_refused_with_its_cause(grid: &Grid, browser: &Client) 
     assert_eq!(unknown.headers()["cache-control"], "no-store");
 }
 
-/// A site whose `/moved` leads to a picture.
+/// A web server whose `/moved` redirects to a picture.
 async fn site() -> String {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0")
         .await

@@ -35,7 +35,7 @@ impl Showcase {
         self.grid.call(0, Method::POST, &path, user, body).await
     }
 
-    /// `None` while the media server is away.
+    /// `None` while the media server is down.
     async fn status(&self, method: Method, url: &str) -> Option<u16> {
         let request = self
             .http

@@ -1,4 +1,4 @@
-//! Machines whose clocks jump: one while its node leads, and one that all nodes share while the grid is stopped.
+//! Clock jumps: on one machine while its node leads, and on a machine that all nodes share while the grid is stopped.
 
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -15,10 +15,10 @@ use crate::support::{person, text, wait_for};
 const HOUR_S: i64 = 3_600;
 pub(crate) const DAY_S: i64 = 24 * HOUR_S;
 const MONTH_S: i64 = 30 * DAY_S;
-/// Holds that show that the grid goes on, and by which time it goes.
+/// The number of holds that shows that the grid makes progress, and which clock it follows.
 const ENOUGH: usize = 25;
 
-/// The time of day, and what a file adds to it in seconds. Other clocks are left alone.
+/// A preload library that adds an offset in seconds, read from a file, to the wall clock. Other clocks are unchanged.
 const FAULTY_CLOCK: &str = r#"
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -49,14 +49,14 @@ int clock_gettime(clockid_t clock, struct timespec *now) {
 }
 "#;
 
-/// What sets the clocks of nodes.
+/// Controls the wall clocks of nodes.
 pub(crate) struct FaultyClocks {
     library: PathBuf,
     directory: PathBuf,
 }
 
 impl FaultyClocks {
-    /// Builds it; `None`, loudly, where there is no C compiler.
+    /// Builds the library. Without a C compiler, reports the test as skipped and returns `None`.
     pub(crate) fn build(directory: &Path) -> Option<Self> {
         let Some(library) = preload::build(directory, "clock", FAULTY_CLOCK) else {
             test_support::skip!("clocks that jump, because there is no C compiler here");
@@ -76,7 +76,7 @@ impl FaultyClocks {
         self.directory.join(format!("clock-{node}"))
     }
 
-    /// For processes that share the clock of the first node.
+    /// The environment for processes that share the first node's clock.
     pub(crate) fn environment(&self) -> [(&'static str, String); 2] {
         let control = self.control(NODES[0]);
         self.variables(&control)
@@ -97,9 +97,9 @@ impl FaultyClocks {
         Nodes::start_with(&self.directory, "--no-database", &environment).await
     }
 
-    /// Has a node's clock show so much more than it should, from this moment on.
+    /// Sets a node's clock `ahead_s` seconds ahead of the real time, with immediate effect.
     pub(crate) fn set(&self, node: u64, ahead_s: i64) {
-        // In place: the node looks at this very file.
+        // Written in place, because the node keeps using this file.
         let control = std::fs::File::options()
             .write(true)
             .open(self.control(node));
@@ -144,7 +144,7 @@ async fn ends(nodes: &Nodes, auction: &str) {
     .await;
 }
 
-/// How much more a node's clock shows than another's, in seconds.
+/// How far a node's clock is ahead of another's, in seconds.
 async fn ahead_s(scene: &Scene, node: u64, other: u64) -> Option<i64> {
     let status = scene.nodes.status(other).await?;
     let clock = |node: u64| status["nodes"][node as usize - 1]["status"]["clock_ms"].as_i64();
@@ -170,7 +170,7 @@ async fn a_leaders_clock_that_jumps_an_hour_ends_no_hold_and_no_auction_early_or
             (ahead_s.signum() == jump_s.signum() && ahead_s.abs() > HOUR_S / 2).then_some(())
         })
         .await;
-        // Whatever is due by the leader's clock would be over with the next of its entries.
+        // If the leader trusted its clock, its next entry would fire every deadline up to that time.
         scene.crowd.holds(&NODES, ENOUGH).await;
         assert_eq!(status(&scene.nodes, &open), "open", "{jump_s} s");
         let short = auction(&scene, "1s");
@@ -181,7 +181,7 @@ async fn a_leaders_clock_that_jumps_an_hour_ends_no_hold_and_no_auction_early_or
     scene.close().await;
 }
 
-/// Stops all nodes, and starts them where the clock of their machine is so far ahead.
+/// Stops all nodes, and starts them with their machine's clock `ahead_s` seconds ahead.
 fn restart(nodes: &mut Nodes, clocks: &FaultyClocks, ahead_s: i64, is_machine_restarted: bool) {
     for node in NODES {
         nodes.kill(node);
@@ -199,7 +199,7 @@ fn restart(nodes: &mut Nodes, clocks: &FaultyClocks, ahead_s: i64, is_machine_re
     }
 }
 
-/// Waits until a node says that it is not ready for its clock.
+/// Waits until a node reports that it is not ready because of its clock.
 async fn await_clock_doubt(nodes: &Nodes, node: u64) {
     let url = format!("{}/ready", nodes.url(node));
     let said = wait_for("the node asks about its clock", async || {
@@ -227,7 +227,7 @@ async fn a_start_with_a_clock_a_month_ahead_ends_no_auction_before_somebody_conf
         wait_for("the time is noted", async || noted.exists().then_some(())).await;
     }
 
-    // The machine has counted how long the grid was stopped, so that time goes on.
+    // Without a reboot, the machine has measured how long the grid was stopped, so the new time is accepted.
     restart(&mut nodes, &clocks, MONTH_S, false);
     for node in NODES {
         nodes.becomes_ready(node).await;
@@ -239,7 +239,7 @@ async fn a_start_with_a_clock_a_month_ahead_ends_no_auction_before_somebody_conf
     ends(&nodes, &short).await;
     assert_eq!(status(&nodes, &open), "open");
 
-    // The machine was started anew: nobody knows how long it was off.
+    // After a reboot, the downtime cannot be measured.
     restart(&mut nodes, &clocks, MONTH_S, true);
     for node in NODES {
         await_clock_doubt(&nodes, node).await;
@@ -258,7 +258,7 @@ async fn a_start_with_a_clock_a_month_ahead_ends_no_auction_before_somebody_conf
         .expect("JSON");
     assert_eq!(refused["code"], "overloaded", "{refused}");
 
-    // Set right, it needs nobody.
+    // Once the clock is corrected, the nodes recover without an operator.
     for node in NODES {
         clocks.set(node, 0);
     }

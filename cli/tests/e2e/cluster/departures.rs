@@ -1,5 +1,4 @@
-//! Nodes that leave for good and nodes that stop for a moment, while replicas are on their way over lines that
-//! carry little.
+//! Nodes are removed or briefly stopped while replicas move over low-bandwidth links.
 
 use nix::sys::signal::Signal;
 
@@ -8,11 +7,11 @@ use crate::support::link::LinkState;
 use crate::support::nodes::{NODES, Nodes};
 use crate::support::wait_for;
 
-/// The one that leaves; the usual three stay.
+/// The node that is removed. The usual three stay.
 const LEAVING: u64 = 4;
-/// Enough for what buyers do, and a replica takes a while.
+/// Enough for the buyers' traffic, but slow for moving a replica.
 const BYTES_PER_S: u32 = 256 << 10;
-/// What a node ends with that the grid has removed.
+/// The exit code of a node that was removed from the grid.
 const REMOVED: i32 = 8;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -11,10 +11,9 @@ use uuid::Uuid;
 
 use crate::support::{Grid, PATIENCE, kill_at_once, person, short_or_full, text, wait_for};
 
-/// Buyers whose holds are under way at each kill.
+/// The number of buyers with a hold in flight at each kill.
 const BUYERS: u128 = 24;
 
-/// The node that leads a partition.
 fn leader_of(grid: &Grid, partition: u32) -> Option<u64> {
     let status = grid.run(&["status"]).done();
     let nodes = status["nodes"].as_array().expect("nodes").iter();
@@ -30,7 +29,7 @@ fn leader_of(grid: &Grid, partition: u32) -> Option<u64> {
         .find_map(|node| node["node_id"].as_u64())
 }
 
-/// One hold under a key, asked for until it is known to have been made; its id.
+/// Retries a hold with one idempotency key until it succeeds, and returns the hold's ID.
 async fn hold(http: &reqwest::Client, url: &str, buyer: Uuid, key: &str) -> String {
     let deadline = Instant::now() + PATIENCE;
     while Instant::now() < deadline {
@@ -49,7 +48,7 @@ async fn hold(http: &reqwest::Client, url: &str, buyer: Uuid, key: &str) -> Stri
         if status == StatusCode::CREATED {
             return text(&body["hold_id"]).to_owned();
         }
-        // No leader just now, or nobody knows whether it was made; asking again finds out.
+        // There is no leader, or the outcome is unknown. A retry resolves both.
         assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{body}");
     }
     panic!("the hold was never made");
@@ -76,7 +75,7 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
         })
         .await;
         let process = grid.node_pid(victim);
-        // The gateway of a node that lives on; nodes are numbered from 1.
+        // The gateway of a surviving node. Nodes are numbered from 1.
         let gateway = usize::try_from(victim % 3).expect("small");
         let url = format!("{}/v1/events/{event_id}/holds", grid.gateway(gateway));
         let asking: Vec<_> = (0..BUYERS)
@@ -86,7 +85,7 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
                 tokio::spawn(async move {
                     let key = format!("hold-{kill}");
                     let first = hold(&http, &url, buyer, &key).await;
-                    // Once more: a lost reply is no different from one that was not read.
+                    // Retry once more, as if the reply had been lost.
                     let again = hold(&http, &url, buyer, &key).await;
                     (first, again)
                 })
@@ -107,7 +106,7 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
             (grid.node_pid(victim) != process).then_some(())
         })
         .await;
-        // A node answers other nodes before its gateway listens, and the next buyers may come to that one.
+        // A node answers its peers before its gateway listens, and the next buyers may use that gateway.
         let restarted = usize::try_from(victim - 1).expect("small");
         wait_for("its gateway listens", async || {
             let answer = reqwest::get(format!("{}/ready", grid.gateway(restarted))).await;
@@ -117,7 +116,7 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
         })
         .await;
     }
-    // A command carried out twice would have taken a second seat.
+    // A command that was applied twice would have taken a second seat.
     let (status, event) = grid
         .call(
             0,

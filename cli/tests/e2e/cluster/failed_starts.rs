@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 
 use crate::support::{Grid, grid as grid_alone, person, text, wait_for};
 
-/// Where clients reach all of them.
+/// The public URL of all nodes.
 const PUBLIC: &str = "https://tickets.example";
-/// Within this time every node has told the others how far its disk has come: it does so each second.
+/// Each node reports its disk's progress to its peers every second, so all have done so within this time.
 const REPORT_WAIT: Duration = Duration::from_millis(2_500);
 
 async fn hold(grid: &Grid, event_id: &str, buyers: std::ops::Range<u128>) {
@@ -22,7 +22,7 @@ async fn hold(grid: &Grid, event_id: &str, buyers: std::ops::Range<u128>) {
     }
 }
 
-/// Seats that are held, by the latest state.
+/// The number of held seats, by a linearizable read.
 async fn held(grid: &Grid, event_id: &str) -> u64 {
     let seats = grid
         .get(&format!("/v1/events/{event_id}/seats"), person(0))
@@ -33,7 +33,7 @@ async fn held(grid: &Grid, event_id: &str) -> u64 {
         .sum()
 }
 
-/// Flips a bit in the second record of a node's log; twice is as it was.
+/// Flips a bit in the second record of a node's log. A second call restores it.
 fn flip(node: &Path) {
     let files = std::fs::read_dir(node.join("wal")).expect("a log");
     let files = files.map(|file| file.expect("a file").path());
@@ -52,13 +52,13 @@ fn flip(node: &Path) {
     file.write_all_at(&byte, offset).expect("written");
 }
 
-/// Copies a node's directory with its holes.
+/// Copies a node's directory, keeping sparse files sparse.
 fn copy(from: &Path, to: &Path) {
     let copied = Command::new("cp").arg("-a").args([from, to]).status();
     assert!(copied.expect("cp").success());
 }
 
-/// Why each node stays out, as the ready line has it.
+/// For each node, the reason in the ready line why it is not serving.
 fn staying_out(grid: &Grid) -> Vec<Option<String>> {
     let nodes = grid.ready["nodes"].as_array().expect("nodes").iter();
     nodes
@@ -91,11 +91,11 @@ async fn a_grid_starts_without_a_node_that_refuses_and_takes_it_back() {
     tokio::time::sleep(REPORT_WAIT).await;
     grid.stop().await;
 
-    // Yesterday's copy of one disk.
+    // Replace one node's disk with an outdated copy.
     std::fs::rename(node(3), folder.path().join("newer")).expect("ours");
     std::fs::rename(&old, node(3)).expect("ours");
     let grid = up();
-    // It is out from the beginning, or as soon as another node has told it.
+    // The node stops at its start, or as soon as a peer reports that its disk is outdated.
     assert_eq!(staying_out(&grid)[..2], [None, None]);
     assert_eq!(held(&grid, &event_id).await, 20);
     hold(&grid, &event_id, 20..25).await;
@@ -119,7 +119,7 @@ async fn a_grid_starts_without_a_node_that_refuses_and_takes_it_back() {
         .map(|place| &place["url"])
         .collect();
     assert_eq!(urls, [PUBLIC], "one address stands for all");
-    // What the reason says can be done: an empty directory, and it gets copies from the others.
+    // The suggested remedy works: with an empty directory, the node gets replicas from the others.
     std::fs::rename(node(3), folder.path().join("older")).expect("ours");
     wait_for("the node has a vote everywhere", async || {
         let list = grid.run(&["node", "list"]).json;

@@ -1,4 +1,4 @@
-//! Processes that are killed: nothing that was acknowledged is lost, and the grid comes back.
+//! Killed processes: no acknowledged write is lost, and the grid recovers.
 
 use std::io::Read;
 

@@ -19,7 +19,7 @@ use crate::support::{
     Grid, grid_command, kill_at_once, person, ready_line, sample, text, wait_for,
 };
 
-/// Bids of the bidder who must not lose a request.
+/// The number of bids by the bidder whose requests must all succeed.
 const BIDS: u32 = 60;
 
 /// Sells two seats through a gateway.
@@ -38,7 +38,7 @@ async fn sell(grid: &Grid, gateway: &str, event_id: &str) {
     assert_eq!(status, 200, "{tickets}");
     let codes = tickets["tickets"].as_array().expect("tickets");
     assert_eq!(codes.len(), 2, "{tickets}");
-    // Signed with the grid's key: a node's gateway gives the same codes.
+    // Tickets are signed with the grid's key, so a node's gateway returns the same codes.
     let mut one: Vec<&str> = codes.iter().map(|ticket| text(&ticket["code"])).collect();
     let shown = grid.get("/v1/me/tickets", person(1)).await;
     let other = shown["items"].as_array().expect("tickets").iter();
@@ -76,7 +76,7 @@ async fn a_gateway_of_its_own_sells_while_nodes_and_leaders_go() {
     let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
     sell(&grid, one, text(&event["event_id"])).await;
 
-    // Everybody knows everybody, and watchers are spread over all.
+    // Every gateway knows all others, and watchers are spread over all of them.
     wait_for("five gateways are known at each of them", async || {
         let mut known = Vec::new();
         for gateway in [one, two, grid.gateway(0), grid.gateway(2)] {
@@ -97,13 +97,13 @@ async fn a_gateway_of_its_own_sells_while_nodes_and_leaders_go() {
         "{urls:?}"
     );
 
-    // It has no word for operators, whatever they show.
+    // A standalone gateway serves no admin routes, whatever the credentials.
     let (code, refused) = grid
         .call_at(one, Method::GET, "/admin/v1/status", person(0), json!({}))
         .await;
     assert_eq!((code, text(&refused["code"])), (421, "wrong_gateway"));
 
-    // A bidder who sends each request once, while the leaders move and then one of them dies.
+    // A bidder sends each request only once, while the leaders move and then one of them is killed.
     let auction_id = auction(&grid);
     let crowd = Crowd::come(
         &BTreeMap::from([(1, one.to_owned()), (2, two.to_owned())]),
@@ -157,7 +157,7 @@ async fn the_clients_of_a_killed_gateway_go_on_at_another_with_their_cursors() {
         assert_eq!(missed["data"]["amount"]["amount"], amount, "{missed}");
     }
 
-    // It is started again, and serves the same cursor.
+    // The gateway is restarted, and serves the same cursor.
     wait_for("the killed gateway is back", async || {
         let back = grid.gateway_process_pid(0) != pid;
         let ready = reqwest::get(format!("{one}/ready")).await;
@@ -176,14 +176,14 @@ async fn the_clients_of_a_killed_gateway_go_on_at_another_with_their_cursors() {
     grid.stop().await;
 }
 
-/// The port for other nodes of a grid's first node.
+/// The peer port of the grid's first node.
 fn first_port(data: &Path) -> u64 {
     let file = std::fs::read(data.join("grid.json")).expect("written");
     let file: Value = serde_json::from_slice(&file).expect("JSON");
     file["nodes"][0]["raft_port"].as_u64().expect("a port")
 }
 
-/// Someone who has written the nodes' protocol anew, and says that it is a gateway.
+/// An independent implementation of the peer protocol that claims to be a gateway.
 struct Rogue {
     socket: TcpStream,
 }
@@ -195,13 +195,13 @@ impl Rogue {
         Self { socket }
     }
 
-    /// Introduces itself to a node, and whether it is welcome.
+    /// Sends the handshake to a node. Returns the socket, and whether the node accepted it.
     fn greet(port: u64) -> (TcpStream, bool) {
         let mut socket = TcpStream::connect(format!("127.0.0.1:{port}")).expect("it listens");
         let mut body = Vec::new();
-        body.extend([0; 16]); // whichever grid
+        body.extend([0; 16]); // any grid ID
         body.extend(99_u64.to_le_bytes());
-        body.extend(0_u64.to_le_bytes()); // whoever it is
+        body.extend(0_u64.to_le_bytes()); // any recipient
         body.extend(99_u64.to_le_bytes());
         body.push(2); // a gateway
         body.push(0); // the control lane
@@ -218,7 +218,7 @@ impl Rogue {
         (socket, answer[0] == 0)
     }
 
-    /// The kind of the frame that answers a request, or a stream's opening.
+    /// Sends a request or opens a stream, and returns the kind of the response frame.
     fn request(&mut self, kind: u8, id: u64, service: u8, payload: &[u8]) -> u8 {
         let mut frame = u32::try_from(10 + payload.len())
             .expect("short")
@@ -252,7 +252,7 @@ async fn a_gateway_that_asks_what_only_nodes_may_is_refused_and_counted() {
     let arguments = ["--no-database", "--nodes", "1", "--gateways", "1"];
     let grid = Grid::up_with(folder.path(), &arguments);
     let mut rogue = Rogue::connect(first_port(folder.path()));
-    // Consensus, a node's state, news and maps, the map's commands, membership, rebuilding.
+    // The services for consensus, node status, notifications, the cluster map and its commands, membership, and rebuilding.
     let asked = [
         1, 13, 14, 20, 21, 22, 23, 24, 25, 26, 27, 40, 41, 42, 43, 60,
     ];
@@ -262,7 +262,7 @@ async fn a_gateway_that_asks_what_only_nodes_may_is_refused_and_counted() {
         let answer = rogue.request(REQUEST, id, service, &[0; 8]);
         assert_eq!(answer, REJECT, "service {service}");
     }
-    // Appending to logs, snapshots.
+    // The streams for log appends and snapshots.
     let opened = [2, 3, 44];
     for service in opened {
         id += 1;
@@ -273,13 +273,13 @@ async fn a_gateway_that_asks_what_only_nodes_may_is_refused_and_counted() {
     let counts = &status["nodes"][0]["status"]["refused_connections"];
     let expected = (asked.len() + opened.len()) as u64;
     assert_eq!(counts["forbidden_to_gateways"], expected, "{counts}");
-    // The gateway that does as it should is not among them.
+    // The well-behaved gateway is not affected.
     let event = grid.import_venue();
     sell(&grid, grid.gateway_process(0), text(&event["event_id"])).await;
     grid.stop().await;
 }
 
-/// What other accounts of the machine may do something with, below a directory.
+/// The paths under a directory that other users of the machine can access.
 fn open_to_others(directory: &Path) -> Vec<PathBuf> {
     let mut open = Vec::new();
     for entry in std::fs::read_dir(directory).expect("a directory") {
@@ -311,7 +311,7 @@ async fn other_accounts_of_the_machine_are_kept_out() {
         "--config",
         config,
     ];
-    // The grid's own gateway knows the secret, or this one would not be ready.
+    // The grid's own gateway has the secret; otherwise it would not be ready.
     let grid = Grid::up_with(&data, &arguments);
     assert!(!Rogue::greet(first_port(&data)).1, "a gateway without it");
     let places = [data.join("node-1"), data.join("gateway-1")];
@@ -324,7 +324,7 @@ async fn other_accounts_of_the_machine_are_kept_out() {
     assert_eq!(all_open(), Vec::<PathBuf>::new());
     grid.stop().await;
 
-    // What somebody has opened, or an older build has made, is closed by the next start.
+    // The next start restricts permissions that a user has widened or an older build has left open.
     let old = [
         data.join("old"),
         places[0].join("old"),
@@ -351,7 +351,7 @@ async fn gateways_of_their_own_over_mutual_tls_need_a_certificate_of_their_own()
     let event_id = text(&event["event_id"]);
     sell(&grid, grid.gateway_process(0), event_id).await;
 
-    // One more by hand: without a certificate, with a node's, and with one of its own.
+    // Start another gateway manually: without a certificate, with a node's, and with its own.
     let node = format!("--nodes=127.0.0.1:{}", first_port(&data));
     let certs = format!("--certs={}", data.join("certs").display());
     let own = format!("--gateway-dir={}", folder.path().join("own").display());
@@ -388,7 +388,7 @@ async fn gateways_of_their_own_over_mutual_tls_need_a_certificate_of_their_own()
     })
     .await;
 
-    // It tells its clients where they stand before it goes, and the grid that it is gone.
+    // Before it exits, the gateway sends its clients their positions, and deregisters from the grid.
     let mut client = Grid::connect_at(&url, person(5)).await;
     let subscribe = json!({"type": "subscribe", "id": 1, "auction_id": auction_id});
     client.send(&subscribe).await;

@@ -1,4 +1,4 @@
-//! Nodes that join a running grid, leave it and come back empty, as processes of their own.
+//! Nodes that run as separate processes join a running grid, leave it, and return with an empty disk.
 
 use std::path::Path;
 use std::process::Child;
@@ -36,7 +36,7 @@ fn node(list: &Value, id: u64) -> &Value {
     found.unwrap_or_else(|| panic!("node {id}: {list}"))
 }
 
-/// Waits until nothing moves and `wanted` holds of the members.
+/// Waits until no replica moves and the members satisfy `wanted`.
 async fn at_rest(grid: &Grid, what: &str, wanted: impl Fn(&Value) -> bool) -> Value {
     wait_for(what, async || {
         let list = grid.run(&["node", "list"]).done();
@@ -65,7 +65,7 @@ async fn a_fourth_node_joins_and_another_is_drained_and_removed_while_selling() 
     let public = ["--zone", "b", "--public-url", "https://four.example/"];
     let joined = JoinProcess::start(&grid, &public);
     assert_eq!(joined.ready["node_id"], 4, "{}", joined.ready);
-    // The others are still connecting to it, and it is what makes this possible.
+    // The drain is possible only with the new node, although the others are still connecting to it.
     grid.run(&["node", "drain", "2", "--dry-run"]).done();
     let mut buyers = 0_u128;
     let mut sell = async || {
@@ -100,7 +100,7 @@ async fn a_fourth_node_joins_and_another_is_drained_and_removed_while_selling() 
         (!is_running(pid)).then_some(())
     })
     .await;
-    // Three nodes are left: one less would be too few for three copies.
+    // Three nodes are left, the minimum for three replicas.
     let refused = grid.run(&["node", "drain", "3"]);
     assert_eq!(refused.code, 1, "{refused:?}");
     let message = text(&refused.json["error"]["message"]);
@@ -120,7 +120,7 @@ async fn a_fourth_node_joins_and_another_is_drained_and_removed_while_selling() 
     grid.stop().await;
     drop(joined);
 
-    // The grid starts again without the removed node and with the joined one, which may be asked for all the same.
+    // The grid restarts without the removed node and with the joined one. Joining again with that node's ID is allowed.
     let grid = Grid::up(folder.path());
     let joined = JoinProcess::start(&grid, &["--node-id", "4"]);
     assert_eq!(joined.ready["node_id"], 4);
@@ -156,7 +156,7 @@ async fn a_killed_node_with_an_emptied_directory_is_rebuilt() {
     .await;
 }
 
-/// It would keep its log for a database that never comes.
+/// Otherwise the node would retain its log for a database that never appears.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_joins_a_grid_without_a_database_wants_none() {
     let folder = tempfile::tempdir().expect("temporary directory");

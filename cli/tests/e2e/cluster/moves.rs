@@ -1,5 +1,4 @@
-//! Replicas that are being moved while the node they leave, or the one they go to, is killed; buyers are
-//! at every gateway all the time.
+//! The source or the target node is killed while replicas move. Buyers use every gateway throughout.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -10,7 +9,7 @@ use serde_json::{Value, json};
 use crate::support::buyers::Crowd;
 use crate::support::{Grid, kill_at_once, sample, short_or_full, text, wait_for};
 
-/// In each round every replica of a node leaves and comes back. A source is killed on one way, a target on the other.
+/// In each round, all replicas of a node move away and back. A source is killed in one direction, a target in the other.
 const ROUNDS_SHORT: u64 = 1;
 /// About ten minutes.
 const ROUNDS_FULL: u64 = 50;
@@ -19,14 +18,14 @@ const NODES: [u64; 4] = [1, 2, 3, 4];
 const LOOK_PAUSE_SHORT: Duration = Duration::from_millis(200);
 const LOOK_PAUSE_FULL: Duration = Duration::from_millis(20);
 
-/// What was seen of who owns and leads what.
+/// The observed owners and leaders.
 #[derive(Default)]
 struct Owners {
     /// The replicas of a group in one of its epochs.
     replicas: BTreeMap<(String, u64), Value>,
     /// The leader of a partition in one term.
     leaders: BTreeMap<(u64, u64), u64>,
-    /// Which slots belong to which partition has one number for ever.
+    /// The slot assignment must keep a single epoch.
     slots_epochs: BTreeSet<u64>,
 }
 
@@ -61,7 +60,7 @@ impl Owners {
     }
 }
 
-/// Asks every gateway, over and over, who owns and leads what.
+/// Polls every gateway for the owners and leaders of the partitions.
 struct Observer {
     owners: Arc<Mutex<Owners>>,
     task: tokio::task::JoinHandle<()>,
@@ -108,7 +107,7 @@ impl Observer {
         Self { owners, task }
     }
 
-    /// Ends it; fails the test if it saw anything that must not be.
+    /// Stops polling, and fails the test if an observation broke an invariant.
     async fn end(self) -> Owners {
         self.task.abort();
         if let Err(error) = self.task.await
@@ -133,7 +132,7 @@ async fn at_rest(grid: &Grid) -> Value {
     .await
 }
 
-/// Who is to hold each group.
+/// The nodes that should hold each group.
 fn replicas(list: &Value) -> BTreeMap<String, BTreeSet<u64>> {
     let groups = list["groups"].as_array().into_iter().flatten();
     let holders = |group: &Value| -> Option<BTreeSet<u64>> {
@@ -148,8 +147,7 @@ fn replicas(list: &Value) -> BTreeMap<String, BTreeSet<u64>> {
         .collect()
 }
 
-/// Gives an order that moves replicas, and kills a node of the grid as soon as one is being moved: the
-/// one that it leaves, or the one it goes to.
+/// Runs a command that moves replicas, and kills the source or the target node as soon as a move begins.
 async fn kill_amid_moves(grid: &Grid, order: &str, node: u64, kills_source: bool, after: Duration) {
     let number = node.to_string();
     let before = replicas(&grid.run(&["node", "list"]).done());
@@ -175,7 +173,7 @@ async fn kill_amid_moves(grid: &Grid, order: &str, node: u64, kills_source: bool
     .await;
 }
 
-/// Every partition is held by those that the map says, all of whom vote, and by nobody else.
+/// Waits until each partition's replicas are exactly those in the cluster map, and all are voters.
 async fn everything_is_in_its_place(grid: &Grid) {
     wait_for("all replicas are where the map says", async || {
         let list = grid.run(&["node", "list"]).json;

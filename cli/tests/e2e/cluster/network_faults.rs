@@ -12,17 +12,17 @@ use crate::support::namespaces::Namespaces;
 use crate::support::nodes::{NODES, Nodes};
 use crate::support::{sample, short_or_full, text, wait_for};
 
-/// Holds that show that a side goes on.
+/// The number of holds that shows that one side makes progress.
 const ENOUGH: usize = 25;
 
-/// What a reader may ask for who does not need the latest.
+/// The maximum age of a stale read.
 const FRESH_ENOUGH: Duration = Duration::from_millis(500);
 
 /// Three nodes with buyers at each.
 pub(crate) struct Scene {
     pub(crate) nodes: Nodes,
     pub(crate) crowd: Crowd,
-    /// The partition that they write to, and who led it at first.
+    /// The partition that the buyers write to, and its initial leader.
     pub(crate) partition: u32,
     pub(crate) leader: u64,
 }
@@ -53,12 +53,12 @@ impl Scene {
         }
     }
 
-    /// The nodes beside the leader of the beginning.
+    /// The nodes other than the initial leader.
     pub(crate) fn others(&self) -> [u64; 2] {
         others(self.leader)
     }
 
-    /// Waits until all is well, and judges.
+    /// Waits until the grid has recovered, and checks the history.
     pub(crate) async fn close(self) -> History {
         self.crowd.holds(&NODES, ENOUGH).await;
         for node in NODES {
@@ -81,14 +81,14 @@ pub(crate) fn others(leader: u64) -> [u64; 2] {
 struct IsolatedLeader {
     name: &'static str,
     leader: u64,
-    /// How soon the others had taken [`ENOUGH`] holds, and when.
+    /// The time from the cut until the majority had acknowledged [`ENOUGH`] holds. `goes_on` is that instant.
     took: Duration,
     goes_on: Instant,
     mended: Instant,
 }
 
 impl Scene {
-    /// Whoever leads can do nothing any more, the others go on, and afterwards all are well again.
+    /// Isolates the leader, checks that it rejects writes while the majority continues, and then heals the network.
     async fn cut_off_the_leader(
         &self,
         name: &'static str,
@@ -108,7 +108,7 @@ impl Scene {
         };
         let cut = Instant::now();
         set(outwards, inwards);
-        // Whoever asks the others is served, by another leader: the old one has nobody to agree with it.
+        // The majority elects a new leader and serves its clients. The old leader has no quorum.
         let goes_on = self.crowd.holds(&others, ENOUGH).await;
         self.crowd.await_rejection(leader).await;
         self.crowd.holds(&others, ENOUGH).await;
@@ -129,7 +129,7 @@ impl Scene {
         }
     }
 
-    /// The same as [`Self::close`], and that no leader answered anything while it was cut off.
+    /// Like [`Self::close`], and checks that no leader answered while it was cut off.
     async fn close_after(self, cuts: &[IsolatedLeader]) {
         let history = self.close().await;
         for cut in cuts {
@@ -163,7 +163,7 @@ async fn a_leader_that_loses_the_others_refuses_and_the_majority_goes_on() {
     scene.close_after(&cuts).await;
 }
 
-/// What a lonely follower answered is at most as old as it said: the scene's end checks that.
+/// The final check of the history verifies that an isolated follower's reads were no older than it claimed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lonely_follower_disturbs_nobody_and_answers_no_old_reads() {
     let folder = tempfile::tempdir().expect("temporary directory");
@@ -189,7 +189,7 @@ async fn a_lonely_follower_disturbs_nobody_and_answers_no_old_reads() {
     })
     .await;
     scene.crowd.holds(&[leader, other], ENOUGH).await;
-    // It cannot know any more how old it is, and asks the one that can.
+    // The follower can no longer bound its staleness, so it forwards the read to a replica that can.
     wait_for("another replica answers for it", async || {
         let answers = scene.crowd.answers_stale(lonely, FRESH_ENOUGH).await;
         answers.then_some(())
@@ -201,7 +201,7 @@ async fn a_lonely_follower_disturbs_nobody_and_answers_no_old_reads() {
         lonely_term.is_some() && lonely_term <= term,
         "it asks before it stands, and never overtakes: {lonely_term:?}, {term:?}"
     );
-    // It loses the other one, too.
+    // The follower loses its link to the other follower too.
     scene.nodes.set_way(lonely, other, LinkState::Silent);
     scene.nodes.set_way(other, lonely, LinkState::Silent);
     scene.crowd.holds(&[leader, other], ENOUGH).await;
@@ -256,7 +256,7 @@ async fn a_network_that_comes_and_goes_or_is_slow_and_lossy_loses_nothing() {
     );
 }
 
-/// The same with packets that the machine drops, where it lets itself be asked to.
+/// The same faults with real packet loss, if the machine allows network namespaces.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dropped_packets_are_borne_and_a_leader_that_loses_all_refuses() {
     let folder = tempfile::tempdir().expect("temporary directory");

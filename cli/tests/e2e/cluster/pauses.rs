@@ -1,4 +1,4 @@
-//! Nodes that stand still without being dead, and nodes that are dead while the others have nothing to do.
+//! Paused nodes, and nodes that are dead while the grid is idle.
 
 use nix::sys::signal::Signal;
 
@@ -8,10 +8,10 @@ use crate::support::{short_or_full, wait_for};
 
 /// Reads that wait in the stopped node's socket when it wakes up.
 const READS_WAITING: usize = 40;
-/// How often a leader is stopped briefly: only some pauses fall between a write and its answers.
+/// How often a leader is paused briefly. Only some pauses fall between a write and its acknowledgements.
 const PAUSES_SHORT: usize = 3;
 const PAUSES_FULL: usize = 8;
-/// Holds that show that the others go on.
+/// The number of holds that shows that the other nodes make progress.
 const ENOUGH: usize = 25;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -21,7 +21,7 @@ async fn a_leader_that_was_stopped_wakes_up_and_tells_nothing_old() {
     let (leader, others) = (scene.leader, scene.others());
     scene.nodes.signal(leader, Signal::SIGSTOP);
     scene.crowd.holds(&others, ENOUGH).await;
-    // Its connections are given up after some six seconds, and it knows nothing of that either.
+    // The peers drop its connections after about six seconds, which the paused node does not notice either.
     wait_for("the others have given it up", async || {
         let status = scene.nodes.status(others[0]).await?;
         let unreachable = status["nodes"][others[0] as usize - 1]["status"]["unreachable"].clone();
@@ -32,7 +32,7 @@ async fn a_leader_that_was_stopped_wakes_up_and_tells_nothing_old() {
     })
     .await;
     scene.crowd.holds(&others, ENOUGH).await;
-    // Asked after all those holds, and answered by a process for which no time has passed.
+    // These reads start after all those holds, and reach a process that has not noticed the pause.
     scene.crowd.read_later(leader, READS_WAITING);
     scene.crowd.holds(&others, 5).await;
     scene.nodes.signal(leader, Signal::SIGCONT);
@@ -72,7 +72,7 @@ fn ticks(pid: i32) -> u64 {
     read(11) + read(12)
 }
 
-/// How many connections a node has lost and begun so far, by its own account.
+/// The number of peer connections that a node has lost and opened, by its own metrics.
 async fn disconnects(nodes: &Nodes, node: u64) -> f64 {
     let url = format!("{}/metrics", nodes.url(node));
     let text = reqwest::get(url).await.expect("it answers").text().await;

@@ -1,4 +1,4 @@
-//! Planned stops: the grid goes on while its nodes are restarted one after another.
+//! Planned stops: the grid keeps serving during a rolling restart.
 
 use std::io::Read;
 use std::path::Path;
@@ -23,7 +23,7 @@ async fn a_rolling_restart_fails_no_request_and_a_stopped_node_gives_its_leaders
     grid.stop().await;
 }
 
-/// A package removes the program's file and puts another one there, while the old one runs.
+/// A package upgrade replaces the executable while the old one runs.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_are_started_again_after_an_upgrade_has_replaced_the_program() {
     let folder = tempfile::tempdir().expect("temporary directory");
@@ -45,7 +45,7 @@ async fn nodes_are_started_again_after_an_upgrade_has_replaced_the_program() {
     grid.stop().await;
 }
 
-/// One after another, under load.
+/// A rolling restart under load.
 async fn restart_all(grid: &Grid, event_id: &str) {
     let path = format!("/v1/events/{event_id}");
     let before: Vec<i32> = (1..=3).map(|node| grid.node_pid(node)).collect();
@@ -77,14 +77,14 @@ async fn restart_all(grid: &Grid, event_id: &str) {
     let report: Value = serde_json::from_str(&output).unwrap_or_else(|_| panic!("JSON: {output}"));
     assert!(status.success(), "{report:#}");
     let figures = &report["runs"][0]["figures"];
-    // The first node stops when the grid is whole, which on a busy machine is late in the sale. That clients
-    // are told is seen where the sale lasts as long as the restarts (`loads.rs`).
+    // The first node stops only once the grid is healthy, which on a busy machine is late in the on-sale. So `loads.rs` checks the
+    // clients' goodbyes, with a load that lasts as long as the restarts.
     assert_eq!(figures["failed"], 0, "{figures:#}");
     let verdict = grid.run(&["verify"]).done();
     assert_eq!(verdict["ok"], true, "{verdict}");
 }
 
-/// It says goodbye to its clients when others lead what it led.
+/// A stopping node sends `goodbye` to its clients after it has handed over its leadership.
 async fn stop_one(grid: &Grid, data_dir: &Path, event_id: &str) {
     let mut client: Client = grid.connect(0, person(1)).await;
     wait_for("the node leads something", async || {
@@ -98,7 +98,7 @@ async fn stop_one(grid: &Grid, data_dir: &Path, event_id: &str) {
     .await;
     let first = grid.node_pid(1);
     kill(Pid::from_raw(first), Signal::SIGTERM).expect("our grandchild");
-    // Whatever is asked until the goodbye is answered.
+    // Every request before the goodbye is answered.
     let mut asked = 0;
     let goodbye = loop {
         asked += 1;

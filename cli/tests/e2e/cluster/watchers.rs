@@ -1,5 +1,5 @@
-//! People who watch an auction and a sale while the nodes that tell them are killed: whoever goes on at another one is
-//! never sent back in time, misses nothing, and hears no event twice.
+//! Watchers follow an auction and an event while their nodes are killed. A watcher that resumes at another node never goes back in
+//! time, misses no event, and receives none twice.
 //!
 //! Few rounds by default. For fifty, and a minute of faults after them:
 //! `TEST_WATCHER_ROUNDS=50 cargo test -p grid-cli --test e2e watchers -- --nocapture`.
@@ -18,39 +18,37 @@ use uuid::Uuid;
 use crate::support::nodes::leader_in;
 use crate::support::{Client, Grid, PATIENCE, kill_at_once, person, short_or_full, text, wait_for};
 
-/// Sets how many rounds there are.
 const ROUNDS_VARIABLE: &str = "TEST_WATCHER_ROUNDS";
 const ROUNDS_SHORT: u32 = 1;
 /// Enough for every combination of victim and next gateway.
 const ROUNDS_FULL: u32 = 6;
-/// How long faults follow on each other afterwards, for each round.
+/// The duration of the final phase of random faults, per round.
 const STORM_EACH: Duration = Duration::from_millis(1_200);
 const STORM_WATCHERS: u64 = 8;
-/// The longest that one of them stays at a gateway.
+/// The longest time that a watcher stays at one gateway.
 const STAY_MS_MAX: u64 = 900;
 const NODES: u64 = 3;
-/// Between two bids, and between two seats that are bought.
+/// The pause between two bids, and between two purchases.
 const PACE: Duration = Duration::from_millis(60);
-/// How long a gateway may take to answer before somebody goes to another one.
+/// A client tries another gateway after this time without a response.
 const ANSWER_WAIT: Duration = Duration::from_secs(3);
 const ROWS: usize = 100;
 const SEATS_A_ROW: usize = 100;
 
-/// What is watched.
 #[derive(Clone, Debug)]
 struct Topics {
     auction: String,
     event: String,
 }
 
-/// Which of it somebody waits for.
+/// The kind of update that a watcher waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum UpdateKind {
     Bid,
     Seats,
 }
 
-/// Numbers that look like chance and are the same each time (Knuth's MMIX generator).
+/// Deterministic pseudo-random numbers (Knuth's MMIX generator).
 struct SeededRandom(u64);
 
 impl SeededRandom {
@@ -63,25 +61,25 @@ impl SeededRandom {
     }
 }
 
-/// How subscriptions went on.
+/// Counts the outcomes of resumed subscriptions.
 #[derive(Debug, Default)]
 struct ResumeCounts {
     replayed: u64,
     with_a_snapshot: u64,
-    /// Gateways that were behind, and said so.
+    /// Rejections by gateways that were behind the watcher's cursor.
     refused: u64,
 }
 
-/// One person, and everything that they were told; what contradicts it fails the test.
+/// One subscriber, and the state built from its messages. A message that contradicts this state fails the test.
 struct Watcher {
     who: Uuid,
     topics: Topics,
     epoch: Option<String>,
     /// The last cursor of each topic.
     at: BTreeMap<String, Cursor>,
-    /// How many bids there were by the last word.
+    /// The number of bids according to the latest message.
     bids: u64,
-    /// The state of each seat, which only grows: available, held, sold.
+    /// The state of each seat, which only advances: available, held, sold.
     seats: Vec<u8>,
     events: u64,
     resumed: ResumeCounts,
@@ -117,7 +115,7 @@ impl Watcher {
         }
     }
 
-    /// Goes to a gateway and asks for what has happened since the last word. `None` when it is away.
+    /// Connects to a gateway, and resumes from the last cursors. Returns `None` if the gateway is down.
     async fn come(&mut self, gateway: &str) -> Option<Client> {
         let opening = tokio::time::timeout(ANSWER_WAIT, Client::open(gateway, self.who));
         let mut client = opening.await.ok()??;
@@ -136,7 +134,7 @@ impl Watcher {
         Some(client)
     }
 
-    /// Takes the next message in. `None` when it is time to go elsewhere.
+    /// Processes the next message. Returns `None` if the watcher must switch gateways.
     async fn listen(&mut self, client: &mut Client) -> Option<Option<UpdateKind>> {
         let next = tokio::time::timeout(ANSWER_WAIT, client.next_text()).await;
         let message: Value = serde_json::from_str(&next.ok()??).expect("JSON");
@@ -176,7 +174,7 @@ impl Watcher {
             }
             "bid_placed" => {
                 self.move_on(message, true);
-                // Neither one twice nor one missing.
+                // No duplicate and no gap.
                 assert_eq!(
                     data["bids"],
                     self.bids + 1,
@@ -228,8 +226,7 @@ impl Watcher {
         *known = state;
     }
 
-    /// Watches at gateways, from one on, until `is_enough` of what is told. Returns the gateway where that was, the
-    /// connection still open.
+    /// Watches, starting at gateway `from`, until `is_enough` returns true. Returns the last gateway and its open connection.
     async fn watch(
         &mut self,
         gateways: &[String],
@@ -253,14 +250,14 @@ impl Watcher {
     }
 }
 
-/// Somebody who bids and buys without a pause, at whichever gateway answers.
+/// A client that bids and buys continuously, at any gateway that responds.
 struct Crowd {
     stop: Arc<AtomicBool>,
     tasks: Vec<tokio::task::JoinHandle<()>>,
     bids: Arc<AtomicU64>,
 }
 
-/// Posts under a key until it is done; the answer.
+/// Retries a POST with one idempotency key until it succeeds, and returns the response.
 async fn insist(
     http: &reqwest::Client,
     gateways: &[String],
@@ -345,7 +342,7 @@ impl Crowd {
         Self { stop, tasks, bids }
     }
 
-    /// Lets them finish what they do; how many bids there are.
+    /// Stops after the requests in flight, and returns the number of bids.
     async fn leave(self) -> u64 {
         self.stop.store(true, Ordering::Relaxed);
         for task in self.tasks {
@@ -383,7 +380,7 @@ async fn is_ready(gateway: &str) -> bool {
     matches!(answer, Ok(Ok(answer)) if answer.status().is_success())
 }
 
-/// Waits until another process of a node serves than `before`.
+/// Waits until the node serves from a process other than `before`.
 async fn is_back(grid: &Grid, node: u64, before: i32) {
     let gateway = grid.gateway(node as usize - 1);
     wait_for("the node is back", async || {
@@ -392,7 +389,7 @@ async fn is_back(grid: &Grid, node: u64, before: i32) {
     .await;
 }
 
-/// The node that leads what somebody watches, which tells it before the others know.
+/// The leader of the watched entity's partition, which emits its events before the followers do.
 async fn leader(grid: &Grid, watched: &str) -> u64 {
     let id: Uuid = watched.parse().expect("an id");
     let partition = SlotLayout::new(4).expect("in range").partition_of(id).0;
@@ -402,8 +399,8 @@ async fn leader(grid: &Grid, watched: &str) -> u64 {
     .await
 }
 
-/// The node at which news was just seen is killed, and the watcher goes on elsewhere at once. Returns how its
-/// subscriptions went on.
+/// Kills the node that has just delivered an event, and resumes the watcher at another one at once. Returns the outcomes of the
+/// resumed subscriptions.
 async fn rounds(
     grid: &Grid,
     gateways: &[String],
@@ -418,7 +415,7 @@ async fn rounds(
     };
     for round in 0..rounds {
         let leader = leader(grid, watched).await;
-        // Every third time a follower.
+        // Every third round uses a follower.
         let node = if round % 3 == 2 {
             leader % NODES + 1
         } else {
@@ -428,7 +425,7 @@ async fn rounds(
         let mut seen = 0;
         let told = |_: &Watcher, heard: Option<UpdateKind>| {
             seen += u32::from(heard == Some(update));
-            // By then it is told what happens, and no longer what it had missed.
+            // By then the watcher has caught up, and receives live events.
             seen > 2 + round % 4
         };
         let (place, client) = watcher.watch(gateways, from, told).await;
@@ -444,7 +441,7 @@ async fn rounds(
     watcher.resumed
 }
 
-/// Watchers come and go at gateways by chance while nodes are killed, stopped and held up.
+/// Watchers switch gateways at random while nodes are killed, stopped and paused.
 async fn storm(
     grid: &Grid,
     gateways: &[String],
@@ -462,7 +459,7 @@ async fn storm(
                     let from = draw.below(NODES) as usize;
                     let leaves = Instant::now() + Duration::from_millis(draw.below(STAY_MS_MAX));
                     let told = |_: &Watcher, _: Option<UpdateKind>| Instant::now() > leaves;
-                    // The connection is cut in the middle of whatever comes.
+                    // The connection is dropped at an arbitrary point of the stream.
                     drop(watcher.watch(&gateways, from, told).await);
                 }
                 watcher
@@ -474,7 +471,7 @@ async fn storm(
         let node = draw.below(NODES) + 1;
         let pid = grid.node_pid(node);
         let signal = |signal: Signal| {
-            // It may be on its way out since the last fault.
+            // The process may still be exiting after the last fault.
             let _ = kill(Pid::from_raw(pid), signal);
         };
         match draw.below(3) {
@@ -517,7 +514,7 @@ async fn watchers_of_killed_nodes_go_on_elsewhere_and_never_back() {
     }
     let (watchers, faults) = storm(&grid, &gateways, &topics, count * STORM_EACH).await;
 
-    // In the end everybody has been told everything.
+    // In the end, every watcher has received every event.
     let bids = crowd.leave().await;
     let path = format!("/v1/events/{}/seats/A", topics.event);
     let states = grid.get(&path, person(0)).await["states"].clone();

@@ -11,12 +11,12 @@ use crate::storage::restores::{restore, server, verify};
 use crate::support::{Grid, grid as grid_alone, person, text, wait_for};
 
 const SECRETS: [&str; 3] = ["Annabella Quandt", "quandt@sealed.example", NOTE];
-/// What a desk notes for itself.
+/// An internal note by the staff.
 const NOTE: &str = "She paid with a marzipan card";
-/// How everything begins that zstd has compressed.
+/// The magic number of a zstd frame.
 const COMPRESSED: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 
-/// Whether a secret is in there, also where it was compressed.
+/// Whether the bytes contain a secret, also inside compressed frames.
 fn is_readable(bytes: &[u8]) -> bool {
     let has = |bytes: &[u8]| {
         let mut secrets = SECRETS.iter().map(|secret| secret.as_bytes());
@@ -29,8 +29,8 @@ fn is_readable(bytes: &[u8]) -> bool {
         })
 }
 
-/// Has a client ask a desk, whose staff notes something for itself and then answers. Returns whatever the client, a stranger
-/// and the desk's live page heard meanwhile, and what strangers are told who ask.
+/// Files a support request, to which the staff add an internal note and then a reply. Returns the messages that the client, a
+/// stranger and the desk's live page received, and the responses to strangers' queries.
 async fn open_desk_request(grid: &Grid) -> Vec<String> {
     let (client, staff, stranger) = (person(1), person(2), person(3));
     let settings = json!({"staff": [{"user": staff, "role": "agent"}]});
@@ -61,7 +61,7 @@ async fn open_desk_request(grid: &Grid) -> Vec<String> {
         .iter_mut()
         .zip(["own_request_changed", "", "request_changed"])
     {
-        // The answer is the last that happens: two messages.
+        // The staff's reply is the last change, and the request's second message.
         let is_last = |told: &Value| {
             let request = &told["data"]["request"];
             told["type"] == last && request["messages"] == 2 || told["type"] == "reply"
@@ -90,7 +90,7 @@ async fn open_desk_request(grid: &Grid) -> Vec<String> {
     heard
 }
 
-/// What the programs wrote of what they did.
+/// The processes' log files.
 fn program_logs(data_dir: &Path) -> Vec<Vec<u8>> {
     let nodes = std::fs::read_dir(data_dir).expect("there").flatten();
     let logs = nodes.flat_map(|node| ["node.log", "audit.log"].map(|name| node.path().join(name)));
@@ -120,7 +120,7 @@ async fn archive(sql: &mut PgConnection) -> Vec<Vec<u8>> {
     values.expect("read")
 }
 
-/// Looks for the secrets in all of the database and in what the programs wrote.
+/// Asserts that neither the database nor the logs contain a secret.
 async fn assert_kept(sql: &mut PgConnection, data_dir: &Path) {
     let earlier = zstd::encode_all(SECRETS[1].as_bytes(), 1).expect("compressed");
     assert!(is_readable(&[b"as it was".as_slice(), &earlier].concat()));
@@ -140,7 +140,7 @@ async fn change(sql: &mut PgConnection, statement: &'static str) {
     assert!(changed.expect("changed").rows_affected() > 0, "{statement}");
 }
 
-/// Has a state of each partition archived.
+/// Archives a snapshot of each partition.
 async fn archive_states(sql: &mut PgConnection) {
     change(
         sql,
@@ -197,7 +197,7 @@ async fn nobody_reads_in_the_database_what_people_wrote_and_a_restore_does() {
         .await
         .expect("connected");
     archive_states(&mut sql).await;
-    // Also what comes after the states.
+    // Also cover the log entries after the snapshots.
     grid.post("/v1/person/set", person(1), json!({"name": "Ann"}))
         .await;
     grid.post("/v1/person/set", person(1), said).await;
@@ -257,7 +257,7 @@ async fn nobody_reads_in_the_database_what_people_wrote_and_a_restore_does() {
     assert_eq!(grid.get("/v1/person", person(1)).await, told);
     grid.stop().await;
 
-    // The key is lost. Soon the new one opens all that a restore takes.
+    // The key is lost. Soon the new key decrypts all the data that a restore needs.
     let lost = place("second").join("ticket.key");
     std::fs::remove_file(&lost).expect("there");
     let grid = Grid::up_with(

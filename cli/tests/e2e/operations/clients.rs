@@ -1,4 +1,4 @@
-//! Clients in other languages, written from the documents alone.
+//! Clients in other languages, written from the documentation alone.
 
 use std::process::Command;
 
@@ -9,7 +9,7 @@ use crate::support::{Grid, person, sample, sold, text};
 /// The interpreter, which must have the package `websockets`.
 const PYTHON_VARIABLE: &str = "TEST_PYTHON";
 
-/// A Python that can run the client, or a loud word that it is left out.
+/// A Python that can run the client. Without one, reports the test as skipped.
 fn python() -> Option<String> {
     let program = std::env::var(PYTHON_VARIABLE).unwrap_or("python3".to_owned());
     let output = Command::new(&program)

@@ -1,10 +1,10 @@
-//! Orders of operators, hosts and managers that no other test gives: that each does what it says.
+//! The commands of operators, hosts and managers that no other test covers.
 
 use serde_json::{Value, json};
 
 use crate::support::{Grid, is_running, text, wait_for};
 
-/// Auctions from their creation to each of their ends.
+/// Auctions from their creation to each final state.
 fn auctions(grid: &Grid) {
     let create = |title: &str| {
         let start = "--start=2099-01-01T00:00:00Z";
@@ -36,7 +36,7 @@ fn auctions(grid: &Grid) {
     assert_eq!(again.code, 1, "{again:?}");
 }
 
-/// A catalogue that is imported again and again, at last with a mended line.
+/// A catalogue is imported repeatedly, the last time with a corrected line.
 fn catalogue(grid: &Grid) {
     let folder = tempfile::tempdir().expect("temporary directory");
     let import = |text: &str, more: &[&str]| {
@@ -100,7 +100,7 @@ fn upgrade(grid: &Grid) {
         Some(4),
         "{status}"
     );
-    // All nodes are of one build, so the grid follows its newest rules from the beginning.
+    // All nodes run the same build, so the grid starts at its newest feature level.
     assert_eq!(
         (&status["followed"], &status["can_finish"]),
         (&status["newest"], &json!(false))
@@ -112,7 +112,7 @@ fn upgrade(grid: &Grid) {
     );
 }
 
-/// The second node takes over from the first, which goes.
+/// The second node replaces the first.
 async fn replace(grid: &Grid) {
     let order = ["node", "replace", "1", "--with", "2"];
     let plan = grid.run(&[&order[..], &["--dry-run"]].concat()).done();

@@ -1,5 +1,4 @@
-//! `grid doctor` names the cause: a dead node, a full disk, a stopped database, a node that is cut off, a
-//! replica that differs.
+//! `grid doctor` names the cause: a dead node, a full disk, a stopped database, an isolated node, or a diverged replica.
 
 use std::path::Path;
 
@@ -86,7 +85,7 @@ async fn a_full_disk_is_named() {
     drop(nodes);
 }
 
-/// Changes the running hash in a snapshot, checksum and all, as a wrong state would have it.
+/// Changes the state hash in a snapshot and fixes the checksum, to simulate a diverged replica.
 fn falsify(path: &Path) {
     const MAGIC_BYTES: usize = 8;
     const FRAME_PREFIX_BYTES: usize = 8;
@@ -95,8 +94,8 @@ fn falsify(path: &Path) {
         let length: [u8; 4] = bytes[at..at + 4].try_into().expect("four bytes");
         u32::from_le_bytes(length) as usize
     };
-    // The first frame is the file's header, the second the state's head, which ends with the hash of
-    // 32 bytes and a number of one to nine.
+    // The first frame is the file's header. The second is the state's head, which ends with the 32-byte hash and an integer of one
+    // to nine bytes.
     let head = MAGIC_BYTES + FRAME_PREFIX_BYTES + length(&bytes, MAGIC_BYTES);
     let start = head + FRAME_PREFIX_BYTES;
     let end = start + length(&bytes, head);

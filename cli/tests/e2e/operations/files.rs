@@ -1,4 +1,4 @@
-//! Wrong files and wrong commands: no grid is needed to be told.
+//! Invalid files and commands are reported without a running grid.
 
 use crate::support::{grid, grid_command, sample, text};
 
@@ -17,7 +17,7 @@ fn every_wrong_line_of_a_catalogue_is_named_and_nothing_is_sent() {
     let lots = file(
         "lot,title,starting_price,currency\n1,Clock,10.00,EUR\n2,Vase,10.505,EUR\n1,Desk,x,JPY\n",
     );
-    // Nobody listens there: a request would be noticed.
+    // No server listens there, so a request would cause a different error.
     let outcome = grid(&["--url", "http://127.0.0.1:1", "import", "lots", path(&lots)]);
     assert_eq!(outcome.code, 4, "{outcome:?}");
     let message = text(&outcome.json["error"]["message"]);
@@ -121,7 +121,7 @@ fn failures_have_their_exit_codes() {
             .as_array()
             .is_some_and(|all| all.len() >= 15)
     );
-    // What a report cannot do is said before a database is looked for.
+    // Unsupported report options are rejected before the command looks for a database.
     let event = "00000000-0000-4000-8000-000000000001";
     for refused in [
         &["pump_lag", "--event", event][..],

@@ -167,7 +167,7 @@ async fn hold_an_auction(grid: &Grid) -> String {
     auction_id
 }
 
-/// A client that was cut off gets exactly what it missed, at another gateway.
+/// A disconnected client receives exactly the events that it missed, from another gateway.
 async fn comes_back(grid: &Grid, auction_id: &str) {
     let bids = format!("/v1/auctions/{auction_id}/bids");
     let mut client = grid.connect(0, person(5)).await;

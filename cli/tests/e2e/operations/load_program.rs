@@ -1,4 +1,4 @@
-//! `grid load` is a program of its own beside `grid`, and nobody who uses it notices.
+//! `grid load` runs a separate executable next to `grid`, transparently to the user.
 
 use std::fs;
 use std::process::{Command, Output};
@@ -32,7 +32,7 @@ fn the_load_generator_takes_the_command_line_as_it_was_typed() {
             .contains("unrecognized subcommand 'nonsense'"),
         "{unknown:?}"
     );
-    // Where the grid lies and how to answer may be said on either side of `load`.
+    // The options for the grid's location and the output format may come before or after `load`.
     let folder = tempfile::tempdir().expect("temporary directory");
     let path = folder.path().to_str().expect("a plain path");
     for order in [
@@ -67,20 +67,20 @@ impl BuildFolder {
         Self { folder }
     }
 
-    /// Puts the sources there, as far as they are looked for.
+    /// Adds the source files that `grid` looks for.
     fn with_sources(self) -> Self {
         fs::create_dir(self.folder.path().join("benches")).expect("a folder");
         fs::write(self.folder.path().join("benches/Cargo.toml"), "").expect("written");
         self
     }
 
-    /// Installs a `cargo` that notes how it is called in `calls`, then does what the script says.
+    /// Installs a fake `cargo` that records its arguments in `calls`, and then runs `script`.
     fn with_cargo(self, script: &str) -> Self {
         let text = self.folder.path().join("cargo.sh");
         let noted = format!("#!/bin/sh\necho \"$*\" >>calls\n{script}\n");
         fs::write(&text, noted).expect("written");
-        // By another process: what this one has written may still be open in a child of another test, and does not
-        // start then.
+        // Another process writes the executable. A file that this process has written may still be open in a child of another test,
+        // and would then fail to start.
         let installed = Command::new("install")
             .arg("--mode=755")
             .args([&text, &self.folder.path().join("programs/cargo")])
@@ -103,7 +103,7 @@ impl BuildFolder {
     }
 }
 
-/// It is said in one line how to get it.
+/// Asserts that the output explains in one line how to build the program.
 fn assert_explains_how_to_build(output: &Output) {
     assert_eq!(output.status.code(), Some(2), "{output:?}");
     let text = String::from_utf8_lossy(&output.stderr);

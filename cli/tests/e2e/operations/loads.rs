@@ -1,14 +1,13 @@
-//! The measurements of `grid load` that do something to the grid meanwhile, with small numbers: that they
-//! work, and that nothing fails or is lost under them.
+//! The `grid load` scenarios that disturb the grid, at a small scale: they run, no request fails, and no write is lost.
 
 use serde_json::{Value, json};
 
 use crate::support::{Grid, Outcome, kill_at_once, person, sample, text, wait_for};
 
-/// What a flood may add to a node's memory: its queues are bounded, and what it does is remembered for a while.
+/// The memory that a flood may add to a node. Its queues are bounded, and it keeps records of its commands for a while.
 const FLOOD_MIB_MAX: u64 = 128;
 
-/// Runs a measurement with small numbers; it must say that all is well.
+/// Runs a scenario at a small scale. It must report success.
 pub(crate) fn measure_small(grid: &Grid, arguments: &[&str]) -> Value {
     grid.import_venue();
     let small = [
@@ -20,14 +19,14 @@ pub(crate) fn measure_small(grid: &Grid, arguments: &[&str]) -> Value {
     let mut all = vec!["load"];
     all.extend(arguments);
     all.extend(small);
-    // It waits, and the grid's supervisor needs the thread.
+    // The command blocks, and the grid's supervisor needs this thread.
     let outcome: Outcome = tokio::task::block_in_place(|| grid.run(&all));
     let report = outcome.done();
     assert_eq!(report["ok"], true, "{report:#}");
     report
 }
 
-/// Runs one that does something to nodes, once all is well; nothing may fail or be lost.
+/// Waits until the grid is healthy, and runs a scenario that disturbs nodes. No request may fail, and no write may be lost.
 async fn measure(grid: &Grid, arguments: &[&str]) -> Value {
     wait_for("the grid is healthy", async || {
         (grid.run(&["status"]).json["state"] == "healthy").then_some(())
@@ -103,8 +102,8 @@ async fn one_joins_and_one_is_removed(grid: &Grid) -> DetachedNode {
         (&story["joined"], &story["removed"]),
         (&4.into(), &1.into())
     );
-    // The removed node said goodbye to whoever was connected, while the others still carried out what its
-    // clients asked. Who came back to it afterwards found nobody, which is no cut.
+    // The removed node sent `goodbye` to its clients while the other nodes still served their requests. Later attempts to connect
+    // to it failed, which does not count as a disconnect.
     let left = report["figures"]["goodbyes"].as_u64();
     assert!(left.is_some_and(|left| left > 0), "{report}");
     assert_eq!(report["figures"]["disconnects"], 0, "{report}");
@@ -117,7 +116,7 @@ async fn one_joins_and_one_is_removed(grid: &Grid) -> DetachedNode {
         .collect();
     assert_eq!(states, ["removed", "active", "active", "active"], "{list}");
     assert_eq!(list["moves"], json!([]));
-    // The node that joined is nobody's child: killed, it would not come back.
+    // The joined node has no supervisor, so it would not be restarted after a kill.
     let refused = grid.run(&["load", "faults", "--kills=1", "--rate=10"]);
     assert_eq!(refused.code, 1, "{refused:?}");
     let error = &refused.json["error"];
@@ -145,7 +144,7 @@ async fn metric(grid: &Grid, name: &str, label: &str) -> u64 {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_flood_is_shed_and_passes() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    // So that clients ask for more than it takes, however quick the machine is.
+    // A low limit, so that the clients overload the gateway on any machine.
     let bounds = [("SPACEGRID_GATEWAY__WORK_MAX", "64")];
     let grid = Grid::up_under(folder.path(), &["--no-database"], &bounds);
     let event = grid.run(&["import", "venue", &sample("arena.json")]).done();
@@ -160,7 +159,7 @@ async fn a_flood_is_shed_and_passes() {
         "--impatient",
     ];
     let outcome = tokio::task::block_in_place(|| grid.run(&flood));
-    // Whether it met its goals depends on the machine; that something was done in every phase does not.
+    // Meeting the goals depends on the machine, but every phase must complete some requests.
     let report = &outcome.json;
     let phases = report["phases"].as_array();
     let phases = phases.unwrap_or_else(|| panic!("{outcome:?}"));
@@ -173,14 +172,14 @@ async fn a_flood_is_shed_and_passes() {
     let refused = async || metric(&grid, "gateway_requests_total", "code=\"overloaded\"").await;
     let shed = refused().await;
     assert!(shed > 0, "more was asked for than is taken: {report:#}");
-    // What waited in memory is bounded, and so is what the nodes grew by.
+    // The queues are bounded, and so is the growth of the nodes' memory.
     let most = |phase: &Value, node: usize| phase["rss_mib"][node][1].as_u64();
     for node in 0..3 {
         let (calm, flooded) = (most(&phases[1], node), most(&phases[2], node));
         let (calm, flooded) = calm.zip(flooded).expect("both were looked at");
         assert!(flooded < calm + FLOOD_MIB_MAX, "{calm} MiB, then {flooded}");
     }
-    // Everybody is served at the first attempt again.
+    // After the flood, every request succeeds at the first attempt.
     let holds = format!("/v1/events/{}/holds", text(&event["event_id"]));
     for buyer in 0..30 {
         let hold = json!({"quantity": 1, "best_available": true});
@@ -214,7 +213,7 @@ async fn hundreds_of_watchers_cut_off_at_once_miss_nothing_and_ask_an_idle_grid_
     let before = queries().await;
     let storm = ["load", "storm", "--watchers=400", "--rate=10", "--calm=1s"];
     let stormed = run(&storm);
-    // `ok` says that everybody got every update once.
+    // `ok` means that every watcher received every update exactly once.
     assert_eq!(
         (&stormed["ok"], &stormed["resumed"]),
         (&json!(true), &json!(400)),
@@ -230,7 +229,7 @@ async fn hundreds_of_watchers_cut_off_at_once_miss_nothing_and_ask_an_idle_grid_
     grid.stop().await;
 }
 
-/// It is measured, and whether the grid was idle.
+/// Measures the cost of an idle grid. The report also states whether the grid was idle.
 fn what_idleness_costs(grid: &Grid) {
     let measure = || grid.run(&["load", "idle", "--duration=2s"]).done();
     let report = measure();
@@ -245,7 +244,7 @@ fn what_idleness_costs(grid: &Grid) {
         }
     }
     println!("MEASURED idle, four partitions: {}", report["nodes"]);
-    // Somebody uses the grid meanwhile, which the measurement notices.
+    // The measurement detects that a client uses the grid meanwhile.
     let used = std::thread::scope(|scope| {
         let measuring = scope.spawn(measure);
         while !measuring.is_finished() {

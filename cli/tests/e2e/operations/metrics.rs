@@ -1,4 +1,4 @@
-//! What a running grid exports, against the tables of the manual, which has what the catalogue has.
+//! Compares the metrics of a running grid with the manual's tables, which match the metrics catalogue.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -12,7 +12,7 @@ use crate::support::{Grid, person, text};
 /// Where `scripts/lint` unpacks it.
 const PROMTOOL: &str = "target/lint/prometheus/usr/bin/promtool";
 
-/// What it says of a name that was released: it counts hours, and does not say a time in them.
+/// promtool's expected warning about a released name. That metric counts hourly records, and is not a duration.
 const PROMTOOL_SAYS: &str =
     "pump_served_hours_dropped_total use base unit \"seconds\" instead of \"hours\"";
 
@@ -57,7 +57,7 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
-/// The metrics of the manual's tables, with the values of a label where they are fixed words.
+/// The metrics in the manual's tables, each with its label's values if those are a fixed set.
 pub(super) fn described() -> BTreeMap<String, Vec<String>> {
     let manual =
         std::fs::read_to_string(root().join("docs/reference/metrics.md")).expect("the manual");
@@ -74,7 +74,7 @@ pub(super) fn described() -> BTreeMap<String, Vec<String>> {
     rows.collect()
 }
 
-/// Has promtool look at what is exported, where it is there.
+/// Checks the exported metrics with promtool, if it is installed.
 pub(super) fn check(reading: &Scrape) {
     let unpacked = root().join(PROMTOOL);
     let promtool = match unpacked.exists() {

@@ -1,5 +1,5 @@
-//! What operators do by hand, or leave out once: nodes replaced before a reboot, options that are not repeated, keys that
-//! are lost, a machine that was off for a day.
+//! Operators' manual steps and mistakes: nodes replaced before a reboot, options that are not repeated, lost keys, and a machine
+//! that was off for a day.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -11,7 +11,7 @@ use crate::cluster::clocks::{DAY_S, FaultyClocks};
 use crate::cluster::members::{JoinProcess, buy};
 use crate::support::{Grid, Outcome, grid as grid_alone, grid_command, person, text, wait_for};
 
-/// A start that is refused.
+/// Runs a start that must fail.
 fn refused(data_dir: &Path, arguments: &[&str]) -> Outcome {
     let path = data_dir.to_str().expect("a plain path");
     let mut all = vec!["--data-dir", path, "up", "--port", "0"];
@@ -25,7 +25,7 @@ fn findings(grid: &Grid) -> Vec<(String, String)> {
     let told = grid.run(&["doctor"]).json;
     let findings = told["findings"].as_array().cloned();
     let findings = findings.unwrap_or_else(|| panic!("{told}")).into_iter();
-    // Many tests share the machine: its disk may be slow, the database late.
+    // Many tests share the machine, so its disk may be slow and the database may lag.
     let of_nodes = [
         "dead_node",
         "silent_node",
@@ -43,7 +43,7 @@ fn findings(grid: &Grid) -> Vec<(String, String)> {
         .collect()
 }
 
-/// A node that is told other settings than the rest.
+/// One node has different settings from the others.
 async fn another_mail_server_is_reported(grid: &Grid, folder: &Path) {
     let other = folder.join("other.toml");
     std::fs::write(&other, "[mail]\nfrom = \"Other <other@example.com>\"\n").expect("written");
@@ -100,7 +100,7 @@ async fn replaced_nodes_a_reboot_and_lost_keys() {
     assert!(lost.json.to_string().contains("ticket.key"), "{lost:?}");
     std::fs::write(&key, "ab".repeat(32)).expect("written");
     assert_eq!(refused(&data_dir, &[]).code, 6, "it is another one");
-    // Where the directory knows nothing of its keys, the grid does.
+    // If the data directory has no record of its keys, the grid's state still has one.
     let file = data_dir.join("grid.json");
     let known: Value = serde_json::from_slice(&std::fs::read(&file).expect("there")).expect("JSON");
     let mut unknowing = known.clone();
@@ -130,7 +130,7 @@ async fn replaced_nodes_a_reboot_and_lost_keys() {
 fn up_at_terminal(data_dir: &Path, environment: &[(&str, String)]) -> Child {
     let program = grid_command();
     let program = program.get_program().to_str().expect("plain");
-    // A shell that stays between the terminal and the program ends by Ctrl-C itself, and that is what one would see.
+    // Without `exec`, Ctrl-C would end the intermediate shell, and the test would see the shell's exit status.
     let command = format!(
         "exec {program} --data-dir {} up --port 0",
         data_dir.display()

@@ -9,7 +9,7 @@ use crate::operations::metrics::Scrape;
 use crate::support::link::{Link, LinkState};
 use crate::support::{Grid, person, text, wait_for};
 
-/// The way to a service of the sandbox.
+/// A proxy in front of one of the sandbox's services.
 async fn way_to(url: &str) -> Link {
     let (_, address) = url.split_once("://").expect("a URL");
     Link::new(address.parse::<SocketAddr>().expect("on this machine")).await
@@ -77,7 +77,7 @@ async fn a_provider_and_a_mail_server_that_are_away_are_seen_until_they_are_back
         lasts.then_some(())
     })
     .await;
-    // Of a minute on the doctor tells.
+    // The doctor reports an outage only after a minute.
     assert_eq!(grid.run(&["doctor"]).done()["findings"], json!([]));
 
     provider.set(LinkState::Open);

@@ -1,4 +1,4 @@
-//! A request is found in the logs by its id, from the gateway to every replica that applied it.
+//! A request's ID appears in the logs of the gateway and of every replica that applied it.
 
 use serde_json::json;
 

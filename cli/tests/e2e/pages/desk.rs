@@ -1,5 +1,5 @@
-//! A question on a phone: asked about a ticket, answered at the desk, talked over, settled with the money back, and told
-//! to another system.
+//! A support request on a phone: filed about a ticket, answered and discussed at the desk, resolved with a refund, and reported by
+//! an outgoing webhook.
 
 use axum::body::Bytes;
 use axum::http::{HeaderMap, StatusCode};
@@ -14,13 +14,13 @@ use super::{Browser, Grid, PHONE, Page, assert_usable, chromium, says, shows};
 use crate::pages::node_count;
 use crate::support::{person, text, wait_for};
 
-/// Lets the grid tell a server of this test.
+/// Allows outgoing webhooks to this test's server.
 const WEBHOOK_SETTINGS: [(&str, &str); 2] = [
     ("SPACEGRID_SIGNALS__ALLOWED", r#"["127.0.0.1"]"#),
     ("SPACEGRID_SIGNALS__ALLOW_HTTP", "true"),
 ];
 
-/// A system that the desk tells. It will not have the first signal, and takes all others.
+/// A webhook receiver that rejects the first delivery, and accepts all others.
 struct Receiver {
     came: mpsc::Receiver<(HeaderMap, Bytes)>,
     key: hmac::Key,
@@ -55,7 +55,7 @@ impl Receiver {
         Self { came, key }
     }
 
-    /// The id and the body of the next signal, which is signed.
+    /// The ID and the body of the next webhook, which must be signed.
     async fn next(&mut self) -> (String, Value) {
         let (headers, body) = wait_for("a signal", async || self.came.try_recv().ok()).await;
         let header = |name: &str| headers[name].to_str().expect("text");
@@ -72,7 +72,7 @@ impl Receiver {
     }
 }
 
-/// Somebody else answers there, and has a conversation already.
+/// Adds a second agent, who already has an open request.
 async fn keep_another_busy(grid: &Grid) {
     let (eve, client) = (person(2), person(3));
     let settings = json!({"staff": [{"user": eve, "role": "agent"}]}).to_string();
@@ -89,7 +89,7 @@ async fn keep_another_busy(grid: &Grid) {
     grid.post("/v1/requests/write", eve, answer).await;
 }
 
-/// Writes into a field as people do, and sends it with its form's button.
+/// Types into a field, and submits its form with the button.
 async fn send(page: &mut Page, field: &str, text: &str) {
     page.eval(&format!("document.getElementById({field:?}).focus()"))
         .await;
@@ -98,7 +98,7 @@ async fn send(page: &mut Page, field: &str, text: &str) {
         .await;
 }
 
-/// Buys a seat and asks about its ticket.
+/// Buys a seat, and files a support request about its ticket.
 async fn buy_and_open_request(client: &mut Page) {
     hold_seats(client, 1).await;
     go_to_pay(client, "#confirm").await;
@@ -116,7 +116,7 @@ async fn buy_and_open_request(client: &mut Page) {
     assert_usable(client).await;
 }
 
-/// Whoever has least to do gets the request, and opens it.
+/// The agent with the fewest requests is assigned the new one, and opens it.
 async fn open(staff: &mut Page) {
     staff.until(&says("mine", "Can I come <b>later</b>?")).await;
     assert_usable(staff).await;
@@ -125,7 +125,7 @@ async fn open(staff: &mut Page) {
     staff.until(&shows("#messages .client", 1)).await;
 }
 
-/// The other system has refused the news; a lead sees that, and has it sent again.
+/// The receiver has rejected the webhook. A team lead sees the failure, and retries the delivery.
 async fn send_again(staff: &mut Page, receiver: &mut Receiver) {
     let refused = receiver.next().await;
     assert_eq!(refused.1["type"], "request.solved");
@@ -190,7 +190,7 @@ async fn a_question_about_a_ticket_is_answered_and_ends_with_the_money_back() {
     staff.until(&says("head-line", "Solved")).await;
 
     client.until(&says("request-status", "Solved")).await;
-    // What the desk notes for itself is no business of theirs.
+    // The client does not see internal notes.
     assert_eq!(client.eval(&shows("#messages li", 3)).await, true);
     client.picture("desk-5-solved.png").await;
     send_again(&mut staff, &mut receiver).await;

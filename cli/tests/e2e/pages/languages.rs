@@ -1,4 +1,4 @@
-//! The frame around all pages: each page in each language without barriers, the choice of a language, and lists that stay true.
+//! Behaviour common to all pages: accessibility in every language, the language selector, and lists that stay up to date.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -33,14 +33,14 @@ pub(super) async fn open(page: &mut Page, path: &str) {
     page.until(IS_SHOWN).await;
 }
 
-/// Who the browser is where callers are believed.
+/// The browser's user ID in mode `trusted`.
 pub(super) async fn user_of(page: &mut Page) -> Uuid {
     let id = "JSON.parse(localStorage.getItem('spacegrid.visitor')).id";
     page.until(id).await;
     text(&page.eval(id).await).parse().expect("a UUID")
 }
 
-/// Somebody with two tickets and a leading bid.
+/// A visitor with two tickets and a leading bid.
 struct Visitor {
     page: Page,
     user: Uuid,
@@ -74,8 +74,8 @@ impl Visitor {
         grid.post(&bids, bidder, json!({"amount": amount})).await;
     }
 
-    /// Those of all pages, and one that there is not. For those of sales they have won in one, lead in another and run a third;
-    /// and they have an event of their own.
+    /// The URLs of all pages, and one that does not exist. To fill the pages, the visitor wins in one sale, leads in another, runs
+    /// a third, and hosts an event.
     async fn addresses(&self, grid: &Grid) -> Vec<String> {
         let sale = async |host| Sale::open(grid, host, json!({}), json!({})).await;
         let (won, led) = (sale(person(99)).await, sale(person(99)).await);
@@ -138,7 +138,7 @@ async fn no_page_has_a_barrier_in_any_language() {
     grid.stop().await;
 }
 
-/// Somebody with an account whom the visitor has outbid and offers a ticket, and the pages that show more to them.
+/// A registered user whom the visitor has outbid and offered a ticket, and the pages that show more to that user.
 async fn member(site: &DemoSite, grid: &Grid, visitor: &Visitor) -> (Page, [String; 3]) {
     let mut phone = site.phone("en").await;
     phone.open("/login").await;
@@ -254,7 +254,7 @@ async fn who_is_outbid_does_not_lead(grid: &Grid, visitor: &mut Visitor) {
     open(&mut visitor.page, "/bids").await;
     let (leads, is_outbid) = (says("own-bids", "лидируете"), says("own-bids", "перебита"));
     visitor.page.until(&leads).await;
-    // This page reads nothing again by itself: it must have heard.
+    // This page does not poll, so the update must come from its subscription.
     visitor.bid(grid, person(1), "110.00").await;
     visitor.page.until(&is_outbid).await;
     visitor.bid(grid, visitor.user, "120.00").await;

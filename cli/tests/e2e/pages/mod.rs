@@ -71,10 +71,9 @@ async fn arena(grid: &Grid) -> String {
     text(&made["event_id"]).to_owned()
 }
 
-/// What everybody must be able to use: nothing wider than the screen, every field labelled, every button
-/// named.
+/// Checks basic accessibility: no element is wider than the screen, every field has a label, and every button has a name.
 async fn assert_usable(page: &mut Page) {
-    // A phone's browser makes room for what is too wide, so its own width says nothing.
+    // A mobile browser widens its viewport to fit oversized content, so compare with the screen's width.
     let width = page.eval("document.documentElement.scrollWidth").await;
     assert!(
         width.as_u64() <= Some(page.width()),
@@ -91,7 +90,7 @@ fn stage() -> Option<(TempDir, Grid, Browser)> {
     stage_of(node_count())
 }
 
-/// The same with three nodes, for a test that needs several gateways or kills one.
+/// Like `stage` with three nodes, for a test that needs several gateways or kills one.
 fn stage_of_three() -> Option<(TempDir, Grid, Browser)> {
     stage_of("--nodes=3")
 }
@@ -103,17 +102,16 @@ fn stage_of(nodes: &str) -> Option<(TempDir, Grid, Browser)> {
     Some((folder, grid, Browser::start(&program)))
 }
 
-/// Whether an element's text has these words.
+/// A JavaScript condition: the element's text contains these words.
 fn says(id: &str, words: &str) -> String {
     format!("document.getElementById('{id}').textContent.includes('{words}')")
 }
 
-/// Whether the page shows so many elements of a kind.
+/// A JavaScript condition: the page shows `count` elements that match the selector.
 fn shows(selector: &str, count: usize) -> String {
     format!("document.querySelectorAll('{selector}').length === {count}")
 }
 
-/// Waits until bids are taken.
 async fn bidding_is_open(page: &mut Page) {
     page.until("document.getElementById('bidding').hidden === false")
         .await;
@@ -124,13 +122,13 @@ async fn an_event_is_listed(page: &mut Page) {
     page.until("document.querySelector('#events a.card')").await;
 }
 
-/// Waits until the page of an event shows all of it.
+/// Waits until an event's page has loaded completely.
 async fn the_sale_is_shown(page: &mut Page) {
     page.until("document.querySelector('main.sale')?.getAttribute('aria-busy') === 'false'")
         .await;
 }
 
-/// Goes back to the page before, once the browser has answered: it may be there sooner than the answer.
+/// Navigates back after a timeout, because the navigation could otherwise overtake the response to `eval`.
 async fn go_back(page: &mut Page) {
     page.eval("void setTimeout(() => history.back())").await;
 }
@@ -141,12 +139,12 @@ async fn enter_at(page: &mut Page, id: &str) {
     page.press("Enter").await;
 }
 
-/// Bids the least amount.
+/// Bids the minimum amount.
 async fn bid(page: &mut Page) {
     enter_at(page, "amount").await;
 }
 
-/// Bids until that leads: the least amount may rise while it is being bid.
+/// Bids until the user leads. The minimum may rise while a bid is in flight.
 async fn lead(page: &mut Page) {
     loop {
         bid(page).await;
@@ -163,7 +161,7 @@ async fn await_payment_step(page: &mut Page) {
     page.until("document.activeElement.id === 'payment'").await;
 }
 
-/// Pays for two seats, where the page asks for it.
+/// Pays for two seats at the payment step.
 async fn pay(page: &mut Page, reference: &str) {
     page.write(reference).await;
     page.press("Enter").await;
@@ -198,7 +196,7 @@ async fn a_bid_from_another_browser_is_on_the_screen() {
     phone.until(&standing("outbid")).await;
     desktop.until(&price("101.00")).await;
     desktop.until(&standing("You lead")).await;
-    // Too low, and said so with the least that would do.
+    // The bid is too low, and the error states the minimum.
     phone
         .eval("document.getElementById('amount').value = '50'")
         .await;
@@ -255,7 +253,7 @@ async fn buy(grid: &Grid, browser: &Browser, size: (u32, u32), name: &str) {
     page.assert_clean();
 }
 
-/// What a page has asked for and got until now: how many files and answers, and their bytes on the way.
+/// The page's requests so far: their number, and the bytes transferred.
 const LOADED: &str = "(() => {
     const all = ['navigation', 'resource'].flatMap((kind) => performance.getEntriesByType(kind));
     const sent = all.map((one) => one.transferSize).filter((bytes) => bytes > 0);
@@ -290,7 +288,7 @@ async fn seats_are_bought_with_the_keyboard_alone() {
     grid.stop().await;
 }
 
-/// The best seats, without the map.
+/// Buys the best available seats, without the seat map.
 async fn buy_on_desktop(grid: &Grid, browser: &Browser) {
     let mut page = browser.page(grid.last_gateway(), DESKTOP).await;
     an_event_is_listed(&mut page).await;
@@ -317,7 +315,7 @@ async fn a_page_whose_gateway_dies_comes_back_and_misses_nothing() {
         .page(&format!("{}/auction/{id}", grid.gateway(0)), PHONE)
         .await;
     bidding_is_open(&mut page).await;
-    // What the page notices, however soon it is over.
+    // Record whether the connection banner appears, however briefly.
     page.eval(
         "globalThis.bannerSeen = false;
          new MutationObserver(() => { globalThis.bannerSeen ||= !document.getElementById('connection').hidden; })
@@ -377,7 +375,7 @@ async fn silence_sleep_and_corrected_clocks_are_noticed_at_once() {
     };
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/e2e/pages/line.js");
     let script = std::fs::read_to_string(script).expect("a script");
-    // A page that is not live itself.
+    // A page without a live connection of its own.
     let address = format!("{}/login", grid.gateway(0));
     let mut page = browser.page(&address, PHONE).await;
     page.until("document.querySelector('main').getAttribute('aria-busy') === 'false'")
@@ -388,7 +386,7 @@ async fn silence_sleep_and_corrected_clocks_are_noticed_at_once() {
     assert_eq!(found["isLiveAfterCorrection"], true);
     assert!(found["noticedMs"].as_u64() <= Some(30_000), "{found}");
     assert!(found["cutMs"].as_u64() <= Some(10_000), "{found}");
-    // The page takes a moment more before it says so.
+    // The page shows the banner a moment after the client notices.
     let noticed_urgently_ms = found["noticedUrgentlyMs"].as_u64();
     assert!(noticed_urgently_ms <= Some(4_500), "{found}");
     assert_eq!(found["wrongAfterSleepMs"], 0);

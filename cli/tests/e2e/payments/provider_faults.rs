@@ -25,7 +25,7 @@ async fn with_a_killed_leader_and_a_provider_that_is_away_every_payment_has_seat
         "--wallets=5",
         "--cancel",
     ];
-    // It waits, and the grid's supervisor needs the thread.
+    // The command blocks, and the grid's supervisor needs this thread.
     let outcome = tokio::task::block_in_place(|| grid.run(&arguments));
     let report = outcome.done();
     assert_eq!(report["ok"], true, "{report:#}");
@@ -51,7 +51,7 @@ async fn with_a_killed_leader_and_a_provider_that_is_away_every_payment_has_seat
     grid.stop().await;
 }
 
-/// While the sandbox still does as people say.
+/// Must run before the sandbox injects faults.
 fn edits_reach_everybody_and_buyers_pay_what_they_were_shown(grid: &Grid) {
     let small = [
         "load",

@@ -1,4 +1,4 @@
-//! Money between many wallets while leaders are killed: each transfer once, and books that add up.
+//! Transfers between many wallets while leaders are killed: each transfer is applied once, and the accounts balance.
 
 use std::io::Read as _;
 use std::process::Child;
@@ -9,7 +9,7 @@ use crate::released::list;
 use crate::support::{Grid, grid as grid_alone, kill_at_once, text, wait_for};
 
 const ACCOUNTS: i64 = 500;
-/// What `grid load transfers` gives each.
+/// The balance that `grid load transfers` gives each wallet.
 const ACCOUNT_CENTS: i64 = 1_000_000;
 const PARTITIONS: u32 = 4;
 
@@ -38,13 +38,12 @@ async fn cents_in_wallets(grid: &Grid) -> i64 {
     cents
 }
 
-/// An amount in cents.
 fn amount(text_of_it: &Value) -> i64 {
     let digits = text(text_of_it).replace('.', "");
     digits.parse().expect("an amount")
 }
 
-/// Commands that the leaders remember.
+/// The number of commands that the leaders have idempotency records of.
 fn carried_out(grid: &Grid) -> u64 {
     let status = grid.run(&["status"]).done();
     let nodes = status["nodes"].as_array().expect("nodes");

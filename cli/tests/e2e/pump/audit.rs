@@ -1,4 +1,4 @@
-//! `grid audit`: a sale and an auction verify; what is edited in SQL is named; a bid is proved to others.
+//! `grid audit`: an event and an auction verify, edits in SQL are reported, and a bid is proved to a third party.
 
 use std::process::Command;
 
@@ -22,7 +22,7 @@ async fn execute(connection: &mut PgConnection, sql: String) {
         .expect("done");
 }
 
-/// The verdict of the verifier in the documents; `None`, loudly, where there is no Python.
+/// The verdict of the documented Python verifier. Without Python, reports the check as skipped and returns `None`.
 fn by_python(proof: &str, key: &str) -> Option<(bool, String)> {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/audit/verify_proof.py");
     let ran = Command::new("python3")
@@ -86,7 +86,7 @@ async fn what_is_edited_in_sql_is_found_and_a_bid_is_proved() {
         (&json!(true), &json!([key]))
     );
 
-    // Somebody else, with nothing but the file and the key.
+    // A third party has only the proof file and the key.
     let checked = grid(&["audit", "check", &proof, "--key", key]).done();
     assert_eq!(
         checked["payload"]["Auction"]["BidPlaced"]["bid_id"],

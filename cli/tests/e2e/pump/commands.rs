@@ -39,7 +39,7 @@ fn all_in_state(grid: &Grid, state: &str) -> Option<Vec<Value>> {
     are.then_some(partitions)
 }
 
-/// The codes that the doctor finds.
+/// The codes of the doctor's findings.
 fn findings(grid: &Grid) -> Vec<String> {
     let report = grid.run(&["doctor"]).json;
     let findings = report["findings"].as_array().expect("a list").iter();
@@ -69,13 +69,13 @@ async fn await_event(sql: &mut PgConnection) {
     .await;
 }
 
-/// What names a dead-lettered change.
+/// The identifier of a dead-lettered change.
 fn place_of(dead_lettered: &Value) -> String {
     let part = |name: &str| dead_lettered[name].to_string();
     [part("partition"), part("log_index"), part("seq")].join(":")
 }
 
-/// What is listed once one change is dead-lettered.
+/// Waits until one change is dead-lettered, and returns its listing.
 async fn one_dead_lettered(grid: &Grid) -> Value {
     wait_for("the hold is parked", async || {
         let list = grid.run(&["pump", "dlq", "list"]).done();
@@ -115,7 +115,7 @@ async fn a_paused_pump_stays_paused_when_its_leader_dies() {
     assert!(report.errors.contains(warning), "{report:?}");
     assert_eq!(report.done()["pump"]["all_run"], false);
 
-    // Another node leads then, and finds the pause.
+    // The next leader finds the pump paused.
     let leader = partitions[0]["node_id"].as_u64().expect("a leader");
     let before = grid.node_pid(leader);
     kill_at_once(before);
@@ -126,7 +126,7 @@ async fn a_paused_pump_stays_paused_when_its_leader_dies() {
         moved.then_some(())
     })
     .await;
-    // The gateway that is asked may be the killed node's.
+    // The test's gateway may belong to the killed node.
     wait_for("the gateway answers", async || {
         let answer = reqwest::get(format!("{}/ready", grid.gateway(0))).await;
         answer.ok()?.status().is_success().then_some(())
@@ -147,7 +147,7 @@ async fn a_paused_pump_stays_paused_when_its_leader_dies() {
     let verdict = grid.run(&["verify"]).done();
     assert_eq!(verdict["ok"], true, "{verdict}");
 
-    // What no total tells.
+    // Differences that a comparison of totals would miss.
     let create = |title| ["auction", "create", title, "--starting-price", "0"];
     grid.run(&create("Vase")).done();
     let auction = grid.run(&create("Clock")).done();
@@ -210,7 +210,7 @@ async fn what_the_database_refuses_is_listed_retried_and_dropped() {
         (&json!("23514"), &json!("rejected"))
     );
     assert_eq!(dead_lettered["entity"], event["event_id"]);
-    // A later change of the same event waits behind it, though nothing is wrong with it.
+    // A later, valid change of the same event waits behind the dead-lettered one.
     hold(&grid, &event_id, 2, 1).await;
     wait_for("the next is parked", async || {
         (grid.run(&["pump", "dlq", "list"]).done()["parked"] == 2).then_some(())
@@ -264,7 +264,7 @@ async fn what_the_database_refuses_is_listed_retried_and_dropped() {
         "SELECT count(*) FROM dead_letter_dropped WHERE drop_reason = 'tried'",
     );
     assert_eq!(recorded.await, 1);
-    // What was dropped is missing: the hold, and of its four seats the state and the holder.
+    // The dropped change is missing from SQL: the hold, and the state and holder of its four seats.
     let compared = grid.run(&["pump", "resync"]);
     assert_eq!(compared.code, 1, "{compared:?}");
     let difference = &compared.json["differences"][0];
@@ -291,7 +291,7 @@ async fn how_a_gateway_of_its_own_serves_is_written_by_a_node() {
             .await;
         assert_eq!(status, 200, "{events}");
     }
-    // It hands over what is left before it goes.
+    // The gateway flushes its remaining records before it exits.
     kill(Pid::from_raw(grid.gateway_process_pid(0)), Signal::SIGTERM).expect("it runs");
     let mut sql = database(folder.path()).await;
     wait_for("its requests are in the database", async || {
@@ -330,7 +330,7 @@ async fn who_tried_to_buy_is_written_down_with_the_address_at_any_gateway() {
     grid.post(&confirm, person(1), paid).await;
     let tried = wait_for("all three are in the log of purchases", async || {
         let report = ["report", "purchase_attempts", "--event", &event];
-        // The view comes with the first connection.
+        // The view is created on the first connection to the database.
         let rows = grid.run(&report).json["rows"].as_array().cloned();
         rows.filter(|rows| rows.len() == 3)
     })

@@ -17,14 +17,14 @@ use crate::support::{Grid, PATIENCE, kill_at_once, person, sample, text, wait_fo
 
 const USER: &str = "spacegrid";
 const LIVE: &str = "live";
-/// Holds that show that the sale goes on.
+/// The number of holds that shows that sales continue.
 const ENOUGH: usize = 25;
 
-/// A server of the test's own with a database in it, a proxy before it, and a grid that writes there.
+/// A private PostgreSQL server, a proxy in front of it, and a grid that writes through the proxy.
 struct Rig {
     grid: Grid,
     proxy: SqlProxy,
-    /// Past the proxy.
+    /// Bypasses the proxy.
     server_url: String,
     event_id: String,
     holds: u64,
@@ -32,14 +32,14 @@ struct Rig {
     _folder: tempfile::TempDir,
 }
 
-/// The folder of a private server's socket, by its address.
+/// The socket folder in a private server's URL.
 fn socket_folder(url: &str) -> PathBuf {
     let (_, host) = url.split_once("?host=").expect("a socket file");
     PathBuf::from(host)
 }
 
 impl Rig {
-    /// `None`, loudly, where PostgreSQL is not installed.
+    /// Without PostgreSQL, reports the test as skipped and returns `None`.
     async fn start(import: fn(&Grid) -> Value) -> Option<Self> {
         let folder = tempfile::tempdir().expect("temporary directory");
         let mut options = DatabaseOptions::new(folder.path().join("sql"));
@@ -96,7 +96,7 @@ impl Rig {
         self.grid.post(&path, person(self.holds.into()), body).await;
     }
 
-    /// Holds whose facts are in the database; `None` before the event is.
+    /// The number of holds in the database; `None` until the event is there.
     async fn written(&self) -> Option<u64> {
         let mut sql = PgConnection::connect(&self.live_url()).await.ok()?;
         let counted: Result<Option<i64>, _> = sqlx::query_scalar(
@@ -115,7 +115,7 @@ impl Rig {
         .await;
     }
 
-    /// Kills the process whose transaction is stopped, and waits until the grid is as before.
+    /// Kills the process whose transaction is stopped, and waits until the grid has recovered.
     async fn kill(&self, caught: StoppedTransaction) {
         let killed = caught.pid;
         let node = NODES
@@ -127,7 +127,7 @@ impl Rig {
         self.comes_back(node, killed).await;
     }
 
-    /// The node that leads the sale's partition.
+    /// The node that leads the event's partition.
     async fn leader(&self) -> u64 {
         let id = self.event_id.parse().expect("an id");
         let partition = SlotLayout::new(4).expect("in range").partition_of(id).0;
@@ -137,7 +137,7 @@ impl Rig {
         .await
     }
 
-    /// Waits until the grid is as it was before a node was killed.
+    /// Waits until the grid has recovered from a killed node.
     async fn comes_back(&self, node: u64, killed: i32) {
         wait_for("the node is back", async || {
             (self.grid.node_pid(node) != killed).then_some(())
@@ -153,7 +153,7 @@ impl Rig {
         }
     }
 
-    /// How often partition writers found the database ahead of where they left it, and behind.
+    /// How often partition writers found the database ahead of their checkpoint, and how often behind it.
     fn fences(&self) -> (u64, u64) {
         let sum = |name: &str| {
             let pumps = self.pumps();
@@ -163,7 +163,7 @@ impl Rig {
         (sum("ahead"), sum("behind"))
     }
 
-    /// Everything is in SQL, once and in order.
+    /// Checks that every change is in SQL, once and in order.
     async fn verify(&self) {
         self.await_written().await;
         let mut verifier = Verifier::connect(&self.live_url()).await.expect("answers");
@@ -200,7 +200,7 @@ async fn a_pump_killed_at_any_point_of_a_transaction_loses_and_repeats_nothing()
         rig.hold().await;
         let caught = tokio::time::timeout(PATIENCE, stopped).await;
         let caught = caught.expect("a transaction in time").expect("caught");
-        // What the killed pump had reached is known, not only hoped for.
+        // Confirm that the transaction stopped at the intended point.
         let expected = rig.holds - u64::from(point != Point::AfterCommit);
         if point != Point::BeforeBegin {
             assert_eq!(rig.written().await, Some(expected), "{point:?}");
@@ -211,7 +211,7 @@ async fn a_pump_killed_at_any_point_of_a_transaction_loses_and_repeats_nothing()
     }
     rig.verify().await;
 
-    // The answer is lost, and nobody is killed: the same pump finds the database ahead.
+    // The commit's reply is lost without a kill, so the same pump finds the database ahead.
     let before = rig.fences();
     let stopped = rig.proxy.stop_at(Point::AfterCommit);
     rig.hold().await;
@@ -262,7 +262,7 @@ async fn a_database_that_goes_back_in_time_is_noticed_while_nobody_buys_and_fill
         rig.hold().await;
     }
     rig.await_written().await;
-    // A copy takes a database that nobody is connected to.
+    // PostgreSQL copies a database only while it has no connections.
     rig.proxy.set_open(false);
     let copy = format!("CREATE DATABASE backup TEMPLATE {LIVE}");
     wait_for("a backup is made", async || {
@@ -289,7 +289,7 @@ async fn a_database_that_goes_back_in_time_is_noticed_while_nobody_buys_and_fill
     .await;
     assert_eq!(rig.written().await, Some(3), "it is the older one");
     rig.proxy.set_open(true);
-    // Nobody buys anything: the pump notices by itself.
+    // The pump detects the restored database without any new write.
     rig.verify().await;
     assert!(rig.fences().1 > before.1, "counted as behind");
     rig.hold().await;

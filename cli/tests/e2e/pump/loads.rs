@@ -28,7 +28,7 @@ fn assert_checked(report: &Value) {
     assert_eq!(report["figures"]["failed"], 0, "{report:#}");
 }
 
-/// Pumps and their database, again and again.
+/// Kills pumps and their database repeatedly.
 fn is_killed(grid: &Grid) {
     // Both seeds kill the database before a node in one round, and after a node in another.
     let (kills, seed) = short_or_full((2, "--seed=2"), (4, "--seed=7"));
@@ -43,7 +43,7 @@ fn is_killed(grid: &Grid) {
     assert!(story["database_kills"].as_u64() > Some(0), "{story:#}");
 }
 
-/// Nothing is refused meanwhile, and it is caught up with.
+/// A database outage causes no rejections, and the pump catches up afterwards.
 fn is_away(grid: &Grid) {
     let away = [
         "database-away",
@@ -65,7 +65,7 @@ fn is_away(grid: &Grid) {
     );
 }
 
-/// How far is measured with the pump and without.
+/// Measures the pump's lag, and the latency with and without the pump.
 fn is_behind(grid: &Grid) {
     let lag = ["pump-lag", "--duration=2s", "--rounds=2"];
     let report = measure_small(grid, &lag);

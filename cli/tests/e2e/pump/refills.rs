@@ -1,5 +1,5 @@
-//! `grid pump resync` where the log does not reach back to the database: a grid that was made from a backup gets a
-//! new, empty one, which is filled from its memory.
+//! `grid pump resync` when the log does not reach back to the database's checkpoint: a grid restored from a backup gets an empty
+//! database, and fills it from memory.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! `grid replay`: what it tells is what the clients were told, byte for byte, wherever it is read.
+//! `grid replay` prints the events that clients received, byte for byte, from any source.
 
 use std::collections::BTreeMap;
 use std::process::Stdio;
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::support::{Client, Grid, grid_command, kill_at_once, person, text, wait_for};
 
-/// What a command wrote, and whether it succeeded.
+/// A command's output and exit code.
 struct ReplayOutput {
     code: i32,
     lines: Vec<String>,
@@ -42,7 +42,7 @@ fn lines(folder: &std::path::Path, arguments: &[&str]) -> Vec<String> {
     written.lines
 }
 
-/// A subscriber who keeps the texts of the events, and comes back after each cut.
+/// A subscriber that keeps the events' texts, and reconnects after each disconnect.
 struct Watcher {
     gateway: usize,
     number: u128,
@@ -55,7 +55,7 @@ impl Watcher {
     async fn begin(grid: &Grid, gateway: usize, number: u128, auction_id: &str) -> Self {
         let mut client = grid.connect(gateway, person(number)).await;
         let subscribe = json!({"type": "subscribe", "id": 1, "auction_id": auction_id});
-        // On a busy machine the grid may be unavailable for longer than a request waits; clients ask again then.
+        // On a busy machine the grid may be unavailable for longer than a request's timeout. Clients then retry.
         wait_for("a snapshot", async || {
             client.send(&subscribe).await;
             let message = client.next().await;
@@ -73,8 +73,7 @@ impl Watcher {
         }
     }
 
-    /// Reads up to an event of this kind. A connection that is cut is made again, with another gateway,
-    /// from the last cursor.
+    /// Reads up to an event of this kind. After a disconnect, resumes from the last cursor at another gateway.
     async fn until(&mut self, grid: &Grid, kind: &str) -> Value {
         loop {
             let Some(text) = self.client.next_text().await else {
@@ -167,7 +166,7 @@ async fn an_auction_is_told_byte_for_byte_as_to_its_watchers() {
     let last = watcher.until(&grid, "bid_withdrawn").await;
     bidder.until(&grid, "bid_withdrawn").await;
 
-    // The leader dies in between; whoever was connected to its gateway comes back.
+    // The leader is killed midway, and the clients of its gateway reconnect.
     let cursor: grid_core::Cursor = text(&last["cursor"]).parse().expect("a cursor");
     let leader = leader_of(&grid, cursor.partition.0.into());
     kill_at_once(grid.node_pid(leader));
@@ -222,7 +221,7 @@ async fn an_auction_is_told_byte_for_byte_as_to_its_watchers() {
     grid.stop().await;
 }
 
-/// `--until` and `--since` take the entries of that very moment in.
+/// `--until` and `--since` are inclusive.
 fn until_and_since_cut_the_history(folder: &tempfile::TempDir, id: &str, events: &[String]) {
     let time = |event: &String| {
         let event: Value = serde_json::from_str(event).expect("JSON");
@@ -288,7 +287,7 @@ fn until_and_since_cut_the_history(folder: &tempfile::TempDir, id: &str, events:
     assert_eq!(lines(folder.path(), &since_then), since);
 }
 
-/// From SQL alone: as soon as the pump has written the end, the same lines.
+/// Once the pump has written the auction's end, a replay from SQL alone prints the same lines.
 async fn the_database_gives_the_same_history(
     folder: &tempfile::TempDir,
     id: &str,
@@ -306,7 +305,7 @@ async fn the_database_gives_the_same_history(
     .iter()
     .zip(events)
     .for_each(|(told, seen)| assert_eq!(told, seen));
-    // Another directory knows no grid, and needs none.
+    // The replay needs no grid, so it works from an empty data directory.
     let elsewhere = tempfile::tempdir().expect("temporary directory");
     let file = std::fs::read_to_string(folder.path().join("grid.json")).expect("written");
     let file: Value = serde_json::from_str(&file).expect("JSON");
@@ -367,7 +366,7 @@ fn pictures_and_files(folder: &tempfile::TempDir, id: &str, events: usize) {
     assert_eq!(no_file.code, 2, "{}", no_file.errors);
 }
 
-/// A client's picture of the seats, and what it was told to make it.
+/// A client's seat map, built from the updates that it received.
 #[derive(Default)]
 struct Seats {
     states: BTreeMap<String, Value>,
@@ -426,7 +425,7 @@ async fn a_sale_is_told_entry_by_entry_and_adds_up_to_what_clients_saw() {
         .collect();
     let end = told.last().map(entry_of).expect("something happened");
 
-    // Whatever was merged for the client is what the entries in between add up to.
+    // Each merged update equals the combined effect of the entries that it covers.
     let mut steps = told.iter().peekable();
     let mut covered = 0;
     while covered < end {

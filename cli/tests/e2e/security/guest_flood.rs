@@ -1,4 +1,4 @@
-//! 200 guests send the largest bodies and as many requests as they can, while a customer buys a ticket and asks the desk.
+//! 200 guests send the largest bodies and as many requests as they can, while a customer buys a ticket and contacts support.
 //!
 //! The guests share out the kinds of flood. With `TEST_CASE=N` all of them send kind N, counted from 0.
 
@@ -75,7 +75,7 @@ impl User {
     }
 }
 
-/// What one guest repeats.
+/// The request that one guest repeats.
 #[derive(Clone)]
 enum Flood {
     Http(String, Bytes),

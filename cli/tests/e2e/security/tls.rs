@@ -50,13 +50,13 @@ async fn a_grid_over_mutual_tls_sells_and_survives_a_kill() {
     })
     .await;
 
-    // A stranger on the port for nodes.
+    // An unauthenticated client connects to the peer port.
     let file = std::fs::read(data.join("grid.json")).expect("written");
     let file: Value = serde_json::from_slice(&file).expect("JSON");
     let port = file["nodes"][0]["raft_port"].as_u64().expect("a port");
     let mut stranger = TcpStream::connect(format!("127.0.0.1:{port}")).expect("it listens");
     stranger.write_all(b"GET / HTTP/1.1\r\n\r\n").expect("sent");
-    // Closed without a word, be it by an end or a reset.
+    // The node closes or resets the connection without a response.
     let mut answer = Vec::new();
     let _ = stranger.read_to_end(&mut answer);
     assert!(answer.is_empty(), "{answer:?}");
@@ -114,7 +114,7 @@ async fn the_command_line_shows_the_admin_token_by_itself_and_others_are_refused
     assert_eq!(code, 401);
     assert_eq!(problem["code"], "unauthenticated");
 
-    // The token of a directory is for the gateways of that directory only.
+    // A data directory's token is sent only to that directory's gateways.
     let data = data.to_str().expect("a plain path");
     let url = running.gateway(0);
     let refused = grid(&["--data-dir", data, "--url", url, "status"]);
@@ -127,7 +127,7 @@ async fn the_command_line_shows_the_admin_token_by_itself_and_others_are_refused
     running.stop().await;
 }
 
-/// A certificate for clients, which nobody else has signed.
+/// A self-signed certificate for the client-facing port.
 fn issue(directory: &Path) -> rustls::pki_types::CertificateDer<'static> {
     let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("made");
     std::fs::write(directory.join("key"), made.signing_key.serialize_pem()).expect("written");
@@ -135,7 +135,7 @@ fn issue(directory: &Path) -> rustls::pki_types::CertificateDer<'static> {
     made.cert.der().clone()
 }
 
-/// What `GET /ready` says over TLS to a client that trusts this certificate only.
+/// The response to `GET /ready` over TLS, for a client that trusts only this certificate.
 fn ready_over_tls(
     address: &str,
     trusted: rustls::pki_types::CertificateDer<'static>,

@@ -11,7 +11,7 @@ use crate::support::{Grid, person, text, wait_for};
 
 const HOST: u128 = 9;
 
-/// An event that begins in a moment, of which the first person has two tickets. Returns it with their hold.
+/// An event that begins in a moment, for which the first user has two tickets. Returns the event and the hold.
 async fn sold_event(grid: &Grid) -> (String, Value) {
     let now = Timestamp::now();
     let body = json!({
@@ -29,7 +29,7 @@ async fn sold_event(grid: &Grid) -> (String, Value) {
     (event, hold["hold_id"].clone())
 }
 
-/// An auction of a minute that the first person has won. Returns it with its item.
+/// A one-minute auction that the first user has won. Returns the auction and its item.
 async fn won_auction(grid: &Grid) -> (String, String) {
     let create = ["auction", "create", "Clock", "--starting-price=10"];
     let created = grid.run(&create).done();
@@ -43,7 +43,7 @@ async fn won_auction(grid: &Grid) -> (String, String) {
     (auction, text(&created["item_id"]).to_owned())
 }
 
-/// What the first person is told at the gateway that is a process of its own.
+/// Sends a request as the first user to the standalone gateway.
 async fn request_as_buyer(grid: &Grid, method: Method, path: &str, body: Value) -> (u16, Value) {
     let gateway = grid.gateway_process(0);
     grid.call_at(gateway, method, path, person(1), body).await
@@ -67,7 +67,7 @@ async fn listed(grid: &Grid, path: &str, count: usize) {
     .await;
 }
 
-/// A desk's refund is a letter, for which no gateway brings the event back.
+/// A refund by the support desk is a cross-partition message, so no gateway loads the archived event for it.
 async fn refund_at_a_desk(grid: &Grid, (event, hold): (&str, &Value)) {
     let staff = json!({"staff": [{"user": person(2), "role": "lead"}]});
     let set = ["call", "set_desk", "--with", &staff.to_string()];
@@ -114,7 +114,7 @@ async fn what_has_ended_is_read_from_the_database_and_comes_back_to_be_changed()
             .map(|list| list.replace('#', part))
             .collect::<Vec<_>>()
     };
-    // It waits until every replica has all of that, for any may answer.
+    // `grid verify` waits until all replicas have caught up. Any of them may serve the reads.
     assert_eq!(grid.run(&["verify"]).done()["ok"], true);
     let (answers, pages) = (read(&grid, &by_id).await, read(&grid, &lists("")).await);
 
@@ -150,7 +150,7 @@ async fn what_has_ended_is_read_from_the_database_and_comes_back_to_be_changed()
     assert_eq!(grid.run(&["verify"]).done()["ok"], true);
     grid.stop().await;
 
-    // Two days later its new pack is written, and it leaves once that is a day old.
+    // Two days later the event's new pack is written. The event is evicted once that pack is a day old.
     let mut sql = PgConnection::connect(&database.url).await.expect("there");
     clocks.set(1, 2 * DAY_S);
     let [preload, clock] = clocks.environment();

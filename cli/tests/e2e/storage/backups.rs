@@ -1,4 +1,4 @@
-//! A backup of a running grid, and another grid made from it; the metrics meanwhile.
+//! A backup of a running grid, the metrics during the backup, and a grid that is restored from it.
 
 use std::collections::BTreeSet;
 
@@ -74,7 +74,7 @@ async fn a_backup_becomes_a_grid_with_the_same_sales() {
             .collect()
     };
     assert_eq!(ids(&mine["items"]), ids(&bought["tickets"]), "{mine}");
-    // Sold tickets are still good at the doors, and the sale goes on.
+    // Sold tickets are still valid at check-in, and sales continue.
     assert_eq!(grid.get("/v1/ticket-key", person(1)).await, key);
     let next = json!({"quantity": 1, "best_available": true});
     grid.post(&holds, person(2), next).await;

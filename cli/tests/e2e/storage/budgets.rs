@@ -1,4 +1,4 @@
-//! Large input within the limits leaves a grid that backs up, restarts and archives, and its operator is told the truth.
+//! After large inputs within the limits, a grid still backs up, restarts and archives, and reports its state accurately.
 
 use std::path::Path;
 

@@ -142,7 +142,7 @@ async fn payments_wait_for_the_release(grid: &Grid) {
     .await;
 }
 
-/// Runs a command and returns what it prints for people.
+/// Runs a command, and returns its human-readable output.
 fn printed(data_dir: &Path, arguments: &[&str]) -> String {
     let output = grid_command()
         .arg("--data-dir")

@@ -1,4 +1,4 @@
-//! `grid restore`: a grid is gone with all its disks, and is made anew from the database alone.
+//! `grid restore`: a grid is lost with all its disks, and is rebuilt from the database alone.
 
 use std::path::Path;
 
@@ -11,7 +11,7 @@ use crate::support::{
     Grid, Outcome, grid as grid_alone, kill_at_once, person, sold, text, wait_for,
 };
 
-/// A server beside the grid, as a database has it that outlives the nodes.
+/// A PostgreSQL server that is independent of the grid, and so outlives its nodes.
 pub(crate) async fn server(folder: &Path) -> Option<Database> {
     let mut options = DatabaseOptions::new(folder.join("sql"));
     options.choice = DatabaseChoice::Supervised;
@@ -47,7 +47,7 @@ pub(crate) async fn buy(grid: &Grid, event_id: &str, buyer: u128, seats: u32) {
     grid.post(&confirm, person(buyer), payment).await;
 }
 
-/// A sale with four seats sold, and an auction with two bids.
+/// An event with four seats sold, and an auction with two bids.
 async fn sell_and_bid(grid: &Grid) -> (String, String) {
     let event = grid.import_venue();
     let event_id = text(&event["event_id"]).to_owned();
@@ -96,7 +96,7 @@ fn bids(grid: &Grid, auction_id: &str) -> Value {
     grid.run(&["auction", "show", auction_id]).done()["bids"].clone()
 }
 
-/// Kills a whole grid before any of it can notice that the rest is gone.
+/// Kills all of a grid's processes before any can notice that the others are gone.
 fn kill_all(grid: Grid) {
     let nodes: Vec<i32> = (1..=3).map(|node| grid.node_pid(node)).collect();
     for node in &nodes {
@@ -108,7 +108,7 @@ fn kill_all(grid: Grid) {
     }
 }
 
-/// Waits until the tables say what the grid says.
+/// Runs `grid verify`, which waits until the tables match the grid.
 pub(crate) fn verify(grid: &Grid) {
     let verdict = grid.run(&["verify"]).done();
     assert_eq!(verdict["ok"], true, "{verdict}");
@@ -227,7 +227,7 @@ async fn what_may_be_lost_must_be_accepted_and_the_old_grid_is_locked_out() {
     verify(&grid);
     grid.stop().await;
 
-    // What was thought lost turns up again.
+    // The grid that was presumed lost starts again.
     let old = Grid::up_with(&place("first"), &with_database);
     buy(&old, &event_id, 5, 1).await;
     wait_for("the old grid's pumps are refused", async || {
@@ -251,7 +251,7 @@ async fn what_may_be_lost_must_be_accepted_and_the_old_grid_is_locked_out() {
     assert_eq!(bids(&grid, &auction_id), 2);
     buy(&grid, &event_id, 6, 2).await;
     grid.stop().await;
-    // The database was left to whom it belongs.
+    // The database still belongs to the restored grid.
     let grid = Grid::up_with(&place("second"), &with_database);
     assert_eq!(seats_sold(&grid, &event_id), 7);
     buy(&grid, &event_id, 7, 1).await;

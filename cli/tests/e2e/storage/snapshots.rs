@@ -1,4 +1,4 @@
-//! Snapshots taken while buyers buy.
+//! Snapshots under load.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -6,9 +6,9 @@ use std::time::Instant;
 use crate::cluster::network_faults::Scene;
 use crate::support::nodes::NODES;
 
-/// How often every replica takes one.
+/// The number of snapshots per replica.
 const ROUNDS: usize = 5;
-/// Holds between two of them, so that each has something new.
+/// The number of holds between two snapshots, so that each has new data.
 const HOLDS_BETWEEN: usize = 50;
 
 /// The term of each partition on each node.
@@ -29,7 +29,7 @@ async fn terms(scene: &Scene) -> BTreeMap<(u64, u64), u64> {
 async fn snapshots_under_writes_cause_no_election_and_lose_nothing() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let scene = Scene::open(folder.path()).await;
-    // Whoever leads one group more than its share gives it away soon after the start, once.
+    // Wait for the initial balancing: a node that leads one group too many hands it over once, soon after the start.
     scene.nodes.is("healthy").await;
     let before = terms(&scene).await;
     assert_eq!(

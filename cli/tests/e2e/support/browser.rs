@@ -1,4 +1,4 @@
-//! Chromium without a window, driven over its DevTools protocol: nothing is needed but the browser itself.
+//! Headless Chromium, driven over the DevTools protocol. The browser is the only dependency.
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::MetadataExt;
@@ -16,7 +16,7 @@ use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
 
 use crate::support::{PATIENCE, text, wait_for};
 
-/// What the browser may be called, and the variable that says where it is.
+/// The executable names to search for. An environment variable can give the path instead.
 const NAMES: [&str; 4] = [
     "chromium",
     "chromium-browser",
@@ -35,7 +35,7 @@ pub(crate) struct Browser {
     _profile: tempfile::TempDir,
 }
 
-/// Where the browser is, or a loud word that its tests are left out.
+/// The browser's path. Without a browser, reports the test as skipped.
 pub(crate) fn chromium() -> Option<PathBuf> {
     if let Some(path) = std::env::var_os(PATH_VARIABLE) {
         return Some(path.into());
@@ -59,16 +59,16 @@ impl Browser {
         Self::start_with(program, &[])
     }
 
-    /// The same with further command line arguments.
+    /// Starts the browser with further command line arguments.
     pub(crate) fn start_with(program: &Path, arguments: &[String]) -> Self {
         let profile = tempfile::tempdir().expect("temporary directory");
-        // Root, as in containers, cannot have the browser's own sandbox.
+        // Chromium's sandbox does not work for root, which is the usual user in containers.
         let is_root = profile.path().metadata().expect("just made").uid() == 0;
         let mut process = Command::new(program)
             .args(is_root.then_some("--no-sandbox"))
             .args([
                 "--headless=new",
-                // It reaches the grid under test and nobody else.
+                // The browser contacts only the grid under test.
                 "--disable-background-networking",
                 "--disable-component-update",
                 "--disable-sync",
@@ -109,12 +109,12 @@ impl Browser {
         }
     }
 
-    /// A page of a visitor of its own, of a size in CSS pixels.
+    /// Opens a page in a new browser context. `size` is in CSS pixels.
     pub(crate) async fn page(&self, url: &str, size: (u32, u32)) -> Page {
         self.open(url, size, Value::Null).await
     }
 
-    /// Another tab of the visitor who has that page.
+    /// Opens another tab in the same browser context.
     pub(crate) async fn tab(&self, beside: &Page, url: &str) -> Page {
         self.open(url, beside.size, beside.context.clone()).await
     }
@@ -162,16 +162,16 @@ pub(crate) struct Page {
     socket: WebSocketStream<MaybeTlsStream<TcpStream>>,
     session: Value,
     next_id: u64,
-    /// What the page's console complained of.
+    /// The errors in the page's console.
     faults: Vec<String>,
-    /// The registrations of service workers that the browser has told of.
+    /// The service worker registrations that the browser has reported.
     workers: Vec<Value>,
-    /// The visitor's, with what their browser keeps.
+    /// The browser context, which holds the visitor's storage.
     context: Value,
     size: (u32, u32),
 }
 
-/// Keeps a file, which comes as base64, where `TEST_SCREENSHOTS` says.
+/// Saves a base64-encoded file in the folder `TEST_SCREENSHOTS`.
 pub(crate) fn keep(name: &str, data: &str) {
     let Some(folder) = std::env::var_os("TEST_SCREENSHOTS") else {
         return;
@@ -187,14 +187,14 @@ fn evaluation(expression: &str) -> Value {
 }
 
 impl Page {
-    /// What a method of the protocol answers.
+    /// Calls a DevTools method that must succeed.
     pub(crate) async fn call(&mut self, method: &str, parameters: Value) -> Value {
         let answer = self.try_call(method, parameters).await;
         assert!(answer.get("error").is_none(), "{method}: {answer}");
         answer["result"].clone()
     }
 
-    /// The answer, a refusal included.
+    /// Returns the whole response, which may be an error.
     async fn try_call(&mut self, method: &str, parameters: Value) -> Value {
         self.next_id += 1;
         let mut request = json!({"id": self.next_id, "method": method, "params": parameters});
@@ -233,7 +233,7 @@ impl Page {
         }
     }
 
-    /// The value of an expression of JavaScript.
+    /// Evaluates a JavaScript expression.
     pub(crate) async fn eval(&mut self, expression: &str) -> Value {
         let answer = self.call("Runtime.evaluate", evaluation(expression)).await;
         assert!(
@@ -246,11 +246,11 @@ impl Page {
     /// Waits until an expression is true.
     pub(crate) async fn until(&mut self, expression: &str) {
         let deadline = tokio::time::Instant::now() + PATIENCE;
-        // The document that was there before the navigation has nothing of what is asked for.
+        // The expression may throw in the previous document, before a navigation completes.
         let asked = format!(
             "Boolean((() => {{ try {{ return {expression}; }} catch {{ return false; }} }})())"
         );
-        // While the page goes to another document there is none to ask, and the browser says so.
+        // During a navigation there is no document, and the browser returns an error.
         while self.try_call("Runtime.evaluate", evaluation(&asked)).await["result"]["result"]["value"]
             != true
         {
@@ -292,7 +292,7 @@ impl Page {
         self.call("Input.dispatchKeyEvent", event).await;
     }
 
-    /// Types as a hand scanner does, which presses the keys of an American keyboard, while the computer has an Italian one.
+    /// Types like a handheld scanner that sends US key codes to a computer with an Italian layout.
     pub(crate) async fn scan_in_italian(&mut self, code: &str) {
         for wanted in code.chars() {
             let (key, typed) = match wanted {
@@ -309,20 +309,20 @@ impl Page {
         self.press("Enter").await;
     }
 
-    /// Has the visitor's clock show another zone's time.
+    /// Sets the browser's time zone.
     pub(crate) async fn live_in(&mut self, zone: &str) {
         let zone = json!({ "timezoneId": zone });
         self.call("Emulation.setTimezoneOverride", zone).await;
     }
 
-    /// Has the visitor's browser ask for a language, from the next page on.
+    /// Sets the browser's preferred language, from the next navigation on.
     pub(crate) async fn speak(&mut self, language: &str) {
         let name = self.eval("navigator.userAgent").await;
         let wish = json!({"userAgent": name, "acceptLanguage": language});
         self.call("Emulation.setUserAgentOverride", wish).await;
     }
 
-    /// Says yes for the visitor where a page asks to show notifications, for as long as this tab is open.
+    /// Grants the permission to show notifications, for as long as this tab is open.
     pub(crate) async fn allow_notifications(&mut self) {
         let wish = json!({"permissions": ["notifications"], "browserContextId": self.context});
         let session = self.session.take();
@@ -343,7 +343,7 @@ impl Page {
         self.call("ServiceWorker.deliverPushMessage", push).await;
     }
 
-    /// The value of an expression in the visitor's running service worker whose address has that in it.
+    /// Evaluates an expression in the running service worker whose URL contains `script`.
     pub(crate) async fn eval_in_worker(&mut self, script: &str, expression: &str) -> Value {
         let session = self.session.take();
         let all = self.call("Target.getTargets", json!({})).await;
@@ -358,17 +358,16 @@ impl Page {
         value
     }
 
-    /// How wide the screen is, in CSS pixels.
+    /// The screen's width in CSS pixels.
     pub(crate) fn width(&self) -> u64 {
         self.size.0.into()
     }
 
-    /// Closes the tab.
     pub(crate) async fn close(mut self) {
         self.call("Page.close", json!({})).await;
     }
 
-    /// Writes into what has the focus.
+    /// Types into the focused element.
     pub(crate) async fn write(&mut self, text: &str) {
         self.call("Input.insertText", json!({"text": text})).await;
     }
@@ -384,7 +383,7 @@ impl Page {
         panic!("the keyboard does not get to {id}");
     }
 
-    /// Keeps a picture where `TEST_SCREENSHOTS` says, for people to look at.
+    /// Saves a screenshot in the folder `TEST_SCREENSHOTS`, for manual review.
     pub(crate) async fn picture(&mut self, name: &str) {
         if std::env::var_os("TEST_SCREENSHOTS").is_none() {
             return;
@@ -402,7 +401,7 @@ impl Page {
         }
     }
 
-    /// The page did nothing that its console or its policy complains of.
+    /// Asserts that the page caused no console error and no violation of its content security policy.
     pub(crate) fn assert_clean(&self) {
         assert!(self.faults.is_empty(), "{:#?}", self.faults);
     }

@@ -1,15 +1,14 @@
-//! Buyers at every gateway while the grid suffers, and the oracle that judges afterwards what they were
-//! told.
+//! Buyers that use every gateway during faults, and the checker of the history that they record.
 //!
-//! A buyer holds one seat after another, each under a key of its own, and asks under the same key until
-//! it is told; some stay at their gateway, some go on to the next one. Watchers read how many seats are
-//! held. What is required, whatever happened to the grid:
+//! A buyer holds one seat after another, each with its own idempotency key, and retries with that key until it gets a result. Some
+//! buyers stay at their gateway, and others fail over to the next. Watchers read the number of held seats. These properties must
+//! hold under any fault:
 //!
-//! * every hold that was acknowledged is there, asked for again under its key it is the same, and the
-//!   number of seats held is the number of holds: none lost, none twice;
-//! * a read reflects every hold acknowledged before it began, none that began after it ended, and never
-//!   less than an earlier read did: the history of the count is linearizable;
-//! * a stale read reflects every hold acknowledged longer ago than it says.
+//! * every acknowledged hold exists, a retry with its key returns the same hold, and the number of held seats equals the number
+//!   of holds: none is lost or duplicated;
+//! * a read reflects every hold acknowledged before it began, none that began after it ended, and never fewer than an earlier
+//!   read: the history of the count is linearizable;
+//! * a stale read reflects every hold acknowledged longer ago than the age that it reports.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -21,26 +20,26 @@ use serde_json::{Value, json};
 
 use crate::support::{PATIENCE, person, short_or_full, text, wait_for};
 
-/// Buyers at each gateway; every other one goes to the next gateway when it gets no answer.
+/// The number of buyers at each gateway. Every second buyer fails over to the next gateway if it gets no response.
 const BUYERS_EACH: usize = 4;
 /// The pause between two requests of a buyer or watcher. Most tests wait for leases and timeouts, and a crowd at the full
 /// pace takes a whole core meanwhile.
 const PACE_SHORT: Duration = Duration::from_millis(120);
 const PACE_FULL: Duration = Duration::from_millis(40);
-/// A little longer than the gateway's own patience.
+/// Slightly longer than the gateway's own timeout.
 const ANSWER_WAIT: Duration = Duration::from_secs(6);
-/// Asks for what may be old, but no older than that.
+/// The query string of a stale read, to be followed by its maximum age.
 const STALE: &str = "?read=stale&max_age_ms=";
-/// What watchers put up with.
+/// The maximum age of the watchers' stale reads.
 const STALE_MS_MAX: u64 = 2_000;
-/// Holds that are asked for again at the end.
+/// The maximum number of holds that are retried in the final check.
 const RETRIED_MAX: usize = 150;
 
 async fn pause() {
     tokio::time::sleep(short_or_full(PACE_SHORT, PACE_FULL)).await;
 }
 
-/// A request under a key.
+/// A request with its idempotency key.
 #[derive(Clone, Debug)]
 struct HoldRequest {
     number: u64,
@@ -58,42 +57,42 @@ impl HoldRequest {
     }
 }
 
-/// A hold that was acknowledged.
+/// An acknowledged hold.
 #[derive(Clone, Debug)]
 struct Hold {
     hold_request: HoldRequest,
-    /// When the request that was answered was sent.
+    /// When the successful attempt was sent.
     asked: Instant,
     ended: Instant,
-    /// The node whose gateway said so.
+    /// The node whose gateway acknowledged the hold.
     node: u64,
     hold_id: String,
     seats: Vec<String>,
 }
 
-/// How many seats were held, as someone was told.
+/// One read of the number of held seats.
 #[derive(Clone, Copy, Debug)]
 struct HeldCount {
     begun: Instant,
     ended: Instant,
     node: u64,
     held: u64,
-    /// Of a stale read: how old it may be.
+    /// For a stale read, the reported bound on its age.
     age: Option<Duration>,
 }
 
-/// What everybody was told.
+/// All responses that the buyers and watchers received.
 #[derive(Debug, Default)]
 pub(crate) struct History {
     holds: Vec<Hold>,
     reads: Vec<HeldCount>,
-    /// When a request was sent that a gateway answered with `unavailable`.
+    /// The node and the send time of each request that got `unavailable`.
     refused: Vec<(u64, Instant)>,
     unanswered: Vec<HoldRequest>,
 }
 
 impl History {
-    /// Answers that a node's gateway gave to requests that were sent and answered between two moments.
+    /// The number of requests to a node's gateway that were both sent and answered between `from` and `until`.
     pub(crate) fn answered(&self, node: u64, from: Instant, until: Instant) -> usize {
         let within = |begun: Instant, ended: Instant| begun > from && ended < until;
         let holds = self.holds.iter().filter(|hold| hold.node == node);
@@ -115,7 +114,7 @@ impl History {
         gaps.max().unwrap_or_default()
     }
 
-    /// The reads of those who wanted the latest.
+    /// The linearizable reads.
     fn latest(&self) -> impl Iterator<Item = &HeldCount> {
         self.reads.iter().filter(|read| read.age.is_none())
     }
@@ -173,14 +172,14 @@ struct Shared {
     history: Mutex<History>,
 }
 
-/// What a gateway said.
+/// A gateway's response.
 enum Answer {
     Hold {
         hold_id: String,
         seats: Vec<String>,
     },
     Unavailable,
-    /// Nothing.
+    /// No response.
     Silence,
 }
 
@@ -232,7 +231,7 @@ impl Shared {
         }
     }
 
-    /// Asks once, and notes what comes of it.
+    /// Sends the request once, and records the outcome.
     async fn attempt(&self, node: u64, hold_request: &HoldRequest) -> bool {
         let asked = Instant::now();
         match self.request_hold(node, hold_request).await {
@@ -270,7 +269,7 @@ impl Shared {
         }
     }
 
-    /// How many seats are held, as a node says, and how old that may be if it does not say the latest.
+    /// Reads the number of held seats from a node. A stale read also returns the bound on its age.
     async fn held(&self, node: u64, query: &str) -> Option<(u64, Option<Duration>)> {
         let path = format!("/v1/events/{}/seats{query}", self.event_id);
         let url = format!("{}{path}", self.urls[&node]);
@@ -334,7 +333,7 @@ pub(crate) struct Crowd {
 }
 
 impl Crowd {
-    /// Lets them come to an event that nobody else buys seats of.
+    /// Starts the buyers and watchers. No other client may buy seats of this event.
     pub(crate) fn come(urls: &BTreeMap<u64, String>, event_id: &str) -> Self {
         let http = reqwest::Client::builder().no_proxy().build();
         let shared = Arc::new(Shared {
@@ -356,8 +355,8 @@ impl Crowd {
         Self { shared, tasks }
     }
 
-    /// Waits until the gateways of some nodes have acknowledged so many holds that were asked for after
-    /// now, and returns when they had.
+    /// Waits until these nodes' gateways have acknowledged `count` holds that were requested after this call. Returns the time at
+    /// which they had.
     pub(crate) async fn holds(&self, nodes: &[u64], count: usize) -> Instant {
         let since = Instant::now();
         let first = self.shared.history().holds.len();
@@ -376,7 +375,7 @@ impl Crowd {
         Instant::now()
     }
 
-    /// Waits until a node's gateway has refused a hold that was asked for after now.
+    /// Waits until a node's gateway has rejected a hold that was requested after this call.
     pub(crate) async fn await_rejection(&self, node: u64) {
         let since = Instant::now();
         wait_for(&format!("node {node} refuses"), async || {
@@ -389,14 +388,14 @@ impl Crowd {
         .await;
     }
 
-    /// Whether a node answers a read that may be so old.
+    /// Whether a node answers a stale read with this maximum age.
     pub(crate) async fn answers_stale(&self, node: u64, age_max: Duration) -> bool {
         let query = format!("{STALE}{}", age_max.as_millis());
         let answer = self.shared.held(node, &query).await;
         answer.is_some_and(|(_, age)| age <= Some(age_max))
     }
 
-    /// Many reads of one node at once, which may be answered late.
+    /// Starts `count` concurrent reads at one node, which may answer them late.
     pub(crate) fn read_later(&mut self, node: u64, count: usize) {
         for _ in 0..count {
             let shared = Arc::clone(&self.shared);
@@ -405,8 +404,7 @@ impl Crowd {
         }
     }
 
-    /// Sends everybody home, finds out what became of what was never answered, and checks everything.
-    /// Every gateway must be up again.
+    /// Stops all clients, resolves the requests with an unknown outcome, and checks the history. Every gateway must be up again.
     pub(crate) async fn close(self) -> History {
         self.shared.is_over.store(true, Ordering::Relaxed);
         for task in self.tasks {

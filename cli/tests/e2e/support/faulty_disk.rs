@@ -1,19 +1,18 @@
-//! Disks that are small, slow or fail, under processes that do not know it.
+//! Small, slow and failing disks for unmodified processes.
 //!
-//! A small disk is a tmpfs, which needs the right to mount. A slow or failing one is a library before the C
-//! library's `fsync` and `fdatasync` (see [`crate::support::preload`]). A machine that lacks the one or the other
-//! leaves the tests out, and they say so.
+//! A small disk is a tmpfs, which needs the permission to mount. A slow or failing disk is a preload library that wraps `fsync` and
+//! `fdatasync` (see [`crate::support::preload`]). On a machine that lacks either, those tests are reported as skipped.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::support::preload;
 
-/// A small disk of its own, gone with the test.
+/// A small tmpfs. Dropping it unmounts it.
 pub(crate) struct SmallDisk(PathBuf);
 
 impl SmallDisk {
-    /// `None` where the machine does not let this be made.
+    /// Returns `None` if the machine does not allow the mount.
     pub(crate) fn mount(path: &Path, size: &str) -> Option<Self> {
         std::fs::create_dir_all(path).expect("made");
         let mounted = Command::new("mount")
@@ -28,12 +27,12 @@ impl SmallDisk {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        // The node on it has been killed; what is left goes with the mount.
+        // The node that used the disk has been killed. Unmounting discards the remaining files.
         let _ = Command::new("umount").arg("-l").arg(&self.0).status();
     }
 }
 
-/// Waits, then fails, as a file says: milliseconds and an error number.
+/// A preload library that delays and fails syncs. A control file holds the delay in milliseconds and the error number.
 const FAULTY_SYNC: &str = r#"
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -70,14 +69,14 @@ int fsync(int file) { return sync_with("fsync", file); }
 int fdatasync(int file) { return sync_with("fdatasync", file); }
 "#;
 
-/// What makes the syncs of nodes slow or fail.
+/// Injects delays and failures into the nodes' syncs.
 pub(crate) struct FaultySync {
     library: PathBuf,
     directory: PathBuf,
 }
 
 impl FaultySync {
-    /// Builds it; `None` where there is no C compiler.
+    /// Builds the library. Returns `None` without a C compiler.
     pub(crate) fn build(directory: &Path) -> Option<Self> {
         let library = preload::build(directory, "sync", FAULTY_SYNC)?;
         Some(Self {
@@ -86,7 +85,7 @@ impl FaultySync {
         })
     }
 
-    /// The environment of the nodes that are to be under it.
+    /// The environment that loads the library into a node.
     pub(crate) fn environment(&self) -> [(String, String); 2] {
         let control = self.directory.join("sync-{id}");
         [
@@ -98,7 +97,7 @@ impl FaultySync {
         ]
     }
 
-    /// Lets a node's syncs take so much longer, and fail with an error number other than 0.
+    /// Delays a node's syncs by `wait_ms`, and fails them with `error` unless that is 0.
     pub(crate) fn set(&self, node: u64, wait_ms: u32, error: i32) {
         let control = self.directory.join(format!("sync-{node}"));
         let part = control.with_extension("part");

@@ -1,9 +1,8 @@
-//! The ways between nodes: one proxy for each node that dials another, which can keep bytes back, delay
-//! them, or end connections, in either direction.
+//! Faulty links between nodes: one TCP proxy for each ordered pair of nodes, which can stall bytes, delay them, or close
+//! connections, in either direction.
 //!
-//! A way that is silent keeps what is sent on it, as TCP does with packets that are dropped and sent
-//! again: nothing of a connection is ever missing in the middle. It works on every machine; where the
-//! kernel allows it, [`crate::support::namespaces`] drops real packets instead.
+//! A silent link buffers its bytes, as TCP retransmits dropped packets, so a connection never loses bytes in the middle. The
+//! proxies work on every machine. If the kernel allows it, [`crate::support::namespaces`] drops real packets instead.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -15,38 +14,38 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
-/// The most that is read at once.
+/// The size of one read.
 const PIECE_BYTES: usize = 16 << 10;
-/// Pieces under way in one direction of a connection; a proxy that has more stops reading.
+/// The chunks in flight in one direction of a connection. At this limit the proxy stops reading.
 const PIECES_MAX: usize = 256;
-/// How long TCP waits before it sends a lost packet again, at least.
+/// TCP's minimum retransmission timeout.
 const SENT_AGAIN_AFTER: Duration = Duration::from_millis(200);
 
-/// What becomes of bytes in one direction.
+/// The state of one direction of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LinkState {
     Open,
     /// Nothing arrives.
     Silent,
-    /// Everything takes this long, and one piece in so many is lost at first.
+    /// Every chunk is delayed, and one in `lost_one_in` also waits for a retransmission.
     Bad {
         delay: Duration,
         lost_one_in: u64,
     },
-    /// Each connection carries so much.
+    /// Limits the bandwidth of each connection.
     Narrow {
         bytes_per_s: u32,
     },
-    /// Connections end, new ones as well.
+    /// Existing and new connections are closed.
     Refused,
 }
 
-/// There and back, seen from the node that dials.
+/// The outbound and the inbound direction, seen from the dialling node.
 type LinkStates = [LinkState; 2];
 
-/// One node's way to dial another, or a service.
+/// A proxy from one node to another node or to a service.
 pub(crate) struct Link {
-    /// Where it is dialled.
+    /// The proxy's listening address.
     pub(crate) address: SocketAddr,
     ways: watch::Sender<LinkStates>,
 }
@@ -74,7 +73,7 @@ impl Link {
         Self { address, ways }
     }
 
-    /// Changes what becomes of bytes in both directions.
+    /// Sets the state of both directions.
     pub(crate) fn set(&self, way: LinkState) {
         self.ways.send_replace([way; 2]);
     }
@@ -89,7 +88,7 @@ async fn forward(client: TcpStream, target: SocketAddr, ways: watch::Receiver<Li
         return;
     };
     for socket in [&client, &server] {
-        // Without it there would be delays that nobody asked for.
+        // Nagle's algorithm would add unintended delays.
         let _ = socket.set_nodelay(true);
     }
     let (client_read, client_write) = client.into_split();
@@ -100,7 +99,7 @@ async fn forward(client: TcpStream, target: SocketAddr, ways: watch::Receiver<Li
     );
 }
 
-/// Carries bytes until one end is gone.
+/// Forwards bytes until one end closes.
 async fn carry(
     mut read: OwnedReadHalf,
     mut write: OwnedWriteHalf,
@@ -146,7 +145,7 @@ async fn carry(
     tokio::join!(reading, writing);
 }
 
-/// Waits while the way is silent. `false` when the test has ended.
+/// Waits while the link is silent. Returns `false` when the test has ended.
 async fn speaks(ways: &mut watch::Receiver<LinkStates>, side: usize) -> bool {
     ways.wait_for(|ways| ways[side] != LinkState::Silent)
         .await
@@ -189,7 +188,7 @@ impl Links {
         self.0[&(from, to)].address
     }
 
-    /// Changes what becomes of what `from` sends to `to`, on whichever connection.
+    /// Sets the state of the traffic from `from` to `to`, whichever of them opened the connection.
     pub(crate) fn set(&self, from: u64, to: u64, way: LinkState) {
         self.0[&(from, to)].ways.send_modify(|ways| ways[0] = way);
         self.0[&(to, from)].ways.send_modify(|ways| ways[1] = way);

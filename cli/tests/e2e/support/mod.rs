@@ -48,7 +48,7 @@ pub(crate) fn short_or_full<T>(short: T, full: T) -> T {
     if is_full() { full } else { short }
 }
 
-/// What a command came to.
+/// The result of a command.
 #[derive(Debug)]
 pub(crate) struct Outcome {
     pub(crate) code: i32,
@@ -103,7 +103,7 @@ pub(crate) fn grid(arguments: &[&str]) -> Outcome {
 }
 
 impl Outcome {
-    /// Its document, where it must have succeeded.
+    /// Asserts that the command succeeded, and returns its JSON output.
     pub(crate) fn done(self) -> Value {
         assert_eq!(self.code, 0, "{} {}", self.json, self.errors);
         self.json
@@ -125,14 +125,14 @@ pub(crate) async fn wait_for<T>(what: &str, mut look: impl AsyncFnMut() -> Optio
     }
 }
 
-/// A process, and a killed one that nobody has waited for yet, are told apart.
+/// A zombie process does not count as running.
 pub(crate) fn is_running(pid: i32) -> bool {
     let status = std::fs::read_to_string(format!("/proc/{pid}/stat"));
     status.is_ok_and(|text| !text.contains(") Z "))
 }
 
 pub(crate) fn kill_at_once(pid: i32) {
-    // A process that is gone is what is wanted.
+    // The process may have exited already.
     let _ = kill(Pid::from_raw(pid), Signal::SIGKILL);
 }
 
@@ -145,7 +145,7 @@ pub(crate) fn closed_port() -> (TcpSocket, SocketAddr) {
     (socket, address)
 }
 
-/// The JSON line by which a command says that it is ready, once it does.
+/// Waits for the JSON line with which a command reports that it is ready.
 pub(crate) fn ready_line(process: &mut Child) -> Value {
     let output = process.stdout.take().expect("piped");
     let (sender, line) = mpsc::sync_channel(1);
@@ -170,7 +170,7 @@ pub(crate) struct Grid {
     pub(crate) tokens: BTreeMap<Uuid, String>,
 }
 
-/// A demo draws its pictures only for tests that say how many: the others have better use for the processor.
+/// The demo renders pictures only for tests that set their number, to save processor time.
 fn undrawn(arguments: &[&str]) -> Option<&'static str> {
     let is_said = arguments
         .iter()
@@ -185,12 +185,12 @@ impl Grid {
         Self::up_with(data_dir, &[])
     }
 
-    /// The same with further arguments.
+    /// Like `up`, with further arguments.
     pub(crate) fn up_with(data_dir: &Path, arguments: &[&str]) -> Self {
         Self::up_under(data_dir, arguments, &[])
     }
 
-    /// The same with variables of the environment.
+    /// Like `up_with`, with environment variables.
     pub(crate) fn up_under(
         data_dir: &Path,
         arguments: &[&str],
@@ -214,7 +214,7 @@ impl Grid {
         (Self::up_under(data_dir, arguments, &environment), sandbox)
     }
 
-    /// Starts the grid of a directory, whatever it consists of.
+    /// Starts the grid in a directory without the default of four partitions.
     pub(crate) fn up_as_it_is(
         data_dir: &Path,
         arguments: &[&str],
@@ -223,7 +223,7 @@ impl Grid {
         Self::up_by(grid_command(), data_dir, arguments, environment)
     }
 
-    /// The same by a program of its own.
+    /// Like `up_as_it_is`, with the given executable.
     pub(crate) fn up_by(
         mut program: Command,
         data_dir: &Path,
@@ -256,7 +256,7 @@ impl Grid {
         }
     }
 
-    /// Whether there is a database; where PostgreSQL is not installed, SQL is not tested.
+    /// Whether the grid has a database. Without PostgreSQL, SQL is not tested.
     pub(crate) fn has_database(&self) -> bool {
         let state = &self.ready["database"]["state"];
         let has = state == "running" || (state == "starting" && self.gets_database());
@@ -283,7 +283,7 @@ impl Grid {
         false
     }
 
-    /// Runs a command against it.
+    /// Runs a command against this grid.
     pub(crate) fn run(&self, arguments: &[&str]) -> Outcome {
         let path = self.data_dir.to_str().expect("a plain path");
         let mut all = vec!["--data-dir", path];
@@ -302,7 +302,7 @@ impl Grid {
         self.run(&["import", "venue", &venue]).done()
     }
 
-    /// Starts a command against it, with its output to be read later.
+    /// Starts a command against this grid, with its output piped.
     pub(crate) fn spawn(&self, arguments: &[&str]) -> Child {
         grid_command()
             .args([
@@ -327,13 +327,13 @@ impl Grid {
         text(gateways.last().expect("a gateway"))
     }
 
-    /// A gateway that is a process of its own.
+    /// The URL of a standalone gateway.
     pub(crate) fn gateway_process(&self, place: usize) -> &str {
         let process = &self.ready["gateway_processes"][place];
         process["gateway"].as_str().expect("an address")
     }
 
-    /// Its present process.
+    /// The current process ID of a standalone gateway.
     pub(crate) fn gateway_process_pid(&self, place: usize) -> i32 {
         let path = format!("gateway-{0}/gateway.pid", place + 1);
         std::fs::read_to_string(self.data_dir.join(path))
@@ -343,18 +343,17 @@ impl Grid {
             .expect("a number")
     }
 
-    /// What admin addresses are shown.
+    /// The bearer token for admin routes.
     pub(crate) fn admin_token(&self) -> String {
         let text = std::fs::read_to_string(self.data_dir.join("admin.token")).expect("written");
         text.trim().to_owned()
     }
 
-    /// The process of `grid up`.
     pub(crate) fn up_pid(&self) -> i32 {
         i32::try_from(self.up.id()).expect("a process number")
     }
 
-    /// The present process of a node.
+    /// A node's current process ID.
     pub(crate) fn node_pid(&self, node: u64) -> i32 {
         let path = self.data_dir.join(format!("node-{node}/node.pid"));
         std::fs::read_to_string(path)
@@ -364,7 +363,7 @@ impl Grid {
             .expect("a number")
     }
 
-    /// Ends as by Ctrl-C and waits.
+    /// Stops the grid as Ctrl-C would, and waits for its exit.
     pub(crate) async fn stop(mut self) {
         kill(Pid::from_raw(self.up_pid()), Signal::SIGINT).expect("our child");
         let status = wait_for("grid up ends", async || {
@@ -374,7 +373,7 @@ impl Grid {
         assert!(status.success(), "{status}");
     }
 
-    /// A request to one gateway, with its status and JSON.
+    /// Sends a request to one gateway, and returns the status and the JSON body.
     pub(crate) async fn call(
         &self,
         gateway: usize,
@@ -387,7 +386,7 @@ impl Grid {
             .await
     }
 
-    /// The same to a gateway by its address.
+    /// Like `call`, with the gateway's URL.
     pub(crate) async fn call_at(
         &self,
         gateway: &str,
@@ -428,7 +427,7 @@ impl Grid {
         Self::connect_at(self.gateway(gateway), user).await
     }
 
-    /// The same to a gateway by its address.
+    /// Like `connect`, with the gateway's URL.
     pub(crate) async fn connect_at(gateway: &str, user: Uuid) -> Client {
         Client::open(gateway, user).await.expect("a connection")
     }
@@ -448,7 +447,7 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    /// Connects to a gateway that may be away.
+    /// Returns `None` if the gateway is down.
     pub(crate) async fn open(gateway: &str, user: Uuid) -> Option<Self> {
         let authority = gateway.strip_prefix("http://").expect("an address");
         let address = format!("ws://{authority}/v1/ws?user_id={user}");
@@ -465,7 +464,7 @@ impl Client {
         assert!(self.try_send(message).await, "sent");
     }
 
-    /// Whether the connection took it.
+    /// Returns whether the message was sent.
     pub(crate) async fn try_send(&mut self, message: &Value) -> bool {
         let message = Message::text(message.to_string());
         self.socket.send(message).await.is_ok()
@@ -485,7 +484,7 @@ impl Client {
             .expect("a message in time")
     }
 
-    /// The next message as it came; `None` when the connection is cut.
+    /// The next message's raw text; `None` after a disconnect.
     pub(crate) async fn next_text(&mut self) -> Option<String> {
         let next = async {
             loop {
@@ -512,7 +511,7 @@ impl Client {
     }
 }
 
-/// A person for one test.
+/// The ID of a test user.
 pub(crate) fn person(number: u128) -> Uuid {
     Uuid::from_u128((0xb0b << 64) | number)
 }
@@ -529,7 +528,7 @@ pub(crate) fn sample(name: &str) -> String {
     format!("{}/../samples/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Seats of an event that are sold.
+/// The number of sold seats of an event.
 pub(crate) fn sold(event: &Value) -> u64 {
     let sections = event["sections"].as_array().expect("sections");
     sections

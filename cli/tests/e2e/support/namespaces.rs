@@ -1,5 +1,5 @@
-//! A network of its own for a test: every node in a network namespace, joined by a bridge that lies in
-//! one too, so that nothing of this machine's own network is touched.
+//! A private network for a test. Every node has a network namespace, and so has the bridge that joins them, so the machine's own
+//! network is not touched.
 //!
 //! ```text
 //!   node 1 [eth0]──veth──┐                      a node's gateway listens on its own loopback; the test
@@ -7,8 +7,8 @@
 //!   node 3 [eth0]──veth──┘                      node's namespace
 //! ```
 //!
-//! One direction between two nodes is cut by giving the receiver a wrong hardware address at the
-//! sender: its packets are sent, and no one takes them, as with a switch that drops them.
+//! To cut one direction between two nodes, the sender gets a wrong MAC address for the receiver. Its packets are sent but never
+//! received, as if a switch dropped them.
 
 use std::fs::File;
 use std::net::SocketAddr;
@@ -19,7 +19,7 @@ use nix::sched::{CloneFlags, setns};
 
 use crate::support::link::LinkState;
 
-/// Nobody's hardware address.
+/// An unused MAC address.
 const NOBODY: &str = "02:00:00:00:00:ff";
 
 type Job = Box<dyn FnOnce() + Send>;
@@ -40,11 +40,11 @@ impl Inside {
         Self(jobs)
     }
 
-    /// Does something there and waits for it.
+    /// Runs a closure in the namespace, and waits for its result.
     fn run<T: Send + 'static>(&self, job: impl FnOnce() -> T + Send + 'static) -> T {
         let (sender, done) = mpsc::sync_channel(1);
         let job = Box::new(move || {
-            // Whoever asked waits below.
+            // The caller waits below.
             let _ = sender.send(job());
         });
         self.0.send(job).expect("the thread lives");
@@ -102,7 +102,7 @@ fn mac(node: u64) -> String {
 }
 
 impl Namespaces {
-    /// Makes the network, or says why this machine does not allow it.
+    /// Creates the network, or returns the reason why this machine does not allow it.
     pub(crate) fn make(name: &str, nodes: &[u64]) -> Result<Self, String> {
         let mut made = Self {
             prefix: format!("sg{}{name}", std::process::id()),
@@ -160,7 +160,7 @@ impl Namespaces {
         format!("10.77.0.{node}")
     }
 
-    /// Where a node listens for the others.
+    /// A node's peer address.
     pub(crate) fn address(node: u64) -> SocketAddr {
         let address = format!("{}:7801", Self::ip_of(node));
         address.parse().expect("written so")
@@ -177,7 +177,7 @@ impl Namespaces {
         spawned.expect("the binary is built")
     }
 
-    /// An address here that leads to one in a node's namespace.
+    /// Returns a local address that forwards to `target` in a node's namespace.
     pub(crate) async fn door_into(&self, node: u64, target: SocketAddr) -> SocketAddr {
         let listener = tokio::net::TcpListener::bind(("127.0.0.1", 0)).await;
         let listener = listener.expect("a free port");
@@ -199,7 +199,7 @@ impl Namespaces {
                     };
                     server.set_nonblocking(true).expect("a socket");
                     let mut server = tokio::net::TcpStream::from_std(server).expect("a socket");
-                    // Either end may go.
+                    // Either end may close.
                     let _ = tokio::io::copy_bidirectional(&mut client, &mut server).await;
                 });
             }
@@ -207,7 +207,7 @@ impl Namespaces {
         address
     }
 
-    /// Changes what becomes of the packets from one node to another.
+    /// Sets the state of the link from one node to another.
     pub(crate) fn set(&self, from: u64, to: u64, way: LinkState) {
         let address = Self::ip_of(to);
         let hardware = match way {
@@ -234,8 +234,8 @@ impl Namespaces {
         .expect("it was allowed before");
     }
 
-    /// Loses packets on the way out of every node: by chance where the kernel can, else all that exceed
-    /// a narrow line with hardly any queue. Says which.
+    /// Drops outgoing packets of every node: at random if the kernel supports that, or else by a low rate limit with a tiny queue.
+    /// Returns the method.
     pub(crate) fn lose_packets(&self) -> Result<&'static str, String> {
         let by_chance = ["netem", "loss", "3%", "delay", "5ms"];
         let narrow = ["tbf", "rate", "512kbit", "burst", "2kb", "limit", "3kb"];
@@ -254,7 +254,7 @@ impl Namespaces {
         how
     }
 
-    /// How many packets were lost on the way out of a node.
+    /// The number of a node's outgoing packets that were dropped.
     pub(crate) fn lost_packets(&self, node: u64) -> u64 {
         let namespace = self.namespace(node);
         let shown = Command::new("tc")
@@ -269,7 +269,7 @@ impl Namespaces {
             .unwrap_or_else(|| panic!("a count of drops: {text}"))
     }
 
-    /// Ends that.
+    /// Ends the packet loss.
     pub(crate) fn lose_none(&self) {
         for (node, _) in &self.nodes {
             let namespace = self.namespace(*node);
@@ -284,7 +284,7 @@ impl Namespaces {
 
 impl Drop for Namespaces {
     fn drop(&mut self) {
-        // Their interfaces go with them.
+        // Deleting a namespace deletes its interfaces.
         for (node, _) in &self.nodes {
             let _ = ip(&["netns", "del", &self.namespace(*node)]);
         }

@@ -1,5 +1,5 @@
-//! Three nodes started one by one, without `grid up` to start them again, and with a network between them
-//! that can be cut: proxies, or network namespaces where the machine allows them.
+//! Three nodes without `grid up` to restart them, on a network that the test can partition: proxies, or network namespaces if the
+//! machine allows them.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -16,13 +16,12 @@ use crate::support::link::{LinkState, Links};
 use crate::support::namespaces::Namespaces;
 use crate::support::{Outcome, PATIENCE, grid, grid_command, is_running, person, wait_for};
 
-/// Of each node's log, when a test fails.
+/// The lines of each node's log that a failed test prints.
 const LOG_LINES_SHOWN: usize = 40;
-/// What admin addresses are shown.
+/// The bearer token for admin routes.
 const ADMIN_TOKEN: &str = "0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a";
 pub(crate) const NODES: [u64; 3] = [1, 2, 3];
 
-/// What lies between the nodes.
 enum Network {
     Links(Links),
     Namespaces(Namespaces),
@@ -35,7 +34,7 @@ pub(crate) struct Nodes {
     arguments: BTreeMap<u64, Vec<String>>,
     network: Network,
     directory: PathBuf,
-    /// Of the nodes' processes; `{id}` stands for a node's number.
+    /// The nodes' environment variables. `{id}` is replaced by the node's ID.
     environment: Vec<(String, String)>,
 }
 
@@ -50,7 +49,7 @@ impl Nodes {
         Self::start_with(directory, database, &[]).await
     }
 
-    /// The same with variables of the environment, in which `{id}` stands for a node's number.
+    /// Like `start`, with environment variables in which `{id}` is replaced by the node's ID.
     pub(crate) async fn start_with(
         directory: &Path,
         database: &str,
@@ -59,7 +58,7 @@ impl Nodes {
         Self::start_of(&NODES, directory, database, environment).await
     }
 
-    /// The same with other nodes than the usual three.
+    /// Like `start_with`, for the given node IDs instead of the usual three.
     pub(crate) async fn start_of(
         ids: &[u64],
         directory: &Path,
@@ -88,8 +87,8 @@ impl Nodes {
             let own = [
                 format!("--members={}", members.join(",")),
                 format!("--raft-listen={}", peers[&id]),
-                // Nothing listens there, so that the others come through their proxies: a node has
-                // one address in the cluster map, but a proxy for each that dials it.
+                // An unused address, which forces peers through their proxies. A node has one address in the cluster map, but a
+                // proxy for each peer that dials it.
                 format!("--peer-address=127.0.0.1:{id}"),
                 format!("--gateway-listen={gateway}"),
                 database.to_owned(),
@@ -188,7 +187,6 @@ impl Nodes {
         }
     }
 
-    /// Waits until a node is ready.
     pub(crate) async fn becomes_ready(&self, id: u64) {
         let url = &self.urls[&id];
         let pid = i32::try_from(self.children[&id].id()).expect("a process number");
@@ -200,20 +198,18 @@ impl Nodes {
         .await;
     }
 
-    /// Waits until a node ends by itself; its exit code.
+    /// Waits until a node exits by itself, and returns its exit code.
     pub(crate) async fn ends(&mut self, id: u64) -> Option<i32> {
         let child = self.children.get_mut(&id).expect("one of three");
         let status = wait_for("a node ends", async || child.try_wait().expect("our child"));
         status.await.code()
     }
 
-    /// Whether a node's process runs.
     pub(crate) fn runs(&mut self, id: u64) -> bool {
         let child = self.children.get_mut(&id).expect("one of three");
         child.try_wait().expect("our child").is_none()
     }
 
-    /// Where a node keeps its files.
     pub(crate) fn node_directory(&self, id: u64) -> PathBuf {
         self.directory.join(format!("node-{id}"))
     }
@@ -236,23 +232,22 @@ impl Nodes {
         grid(&all)
     }
 
-    /// A node's gateway.
+    /// The URL of a node's gateway.
     pub(crate) fn url(&self, node: u64) -> &str {
         &self.urls[&node]
     }
 
-    /// What a node has logged so far.
     pub(crate) fn log(&self, node: u64) -> String {
         let path = self.directory.join(format!("node-{node}.log"));
         std::fs::read_to_string(path).expect("a log")
     }
 
-    /// All gateways.
+    /// The URLs of all gateways.
     pub(crate) fn urls(&self) -> &BTreeMap<u64, String> {
         &self.urls
     }
 
-    /// The namespaces, where there are some.
+    /// Only for nodes that were started in namespaces.
     pub(crate) fn namespaces(&self) -> &Namespaces {
         match &self.network {
             Network::Namespaces(namespaces) => namespaces,
@@ -260,7 +255,7 @@ impl Nodes {
         }
     }
 
-    /// Changes what becomes of what one node sends to another.
+    /// Sets the state of the link from one node to another.
     pub(crate) fn set_way(&self, from: u64, to: u64, way: LinkState) {
         match &self.network {
             Network::Links(links) => links.set(from, to, way),
@@ -268,7 +263,7 @@ impl Nodes {
         }
     }
 
-    /// Changes every way there is.
+    /// Sets the state of every link.
     pub(crate) fn set_all_ways(&self, way: LinkState) {
         for from in self.urls.keys() {
             for to in self.urls.keys().filter(|to| *to != from) {
@@ -277,7 +272,7 @@ impl Nodes {
         }
     }
 
-    /// Opens or shuts every way to and from a node; connections end.
+    /// Opens or closes every link to and from a node. Closing ends their connections.
     pub(crate) fn set_reachable(&self, node: u64, is_open: bool) {
         let way = if is_open {
             LinkState::Open
@@ -290,12 +285,11 @@ impl Nodes {
         }
     }
 
-    /// The process of a node.
     pub(crate) fn pid(&self, node: u64) -> i32 {
         i32::try_from(self.children[&node].id()).expect("a process number")
     }
 
-    /// What a node knows of the grid, if it answers.
+    /// The grid's status according to one node; `None` if the node does not respond.
     pub(crate) async fn status(&self, node: u64) -> Option<Value> {
         let asked = reqwest::Client::new()
             .get(format!("{}/admin/v1/status", self.urls[&node]))
@@ -307,19 +301,18 @@ impl Nodes {
         serde_json::from_slice(&asked.await.ok()?.bytes().await.ok()?).ok()
     }
 
-    /// The leader of a partition, as a node knows it: of two that say so the one of the later term.
+    /// A partition's leader according to one node. If two replicas claim to lead, the one with the later term wins.
     pub(crate) async fn leader(&self, asked: u64, partition: u32) -> Option<u64> {
         leader_in(&self.status(asked).await?, partition)
     }
 
-    /// Kills a node, which nobody starts again.
+    /// Kills a node. It is not restarted automatically.
     pub(crate) fn kill(&mut self, node: u64) {
         let child = self.children.get_mut(&node).expect("one of three");
         child.kill().expect("our child");
         child.wait().expect("our child");
     }
 
-    /// Sends a node a signal.
     pub(crate) fn signal(&self, node: u64, signal: Signal) {
         kill(Pid::from_raw(self.pid(node)), signal).expect("our child");
     }
@@ -348,8 +341,7 @@ impl Nodes {
         .await
     }
 
-    /// Waits until the first node says that the grid is in a state. A test that waits in vain prints what else
-    /// it says.
+    /// Waits until the first node reports this state of the grid. On a timeout, prints the last status.
     pub(crate) async fn is(&self, state: &str) {
         let mut said = LastOutput(Value::Null);
         wait_for(&format!("the grid is {state}"), async || {
@@ -359,7 +351,7 @@ impl Nodes {
         .await;
     }
 
-    /// Waits until the doctor finds nothing of a kind.
+    /// Waits until the doctor has no finding with this code.
     pub(crate) async fn passes(&self, code: &str) {
         wait_for(&format!("{code} passes"), async || {
             let outcome = self.run(&NODES, &["doctor"]);
@@ -385,7 +377,7 @@ pub(crate) fn leader_in(status: &Value, partition: u32) -> Option<u64> {
 }
 
 impl Nodes {
-    /// The ends of the logs, for whoever looks into a failure; the files go with the test.
+    /// Prints the end of each log after a failure, because the files are deleted with the test.
     fn print_logs(&self) {
         for id in self.children.keys() {
             let log = self.log(*id);
@@ -400,7 +392,7 @@ impl Nodes {
     }
 }
 
-/// What a command said last.
+/// A command's last output.
 struct LastOutput(Value);
 
 impl Drop for LastOutput {

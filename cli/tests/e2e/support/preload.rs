@@ -1,13 +1,12 @@
-//! Libraries that the dynamic loader puts before the C library of a node, which knows nothing of it. They are
-//! built here by the machine's C compiler; a machine without one leaves their tests out, and they say so.
+//! Libraries that are preloaded into a node to override functions of the C library. They are built with the machine's C compiler.
+//! Without one, their tests are reported as skipped.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// What the loader reads.
 pub(crate) const VARIABLE: &str = "LD_PRELOAD";
 
-/// Builds one; `None` where there is no C compiler.
+/// Builds a library. Returns `None` without a C compiler.
 pub(crate) fn build(directory: &Path, name: &str, source_text: &str) -> Option<PathBuf> {
     let source = directory.join(name).with_extension("c");
     let library = source.with_extension("so");

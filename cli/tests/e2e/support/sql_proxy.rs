@@ -14,9 +14,9 @@ use tokio::sync::{oneshot, watch};
 
 /// The number in the names of PostgreSQL's sockets.
 const PORT: u16 = 5432;
-/// What begins a connection that asks for TLS.
+/// The request code with which a client asks for TLS.
 const SSL_REQUEST: u32 = 80_877_103;
-/// Longer messages are a mistake of the reader's.
+/// A longer message means that the proxy has misparsed the stream.
 const MESSAGE_BYTES_MAX: usize = 256 << 20;
 
 /// Where a transaction is stopped.
@@ -24,7 +24,7 @@ const MESSAGE_BYTES_MAX: usize = 256 << 20;
 pub(crate) enum Point {
     /// `BEGIN` has not reached the server.
     BeforeBegin,
-    /// The rows have, `COMMIT` has not.
+    /// The rows have reached the server, and `COMMIT` has not.
     AfterRows,
     /// The server has committed, and its answer has not reached the node.
     AfterCommit,
@@ -33,9 +33,9 @@ pub(crate) enum Point {
 /// A transaction that is stopped. Dropping it ends its connection.
 #[derive(Debug)]
 pub(crate) struct StoppedTransaction {
-    /// The process whose transaction it is.
+    /// The process that owns the transaction.
     pub(crate) pid: i32,
-    /// Kept for its end.
+    /// Dropping this closes the connection.
     _connection: oneshot::Sender<()>,
 }
 
@@ -54,7 +54,7 @@ struct Shared {
 }
 
 impl Shared {
-    /// Springs the trap if it is set for this point, and waits until the connection is to end.
+    /// Stops the transaction if the trap is set for this point, and waits until its connection should close.
     async fn pass(&self, point: Point, pid: i32) -> bool {
         let trap = {
             let mut trap = self.trap.lock().expect("not poisoned");
@@ -67,7 +67,7 @@ impl Shared {
             _connection: connection,
         };
         if trap.caught.send(caught).is_ok() {
-            // It ends by being dropped.
+            // The signal is that the sender is dropped.
             let _ = ended.await;
         }
         false
@@ -86,7 +86,7 @@ pub(crate) struct SqlProxy {
 }
 
 impl SqlProxy {
-    /// Stands before the server whose socket lies in `upstream`.
+    /// Starts a proxy for the server whose socket is in the folder `upstream`.
     pub(crate) fn before(upstream: &Path) -> Self {
         let folder = tempfile::tempdir().expect("temporary directory");
         let shared = Arc::new(Shared {
@@ -105,7 +105,7 @@ impl SqlProxy {
         Self { folder, shared }
     }
 
-    /// The address of a database behind it.
+    /// The URL of a database behind the proxy.
     pub(crate) fn url(&self, user: &str, database: &str) -> String {
         let host = self.folder.path().display();
         format!("postgres://{user}@localhost:{PORT}/{database}?host={host}")
@@ -138,14 +138,14 @@ async fn serve(client: UnixStream, shared: Arc<Shared>) {
     let (expected, expecting) = watch::channel(false);
     let pid = peer.unwrap_or(0);
     tokio::select! {
-        // Either end, and the proxy itself, ends both ways.
+        // Both directions end when either side closes, or the proxy does.
         _ = forth(client_read, server_write, &shared, pid, expected) => {}
         _ = back(server_read, client_write, &shared, pid, expecting) => {}
         _ = open.wait_for(|open| !open) => {}
     }
 }
 
-/// A message: its tag and what follows the length.
+/// Reads a message's tag and body.
 async fn read_message(from: &mut OwnedReadHalf) -> Option<(u8, Vec<u8>)> {
     let tag = from.read_u8().await.ok()?;
     let body = read_body(from).await?;
@@ -169,7 +169,7 @@ async fn write_message(to: &mut OwnedWriteHalf, tag: Option<u8>, body: &[u8]) ->
     to.write_all(&message).await.ok()
 }
 
-/// A text up to its NUL, and what follows.
+/// Splits the bytes at the first NUL.
 fn split_text(bytes: &[u8]) -> (&[u8], &[u8]) {
     let end = bytes.iter().position(|byte| *byte == 0);
     let end = end.unwrap_or(bytes.len());
@@ -182,10 +182,10 @@ fn contains(bytes: &[u8], text: &str) -> bool {
         .any(|window| window == text.as_bytes())
 }
 
-/// What a node has said in its transaction.
+/// The state of a node's transaction, derived from its messages.
 #[derive(Default)]
 struct Transaction {
-    /// Whether the prepared statement of a name writes changes.
+    /// For each prepared statement's name, whether it writes changes.
     statements: BTreeMap<Vec<u8>, bool>,
     writes_changes: bool,
 }

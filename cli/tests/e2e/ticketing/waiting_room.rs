@@ -15,7 +15,7 @@ fn rush(grid: &Grid, arguments: &[&str]) -> Value {
     grid.import_venue();
     let mut all = vec!["load", "rush", "--arrivals=60", "--over=4s", "--rate=60000"];
     all.extend(arguments);
-    // It waits, and the grid's supervisor needs the thread.
+    // The command blocks, and the grid's supervisor needs this thread.
     let report = tokio::task::block_in_place(|| grid.run(&all)).done();
     for wrong in report["check"].as_object().expect("counts") {
         assert_eq!(wrong.1, 0, "{report:#}");
@@ -26,7 +26,7 @@ fn rush(grid: &Grid, arguments: &[&str]) -> Value {
 }
 
 async fn proves(grid: &Grid, event: &str) {
-    // It may be of the node that was killed.
+    // This gateway may belong to the killed node.
     let ready = format!("{}/ready", grid.gateway(0));
     wait_for("the gateway that the script asks is ready", async || {
         let response = reqwest::get(&ready).await.ok()?;

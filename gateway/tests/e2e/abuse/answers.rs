@@ -1,4 +1,4 @@
-//! Answers that a browser could be made to misunderstand.
+//! Responses that a browser could be tricked into misinterpreting.
 
 use super::wire::{ONE, Raw, get, send_raw, upgrade};
 use crate::harness::Grid;

@@ -1,4 +1,4 @@
-//! Who gets a WebSocket.
+//! Access control for WebSocket handshakes.
 
 use gateway::{Mode, TokenOrder};
 use reqwest::StatusCode;
@@ -77,7 +77,7 @@ async fn a04_a_token_in_the_address_counts_for_nothing() {
         let refused = grid.try_connect(&format!("{name}={token}"), &[]).await;
         assert_eq!(refused.err(), Some(StatusCode::UNAUTHORIZED), "{name}");
     }
-    // Nor does a caller's own word.
+    // A self-declared user ID is rejected too.
     let own_word = grid
         .try_connect(&format!("user_id={}", person(7)), &[])
         .await;

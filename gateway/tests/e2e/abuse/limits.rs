@@ -1,4 +1,4 @@
-//! What one address and one user may do.
+//! Limits per IP address and per user.
 
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -47,7 +47,7 @@ async fn a08_a_client_that_makes_up_addresses_is_still_one() {
     let exempt = |_| "x-forwarded-for: 127.0.0.1\r\n".to_owned();
     let count = passed(&grid, ONE, 40, exempt).await;
     assert!(count < 40, "it passed for an exempt address");
-    // The word of a trusted proxy counts, but not what the client wrote before it.
+    // The address that a trusted proxy appends counts. The addresses that the client put before it do not.
     let forwarded =
         |number: usize| format!("x-forwarded-for: 203.0.113.{number}, 198.51.100.1\r\n");
     let count = passed(&grid, OTHER, 40, forwarded).await;
@@ -70,7 +70,7 @@ async fn a09_connections_of_one_address_are_bounded() {
     assert_limited(&send_raw(&grid, ONE, &get("/health", "")).await);
     let other = send_raw(&grid, OTHER, &get("/health", "")).await;
     assert!(other.starts_with("HTTP/1.1 200 "), "{other}");
-    // The place of a connection that ends is free again.
+    // Closing a connection frees its slot.
     sockets.pop();
     patiently("a place", async {
         while !send_raw(&grid, ONE, &get("/health", ""))
@@ -94,7 +94,7 @@ async fn a09_connections_that_are_being_answered_give_way_to_nobody() {
         let mut connection = connect(&grid, ONE).await;
         let head = request_and_keep_open(&mut connection, "/health").await;
         assert!(head.starts_with("http/1.1 200 "), "{head}");
-        // The gateway asks for the body when it has begun with the request.
+        // The gateway sends `100 Continue` once it has started to handle the request.
         let request = format!(
             "POST /v1/items HTTP/1.1\r\nhost: localhost\r\nx-user-id: {}\r\nexpect: 100-continue\r\n\
              content-length: 15\r\n\r\n",
@@ -109,7 +109,7 @@ async fn a09_connections_that_are_being_answered_give_way_to_nobody() {
         busy.push(connection);
     }
     assert_limited(&send_raw(&grid, ONE, &get("/health", "")).await);
-    // One that has its answer waits for its next request, and does.
+    // After its response the connection is idle, so it can be evicted.
     let sent = busy[0].write_all(br#"{"name":"Vase"}"#).await;
     sent.expect("still open");
     patiently("a place", async {
@@ -136,7 +136,7 @@ async fn a10_an_address_that_connects_again_and_again_is_held_off() {
     grid.stop().await;
 }
 
-/// What the browser of somebody who buys a ticket opens and asks for at first, over six connections, and leaves open.
+/// Makes the initial requests of a ticket buyer's browser over six connections, and leaves them open.
 async fn arrive(grid: &Grid, number: u128) -> (Vec<TcpStream>, Raw) {
     let mut connections = Vec::new();
     for _ in 0..6 {
@@ -144,7 +144,7 @@ async fn arrive(grid: &Grid, number: u128) -> (Vec<TcpStream>, Raw) {
         for path in ["/", "/v1/login"] {
             let mut head = request_and_keep_open(&mut connection, path).await;
             while head.is_empty() {
-                // It has given way to somebody else's; browsers then open another.
+                // The connection was evicted for another client's. Browsers then open a new one.
                 connection = connect(grid, ONE).await;
                 head = request_and_keep_open(&mut connection, path).await;
             }
@@ -155,7 +155,7 @@ async fn arrive(grid: &Grid, number: u128) -> (Vec<TcpStream>, Raw) {
     (connections, Raw::of_person(grid, ONE, person(number)).await)
 }
 
-/// Three hundred buyers in a hall's wireless network come at once; here a tenth of them, with a tenth of the limits.
+/// Models 300 buyers who arrive at once over a hall's Wi-Fi, with a tenth of the buyers and a tenth of the limits.
 #[tokio::test]
 async fn a_crowd_behind_one_address_gets_in_and_a_flood_does_not() {
     let grid = Grid::with(|settings| {
@@ -181,14 +181,14 @@ async fn a12_connections_that_ask_for_nothing_give_way() {
     for _ in 0..40 {
         idle.push(connect(&grid, ONE).await);
     }
-    // The first ones end though they sent nothing and nobody's time has run out.
+    // The oldest idle connections are evicted before any timeout.
     for stream in &mut idle[..30] {
         let end = patiently("the end", stream.read(&mut [0; 1])).await;
         assert!(matches!(end, Ok(0) | Err(_)), "{end:?}");
     }
     let answer = send_raw(&grid, ONE, &get("/health", "")).await;
     assert!(answer.starts_with("HTTP/1.1 200 "), "{answer}");
-    // Whoever is through gives way to nobody.
+    // An established WebSocket is never evicted.
     let mut socket = Raw::of_person(&grid, ONE, person(1)).await;
     for _ in 0..40 {
         idle.push(connect(&grid, ONE).await);
@@ -243,7 +243,7 @@ async fn a22_a_user_is_one_however_many_sockets_they_have() {
     }
     assert!(passed >= 5 && limited > 0, "{passed} passed, {limited} not");
     assert_eq!(other.request(&ping).await["type"], "reply", "another user");
-    // Over HTTP it is the same user.
+    // HTTP requests count against the same user.
     let mine = format!("x-user-id: {}\r\n", person(1));
     let mut answers = Vec::new();
     for _ in 0..10 {
@@ -297,7 +297,7 @@ async fn a33_an_address_logs_out_a_thousand_times_and_no_more() {
     let mut grid = Grid::with(only_the_harness_is_exempt).await;
     let from_there = reqwest::Client::builder().local_address(IpAddr::V4(ONE));
     grid.http = from_there.build().expect("a client");
-    // Here there are no sessions to end; who asks for it is counted all the same.
+    // This mode has no sessions to end, but logout requests still count against the limit.
     for number in 0..=1_000 {
         let path = "/v1/logout";
         let asked = grid.call(Method::POST, path, Some(person(number)), &[], None);
@@ -329,7 +329,7 @@ async fn a34_a_list_counts_for_what_it_costs() {
     grid.stop().await;
 }
 
-/// Where the topic at an address is now, as the number of a partition and an index of its log.
+/// The current partition and log index of the topic at `path`.
 async fn position(grid: &Grid, path: &str) -> (String, u64) {
     let answer = send_raw(grid, ONE, &get(path, "")).await;
     let position = answer
@@ -349,7 +349,7 @@ fn resume(field: &str, id: &str, (partition, index): &(String, u64)) -> String {
     json!({"type": "subscribe", field: id, "from": from}).to_string()
 }
 
-/// Has as many people of one address as may not have the log read ask for the same past at once.
+/// More users of one IP address than its quota of log reads allows resume from the same cursor at once. They must share a read.
 async fn assert_shared(grid: &Grid, request: &str) {
     let asking = (0..24).map(async |number| {
         let mut socket = Raw::of_person(grid, ONE, person(100 + number)).await;
@@ -389,7 +389,7 @@ async fn a35_the_log_is_read_for_one_at_a_time_and_for_an_address_in_measure() {
     }
     assert_shared(&grid, &resume("event_id", &event, &before)).await;
 
-    // Each cursor is older than all before, so that nobody has been told what came after it.
+    // Each cursor is older than the previous ones, so no earlier replay covers it.
     let (mut refused, mut replayed) = (Value::Null, 0);
     for older in 1..50 {
         let mut socket = Raw::of_person(&grid, ONE, person(3)).await;
@@ -401,12 +401,12 @@ async fn a35_the_log_is_read_for_one_at_a_time_and_for_an_address_in_measure() {
         assert_eq!(answer["data"]["mode"], "replayed", "{answer}");
         replayed += 1;
     }
-    // An address has sixteen, and of each topic's crowd one has needed it.
+    // An address may read the log 16 times, and each topic's shared replay has used one of those.
     assert!(replayed >= 14, "{replayed}");
     assert_eq!(refused["code"], "rate_limited", "{refused}");
     let wait_ms = refused["detail"]["retry_after_ms"].as_u64();
     assert!(wait_ms > Some(0), "{refused}");
-    // Whoever does without the past is let in.
+    // A subscription without a replay is still accepted.
     let mut socket = Raw::of_person(&grid, ONE, person(4)).await;
     let afresh = json!({"type": "subscribe", "auction_id": auction}).to_string();
     assert_eq!(socket.request(&afresh).await["type"], "snapshot");

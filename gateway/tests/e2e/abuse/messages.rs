@@ -19,7 +19,7 @@ async fn a16_fragments_are_counted_together() {
     socket
         .assert_goodbye("message_too_large", 1009, "ten fragments")
         .await;
-    // A length that is announced is not waited for, nor is memory for it taken.
+    // The gateway neither waits for the announced length nor allocates it.
     let mut socket = Raw::of_person(&grid, ONE, person(1)).await;
     let mut huge = vec![TEXT, 0xff];
     huge.extend((1_u64 << 62).to_be_bytes());

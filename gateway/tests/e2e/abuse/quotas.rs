@@ -1,4 +1,4 @@
-//! Quotas on what strangers can make the grid store, send or guess.
+//! Quotas on the storage, outgoing messages and guesses that untrusted callers can cause.
 
 use futures_util::future::join_all;
 use grid_config::QuotaLimits;

@@ -1,4 +1,4 @@
-//! HTTP requests that are slow, long, or meant to be read in two ways.
+//! HTTP requests that are slow, oversized or ambiguous.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ async fn a11_a_head_that_comes_drop_by_drop_is_cut_off() {
         .write_all(b"GET /health HTTP/1.1\r\nhost: localhost\r\n")
         .await
         .expect("sent");
-    // A byte now and then keeps nothing alive.
+    // Trickling bytes does not keep the connection alive.
     patiently("the end", async {
         while stream.write_all(b"x").await.is_ok() {
             tokio::time::sleep(Duration::from_millis(20)).await;
@@ -25,7 +25,7 @@ async fn a11_a_head_that_comes_drop_by_drop_is_cut_off() {
     grid.stop().await;
 }
 
-/// Balancers keep connections, and have nothing to send on them for a while.
+/// Load balancers keep idle connections open for reuse.
 #[tokio::test]
 async fn a_connection_that_was_of_use_is_kept_for_the_next_request() {
     let grid = Grid::with(|settings| settings.edge.header_timeout_ms = 100).await;
@@ -72,7 +72,7 @@ async fn a14_heads_and_bodies_have_an_end() {
             .any(|status| answer.starts_with(&format!("HTTP/1.1 {status} ")));
         assert!(is_refused || answer.is_empty(), "{answer:.200}");
     }
-    // Only a venue may be long; by its announcement, and without one by its bytes.
+    // Only a venue's body may be large. The limit applies to `Content-Length`, or without it to the bytes received.
     let name = "x".repeat(300 << 10);
     let item = format!(r#"{{"name":"{name}"}}"#);
     let announced = format!(
@@ -139,7 +139,7 @@ async fn a15_a_request_is_read_in_one_way_only() {
 async fn a24_an_answer_that_nobody_takes_is_given_up() {
     let grid = Grid::with(|settings| settings.edge.answer_timeout_ms = 300).await;
     let mut stream = connect(&grid, ONE).await;
-    // More answers than the system keeps for whoever does not read them.
+    // More responses than the socket buffers hold for a client that does not read.
     let request = b"GET /web/spacegrid.js HTTP/1.1\r\nhost: localhost\r\n\r\n";
     patiently("the end", async {
         while stream.write_all(request).await.is_ok() {}

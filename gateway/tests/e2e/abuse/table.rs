@@ -1,8 +1,8 @@
-//! `docs/operating/security.md` names what is tested, and nothing else.
+//! The tests that `docs/operating/security.md` names match the tests that exist.
 
 use std::path::Path;
 
-/// Where tests are, from the gateway's folder.
+/// The folders with tests, relative to the gateway's folder.
 const FOLDERS: [&str; 9] = [
     "tests/e2e",
     "src",

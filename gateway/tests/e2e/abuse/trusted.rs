@@ -1,4 +1,4 @@
-//! Mode `trusted`: who is not of this machine, though they come by its own address.
+//! Mode `trusted`: remote callers that arrive from a loopback address, by DNS rebinding or through a proxy.
 
 use reqwest::{Method, StatusCode};
 

@@ -1,4 +1,4 @@
-//! HTTP and WebSockets by the byte, as no well-meaning client would send them.
+//! Raw HTTP and WebSocket clients, for input that no well-behaved client would send.
 
 use std::net::Ipv4Addr;
 
@@ -9,7 +9,7 @@ use tokio::net::{TcpSocket, TcpStream};
 
 use crate::harness::{Grid, patiently};
 
-/// The harness's own address is left alone; these are not.
+/// A client address that is subject to the limits, unlike the harness's own.
 pub(super) const ONE: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 9);
 /// See [`ONE`].
 pub(super) const OTHER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 10);
@@ -17,7 +17,7 @@ pub(super) const OTHER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 10);
 const TEXT: u8 = 0x81;
 const CLOSE: u8 = 0x88;
 
-/// Limits nobody but the harness is free of.
+/// Applies the limits to every address but the harness's.
 pub(super) fn only_the_harness_is_exempt(settings: &mut GatewaySettings) {
     settings.edge.exempt = vec!["127.0.0.1".to_owned()];
 }
@@ -31,13 +31,13 @@ pub(super) async fn connect(grid: &Grid, from: Ipv4Addr) -> TcpStream {
         .expect("connected")
 }
 
-/// A request for an address that closes the connection after it.
+/// A GET request with `Connection: close`.
 pub(super) fn get(path: &str, headers: &str) -> String {
     format!("GET {path} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n{headers}\r\n")
 }
 
-/// Asks for a page on a connection that stays open for the next one, as browsers' do. The head of the answer, or nothing where
-/// the connection was closed.
+/// Requests a page on a keep-alive connection, as browsers do. Returns the response's head, which is empty if the connection was
+/// closed.
 pub(super) async fn request_and_keep_open(stream: &mut TcpStream, path: &str) -> String {
     let request = format!("GET {path} HTTP/1.1\r\nhost: localhost\r\n\r\n");
     let _ = stream.write_all(request.as_bytes()).await;
@@ -58,7 +58,7 @@ pub(super) async fn request_and_keep_open(stream: &mut TcpStream, path: &str) ->
     head
 }
 
-/// Sends and reads until the end; a connection that breaks has ended too.
+/// Sends the bytes, and reads until the connection closes or breaks.
 pub(super) async fn exchange(mut stream: TcpStream, bytes: &[u8]) -> String {
     let _ = stream.write_all(bytes).await;
     rest(&mut stream).await
@@ -70,8 +70,8 @@ pub(super) async fn rest(stream: &mut TcpStream) -> String {
     String::from_utf8_lossy(&received).into_owned()
 }
 
-/// What one request of an address is answered, on a connection of its own. A refusal that comes before the
-/// request was read may break on its way; then it is asked again.
+/// Sends one request from an IP address on a new connection, and returns the response. A rejection that is sent before the request
+/// was read may be lost in a reset; the request is then retried.
 pub(super) async fn send_raw(grid: &Grid, from: Ipv4Addr, request: &str) -> String {
     patiently("an answer", async {
         loop {
@@ -84,14 +84,13 @@ pub(super) async fn send_raw(grid: &Grid, from: Ipv4Addr, request: &str) -> Stri
     .await
 }
 
-/// The body of an answer.
 pub(super) fn body(answer: &str) -> Value {
     let body = answer.split_once("\r\n\r\n").map(|(_, body)| body);
     body.and_then(|body| serde_json::from_str(body).ok())
         .unwrap_or(Value::Null)
 }
 
-/// Asserts that an answer says when to come back.
+/// Asserts that the response is a rejection with a retry delay.
 pub(super) fn assert_limited(answer: &str) {
     assert!(answer.starts_with("HTTP/1.1 429 "), "{answer}");
     assert!(answer.contains("retry-after: "), "{answer}");
@@ -111,12 +110,12 @@ pub(super) fn upgrade(path: &str, headers: &str) -> String {
     )
 }
 
-/// The path of a WebSocket of a person.
+/// The WebSocket path for a user.
 pub(super) fn of(user: uuid::Uuid) -> String {
     format!("/v1/ws?user_id={user}")
 }
 
-/// A WebSocket by the byte.
+/// A WebSocket client that sends raw bytes.
 pub(super) struct Raw {
     stream: TcpStream,
     /// The answer to the handshake.
@@ -124,7 +123,7 @@ pub(super) struct Raw {
 }
 
 impl Raw {
-    /// Shakes hands; the answer may be a refusal.
+    /// Sends the handshake, which may be rejected.
     pub(super) async fn open(grid: &Grid, from: Ipv4Addr, request: &str) -> Self {
         let mut stream = connect(grid, from).await;
         let _ = stream.write_all(request.as_bytes()).await;
@@ -149,7 +148,7 @@ impl Raw {
         self.head.starts_with("HTTP/1.1 101 ")
     }
 
-    /// Sends bytes; whether the other side still takes them.
+    /// Returns whether the server still accepts bytes.
     pub(super) async fn send(&mut self, bytes: &[u8]) -> bool {
         patiently("sending", self.stream.write_all(bytes))
             .await
@@ -170,12 +169,12 @@ impl Raw {
         }
     }
 
-    /// Asserts that the next things are a goodbye and the close that belongs to it.
+    /// Asserts that a `goodbye` comes next, followed by the matching close frame.
     pub(super) async fn assert_goodbye(&mut self, reason: &str, code: u16, what: &str) {
         patiently(what, goodbye_of(&mut self.stream, reason, code, what)).await;
     }
 
-    /// Sends the same bytes again and again until that is the goodbye.
+    /// Sends the same bytes repeatedly until the server sends this `goodbye`.
     pub(super) async fn assert_flood_ends(&mut self, bytes: &[u8], reason: &str, code: u16) {
         let (mut read, mut write) = self.stream.split();
         let flood = async {
@@ -229,7 +228,7 @@ async fn goodbye_of(stream: &mut (impl AsyncRead + Unpin), reason: &str, code: u
     }
 }
 
-/// A masked frame with a first byte of one's own choice.
+/// A masked frame with an arbitrary first byte.
 pub(super) fn frame(first: u8, payload: &[u8]) -> Vec<u8> {
     const MASK: [u8; 4] = [1, 2, 3, 4];
     let mut bytes = vec![first];

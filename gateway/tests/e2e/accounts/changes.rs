@@ -1,4 +1,4 @@
-//! Sessions, changes of an account, roles, and its end.
+//! Sessions, account changes, roles, and account deletion.
 
 use reqwest::Method;
 use serde_json::{Value, json};

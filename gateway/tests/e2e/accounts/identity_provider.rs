@@ -20,7 +20,6 @@ use crate::harness::Grid;
 pub(crate) const ISSUER: &str = "https://id.example/realms/tickets";
 const AUDIENCE: &str = "spacegrid";
 
-/// A key of the provider.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TestKey {
     pub(crate) id: &'static str,
@@ -67,14 +66,13 @@ impl TestKey {
         key
     }
 
-    /// A token with these claims.
     pub(crate) fn sign(self, claims: &Value) -> String {
         let mut header = Header::new(self.algorithm);
         header.kid = Some(self.id.to_owned());
         encode(&header, claims, &self.private()).expect("a token")
     }
 
-    /// The same under the name of another key.
+    /// Signs with this key, but puts another key ID in the header.
     pub(crate) fn sign_as(self, id: &str, claims: &Value) -> String {
         let mut header = Header::new(self.algorithm);
         header.kid = Some(id.to_owned());
@@ -86,7 +84,7 @@ pub(crate) fn now_s() -> i64 {
     jiff::Timestamp::now().as_second()
 }
 
-/// Good claims of a person, as Keycloak shapes them.
+/// Valid claims for a user, in Keycloak's format.
 pub(crate) fn claims(user: Uuid, roles: &[&str]) -> Value {
     json!({
         "iss": ISSUER, "aud": [AUDIENCE, "account"], "sub": user.to_string(), "typ": "Bearer",
@@ -103,7 +101,6 @@ struct Published {
     is_away: AtomicBool,
 }
 
-/// See the module.
 pub(crate) struct Provider {
     published: Arc<Published>,
     url: String,
@@ -136,7 +133,7 @@ impl Provider {
         *self.published.keys.lock() = keys.iter().map(|key| json!(key.public())).collect();
     }
 
-    /// Publishes keys that say whose they are.
+    /// Publishes keys that each have an `issuer` field.
     pub(crate) fn publish_with_issuers(&self, keys: &[(TestKey, &str)]) {
         let with_issuer = |(key, issuer): &(TestKey, &str)| {
             let mut document = json!(key.public());
@@ -154,7 +151,7 @@ impl Provider {
         self.published.fetches.load(Ordering::SeqCst)
     }
 
-    /// A grid that believes it.
+    /// Starts a grid that trusts this provider.
     pub(crate) async fn grid(
         &self,
         change: impl FnOnce(&mut grid_config::IdentitySettings),
@@ -176,7 +173,7 @@ pub(crate) fn own_key() -> IdentityKey {
     IdentityKey::from_seed(&[9; 32])
 }
 
-/// What a token is shown in.
+/// The value of an `Authorization` header.
 pub(crate) fn bearer(token: &str) -> String {
     format!("Bearer {token}")
 }

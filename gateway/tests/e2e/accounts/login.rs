@@ -47,7 +47,7 @@ async fn an_address_has_one_account_however_it_is_written_and_whoever_comes_at_o
         assert!(refused.iter().all(|one| one["code"] == "code_expired"));
         assert_eq!(entered[0]["is_new"], true);
         for other in others {
-            // Not to the spelling that was typed, which may be somebody else's.
+            // The code is not sent to the typed spelling, which may be another person's address.
             let code = code_in(&post.code_mail(By::Nobody, other, mailed_to).await);
             let spaced = format!(" {} {}", &code[..3], &code[3..]);
             let again = post
@@ -141,7 +141,7 @@ async fn strangers_who_guess_are_slowed_and_the_owner_is_not_locked_out() {
         "wrong_login"
     );
 
-    // The device of another account is a stranger's here.
+    // Another account's device token counts as an unknown device.
     let strangers = post.enter("eve@example.com").await;
     let guesses = join_all((0..200).map(|_| show("a wrong one", &strangers["device"]))).await;
     let looked_at = guesses.iter().filter(|code| *code == "wrong_login").count();
@@ -171,7 +171,7 @@ async fn one_password_for_many_accounts_is_stopped_by_where_it_comes_from() {
     let post = Post::start(&grid, &[]).await;
     let mut tried = 0;
     while tried < 1_000 {
-        // What it says is looked at after it is counted, and this costs no hashing.
+        // The attempt is counted before it is checked, and a code needs no password hashing.
         let shown = json!({"who": format!("person{tried}@example.com"), "code": "123456"});
         if post.rejection_code(By::Nobody, "log_in", shown).await == "rate_limited" {
             break;

@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use super::post::{By, Post, link_in, number};
 use crate::harness::{Grid, patiently, person, text};
 
-/// Takes pushes as a service does, but the first, for which it has no room.
+/// A mock push service. It rejects the first push as overloaded, and accepts the others.
 async fn push_service() -> (String, mpsc::Receiver<(Uri, HeaderMap, Bytes)>) {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0")
         .await

@@ -1,4 +1,4 @@
-//! What a grid sends outside, and people who read it.
+//! Mock external services for a grid, and helpers that read its emails.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,28 +16,28 @@ use crate::harness::{Grid, patiently, text};
 
 pub(crate) const PASSWORD: &str = "three tired otters";
 
-/// A mail server, payments and pushes for a grid, as long as this lives.
+/// Provides a grid's mail server, payments and pushes until it is dropped.
 pub(crate) struct Post<'a> {
     pub(crate) grid: &'a Grid,
-    /// Of the sandbox.
+    /// The sandbox's URL.
     pub(crate) url: String,
     read: Mutex<BTreeSet<u64>>,
     _book: tempfile::TempDir,
     _stop: DropGuard,
 }
 
-/// What a request shows.
+/// A request's credentials.
 #[derive(Clone, Copy)]
 pub(crate) enum By<'a> {
     Nobody,
     /// In mode `trusted`.
     Number(Uuid),
-    /// The answer to a login.
+    /// The response to a login.
     Login(&'a Value),
     Token(&'a str),
 }
 
-/// What something is once it is there.
+/// Polls until `look` returns a value.
 pub(crate) async fn once<T>(what: &str, look: impl AsyncFn() -> Option<T>) -> T {
     patiently(what, async {
         loop {
@@ -61,7 +61,7 @@ pub(crate) fn code_in(mail: &Value) -> String {
     code.unwrap_or_else(|| panic!("no code: {text}")).to_owned()
 }
 
-/// What follows the beginning of an address in a mail.
+/// The rest of the link in an email that starts with `before`.
 pub(crate) fn link_in(mail: &Value, before: &str) -> Option<String> {
     let text = text(&mail["text"]);
     let (_, rest) = text.split_once(before)?;
@@ -129,7 +129,7 @@ impl<'a> Post<'a> {
         .await
     }
 
-    /// The answer to a call, whatever it is.
+    /// Returns a call's response, which may be a rejection.
     pub(crate) async fn call(&self, by: By<'_>, name: &str, data: Value) -> Value {
         let call = named(name).expect("in the table");
         let mut request = self
@@ -158,19 +158,19 @@ impl<'a> Post<'a> {
         answer
     }
 
-    /// The code of a refusal; nothing where it was done.
+    /// The code of a rejection; empty if the call succeeded.
     pub(crate) async fn rejection_code(&self, by: By<'_>, name: &str, data: Value) -> String {
         let answer = self.call(by, name, data).await;
         answer["code"].as_str().unwrap_or_default().to_owned()
     }
 
-    /// Has a code sent, and reads its mail.
+    /// Requests a code, and returns its email.
     pub(crate) async fn code_mail(&self, by: By<'_>, who: &str, to: &str) -> Value {
         self.done(by, "ask_code", json!({ "who": who })).await;
         self.mail(to, "10 minutes").await
     }
 
-    /// Logs in by a code, with what is said besides.
+    /// Logs in with an emailed code. `more` adds fields to the request.
     pub(crate) async fn enter_with(&self, by: By<'_>, mail: &str, mut more: Value) -> Value {
         more["code"] = code_in(&self.code_mail(By::Nobody, mail, mail).await).into();
         more["who"] = mail.into();
@@ -186,7 +186,7 @@ impl<'a> Post<'a> {
         self.call(By::Nobody, "renew_login", renew).await
     }
 
-    /// Waits until neither of a session's tokens counts.
+    /// Waits until both tokens of a session are rejected.
     pub(crate) async fn has_ended(&self, login: &Value) {
         assert_eq!(self.renewed(login).await["code"], "unauthenticated");
         self.token_ends(&text(&login["access_token"])).await;

@@ -14,7 +14,7 @@ use crate::accounts::identity_provider::{Provider, RSA, bearer, claims};
 use crate::accounts::tokens::{from_mail, user_of};
 use crate::harness::{Grid, event_body, person, text};
 
-/// The code that a new address was sent.
+/// The code that was sent to a new email address.
 pub(crate) async fn mail_code(grid: &Grid, user: Uuid) -> String {
     code_in(grid, user, MailKind::Code).await
 }
@@ -41,12 +41,12 @@ async fn code_in(grid: &Grid, user: Uuid, kind: MailKind) -> String {
     code.expect("six digits")
 }
 
-/// What a mail about somebody's tickets says of how to stop them.
+/// The unsubscribe link in an email about a user's tickets.
 pub(crate) async fn link_to_stop(grid: &Grid, user: Uuid) -> String {
     link_in_mail(grid, user, "stop").await
 }
 
-/// A page's address as a mail to somebody names it.
+/// The link to a page in an email to a user.
 pub(crate) async fn link_in_mail(grid: &Grid, user: Uuid, page: &str) -> String {
     let gateway = grid.gateway.as_ref().expect("it runs");
     let mail = Mail::of(MailKind::TicketsReady);
@@ -179,7 +179,7 @@ async fn codes_go_to_one_address_eight_times_an_hour_whoever_asks() {
     }
     assert!(outcomes[..8].iter().all(String::is_empty), "{outcomes:?}");
     assert_eq!(outcomes[8], "too_many_codes");
-    // Forgetting what one said changes nothing.
+    // Erasing the profile does not reset the limit.
     grid.post("/v1/person/forget", person(0), json!({})).await;
     let (_, refused) = grid.post("/v1/person/set", person(0), mail).await;
     assert_eq!(refused["code"], "too_many_codes");

@@ -1,4 +1,4 @@
-//! Tokens as Auth0, Entra ID and Google shape them by their own documents, and a provider that wants a secret.
+//! Tokens in the documented formats of Auth0, Entra ID and Google, and a provider that requires a client secret.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::accounts::identity_provider::{Provider, RSA, RSA_NEXT, bearer, now_s};
 use crate::harness::{Grid, person};
 
-/// What a bid on nothing is answered: `not_found` for whoever may bid, else why they may not.
+/// Bids on an auction that does not exist. Returns `not_found` if the token may bid, or else the reason for its rejection.
 async fn bid(grid: &Grid, token: &str) -> String {
     let shown = bearer(token);
     let headers = [("authorization", shown.as_str())];
@@ -50,13 +50,13 @@ async fn auth0_has_roles_in_a_claim_of_the_houses_own() {
     ];
     assert_eq!(bid(&grid, &token(claims[0])).await, "not_found");
     assert_eq!(bid(&grid, &token(claims[1])).await, "role_missing");
-    // What there is for whoever asks without an audience.
+    // The opaque token that Auth0 issues if no audience was requested.
     assert_eq!(bid(&grid, "pDkJ3yBZzZ8GcTtC").await, "malformed");
     grid.stop().await;
 }
 
 const HOUSE: &str = "3c0e5b1a-6a51-4c39-9a0e-0d2b7f4e8a11";
-/// Of people without a company.
+/// The tenant of personal Microsoft accounts.
 const PERSONAL: &str = "9188040d-6c67-4c5b-b112-36a304b66dad";
 const OTHER: &str = "b7d1f0c2-55d4-4f0e-8f6a-9be1c2d3e4f5";
 const API: &str = "0f6a2c7e-1b3d-4e5f-8a9b-7c6d5e4f3a2b";
@@ -91,7 +91,7 @@ async fn entra_ids_tenants_do_not_speak_for_each_other() {
     }
     grid.stop().await;
 
-    // Of version 1.0, as an API gets them that does not ask for the other: with the same keys.
+    // Version 1.0 tokens, which an API gets unless it requests version 2.0, are signed with the same keys.
     provider.publish_with_issuers(&[(RSA, &issuer(HOUSE))]);
     let first_version = format!("https://sts.windows.net/{HOUSE}/");
     let grid = provider
@@ -132,7 +132,7 @@ async fn googles_id_tokens_count_where_they_are_for_the_pages() {
     grid.stop().await;
 }
 
-/// Gives tokens to whoever knows the secret, by what the refresh token says.
+/// A token endpoint that requires the client secret. The refresh token selects the response.
 async fn give(body: String) -> (StatusCode, String) {
     let form: Uri = format!("/?{body}").parse().expect("a form");
     let Query(form) = Query::<BTreeMap<String, String>>::try_from_uri(&form).expect("a form");

@@ -1,5 +1,5 @@
-//! `docs/operating/identity.md` says who may do what. Here a gateway is asked whether that is so: each call, by each role, over both
-//! ways.
+//! Checks the permission tables of `docs/operating/identity.md` against a gateway: every call, with every role, over HTTP and
+//! WebSocket.
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ use crate::harness::{Grid, auction_body, event_body, person, text};
 
 const DOCUMENT: &str = include_str!("../../../../docs/operating/identity.md");
 
-/// The columns, with the roles of the accounts that are in them.
+/// The table's columns, each with the roles of its accounts.
 const COLUMNS: [(&str, &[&str]); 9] = [
     ("nobody", &[]),
     ("mail's link", &[]),
@@ -26,13 +26,13 @@ const COLUMNS: [(&str, &[&str]); 9] = [
 
 /// A row of both tables.
 struct Row {
-    /// By column: nothing, `yes`, `own`, `staff`, `any` or `code`.
+    /// By column: empty, `yes`, `own`, `staff`, `any` or `code`.
     cells: Vec<&'static str>,
-    /// Names of calls, and methods with the beginnings of addresses.
+    /// Call names, and HTTP methods with path prefixes.
     calls: Vec<&'static str>,
 }
 
-/// The document's two tables, joined by what stands in their first columns.
+/// The document's two tables, joined on their first columns.
 fn table() -> Vec<Row> {
     let mut sections = DOCUMENT.split("\n## ");
     let section = sections.find(|text| text.starts_with("Roles\n"));
@@ -55,7 +55,7 @@ fn table() -> Vec<Row> {
     .collect()
 }
 
-/// The row of something that clients do: the one that names it, or the most of its address.
+/// The row of a request: the one that names its call, or else has the longest prefix of its path.
 fn row_of<'a>(table: &'a [Row], name: &str, address: &str) -> &'a Row {
     // The document may use the released or the standard name and path.
     let call = gateway::calls::named(name);
@@ -86,7 +86,7 @@ fn row_of<'a>(table: &'a [Row], name: &str, address: &str) -> &'a Row {
     })
 }
 
-/// Everything that the gateway describes: its name as messages have it, its method and its address.
+/// Every request in the gateway's API description: its message name, method and path.
 async fn requests(grid: &Grid) -> Vec<(String, Method, String)> {
     let (_, described) = grid.get("/openapi.json").await;
     let mut requests = Vec::new();
@@ -107,12 +107,12 @@ async fn requests(grid: &Grid) -> Vec<(String, Method, String)> {
             }
         }
     }
-    // Nobody is known any more after that.
+    // `logout` goes last, because it ends the caller's session.
     requests.sort_by_key(|(name, ..)| name == "logout");
     requests
 }
 
-/// What clients may send on a WebSocket, and the topic that is a matter of its own.
+/// The messages that clients may send on a WebSocket, and the topic `own`, which has separate permissions.
 async fn messages(grid: &Grid) -> Vec<String> {
     let (_, described) = grid.get("/asyncapi.json").await;
     let sent = described["operations"]["request"]["messages"].as_array();
@@ -122,7 +122,7 @@ async fn messages(grid: &Grid) -> Vec<String> {
     names
 }
 
-/// What the gateway has against somebody: their role, a missing login or code, or something else, if anything.
+/// Classifies a response: `role` or `code` if that is missing, or else the error code, which is empty on success.
 fn objection<'a>(code: &'a Value, reason: &Value) -> &'a str {
     match (code.as_str(), reason.as_str()) {
         (Some("forbidden"), Some("role_missing")) => "role",
@@ -156,7 +156,7 @@ impl Caller {
         }
     }
 
-    /// All of the table's, in its order.
+    /// The callers of all the table's columns, in order.
     async fn all(grid: &Grid) -> Vec<Self> {
         let guest = Self::without_account(grid, 1).await;
         let link = link_in_mail(grid, user_of(&guest.login.expect("a login")), "orders").await;
@@ -188,7 +188,7 @@ impl Caller {
             .collect()
     }
 
-    /// What the gateway has against a request of theirs.
+    /// Sends an HTTP request as this caller, and returns its `objection`.
     async fn call(&self, grid: &Grid, method: &Method, path: &str, body: &Value) -> String {
         let shown = self.shown();
         let shown: Vec<_> = shown
@@ -200,7 +200,7 @@ impl Caller {
         objection(&answer["code"], &answer["data"]["reason"]).to_owned()
     }
 
-    /// And against messages.
+    /// Sends WebSocket messages as this caller, and returns the `objection` to each.
     async fn say(&self, grid: &Grid, messages: &[Value]) -> Vec<String> {
         let shown = self.shown();
         let shown: Vec<_> = shown
@@ -235,7 +235,7 @@ impl Caller {
     }
 }
 
-/// Whose things a request is about.
+/// The entities that a request refers to.
 #[derive(Clone, Copy)]
 struct About<'a> {
     event: &'a str,
@@ -263,7 +263,7 @@ impl About<'_> {
         path.replace("{provider}", "none")
     }
 
-    /// What a call sends, of those that are about somebody's sale.
+    /// The body of a call that refers to a host's event or auction.
     fn data(self, name: &str) -> Value {
         let mut data = json!({ "event_id": self.event });
         let rest = match name {
@@ -346,7 +346,7 @@ async fn every_role_may_do_what_the_document_says_and_nothing_else() {
     for caller in Caller::all(&grid).await {
         let objections = caller.say(&grid, &messages).await;
         for (name, objection) in names.iter().zip(&objections) {
-            // Whether the token counts is another matter.
+            // `authenticate` depends on the token's validity, not on the role.
             if name != "authenticate" {
                 let request = requests.iter().find(|(known, ..)| known == name);
                 let address = request.map(|(_, method, path)| format!("{method} {path}"));
@@ -376,7 +376,7 @@ async fn every_role_may_do_what_the_document_says_and_nothing_else() {
     grid.stop().await;
 }
 
-/// An auction with a bid, and a concert with a ticket by which somebody is in.
+/// An auction with a bid, and a concert with a checked-in ticket.
 #[derive(Clone)]
 struct Sale {
     event: String,
@@ -460,10 +460,10 @@ async fn where_the_document_says_own_another_of_the_same_role_may_not() {
         if !row.cells.contains(&"own") {
             continue;
         }
-        // What is refused changes nothing, so all strangers try the same.
+        // A rejected request changes nothing, so all non-owners share one fixture.
         let others = Sale::new(&grid, name).await;
         for (column, (_, roles)) in COLUMNS.iter().enumerate() {
-            // The first person of each role is the one whose it is.
+            // The first user of each role is the owner.
             let numbers: &[u128] = match row.cells[column] {
                 "own" => &[2, 1],
                 "any" => &[3],
@@ -490,7 +490,7 @@ async fn where_the_document_says_own_another_of_the_same_role_may_not() {
                 };
                 let sale = fresh().await;
                 let (mut path, mut data) = (sale.about().path(path), sale.about().data(name));
-                // The address says it.
+                // The path already has the event's ID.
                 if path.starts_with("/v1/events/") {
                     data.as_object_mut().expect("fields").remove("event_id");
                 } else if method == Method::GET {

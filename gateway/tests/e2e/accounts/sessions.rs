@@ -57,11 +57,11 @@ async fn a_ticket_opens_one_socket_of_its_user() {
     let mut anna = grid.try_connect(&own, &[]).await.expect("a connection");
     anna.assert_alive().await;
     assert_eq!(grid.try_connect(&own, &[]).await.err(), refused, "used");
-    // With a ticket a bid is its user's: the roles come with it.
+    // The ticket authenticates the bid, and carries the user's roles.
     let unheard_of = json!({"type": "place_bid", "auction_id": person(5), "amount": "1.00"});
     anna.refused(unheard_of, "not_found").await;
 
-    // Another's ticket beside one's own token; it is used up by the attempt.
+    // Another user's ticket together with one's own token. The attempt uses up the ticket.
     let annas = ticket(&grid, &token(1)).await;
     let bens = bearer(&token(2));
     let bens = [("authorization", bens.as_str())];
@@ -75,7 +75,7 @@ async fn a_ticket_opens_one_socket_of_its_user() {
     ] {
         assert_eq!(grid.try_connect(wrong, &[]).await.err(), refused, "{wrong}");
     }
-    // A name in the address is nobody's word: that is a guest, if anybody.
+    // A user ID in the URL is not trusted, so the caller is at most a guest.
     let named = format!("user_id={}", person(1));
     let mut guest = grid.try_connect(&named, &[]).await.expect("a guest");
     let bid = json!({"type": "place_bid", "auction_id": person(5), "amount": "1.00"});
@@ -125,7 +125,7 @@ async fn a_logout_closes_every_socket_and_takes_back_older_tokens() {
     assert_eq!(unused.err(), Some(StatusCode::UNAUTHORIZED), "its ticket");
     ben.assert_alive().await;
     post(&grid, "/v1/ws-tickets", &bens).await;
-    // A token from after the logout counts.
+    // A token issued after the logout is valid.
     let mut later = claims(person(1), &["bidder"]);
     let mut fresh = || {
         later["iat"] = json!(now_s());
@@ -183,7 +183,7 @@ async fn whoever_is_not_logged_in_is_told_how_to() {
         .await;
     let place = json!({"issuer": ISSUER, "client_id": "pages", "scope": "openid"});
     assert_eq!(grid.get("/v1/login").await.1["provider"], place);
-    // The pages may talk to that place, and to no other.
+    // The pages may connect to that origin, and to no other.
     let page = grid.http.get(grid.url("/login")).send().await;
     let headers = page.expect("sent").headers().clone();
     let policy = headers["content-security-policy"].to_str().expect("text");

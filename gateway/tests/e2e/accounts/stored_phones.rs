@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::post::{By, Post, code_in};
 use crate::harness::{Grid, text};
 
-/// Sends a command past the gateway.
+/// Sends a command directly to the grid, bypassing the gateway.
 async fn store(grid: &Grid, (key, user): (u128, UserId), command: domains::Command) {
     let layout = SlotLayout::new(4).expect("the harness's partitions");
     let partition = layout.partition_of(command.entity(user));

@@ -1,4 +1,4 @@
-//! Mode `token`: which tokens count, and what their roles allow.
+//! Mode `token`: token validation, and the permissions of roles.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -14,7 +14,7 @@ use crate::accounts::identity_provider::{
 use crate::accounts::profiles::link_in_mail;
 use crate::harness::{Grid, auction_body, event_body, person, text};
 
-/// Asks for something that every known person may see.
+/// Sends a query that any authenticated user may make.
 async fn show(grid: &Grid, token: &str) -> (StatusCode, Value) {
     let shown = bearer(token);
     let headers = [("authorization", shown.as_str())];
@@ -60,7 +60,7 @@ async fn tokens_of_each_algorithm_and_of_the_grids_own_key_count() {
     grid.stop().await;
 }
 
-/// What is signed, and the signature.
+/// Splits a token into its signed part and its signature.
 fn parts(token: &str) -> (&str, &str) {
     token.rsplit_once('.').expect("a token")
 }
@@ -124,7 +124,7 @@ async fn a_token_does_not_choose_how_it_is_checked() {
         .grid(|identity| identity.jwks_refresh_min_ms = 3_600_000)
         .await;
     let good = claims(person(1), &["admin"]);
-    // The provider's public key, known to everybody, as a shared secret.
+    // Algorithm confusion: the provider's public key is used as an HMAC secret.
     let public = serde_json::to_vec(&RSA.public()).expect("JSON");
     for id in [Some(RSA.id), None] {
         let mut header = Header::new(Algorithm::HS256);
@@ -263,7 +263,7 @@ async fn roles_come_from_the_token_alone() {
     }
     let (status, _) = call(Method::GET, &tickets, Some(&manager), None).await;
     assert_eq!(status, StatusCode::OK);
-    // A token of a role does not open the operators' addresses, whatever the role.
+    // No role gives access to the admin routes.
     let admin = token(4, &["admin"]);
     let (status, _) = call(Method::GET, "/admin/v1/status", Some(&admin), None).await;
     assert_eq!(status, StatusCode::UNAUTHORIZED);
@@ -281,7 +281,7 @@ async fn guests_watch_and_do_nothing_else() {
     let made = grid.call(Method::POST, path, None, &headers, Some(auction_body()));
     let auction = text(&made.await.1["auction_id"]);
     assert_eq!(grid.get(path).await.0, StatusCode::OK);
-    // A token that does not count is not taken for a guest's.
+    // An invalid token is rejected, not treated as a guest.
     let wrong = [("authorization", "Bearer nonsense")];
     let (status, _) = grid.call(Method::GET, path, None, &wrong, None).await;
     assert_eq!(status, StatusCode::UNAUTHORIZED);
@@ -444,7 +444,7 @@ async fn people_without_an_account_buy_and_do_not_bid_where_that_is_allowed() {
         assert_eq!(same, own);
     }
     assert_ne!(buyers[0], buyers[1]);
-    // Whoever has an account logs in with it.
+    // A user with an account must log in instead.
     let link = link_in_mail(&grid, person(9), "orders").await;
     assert_eq!(link, "/orders");
     assert_eq!(from_mail(&grid, &link).await.0, StatusCode::FORBIDDEN);
@@ -458,7 +458,7 @@ pub(crate) fn user_of(token: &str) -> Uuid {
     Uuid::parse_str(&text(&claims["sub"])).expect("an id")
 }
 
-/// What the page `/login` does with such a link.
+/// Redeems an emailed link, as the page `/login` does.
 pub(crate) async fn from_mail(grid: &Grid, link: &str) -> (StatusCode, Value) {
     let link = link.trim_start_matches("/login#orders=");
     let shown = Some(json!({ "link": link }));

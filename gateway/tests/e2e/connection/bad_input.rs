@@ -1,4 +1,4 @@
-//! Whatever a client sends, it gets an answer or a goodbye, and nobody else notices.
+//! Any input from a client gets a response or a `goodbye`, and does not affect other clients.
 
 use futures_util::{SinkExt, StreamExt};
 use reqwest::{Method, StatusCode};
@@ -293,7 +293,7 @@ async fn too_many_messages_are_limited_by_rate() {
 #[tokio::test]
 async fn connections_beyond_the_limit_get_503() {
     let grid = Grid::with(|settings| settings.connections_max = 1).await;
-    // The harness's own connection may still hold the one place: it is given up first.
+    // The harness's own connection may still occupy the only slot, and is evicted first.
     let mut held = tokio::net::TcpStream::connect(grid.address())
         .await
         .expect("connected");

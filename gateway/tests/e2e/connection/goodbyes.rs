@@ -47,7 +47,7 @@ async fn clients_are_sent_away_one_after_the_other_and_nobody_comes_in() {
     for client in &mut clients {
         let goodbye = client.expect_type("goodbye").await;
         assert_eq!(goodbye["data"]["reason"], "draining");
-        // They need not be spread any more than they are.
+        // The goodbyes are already staggered, so the clients need little further delay.
         let wait_ms = goodbye["data"]["retry_after_ms"].as_u64();
         assert!(wait_ms.is_some_and(|wait_ms| wait_ms <= 50), "{goodbye}");
     }
@@ -63,7 +63,7 @@ async fn a_silent_client_is_pinged_and_a_dead_one_closed() {
     })
     .await;
     let mut client = grid.connect(person(1)).await;
-    // Reading answers pings; the client stays although it says nothing itself.
+    // A client that reads answers pings, and so stays connected without sending messages.
     let mut pings = 0;
     while pings < 20 {
         match patiently("a ping", client.socket.next()).await {
@@ -99,7 +99,7 @@ async fn half_a_request_is_cut_off() {
     grid.stop().await;
 }
 
-/// Some libraries send pongs that nobody asked for. Proxies close what the gateway is silent on, whatever the client says.
+/// Some libraries send unsolicited pongs. Proxies close a connection on which the gateway is silent, even if the client is not.
 #[tokio::test]
 async fn a_client_that_speaks_all_the_time_is_pinged_too() {
     let grid = Grid::with(|settings| settings.ping_interval_ms = 500).await;
@@ -131,7 +131,7 @@ async fn a_slow_consumer_is_sent_away_and_others_are_not() {
     let mut slow = grid.connect(person(3)).await;
     slow.receive_little();
     slow.request(subscribe.clone()).await;
-    // The slow one asks for a large hall again and again and reads nothing, until the server stops to listen to it.
+    // The slow client requests a large hall repeatedly without reading, until the server stops reading from it.
     let rows = (0..100).map(|row| json!({"name": row.to_string(), "seats": 200}));
     let mut hall = event_body(60);
     hall["sections"] = json!([{"name": "A", "price": "50.00", "rows": rows.collect::<Vec<_>>()}]);
@@ -146,7 +146,7 @@ async fn a_slow_consumer_is_sent_away_and_others_are_not() {
     let mut good = grid.connect(person(4)).await;
     good.request(subscribe).await;
     let mut bidders = [grid.connect(person(1)).await, grid.connect(person(2)).await];
-    // Hardly more than it takes: the goodbye does not wait long for somebody who reads.
+    // Barely more bids than needed, because the gateway waits only briefly for the client to read its goodbye.
     for amount in 100..120_u64 {
         let bid = json!({"type": "place_bid", "auction_id": auction, "amount": amount.to_string()});
         bidders[(amount % 2) as usize].data(bid).await;

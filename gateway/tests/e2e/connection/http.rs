@@ -1,4 +1,4 @@
-//! Operators' routes and HTTP's own manners.
+//! Admin routes and HTTP semantics.
 
 use gateway::Mode;
 use reqwest::{Method, StatusCode};
@@ -334,7 +334,7 @@ async fn a_gateway_that_is_about_to_stop_serves_on_and_says_that_it_is_not_ready
 
 #[tokio::test]
 async fn a_gateway_with_too_much_to_do_says_when_to_come_back() {
-    // Room for one request of any size at a time, and for nothing beside it.
+    // The gateway admits only one request at a time, of any size.
     let grid = Grid::with(|settings| {
         settings.work_max = 1;
         settings.work_bytes_max = 1;

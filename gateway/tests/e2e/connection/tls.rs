@@ -1,5 +1,4 @@
-//! The encrypted socket: everything that clients do in plain text, through a tunnel as a client's library
-//! makes one, and what comes to it that is no TLS.
+//! The TLS listener: the usual client operations through a TLS tunnel, and input that is not TLS.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -47,7 +46,7 @@ fn connector(trusted: CertificateDer<'static>) -> TlsConnector {
     TlsConnector::from(Arc::new(config))
 }
 
-/// Listens in plain text and carries everything on over TLS.
+/// Accepts plain connections, and forwards them over TLS.
 async fn tunnel(to: SocketAddr, trusted: CertificateDer<'static>) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = listener.local_addr().expect("bound");
@@ -66,7 +65,7 @@ async fn tunnel(to: SocketAddr, trusted: CertificateDer<'static>) -> SocketAddr 
     address
 }
 
-/// A grid that everybody reaches over TLS.
+/// A grid that all clients reach over TLS.
 async fn sealed(mode: Mode, listen: &str) -> (tempfile::TempDir, Grid) {
     let directory = tempfile::tempdir().expect("a directory");
     let trusted = issue(directory.path());
@@ -103,7 +102,7 @@ async fn a_purchase_and_an_auction_over_tls() {
         let bidder = &mut bidders[(number % 2) as usize];
         bidder.data(bid).await;
     }
-    // What is sealed must come in its order.
+    // Events keep their order over TLS.
     for number in 0..BIDS {
         let event = watcher.expect_type("bid_placed").await;
         let amount = text(&event["data"]["amount"]["amount"]);
@@ -137,7 +136,7 @@ async fn what_is_no_tls_is_told_so_and_what_stays_silent_goes() {
         returned.contains("this port speaks https and wss"),
         "{returned}"
     );
-    // Nothing at all, and a handshake that is not gone on with.
+    // A client that sends nothing, and one that abandons its handshake.
     assert_eq!(said(b"").await.expect("closed"), "");
     let begun = said(&[22, 3, 1]).await.unwrap_or_default();
     assert!(!begun.contains("HTTP"), "{begun}");

@@ -1,4 +1,5 @@
-//! A call over HTTP and again, under the same key, on a WebSocket: so one story holds both descriptions against the gateway.
+//! Sends a call over HTTP and repeats it with the same idempotency key on a WebSocket, so that one scenario checks both API
+//! descriptions.
 
 use gateway::calls::named;
 use serde_json::{Value, json};
@@ -7,7 +8,7 @@ use uuid::Uuid;
 use super::socket::Talk;
 use super::walk::{TestRequest, Walk, nobody};
 
-/// Makes a call that must be done, and once. Returns the answer over HTTP, and the message that answers on the WebSocket.
+/// Makes a call that must succeed and be applied once. Returns the HTTP response and the WebSocket reply.
 pub(super) async fn both_ways(
     (walk, talk): (&mut Walk<'_>, &mut Talk),
     (user, roles): (Uuid, &str),

@@ -1,19 +1,19 @@
-//! What is said of a request at a desk, call by call: the same over HTTP and over WebSocket.
+//! The calls about a support request, shared by the HTTP and WebSocket tests.
 
 use serde_json::{Value, json};
 
 use crate::harness::person;
 
-/// Who leads the desk.
+/// The desk's team lead.
 pub(super) const LEAD: u128 = 5;
-/// Who asks there.
+/// The customer who files the request.
 pub(super) const CLIENT: u128 = 1;
 
 pub(super) fn filed() -> Value {
     json!({"subject": "My seats", "text": "Where are they?"})
 }
 
-/// Who says what, once a request is filed.
+/// The calls that follow a filed request, each with its sender.
 pub(super) fn calls(request_id: &Value) -> Vec<(u128, &'static str, Value)> {
     let with = |mut more: Value| {
         more["request_id"] = request_id.clone();

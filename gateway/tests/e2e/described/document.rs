@@ -1,9 +1,8 @@
-//! A description with its schemas.
+//! Validates values against the schemas of an API description.
 
 use serde_json::{Map, Value, json};
 
-/// An OpenAPI or AsyncAPI document, made strict: a property that is not described is a fault here, though
-/// clients are asked to ignore it.
+/// An OpenAPI or AsyncAPI document, made strict: an undescribed property fails the test, although clients should ignore it.
 pub(super) struct Document(pub(super) Value);
 
 impl Document {
@@ -24,7 +23,7 @@ impl Document {
         }
     }
 
-    /// Fails the test where the value is not as the schema says.
+    /// Fails the test if the value does not match the schema.
     pub(super) fn check(&self, what: &str, schema: &Value, value: &Value) {
         // Copying all components for each check would take most of the test's time.
         let mut whole = json!({"allOf": [schema]});

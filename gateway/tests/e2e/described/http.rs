@@ -15,7 +15,7 @@ use crate::harness::{ADMIN_TOKEN, Grid, auction_body, event_body, person, text};
 use crate::payments::wallets::{choose, euros, pay, pay_in, provider};
 use crate::ticketing::orders::{hold, order_at};
 
-/// Operations that a grid of one node without a database, or one that takes callers at their word, can only refuse.
+/// Operations that always fail on a single node without a database, or in mode `trusted`.
 const REFUSED_HERE: [&str; 28] = [
     "addPicture",
     "picture",
@@ -104,7 +104,7 @@ impl Walk<'_> {
         let (bids, bid) = ("/v1/auctions/{id}/bids", "/v1/auctions/{id}/bids/{bid_id}");
         self.get("/v1/auctions", &[]).await;
         self.get("/v1/auctions/{id}", &[&id]).await;
-        // As its host: with the reserve.
+        // The host also sees the reserve.
         let own = self
             .request(Method::GET, "/v1/auctions/{id}", &[&id], by(1), 200)
             .await;

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::document::Document;
 
-/// The addresses in a file's calls of `.route(`.
+/// The paths in a file's calls of `.route(`.
 fn routes_in(source: &str) -> Vec<String> {
     let calls = source.split(".route(").skip(1);
     calls
@@ -19,7 +19,7 @@ fn routes_in(source: &str) -> Vec<String> {
         .collect()
 }
 
-/// The addresses of the pages.
+/// The paths of the pages.
 pub(super) fn pages() -> Vec<String> {
     let pages: Vec<Value> =
         serde_json::from_str(crate::harness::web_files().text("pages.json")).expect("JSON");
@@ -55,7 +55,7 @@ fn every_route_is_described_and_every_description_has_a_route() {
     routes.extend(CALLS.iter().flat_map(Call::paths).map(str::to_owned));
     routes.extend(pages());
     routes.insert("/v1/units/{unit}/{entity}/{entity_id}/{name}".to_owned());
-    // One a format of tickets.
+    // One route per ticket format.
     routes.extend(
         ["qr", "pdf", "ics", "pkpass", "google-wallet"]
             .map(|format| format!("/v1/me/tickets/{{ticket_id}}/{format}")),

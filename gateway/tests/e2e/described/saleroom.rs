@@ -1,4 +1,4 @@
-//! A sale with lots, from its draft to its paid invoice, by [both ways](super::both).
+//! A sale with lots, from its draft to its paid invoice, over [HTTP and WebSocket](super::both).
 
 mod live;
 mod office;
@@ -24,7 +24,7 @@ const EVENTS: [&str; 6] = [
     "own_sale_changed",
     "mark_changed",
 ];
-/// Ann's, which nobody else may learn.
+/// Ann's maximum bid, which must stay secret.
 const MAXIMUM: &str = "777.77";
 const MANAGER: Uuid = Uuid::from_u128(8);
 const HOST: Uuid = Uuid::from_u128(9);
@@ -32,13 +32,13 @@ const ANN: &str = "ann@example.com";
 const BEN: &str = "ben@example.com";
 const SELLER: &str = "seller@example.com";
 
-/// Whether an address is of this story.
+/// Whether this scenario covers a path.
 pub(super) fn has_address(address: &str) -> bool {
     let ours = ["/v1/saleroom/", "/v1/invoice", "/v1/reputation"];
     ours.iter().any(|start| address.starts_with(start))
 }
 
-/// The messages that are.
+/// The messages that this scenario covers.
 pub(super) fn messages() -> impl Iterator<Item = &'static str> {
     let calls = CALLS.iter().filter(|call| has_address(call.path));
     calls.map(|call| call.name).chain(EVENTS)
@@ -55,12 +55,12 @@ struct Story<'a> {
     ann: Uuid,
     ben: Uuid,
     seller: Uuid,
-    /// The sale that calls are about.
+    /// The ID of the current sale.
     sale: String,
 }
 
 impl Story<'_> {
-    /// A call by both ways, which must be done.
+    /// Makes a call over HTTP and WebSocket. It must succeed.
     async fn call(&mut self, user: Uuid, name: &str, data: Value) -> Value {
         let roles = if user == MANAGER { "manager" } else { "bidder" };
         let ways = (&mut self.walk, &mut self.talk);
@@ -78,12 +78,12 @@ impl Story<'_> {
         data
     }
 
-    /// The same about the sale.
+    /// Like `call`, with the sale's ID added.
     async fn request(&mut self, user: Uuid, name: &str, data: Value) -> Value {
         self.call(user, name, self.about(data)).await
     }
 
-    /// An answer about the sale, once it is so.
+    /// Polls a query about the sale until its response satisfies the predicate.
     async fn when(
         &self,
         user: Uuid,
@@ -112,7 +112,7 @@ impl Story<'_> {
         json!({"url": self.when(user, ("my_sale", json!({})), has_page).await["deposit_url"]})
     }
 
-    /// Waits until the provider's own book says that of a page's payment.
+    /// Waits until the provider's record of a page's payment has this value.
     async fn booked(&self, page: &Value, (pointer, value): (&str, &str)) {
         let address = text(&page["url"]).replace("/pay/", "/payments/");
         once(&format!("{value} at the provider"), async || {
@@ -246,7 +246,7 @@ impl Story<'_> {
         self.call(ben, "my_sales", Value::Null).await;
     }
 
-    /// Has the last lot end in a moment; again where the machine was too busy for that moment.
+    /// Ends the last lot in a moment. Retries if a busy machine misses that moment.
     async fn end(&mut self) {
         for lot in [2, 3] {
             self.request(HOST, "run_lot", json!({"lot": lot, "act": "withdraw"}))
@@ -333,7 +333,7 @@ impl Story<'_> {
         );
     }
 
-    /// Ann's bank wants the money back, and the provider's news say which payment that is.
+    /// Ann's bank disputes a payment, which the provider's webhook identifies.
     async fn dispute(&self, page: &Value) {
         let (grid, at) = (
             self.post.grid,
@@ -361,7 +361,7 @@ impl Story<'_> {
             .await;
     }
 
-    /// It lasts too long for a card to hold its deposit.
+    /// This sale lasts too long for a deposit to be held on a card.
     async fn second_sale(&mut self) {
         let (ann, ben) = (self.ann, self.ben);
         let terms = json!({

@@ -1,4 +1,4 @@
-//! An event from its hall's plan to an invoice, by [both ways](super::both).
+//! An event from its seating plan to an invoice, over [HTTP and WebSocket](super::both).
 
 use gateway::calls::CALLS;
 use reqwest::Method;
@@ -18,7 +18,7 @@ const ORDERS_PAGE: &str = "/v1/events/{id}/orders/{order_id}/pdf";
 /// `section,row,seat,category` and two such lines, as base64.
 const PLAN: &str = "c2VjdGlvbixyb3csc2VhdCxjYXRlZ29yeQpCb3gsMSwxLEdvbGQKQm94LDEsMixHb2xkCg==";
 
-/// Whether an address is of this story.
+/// Whether this scenario covers a path.
 pub(super) fn has_address(address: &str) -> bool {
     let ours = [
         "/v1/shows",
@@ -37,7 +37,7 @@ pub(super) fn has_address(address: &str) -> bool {
     ours.iter().any(|start| address.starts_with(start))
 }
 
-/// The messages that are.
+/// The messages that this scenario covers.
 pub(super) fn messages() -> impl Iterator<Item = &'static str> {
     let calls = CALLS.iter().filter(|call| has_address(call.path));
     calls.map(|call| call.name).chain(["show_changed"])
@@ -46,7 +46,7 @@ pub(super) fn messages() -> impl Iterator<Item = &'static str> {
 struct Story<'a> {
     walk: Walk<'a>,
     talk: Talk,
-    /// The event that calls are about.
+    /// The ID of the current event.
     event: String,
 }
 
@@ -56,7 +56,7 @@ impl Story<'_> {
         both_ways(ways, (person(who), "host"), name, data).await.0
     }
 
-    /// The same about the event.
+    /// Makes a call with the event's ID added.
     async fn request(&mut self, who: u128, name: &str, mut data: Value) -> Value {
         data["event_id"] = self.event.as_str().into();
         self.call(who, name, data).await

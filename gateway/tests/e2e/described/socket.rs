@@ -13,7 +13,7 @@ use crate::harness::{Client, Grid, auction_body, event_body, person, text};
 use crate::payments::wallets::{choose, euros, pay, provider};
 use crate::ticketing::orders::{hold, order_at};
 
-/// What was said and told, checked by the description.
+/// Checks sent and received messages against the AsyncAPI document.
 pub(super) struct Talk {
     document: Document,
     pub(super) seen: BTreeSet<String>,
@@ -36,7 +36,7 @@ impl Talk {
         self.seen.insert(kind);
     }
 
-    /// Sends a request as described and returns the answer, which is as described.
+    /// Sends a request, and returns the reply. Both must match the document.
     pub(super) async fn say(&mut self, client: &mut Client, request: Value) -> Value {
         let mut whole = request.clone();
         whole["id"] = json!(1);
@@ -52,7 +52,7 @@ impl Talk {
         answer
     }
 
-    /// The next message of a type; it and those before it are as described.
+    /// The next message of a type. It and the messages before it must match the document.
     pub(super) async fn expect_message(&mut self, client: &mut Client, kind: &str) -> Value {
         loop {
             let message = client.expect().await;
@@ -225,7 +225,7 @@ impl Talk {
         assert_eq!(held["type"], "reply", "{held}");
     }
 
-    /// What has an address is a message too, with what that says among its data.
+    /// Every HTTP route is also a message, with the path parameters in its `data`.
     async fn by_data(&mut self, grid: &Grid) {
         let (mut host, mut buyer) = (grid.connect(person(7)).await, grid.connect(person(8)).await);
         let mut done = async |client: &mut Client, name: &str, data: Value| {
@@ -326,7 +326,7 @@ impl Talk {
         );
     }
 
-    /// Nobody has a gateway keep many long answers for them.
+    /// Long responses are not available over a WebSocket, so a client cannot make the gateway buffer many of them.
     async fn at_length(&mut self, grid: &Grid) {
         let mut hall = event_body(60);
         let rows = (1..=100).map(|row| json!({"name": row.to_string(), "seats": 150}));
@@ -386,7 +386,7 @@ impl Talk {
         let now = self.say(&mut client, json!({"type": "rates"})).await;
         let returned = self.expect_message(&mut watcher, "rates_set").await;
         assert_eq!(returned["data"]["rates"], now["data"]);
-        // The snapshot that was kept for the next is not theirs any more.
+        // The change has invalidated the snapshot that was cached for new subscribers.
         let later = self.say(&mut grid.connect(person(3)).await, watch).await;
         assert_eq!(later["data"], now["data"]);
         let money = json!({"money": euros("40.00")});
@@ -417,7 +417,7 @@ impl Talk {
         self.tickets(grid, client).await;
     }
 
-    /// Somebody who leads the desk, is there, and watches it.
+    /// Connects a team lead who is available and subscribed to the desk.
     async fn lead(&mut self, grid: &Grid) -> Client {
         let staff = json!({"staff": [{"user": person(desk::LEAD), "role": "lead"}]});
         let manager = [("x-roles", "manager")];
@@ -445,7 +445,7 @@ impl Talk {
         lead
     }
 
-    /// Of somebody who is told of what is their own.
+    /// `client` is subscribed to its user's own events.
     async fn tickets(&mut self, grid: &Grid, mut client: Client) {
         let event = grid.event(60).await;
         let held = hold(grid, &event, person(1), &["A-1-1"]).await;

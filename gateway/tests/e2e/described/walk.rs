@@ -1,4 +1,4 @@
-//! Requests as `/openapi.json` describes them, with their answers checked.
+//! Sends the requests of `/openapi.json`, and checks their responses.
 
 use std::collections::BTreeSet;
 
@@ -9,13 +9,13 @@ use uuid::Uuid;
 use super::document::Document;
 use crate::harness::{ADMIN_TOKEN, Grid, patiently, person, text};
 
-/// One request by the document's own words.
+/// One request, in the document's terms.
 pub(super) struct TestRequest<'a> {
     pub(super) user: Option<Uuid>,
     pub(super) roles: &'a str,
     pub(super) body: Option<Value>,
     pub(super) query: &'a str,
-    /// By which a repetition is known.
+    /// The idempotency key.
     pub(super) key: &'a str,
 }
 
@@ -43,12 +43,12 @@ pub(super) fn with(number: u128, body: Value) -> TestRequest<'static> {
     }
 }
 
-/// Uses the interface as the document says, and remembers what was used.
+/// Calls the API as documented, and records the operations that were used.
 pub(super) struct Walk<'a> {
     pub(super) grid: &'a Grid,
     pub(super) document: Document,
     pub(super) done: BTreeSet<String>,
-    /// Of the account that asks, while one does.
+    /// The token of the calling account, if any.
     pub(super) token: Option<String>,
 }
 
@@ -62,7 +62,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Sends a request; the answer must be described and as described.
+    /// Sends a request. The response must be documented, and match its schema.
     pub(super) async fn request(
         &mut self,
         method: Method,
@@ -153,7 +153,7 @@ impl<'a> Walk<'a> {
         self.request(Method::POST, address, ids, asked, 200).await
     }
 
-    /// A call of the table by its name, which must be done.
+    /// Makes a call of the call table by its name. It must succeed.
     pub(super) async fn call(&mut self, by: TestRequest<'_>, name: &str, data: Value) -> Value {
         let call = gateway::calls::named(name).expect("in the table");
         if call.is_command() {
@@ -175,7 +175,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// An address with its `{…}` filled in.
+/// A path with its `{…}` parameters filled in.
 pub(super) fn filled(address: &str, ids: &[&str]) -> String {
     let mut ids = ids.iter();
     let parts = address.split('/').map(|part| match part.starts_with('{') {

@@ -1,4 +1,4 @@
-//! Who may confirm that a hold is paid, in mode `token`.
+//! The permission to confirm a hold's payment, in mode `token`.
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims};
 use crate::harness::{Grid, event_body, person, text};
 
-/// What a person asks for with these roles.
+/// Sends a request as a user with these roles.
 async fn send_as(
     grid: &Grid,
     (number, role): (u128, &str),
@@ -19,7 +19,7 @@ async fn send_as(
         .await
 }
 
-/// Seats that are on hold for person 1: the address that confirms them.
+/// Holds seats for user 1, and returns the path that confirms them.
 async fn hold(grid: &Grid, hold_seconds: u64) -> String {
     let event = event_body(hold_seconds);
     let (status, made) = send_as(grid, (9, "host"), "/v1/events", event).await;
@@ -46,7 +46,7 @@ async fn nobody_gets_tickets_for_their_own_word() {
     let (status, _) = send_as(&grid, (9, "manager"), &confirm, paid("anything")).await;
     assert_eq!(status, StatusCode::FORBIDDEN);
 
-    // The shop's server says it, for a hold that is not its own; then the buyer gets the same tickets.
+    // The shop's server confirms another user's hold. The buyer then gets the same tickets.
     let (status, sold) = send_as(&grid, (5, "cashier"), &confirm, paid("card-1")).await;
     assert_eq!(status, StatusCode::OK, "{sold}");
     assert_eq!(sold["tickets"].as_array().map(Vec::len), Some(2));

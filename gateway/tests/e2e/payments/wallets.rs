@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use crate::harness::{Grid, patiently, person, text};
 
-/// A provider that the grid asks for as long as this lives.
+/// A payment provider that serves the grid until it is dropped.
 pub(crate) struct Provider {
     pub(crate) url: String,
     _book: tempfile::TempDir,
@@ -47,7 +47,7 @@ pub(crate) fn euros(amount: &str) -> Value {
     json!({"amount": amount, "currency": "EUR"})
 }
 
-/// What somebody has, once that is so.
+/// Waits until a user's wallets satisfy the predicate, and returns them.
 pub(crate) async fn wallets_when(grid: &Grid, user: Uuid, is_so: impl Fn(&Value) -> bool) -> Value {
     patiently("a change of the wallets", async {
         loop {
@@ -71,7 +71,7 @@ pub(crate) async fn choose(grid: &Grid, payment: &Value, choice: &str) {
     assert!(pressed.status().is_success(), "{pressed:?}");
 }
 
-/// Pays, on the provider's page, what somebody has begun to pay in.
+/// Completes a user's pending top-up on the provider's page.
 pub(crate) async fn pay(grid: &Grid, user: Uuid) {
     let has_page = |wallets: &Value| wallets["payments"][0]["url"].is_string();
     let wallets = wallets_when(grid, user, has_page).await;
@@ -80,7 +80,7 @@ pub(crate) async fn pay(grid: &Grid, user: Uuid) {
     wallets_when(grid, user, is_there).await;
 }
 
-/// Pays euros into somebody's wallet.
+/// Tops up a user's wallet in euros.
 pub(crate) async fn pay_in(grid: &Grid, user: Uuid, amount: &str) {
     let top_up = json!({"money": euros(amount)});
     grid.post("/v1/wallets/top-up", user, top_up).await;

@@ -1,4 +1,4 @@
-//! The counter: whether it takes cash, and who may print an order's tickets.
+//! The counter: cash payments, and the permission to print an order's tickets.
 
 use gateway::TakesPayments;
 use reqwest::StatusCode;
@@ -9,7 +9,7 @@ use crate::harness::{Grid, patiently, person, text};
 use crate::payments::wallets::{choose, provider};
 use crate::ticketing::orders::{hold, host, order_at};
 
-/// The status, and how many pages there are.
+/// Returns the status and the number of pages.
 async fn print(grid: &Grid, by: Uuid, path: &str) -> (u16, usize) {
     let request = grid.http.get(grid.url(path));
     let answer = request.header("x-user-id", by.to_string()).send();

@@ -20,7 +20,7 @@ struct Night<'a> {
 }
 
 impl<'a> Night<'a> {
-    /// The usual one, but for these fields.
+    /// The default event, with these fields overridden.
     async fn with(grid: &'a Grid, fields: Value) -> Self {
         let body = joined(event_body(60), fields);
         let (status, made) = grid.post("/v1/events", host(), body).await;
@@ -29,7 +29,7 @@ impl<'a> Night<'a> {
         Self { grid, id }
     }
 
-    /// The answer to a call about it, or the refusal.
+    /// The reply to a call about this event, or its rejection.
     async fn call(&self, by: Uuid, name: &str, data: Value) -> Value {
         let call = gateway::calls::named(name).expect("in the table");
         let data = joined(json!({"event_id": self.id}), data);
@@ -97,7 +97,7 @@ impl<'a> Night<'a> {
     }
 }
 
-/// Somebody who draws a hall by its layout and what they are told.
+/// A subscriber that builds a seat map from the hall's layout and its updates.
 struct Watcher {
     client: Client,
     seats: BTreeMap<String, char>,
@@ -125,7 +125,7 @@ impl Watcher {
         }
     }
 
-    /// Listens until the picture is the grid's.
+    /// Applies updates until the seat map matches the grid's.
     async fn follows(&mut self, night: &Night<'_>) {
         let seats = night.seats().await;
         while self.seats != seats {
@@ -284,7 +284,7 @@ async fn layouts_and_watchers_follow_a_hall_that_is_edited() {
     back.seats = before;
     back.follows(&night).await;
 
-    // Nobody has watched this one here, so its past is the grid's to tell.
+    // This event has had no subscriber at this gateway, so the replay must come from the grid.
     let other = Night::with(&grid, json!({})).await;
     let seen = grid.http.get(grid.url(&format!("/v1/events/{}", other.id)));
     let seen = seen.send().await.expect("an answer");

@@ -139,7 +139,7 @@ async fn a_hold_that_runs_out_is_told_to_its_holder_only() {
     let expired = anna.expect_type("hold_expired").await;
     assert_eq!(expired["data"]["hold_id"], held["hold_id"]);
     assert_eq!(expired["data"]["seats"], json!(["A-1-1"]));
-    // Ben sees the seat come back, and no word of the hold.
+    // Ben sees the seat become available, but no details of the hold.
     loop {
         let message = ben.expect().await;
         assert_eq!(message["type"], "seats_changed", "{message}");

@@ -9,7 +9,7 @@ use uuid::Uuid;
 use crate::harness::{Grid, event_body, patiently, person, text};
 use crate::payments::wallets::{choose, provider};
 
-/// Who has made the event of [`Grid::event`].
+/// The host of the event that [`Grid::event`] creates.
 pub(crate) fn host() -> Uuid {
     person(99)
 }
@@ -21,7 +21,7 @@ pub(crate) async fn hold(grid: &Grid, event: &str, buyer: Uuid, seats: &[&str]) 
     held
 }
 
-/// Somebody's newest order, once it is at a stage.
+/// Waits until a user's newest order reaches a stage, and returns it.
 pub(crate) async fn order_at(grid: &Grid, buyer: Uuid, stage: &str) -> Value {
     patiently(stage, async {
         loop {
@@ -100,7 +100,7 @@ async fn a_ticket_is_paid_for_shown_at_the_door_passed_on_and_given_back() {
         scan("4006381333931", host()).await.1["code"],
         "unreadable_code"
     );
-    // What a hand scanner types into a computer that believes to have an Italian keyboard.
+    // The code as a handheld scanner types it on a computer with an Italian keyboard layout.
     let typed = hers[0].replace('_', "?").replace('-', "'");
     assert_eq!(scan(&typed, host()).await.1["code"], "already_let_in");
     assert_eq!(scan(&hers[1], ben).await.0, StatusCode::FORBIDDEN);

@@ -244,7 +244,7 @@ async fn a_desk_refunds_an_order_that_its_client_bought_as_a_guest() {
         json!({"request_id": filed["request_id"]}),
     );
     for order in [&others, &order] {
-        // The gateway must not take the agent's word for the client's other IDs.
+        // The gateway must not trust the agent's claim about the client's other IDs.
         let refund = json!({"request_id": filed["request_id"], "event_id": event, "order_id": order["order_id"]});
         let mut forged = refund.clone();
         forged["client_moved_in"] = json!([person(2)]);

@@ -1,4 +1,4 @@
-//! A phone that keeps a ticket hears of a concert that is moved, as Apple's phones ask.
+//! A wallet pass is updated through Apple's protocol when its concert is rescheduled.
 
 use grid_config::ApplePassSettings;
 use processing_unit::EventId;
@@ -11,7 +11,7 @@ use crate::ticketing::orders::{hold, host};
 
 pub(crate) const PASS_TYPE: &str = "pass.example.tickets";
 
-/// A house with an account at Apple, whose certificate is its own.
+/// The settings of an operator's Apple account, with a self-signed certificate.
 pub(crate) fn account(folder: &std::path::Path) -> ApplePassSettings {
     let key = include_str!("../keys/rsa-one.pem");
     let pair = rcgen::KeyPair::from_pem(key).expect("a key");

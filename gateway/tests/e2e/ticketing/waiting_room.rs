@@ -1,4 +1,4 @@
-//! Waiting rooms: join, be told, be admitted, buy; over HTTP and a WebSocket.
+//! Waiting rooms over HTTP and WebSocket: joining, position updates, admission, and buying.
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -54,7 +54,7 @@ async fn a_buyer_waits_is_admitted_and_buys_with_the_pass() {
     assert_eq!(again["number"], place["number"], "one place a person");
     assert_eq!(&again["pass"], pass, "one pass a person");
 
-    // Neither without the pass, nor with another's.
+    // A hold is rejected without a pass, and with another user's pass.
     let refused = anna
         .refused(hold(&event, None), "waiting_room_required")
         .await;
@@ -69,7 +69,7 @@ async fn a_buyer_waits_is_admitted_and_buys_with_the_pass() {
     anna.data(confirm).await;
     let returned = anna.expect_type("queue_position").await;
     assert_eq!(returned["data"]["state"], "bought");
-    // The signature still holds; the partition knows that the pass has served.
+    // The signature is still valid, but the partition knows that the pass was used.
     let refused = anna
         .refused(hold(&event, Some(pass)), "waiting_room_required")
         .await;
@@ -116,7 +116,7 @@ async fn a_paused_room_tells_positions_and_admits_when_it_resumes() {
         "nothing honest to say"
     );
 
-    // Who was before leaves: the next one is told.
+    // When the user ahead leaves, the next one is notified.
     let (status, _) = grid
         .call(Method::DELETE, &queue, Some(person(1)), &[], None)
         .await;

@@ -1,4 +1,4 @@
-//! Events: once, in order, without a gap, across cuts; merged where they may be.
+//! Events are delivered once, in order and without gaps, across disconnects. They are merged where that is allowed.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ fn subscribe(auction: &str) -> Value {
     json!({"type": "subscribe", "auction_id": auction})
 }
 
-/// Somebody who watches an auction, and the snapshot that began it.
+/// A subscriber to an auction, and its initial snapshot.
 async fn watch(grid: &Grid, number: u128, auction: &str) -> (Client, Value) {
     let mut watcher = grid.connect(person(number)).await;
     let snapshot = watcher.request(subscribe(auction)).await;
@@ -38,7 +38,7 @@ async fn watch(grid: &Grid, number: u128, auction: &str) -> (Client, Value) {
     (watcher, snapshot)
 }
 
-/// Goes on from a cursor, and says how: `replayed` or `snapshot`.
+/// Resumes from a cursor, and returns the mode: `replayed` or `snapshot`.
 async fn resume(watcher: &mut Client, auction: &str, from: &str) -> Value {
     let resume = json!({"type": "subscribe", "auction_id": auction, "from": from});
     let resumed = watcher.request(resume).await;
@@ -112,7 +112,7 @@ async fn watchers_that_come_at_any_moment_miss_nothing() {
         }
     };
     let others = async { tokio::join!(follow(50), follow(51), follow(52)) };
-    // The last bid waits until everybody has come, else a late watcher would see it in its snapshot.
+    // The last bid waits until all watchers have subscribed. Otherwise a late watcher would see it in its snapshot.
     let bids = raise(&grid, &auction, 100, last);
     tokio::join!(bids, watchers, others);
     grid.stop().await;
@@ -130,8 +130,7 @@ async fn cursors_of_another_history_get_a_snapshot() {
     grid.stop().await;
 }
 
-/// Applies seat updates to a map of what is not available.
-/// A gateway that is behind what its client has seen elsewhere: here the client is ahead.
+/// Simulates a gateway that lags behind its client, by resuming from a cursor in the future.
 #[tokio::test]
 async fn a_watcher_who_has_seen_more_is_never_sent_back() {
     let (grid, auction) = open().await;
@@ -150,7 +149,7 @@ async fn a_watcher_who_has_seen_more_is_never_sent_back() {
         "{refused}"
     );
 
-    // Each bid is an entry of its own; the client has seen three of those that come.
+    // Each bid has its own log entry. The client's cursor is three entries ahead.
     let resuming = async {
         loop {
             let answer = watcher.request(resume(3)).await;
@@ -290,7 +289,7 @@ async fn a_goodbye_says_where_to_go_on() {
     let goodbye = watcher.expect_type("goodbye").await;
     let resume = &goodbye["data"]["resume"][0];
     assert_eq!(text(&resume["auction_id"]), auction, "{goodbye}");
-    // Never less than what was seen; entries without events may have followed.
+    // The cursor is never behind the client's. Entries without events may have followed.
     let place = |cursor: &str| {
         let parts: Vec<u64> = cursor
             .split(':')
@@ -316,7 +315,7 @@ async fn those_who_do_not_read_cost_the_others_nothing() {
         }
     };
     tokio::join!(raise(&grid, &auction, 100, last), read);
-    // What waited in the sockets is still whole and in order for the one who reads so late.
+    // A client that reads late still gets all buffered events, in order.
     for expected in 100..last {
         assert_eq!(amount(&idle.expect().await), expected);
     }

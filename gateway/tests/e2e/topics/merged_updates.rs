@@ -1,10 +1,10 @@
-//! Prices and seats at the pace that a subscriber asks for.
+//! Price and seat updates at the rate that a subscriber requests.
 
 use serde_json::{Value, json};
 
 use crate::harness::{Client, Grid, person, text};
 
-/// Far apart, so that what happens here is merged.
+/// Updates per second: so few that this test's changes are merged.
 const RARELY: f64 = 0.2;
 
 fn bid(auction: &str, amount: u64) -> Value {
@@ -76,7 +76,7 @@ async fn own_bids_come_each_and_a_merged_past_is_resumed_exactly() {
         [update("price_changed", "100.00")],
         "the first at once"
     );
-    // Bids from elsewhere, so that what comes here are events only.
+    // Bid on another connection, so that this one receives only events.
     let mut elsewhere = grid.connect(person(1)).await;
     elsewhere.data(bid(&auction, 101)).await;
     other.data(bid(&auction, 102)).await;
@@ -88,7 +88,7 @@ async fn own_bids_come_each_and_a_merged_past_is_resumed_exactly() {
     ];
     assert_eq!(prices(&mut me, 3).await, expected);
 
-    // From the gateway's memory, and from the grid: the log's beginning is older than that.
+    // Replays from the gateway's memory and from the grid, because the log begins before the gateway's buffer.
     let partition = start.split(':').next().expect("a partition");
     let everything = format!("{partition}:0:4294967295");
     for (from, before) in [(&start, 0), (&everything, 1), (&everything, 1)] {
@@ -113,7 +113,7 @@ async fn seats_come_at_the_pace_that_was_asked_for() {
     let subscribe =
         |per_s: f64| json!({"type": "subscribe", "event_id": event, "updates_per_s": per_s});
     watcher.refused(subscribe(0.1), "bad_request").await;
-    // No more often than the gateway tells anybody.
+    // The rate is capped at the gateway's own update rate.
     assert_eq!(
         watcher.request(subscribe(100.0)).await["updates_per_s"],
         5.0

@@ -269,7 +269,7 @@ impl<'a> Crowd<'a> {
             0 if !before.is_empty() => before[self.below(before.len())],
             _ => self.below(self.bidders),
         };
-        // Round amounts meet.
+        // Round amounts cause ties.
         let grain = if ask < 30_000 { 1_000 } else { 10_000 };
         let round = (ask / grain + self.below(5) as i64) * grain;
         let (kind, cents) = match self.below(40) {
@@ -336,7 +336,7 @@ impl<'a> Crowd<'a> {
         let failed = self.register(&everybody, |at| at % 3 == 1).await;
         for_all(acts.clone(), async |_| self.act(first).await).await;
         let mut added = self.lots[first..].to_vec();
-        // No card holds a deposit for so long: those who try again are charged.
+        // A card hold does not last that long, so bidders who retry are charged the deposit.
         added[0]["ends_at"] = json!(from_now(Duration::from_secs(5 * 86_400)));
         self.set_lots(&added).await;
         self.register(&failed[failed.len() / 4..], |_| true).await;

@@ -1,4 +1,4 @@
-//! A stranger checks the promoter's draws with the script that the gateway serves; a gateway that lies is found out.
+//! A third party verifies the promotion draws with the script that the gateway serves, and detects a gateway that lies.
 
 use std::path::Path;
 use std::process::Command;

@@ -18,7 +18,7 @@ use uuid::Uuid;
 
 struct Log {
     state: PartitionState<Unit>,
-    /// By whose they are, in the order of opening.
+    /// Payment IDs by owner, in the order of creation.
     payments: BTreeMap<Uuid, Vec<Uuid>>,
 }
 
@@ -27,7 +27,7 @@ pub(super) struct Inputs {
     logs: Vec<Log>,
     pub(super) lines: Vec<String>,
     pub(super) commands: usize,
-    /// Of the commands to the sale.
+    /// The names of the commands sent to the sale.
     names: BTreeSet<String>,
 }
 

@@ -205,7 +205,7 @@ async fn rows_from_sql(sql: &mut PgConnection) -> RowsByKind {
     told
 }
 
-/// As a decimal, in cents, for people, and as it is stored, in hexadecimal digits.
+/// An amount as a decimal, in cents, formatted for display, and in its stored encoding as hexadecimal digits.
 fn spellings(cents: i64) -> [String; 4] {
     let (whole, rest) = (cents / 100, cents % 100);
     [
@@ -229,7 +229,7 @@ async fn tables_with(sql: &mut PgConnection, words: &[String]) -> Vec<String> {
     found
 }
 
-/// A price is found wherever the maximum is looked for.
+/// As a positive control, a public price must be found in every place that is searched for the secret maximum.
 async fn check_secrecy(grid: &Grid, sql: &mut PgConnection, sale_id: &str, price: &str) {
     let secret = spellings(TELLTALE);
     assert_eq!(tables_with(sql, &secret).await, [""; 0]);
@@ -329,7 +329,7 @@ async fn a_model_in_python_computes_a_whole_sale_from_the_logs_inputs() {
     let [telltale, ..] = spellings(TELLTALE);
     assert!(inputs.lines.iter().any(|line| line.contains(&telltale)));
     let prices = column(&model["lots"], "/price/amount");
-    // Below a thousand it is spelled in one way.
+    // A price below 1,000 has no thousands separator, and so only one spelling.
     let price = prices
         .iter()
         .map(text)

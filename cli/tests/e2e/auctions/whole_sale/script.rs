@@ -32,7 +32,7 @@ pub(super) const BUYERS: [Uuid; 7] = [
     LATECOMER,
 ];
 
-/// The places in [`lots`] of the lots with a story of their own.
+/// The indexes in [`lots`] of the lots with a scenario of their own.
 const RESERVED: usize = 0;
 const REVIVED: usize = 1;
 const CORRECTED: usize = 2;

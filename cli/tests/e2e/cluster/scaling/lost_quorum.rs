@@ -1,4 +1,4 @@
-//! Most nodes are lost for good: what the survivor reports, and the backup that is salvaged from its directory.
+//! Most nodes are lost permanently: the survivor's status, and the backup that is salvaged from its directory.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

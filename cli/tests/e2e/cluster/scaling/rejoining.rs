@@ -10,7 +10,7 @@ use crate::support::{text, wait_for};
 
 const REMOVED: i32 = 8;
 
-/// Runs a command on a pseudo-terminal, types `answer`, and returns what the terminal showed.
+/// Runs a command on a pseudo-terminal, types `answer`, and returns the terminal's output.
 fn on_terminal(fleet: &Fleet, arguments: &str, answer: &str) -> String {
     let options = fleet.options().join(" ");
     let command = format!("{} {options} {arguments}", env!("CARGO_BIN_EXE_grid"));
@@ -18,7 +18,7 @@ fn on_terminal(fleet: &Fleet, arguments: &str, answer: &str) -> String {
     script.args(["--quiet", "--command", &command, "/dev/null"]);
     let script = script.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
     let mut script = script.expect("`script` of util-linux is installed");
-    // Open until the end: `script` passes the end of its input on.
+    // Kept open until the end, because `script` forwards the end of its input.
     let mut keyboard = script.stdin.take().expect("piped");
     writeln!(keyboard, "{answer}").expect("it reads");
     let output = script.wait_with_output().expect("it ends");

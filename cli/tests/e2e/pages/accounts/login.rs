@@ -1,4 +1,4 @@
-//! Logging in on the pages, where a gateway wants tokens: at a provider, and with a token that one was given.
+//! Logging in on the pages in mode `token`: at an identity provider, and with a pasted token.
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -12,12 +12,12 @@ use crate::pages::{
 use crate::support::browser::{Browser, Page, chromium};
 use crate::support::{Grid, person, text, wait_for};
 
-/// A grid with these settings, and a browser; nothing where there is none.
+/// A grid with these settings, and a browser. `None` if the machine has no browser.
 fn guarded_stage(settings: &str) -> Option<(TempDir, Grid, Browser)> {
     guarded_stage_with(settings, &[])
 }
 
-/// The same with further arguments.
+/// Like `guarded_stage`, with further arguments.
 fn guarded_stage_with(settings: &str, further: &[&str]) -> Option<(TempDir, Grid, Browser)> {
     let program = chromium()?;
     let folder = tempfile::tempdir().expect("temporary directory");
@@ -33,14 +33,14 @@ fn guarded_stage_with(settings: &str, further: &[&str]) -> Option<(TempDir, Grid
     Some((folder, grid, Browser::start(&program)))
 }
 
-/// A token of the grid's own key.
+/// A token signed with the grid's own key.
 pub(crate) fn token(grid: &Grid, number: u128, roles: &str) -> String {
     let user = person(number).to_string();
     let arguments = ["token", "issue", "--user", &user, "--roles", roles];
     text(&grid.run(&arguments).done()["token"]).to_owned()
 }
 
-/// Has the host offer something.
+/// Posts an offer as the host.
 pub(crate) async fn offer(grid: &Grid, path: &str, body: Value) -> Value {
     let http = reqwest::Client::builder()
         .no_proxy()
@@ -62,12 +62,12 @@ async fn sale(grid: &Grid) -> String {
     text(&offer(grid, "/v1/events", body).await["event_id"]).to_owned()
 }
 
-/// Waits until the header offers to log in, or names who did.
+/// Waits until the header shows these words: the login link or the user's name.
 async fn header_says(page: &mut Page, words: &str) {
     page.until(&says("visitor", words)).await;
 }
 
-/// Follows a link of the provider's page, where the page must have gone.
+/// Follows a link on the provider's page, to which the browser must have been redirected.
 async fn answer_provider(page: &mut Page, provider: &Provider, link: &str) {
     let there = format!("location.href.startsWith('{}/authorize')", provider.place);
     page.until(&format!("{there} && document.getElementById('{link}')"))
@@ -89,7 +89,7 @@ async fn a_guest_logs_in_at_the_provider_buys_and_logs_out() {
     header_says(&mut page, "Log in").await;
     assert_usable(&mut page).await;
     page.picture("login-phone-guest.png").await;
-    // Whoever does not log in is told so, and can go on.
+    // A visitor who cancels the login sees a message, and can continue.
     enter_at(&mut page, "quantity").await;
     answer_provider(&mut page, &provider, "nobody").await;
     page.until(&says("login-message", "You were not logged in"))
@@ -98,12 +98,12 @@ async fn a_guest_logs_in_at_the_provider_buys_and_logs_out() {
     page.picture("login-phone-denied.png").await;
     enter_at(&mut page, "provider").await;
     answer_provider(&mut page, &provider, "anna").await;
-    // Back where the visitor was, known by name, with nothing kept beyond the tab.
+    // The visitor is back on the original page and is shown by name. The login is stored only for this tab.
     page.until(&format!("location.href === '{address}'")).await;
     header_says(&mut page, "Anna").await;
     assert_eq!(page.eval("localStorage.length").await, 0);
     the_sale_is_shown(&mut page).await;
-    // The page gets fresh tokens by itself, and the connection goes on.
+    // The page refreshes its tokens automatically, and the connection stays open.
     page.eval(
         "globalThis.wasCut = false;
          new MutationObserver(() => { globalThis.wasCut = true; })
@@ -141,7 +141,7 @@ async fn a_guest_logs_in_at_the_provider_buys_and_logs_out() {
     grid.stop().await;
 }
 
-/// Logs in at the provider, where the page offers it beside accounts, and comes to the page of the account.
+/// Logs in at the provider, which the page offers alongside local accounts, and opens the account page.
 async fn come_by_provider(grid: &Grid, browser: &Browser, provider: &Provider) -> Page {
     let address = format!("{}/account", grid.gateway(0));
     let mut page = browser.page(&address, PHONE).await;
@@ -175,14 +175,14 @@ async fn the_provider_leads_to_the_account_that_was_made_with_its_login() {
 
     let mut other = come_by_provider(&grid, &browser, &provider).await;
     other.until(&says("mail-now", MAIL)).await;
-    // By way of the provider, whose session ends too.
+    // The logout goes through the provider, and ends its session too.
     click(&mut other, "#leave").await;
     other.until("location.pathname === '/login'").await;
     header_says(&mut other, "Log in").await;
     grid.stop().await;
 }
 
-/// Has a guest log in at such a provider, and hold seats with a login that was renewed.
+/// A guest logs in at a provider of this kind, and holds seats with a refreshed token.
 async fn buys_after_a_login_at(kind: Kind) {
     let provider = Provider::start(kind, 10).await;
     let Some((_folder, grid, browser)) = guarded_stage(&provider.settings()) else {
@@ -280,7 +280,7 @@ async fn a_token_of_the_grids_own_key_lets_a_bidder_in() {
         .await;
     bid(&mut page).await;
     page.until(&says("standing", "You lead")).await;
-    // An operator takes the login back: the page says so and goes on for a guest.
+    // An operator revokes the login. The page reports that, and continues as a guest.
     let user = person(71).to_string();
     grid.run(&["session", "revoke", "--user", &user]).done();
     page.until(&says("session-text", "have been logged out"))

@@ -1,5 +1,5 @@
-//! People with accounts, on their phones and in their languages: from registering to the ticket at a friend's, being outbid while
-//! no page is open, and tickets where there is no network.
+//! Users with accounts, on phones and in several languages: registering, transferring a ticket to a friend, being outbid while no
+//! page is open, and showing tickets offline.
 
 mod account;
 pub(crate) mod phone;
@@ -14,14 +14,14 @@ use phone::{DemoSite, Phone};
 const PASSWORD: &str = "seven owls in a tram";
 const TICKETS: &str = "#events ul.tickets > li";
 
-/// Two friends, and what they are to read.
+/// Two friends, and the texts that they should see.
 struct Story {
     language: &'static str,
     name: &'static str,
     short_name: &'static str,
     mail: &'static str,
     friend: (&'static str, &'static str),
-    /// Which of the demo's.
+    /// The index of one of the demo's auctions.
     auction: usize,
     row: &'static str,
     no_account_yet: &'static str,
@@ -62,7 +62,7 @@ const STORIES: [Story; 2] = [
     },
 ];
 
-/// Buys so many of the best seats of the demo's concert.
+/// Buys the best `count` seats of the demo's concert.
 async fn buy(phone: &mut Phone<'_>, count: usize, account: Option<&str>) {
     phone.open("/").await;
     hold_seats(&mut phone.page, count).await;
@@ -86,7 +86,7 @@ async fn register_and_buy<'a>(site: &'a DemoSite, story: &Story) -> Phone<'a> {
     let code = site.code(story.mail, from).await;
     let pasted = format!(" {} {}", &code[..3], &code[3..]);
     phone.fill("login-code", &pasted).await;
-    // A password that is refused costs neither the code nor what was typed.
+    // A rejected password neither uses up the code nor clears the form.
     phone.fill("first-password", "short").await;
     phone.tap("#prove").await;
     phone.reads("#login-message", "10").await;
@@ -105,7 +105,7 @@ async fn register_and_buy<'a>(site: &'a DemoSite, story: &Story) -> Phone<'a> {
     phone
 }
 
-/// By the link in the mail, which does nothing until it is confirmed.
+/// Logs in by the emailed link, which has no effect until the user confirms it.
 async fn log_in_elsewhere<'a>(site: &'a DemoSite, story: &Story) -> Phone<'a> {
     let mut tablet = site.phone(story.language).await;
     tablet.open("/orders").await;
@@ -214,7 +214,8 @@ async fn be_outbid(site: &DemoSite, grid: &Grid, story: &Story, phone: &mut Phon
     assert_eq!(off, json!([["muted_push", "outbid"]]));
 }
 
-/// Clicks the notification's button, then the notification. Only a hand may open a window, so it returns which one was wanted.
+/// Clicks the notification's button, then the notification. Opening a window needs a user gesture, so the script returns the
+/// requested URL instead.
 const CLICK_BOTH: &str = "(async () => {
     const [notification] = await registration.getNotifications();
     let opened;
@@ -227,7 +228,7 @@ const CLICK_BOTH: &str = "(async () => {
     return opened;
 })()";
 
-/// Nothing of the person stays: only the sign by which the device is known again.
+/// Logging out removes the user's data from the browser, except the token that identifies the device.
 async fn log_out(phone: &mut Phone<'_>) {
     phone.tap("#visitor").await;
     phone.arrives_at("/account").await;

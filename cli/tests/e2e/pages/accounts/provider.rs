@@ -1,6 +1,6 @@
-//! OpenID Connect providers for tests, each with the ways that its own documents describe: it describes itself, asks
-//! who is there on a page of its own, and gives tokens for a code and for a refresh token. It checks what a provider
-//! must: the client, the return address and PKCE.
+//! Mock OpenID Connect providers, each of which behaves as its vendor's documentation describes. A provider serves a discovery
+//! document and a login page, and issues tokens for an authorization code or a refresh token. It validates the client, the redirect
+//! URI and PKCE.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -32,7 +32,7 @@ const KEY_ID: &str = "ed";
 /// Made for tests and used nowhere else.
 const KEY: &[u8] = include_bytes!("../../../../../gateway/tests/e2e/keys/ed.pem");
 const CODE: &str = "code-1";
-/// What every authorization request says.
+/// The required parameters of an authorization request.
 const PARAMETERS: [&str; 8] = [
     "client_id",
     "code_challenge",
@@ -46,36 +46,35 @@ const PARAMETERS: [&str; 8] = [
 
 type Parameters = BTreeMap<String, String>;
 
-/// Whose ways a provider has.
+/// The vendor that a provider imitates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     Keycloak,
-    /// Access tokens say something only if an audience was asked for. A refresh token is good once: the second time
-    /// ends the login.
+    /// Access tokens are opaque unless an audience was requested. A refresh token is single-use: reusing it ends the login.
     Auth0,
-    /// People of several tenants log in at one address. A token is renewed only for an API that is named again.
+    /// Users of several tenants log in at one URL. A refresh must name the API again.
     Entra,
-    /// Access tokens are for Google alone, and no page gets tokens: they are at another address, for a secret.
+    /// Access tokens are valid only at Google. Pages cannot get tokens: the token endpoint has another address, and needs a client
+    /// secret.
     Google,
 }
 
-/// See the module.
 pub(crate) struct Provider {
     kind: Kind,
     /// `http://127.0.0.1:…`
     address: String,
-    /// Where it describes itself, and what lies below.
+    /// The base URL of the discovery document and the endpoints.
     pub(crate) place: String,
     token_endpoint: String,
     secret: NamedTempFile,
-    /// How long its access tokens are good.
+    /// The lifetime of access tokens.
     life_s: u64,
-    /// What the last visitor came with.
+    /// The parameters of the last authorization request.
     asked: std::sync::Mutex<Parameters>,
-    /// Whether access tokens are for somebody.
+    /// Whether access tokens have an audience.
     has_audience: AtomicBool,
     refreshes: AtomicU64,
-    /// Whether a refresh token came a second time.
+    /// Whether a refresh token was reused.
     is_over: AtomicBool,
 }
 
@@ -83,13 +82,13 @@ fn key() -> EncodingKey {
     EncodingKey::from_ed_pem(KEY).expect("a key")
 }
 
-/// A refusal that a browser may read.
+/// An `invalid_grant` error with CORS headers.
 fn refused() -> Response {
     let body = json!({"error": "invalid_grant"}).to_string();
     (StatusCode::BAD_REQUEST, readable(), body).into_response()
 }
 
-/// Any page may read the answer, as providers allow it for public clients.
+/// CORS headers that allow any origin, as providers do for public clients.
 fn readable() -> [(header::HeaderName, &'static str); 2] {
     [
         (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
@@ -149,7 +148,7 @@ impl Provider {
         provider
     }
 
-    /// The name that its description has.
+    /// The issuer in the discovery document.
     fn described_issuer(&self) -> String {
         match self.kind {
             Kind::Keycloak | Kind::Google => self.place.clone(),
@@ -167,7 +166,7 @@ impl Provider {
         }
     }
 
-    /// The settings of a grid that believes it.
+    /// The settings of a grid that trusts this provider.
     pub(crate) fn settings(&self) -> String {
         let own = match self.kind {
             Kind::Keycloak => String::new(),
@@ -197,7 +196,7 @@ impl Provider {
         self.refreshes.load(Ordering::SeqCst)
     }
 
-    /// Whether it has ended a login, since a refresh token came a second time.
+    /// Whether the provider has ended a login because a refresh token was reused.
     pub(crate) fn is_over(&self) -> bool {
         self.is_over.load(Ordering::SeqCst)
     }
@@ -247,7 +246,7 @@ impl Provider {
         (readable(), answer.to_string()).into_response()
     }
 
-    /// Whether a refresh token is good.
+    /// Whether a refresh token is valid.
     fn takes(&self, form: &Parameters) -> bool {
         let is = |name: &str, value: &str| form.get(name).is_some_and(|given| given == value);
         match self.kind {
@@ -275,7 +274,7 @@ async fn describe(State(provider): State<Arc<Provider>>) -> Response {
     (readable(), body.to_string()).into_response()
 }
 
-/// The provider's own page: who is there?
+/// The provider's login page.
 async fn authorize(
     State(provider): State<Arc<Provider>>,
     Query(asked): Query<Parameters>,
@@ -325,7 +324,7 @@ async fn token(State(provider): State<Arc<Provider>>, body: String) -> Response 
         provider.refreshes.fetch_add(1, Ordering::SeqCst);
         return provider.tokens(None);
     }
-    // A code is good once.
+    // An authorization code is single-use.
     let asked = std::mem::take(&mut *provider.asked.lock().expect("not poisoned"));
     let challenge = URL_SAFE_NO_PAD.encode(Sha256::digest(value("code_verifier")));
     let is_right = value("grant_type") == "authorization_code"

@@ -1,4 +1,4 @@
-//! The auction page in a lot's last minutes: what is bid is what was meant, and nothing old is shown as live.
+//! The auction page in a lot's last minutes: the bid is the amount that the user intended, and stale data is never shown as live.
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -12,7 +12,7 @@ use crate::pages::{
 use crate::support::browser::Page;
 use crate::support::{Grid, person, wait_for};
 
-/// Bids as somebody else, over another gateway than the page's.
+/// Bids as another user, through a different gateway from the page's.
 async fn bid_of_another(grid: &Grid, id: &str, amount: &str) {
     let path = format!("/v1/auctions/{id}/bids");
     wait_for("the bid is in", async || {
@@ -25,7 +25,7 @@ async fn bid_of_another(grid: &Grid, id: &str, amount: &str) {
     .await;
 }
 
-/// Writes an amount in the place of the one that is there.
+/// Replaces the amount in the input field.
 async fn write_amount(page: &mut Page, amount: &str) {
     page.tab_to("amount").await;
     page.eval("document.getElementById('amount').select()")
@@ -33,7 +33,7 @@ async fn write_amount(page: &mut Page, amount: &str) {
     page.write(amount).await;
 }
 
-/// The page comes back to the lot as it stands, and the bids that led there cannot be read: its own is not the last.
+/// The page resumes from a snapshot and cannot read the bids that it missed. It must not show its own bid as the latest.
 async fn be_outbid_during_a_cut(grid: &Grid, id: &str, page: &mut Page) {
     page.eval(
         "globalThis.plainSend ??= WebSocket.prototype.send;
@@ -79,7 +79,7 @@ async fn what_is_typed_is_what_is_bid_and_a_slip_is_asked_about() {
         .await;
     bidding_is_open(&mut page).await;
     note_what_is_sent(&mut page).await;
-    // Another bid comes between two keys, and passes what is there already.
+    // Another bid arrives between two keystrokes, and exceeds the amount typed so far.
     write_amount(&mut page, "15").await;
     bid_of_another(&grid, &id, "120.00").await;
     page.until(&says("price", "120.00")).await;
@@ -91,7 +91,7 @@ async fn what_is_typed_is_what_is_bid_and_a_slip_is_asked_about() {
     page.until(&says("standing", "You lead")).await;
     let asked = "sent.map(one => one.type).filter(type => ['follow', 'place_bid'].includes(type))";
     assert_eq!(page.eval(asked).await, json!(["follow", "place_bid"]));
-    // Far above the least: Enter, pressed once more, changes it rather than bids.
+    // A bid far above the minimum needs confirmation. A second Enter returns to the amount instead of bidding.
     write_amount(&mut page, "15200").await;
     page.press("Enter").await;
     page.until("document.getElementById('sure-dialog').open")

@@ -30,7 +30,7 @@ pub(crate) struct Sale<'a> {
 }
 
 impl<'a> Sale<'a> {
-    /// `more` are further terms, and `first` is said of the first lot besides.
+    /// `more` adds terms to the sale, and `first` adds fields to the first lot.
     pub(crate) async fn open(grid: &'a Grid, host: Uuid, more: Value, first: Value) -> Self {
         let astrolabe = json!({
             "label": "1", "title": "A brass <b>astrolabe</b>", "category": "Astrolabes", "section": "Sky",
@@ -151,12 +151,12 @@ async fn find_and_watch(page: &mut Page) {
     click(page, "#lot-star").await;
     page.until("document.getElementById('lot-star').ariaPressed === 'true'")
         .await;
-    // 100 and a quarter of it, with a fifth of that.
+    // 100 plus a premium of 25%, plus 20% tax on the premium.
     page.until(&says("offer-cost", "Total to pay€130.00")).await;
     step(page, "3-lot").await;
 }
 
-/// Has the lots sent. The wallet is empty, so a card holds the deposit.
+/// Registers with shipping. The wallet is empty, so the deposit is a hold on a card.
 async fn register(page: &mut Page, name: &str) {
     click(page, "#offer-go").await;
     page.until(&says("enrol-wallet-text", "€0.00")).await;
@@ -177,7 +177,7 @@ async fn register(page: &mut Page, name: &str) {
         .await;
 }
 
-/// Leaves a maximum, whose whole cost stands by the button and in the step that binds.
+/// Places a maximum bid. Its total cost must appear next to the button and in the confirmation step.
 async fn bid(page: &mut Page, typed: &str, total: &str) {
     fill(page, "offer-amount", typed).await;
     let total = format!("Total to pay{total}");
@@ -274,7 +274,7 @@ async fn a_lot_is_found_won_and_paid_and_its_seller_sees_the_money() {
     ann.until(&says("invoice-state", "Paid")).await;
     step(&mut ann, "10-paid").await;
 
-    // 320 less a tenth, and the tax on that.
+    // 320 less 10% commission and the tax on the commission.
     open(&mut seller, &format!("/selling/{}", sale.id)).await;
     seller.until(&says("account-proceeds", "€281.60")).await;
     step(&mut seller, "11-account").await;

@@ -1,4 +1,4 @@
-//! Money on a phone: paid in, exchanged, sent to somebody who looks on, and spent on a ticket.
+//! Wallets on a phone: a top-up, a currency exchange, a transfer to a user whose page is open, and a ticket purchase.
 
 use crate::pages::node_count;
 use crate::pages::ticketing::tickets::{
@@ -7,7 +7,7 @@ use crate::pages::ticketing::tickets::{
 use crate::pages::{Browser, Grid, PHONE, Page, assert_usable, chromium, says, shows};
 use crate::support::sample;
 
-/// Chooses what to do, fills the form in and sends it.
+/// Selects a tab, fills in its form, and submits it.
 async fn order(page: &mut Page, tab: &str, fields: &[(&str, &str)]) {
     page.eval(&format!("document.getElementById('{tab}').click()"))
         .await;
@@ -61,7 +61,7 @@ async fn money_is_paid_in_exchanged_and_sent_to_somebody_who_sees_it_come() {
         .await;
     ann.eval("document.querySelector('#quote-dialog button[value=yes]').click()")
         .await;
-    // 22 dollars are 20 euros, of which the house keeps one in a hundred.
+    // 22 dollars are 20 euros, of which the operator keeps 1%.
     ann.until(&says("balances", "19.80")).await;
     ann.until(&says("balances", "18.00")).await;
 

@@ -1,4 +1,4 @@
-//! What a buyer has chosen, held and bought, across pages and tabs.
+//! A buyer's selection, holds and purchases, across pages and tabs.
 
 use serde_json::{Value, json};
 
@@ -38,7 +38,7 @@ async fn chosen_seats_outlast_leaving_the_page_and_every_tab_knows_what_is_bough
     other
         .until("document.getElementById('held-part').hidden")
         .await;
-    // From an address that there is not, people find back.
+    // The not-found page links back to the site.
     let nowhere = format!("{}/nowhere", grid.gateway(0));
     let mut home = browser.tab(&page, &nowhere).await;
     home.until(&says("missing-title", "Page not found")).await;
@@ -47,7 +47,7 @@ async fn chosen_seats_outlast_leaving_the_page_and_every_tab_knows_what_is_bough
     home.eval("document.querySelector('main a').click()").await;
     home.until(&says("mine", "2 tickets")).await;
     home.until(&says("mine", "The big night")).await;
-    // The browser complains of the first tab's connection, which it cut when the visitor left the page.
+    // The browser logs an error for the first tab's connection, which it closed when the visitor left the page.
     other.assert_clean();
     home.assert_clean();
     for tab in [page, other, home] {
@@ -57,7 +57,8 @@ async fn chosen_seats_outlast_leaving_the_page_and_every_tab_knows_what_is_bough
     grid.stop().await;
 }
 
-/// A standing floor, a table and a row of every kind of seat; early birds pay a fifth less, and the sale begins in months.
+/// An event with a standing area, a table, and a row with every kind of seat. Early birds pay 20% less, and the on-sale is months
+/// away.
 async fn club(grid: &Grid) -> String {
     let row = json!({"name": "A", "seats": 6, "aisles_after": ["3"], "accessible": ["1"],
                      "poor_view": ["2"], "held_back": ["6"]});
@@ -146,7 +147,7 @@ async fn delay_the_hold_and_the_list_of_holds(page: &mut Page) {
     .await;
 }
 
-/// The organiser edits while somebody buys: the basket keeps its prices, and nothing is held at one that was not shown.
+/// The organiser edits the hall during a purchase. The basket keeps its prices, and no seat is held at a price that was not shown.
 async fn buy_in_a_hall_that_changes(grid: &Grid, browser: &Browser) {
     let event = club(grid).await;
     let edit = async |what: &str, mut body: Value| {
@@ -213,7 +214,7 @@ async fn buy_in_a_hall_that_changes(grid: &Grid, browser: &Browser) {
     page.assert_clean();
 }
 
-/// Has the page keep what it sends over its socket, in `globalThis.sent`.
+/// Records the page's outgoing WebSocket messages in `globalThis.sent`.
 pub(crate) async fn note_what_is_sent(page: &mut Page) {
     page.eval(
         "globalThis.sent = [];
@@ -226,7 +227,7 @@ pub(crate) async fn note_what_is_sent(page: &mut Page) {
     .await;
 }
 
-/// Loads the page anew in a language, with its text twice as large.
+/// Reloads the page in a language, with its text twice as large.
 async fn enlarge_in(page: &mut Page, language: &str) {
     page.speak(language).await;
     page.eval("void setTimeout(() => location.reload())").await;
@@ -236,7 +237,7 @@ async fn enlarge_in(page: &mut Page, language: &str) {
         .await;
 }
 
-/// Holds two seats, and has the bottom bar lead to the form and pay.
+/// Holds two seats, and uses the bottom bar to reach the form and pay.
 async fn pay_by_the_bar(page: &mut Page) {
     the_sale_is_shown(page).await;
     note_what_is_sent(page).await;
@@ -248,7 +249,7 @@ async fn pay_by_the_bar(page: &mut Page) {
     page.until(&says("next", "Continue")).await;
     click(page, "#next").await;
     page.until(&says("next", "Order and pay")).await;
-    // The form's first field is in sight, and its own button is not.
+    // The form's first field is in the viewport, and its submit button is not.
     page.eval(
         "document.getElementById('buyer-name').scrollIntoView({block: 'end'}); scrollBy(0, 100)",
     )
@@ -258,7 +259,7 @@ async fn pay_by_the_bar(page: &mut Page) {
     page.until("location.pathname.startsWith('/pay/')").await;
 }
 
-/// The card is declined; the seats stay, and the way back to them is there.
+/// The card is declined. The seats stay held, and a link leads back to them.
 async fn be_declined(page: &mut Page) {
     click(page, "button[value=decline]").await;
     click(page, "a.button").await;
@@ -269,7 +270,7 @@ async fn be_declined(page: &mut Page) {
         .await;
 }
 
-/// The host's page lists the order, and a move to where the event is moves nothing.
+/// The host's page lists the order, and rescheduling without a change has no effect.
 async fn look_after_the_sale(host: &mut Page) {
     click(host, "#tab-orders").await;
     host.until(&shows("#orders-list > li", 1)).await;
@@ -282,7 +283,7 @@ async fn look_after_the_sale(host: &mut Page) {
     assert_eq!(host.eval(is_asked).await, false);
 }
 
-/// The piano's bids rise by what suits a piano.
+/// The bid increments suit the piano's price.
 async fn see_the_steps(page: &mut Page) {
     bidding_is_open(page).await;
     page.until(&says("quick", "€4,100.00")).await;

@@ -1,5 +1,5 @@
-//! Somebody without an account, far from the hall, whose name is written from right to left: from the seat to the door by way of
-//! the mail. The grid is [deployed](crate::pages::deployed) behind a proxy.
+//! A guest in a distant time zone, with a right-to-left name, buys seats, returns by the emailed link, and is checked in. The grid
+//! is [deployed](crate::pages::deployed) behind a proxy.
 
 use serde_json::json;
 
@@ -14,7 +14,7 @@ use crate::support::{text, wait_for};
 
 const NAME: &str = "نجيب محفوظ";
 
-/// Comes as somebody without an account.
+/// Opens a page as a guest without an account.
 async fn guest(browser: &Browser) -> Page {
     let mut page = browser.page(&format!("{SITE}/login"), PHONE).await;
     page.live_in("Asia/Tokyo").await;
@@ -26,7 +26,7 @@ async fn guest(browser: &Browser) -> Page {
     page
 }
 
-/// Buys two seats, and closes the tab as soon as the bank has the money. Returns where the sandbox is.
+/// Buys two seats, and closes the tab as soon as the provider has taken the payment. Returns the sandbox's URL.
 async fn buy_and_close(mut page: Page, sale: &str) -> String {
     page.eval(&format!("location.assign({sale:?})")).await;
     the_sale_is_shown(&mut page).await;
@@ -42,7 +42,7 @@ async fn buy_and_close(mut page: Page, sale: &str) -> String {
     click(&mut page, "#hold").await;
     page.until(&shows("#held li", 2)).await;
     fill(&mut page, "buyer-name", NAME).await;
-    // As it is copied from a page of another script.
+    // With the invisible characters that a copy from a right-to-left page adds.
     fill(&mut page, "buyer-mail", &format!("\u{200f}{MAIL}\u{200b}")).await;
     page.picture("guest-2-held.png").await;
     go_to_pay(&mut page, "#confirm").await;
@@ -53,7 +53,7 @@ async fn buy_and_close(mut page: Page, sale: &str) -> String {
     text(&sandbox).to_owned()
 }
 
-/// The page to print, as the visitor's button saves it.
+/// Checks the printable page that the visitor's button saves.
 async fn print(page: &mut Page) {
     page.eval("URL.createObjectURL = (saved) => { globalThis.saved = saved; return '#'; }")
         .await;
@@ -66,7 +66,7 @@ async fn print(page: &mut Page) {
     keep("guest-5-ticket.pdf", text(&data));
 }
 
-/// Follows the link of the mail, on a phone that has never been here.
+/// Follows the emailed link on a phone that has never visited the site.
 async fn come_back(browser: &Browser, link: &str) -> Page {
     let mut phone = browser.page("about:blank", PHONE).await;
     phone.live_in("Asia/Tokyo").await;
@@ -82,7 +82,7 @@ async fn come_back(browser: &Browser, link: &str) -> Page {
     phone
 }
 
-/// Has one of the two tickets given to a friend, which takes a code.
+/// Transfers one of the two tickets to a friend, which requires a code.
 async fn give_away(phone: &mut Page, friend: &mut Page, sandbox: &str) {
     let number = friend
         .eval("document.getElementById('number').textContent")
@@ -106,7 +106,7 @@ async fn give_away(phone: &mut Page, friend: &mut Page, sandbox: &str) {
     friend.until(&shows("ul.tickets > li", 1)).await;
 }
 
-/// Opens the page of somebody at the door.
+/// Opens the check-in page as door staff.
 async fn door(browser: &Browser, grid: &Grid, event: &str) -> Page {
     let path = format!("/door/{event}");
     let mut door = logged_in(browser, &token(grid, 70, "steward"), &path, PHONE).await;
@@ -139,7 +139,7 @@ async fn check_in(door: &mut Page, guests: [&mut Page; 2]) {
     assert_usable(door).await;
 }
 
-/// A guest's codes end with the tab unless they want them kept; with an account they stay, and are the same.
+/// A guest's ticket codes are dropped with the tab unless the guest opts to keep them. After registration, the same codes persist.
 async fn register(phone: &mut Page, sandbox: &str) {
     let (code, is_kept) = (
         "document.querySelector('ul.tickets code').textContent",

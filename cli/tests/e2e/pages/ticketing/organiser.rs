@@ -1,5 +1,5 @@
-//! An organiser's evening: a hall from a chart of seats.io goes on sale, phones buy, a row is taken out under them, the counter sells,
-//! and the sale is closed. The grid is [deployed](crate::pages::deployed) behind a proxy.
+//! An organiser's workflow: a hall from a seats.io chart goes on sale, buyers use phones, a row with sold seats is removed, the
+//! counter sells, and sales are closed. The grid is [deployed](crate::pages::deployed) behind a proxy.
 
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -12,7 +12,7 @@ use crate::pages::{
 use crate::support::{person, text, wait_for};
 
 const CHART: &str = include_str!("../../../../../samples/club.seatsio.json");
-/// As people type them.
+/// Prices in the formats that users type.
 const PRICES: [(&str, &str); 5] = [
     ("Floor", "19,50"),
     ("Tables", "€35"),
@@ -21,13 +21,13 @@ const PRICES: [(&str, &str); 5] = [
     ("House hold", "30"),
 ];
 
-/// Waits until an element is there, perhaps of the next page, and has these words.
+/// Waits until an element exists, possibly after a navigation, and contains these words.
 async fn sees(page: &mut Page, id: &str, words: &str) {
     let there = format!("document.getElementById('{id}')");
     page.until(&format!("{there} && {}", says(id, words))).await;
 }
 
-/// Fills a field in once the page has made it.
+/// Fills in a field once the page has created it.
 async fn enter(page: &mut Page, id: &str, typed: &str) {
     page.until(&format!("document.getElementById('{id}')"))
         .await;
@@ -43,7 +43,7 @@ async fn agree(page: &mut Page) {
         .await;
 }
 
-/// `content`: an expression.
+/// `content` is a JavaScript expression.
 async fn choose_file(page: &mut Page, id: &str, content: &str) {
     let chosen = format!(
         "(() => {{
@@ -67,7 +67,7 @@ async fn mail_to(sandbox: &str, address: &str, subject: &str) -> Value {
     .await
 }
 
-/// Returns its id.
+/// Returns the event's ID.
 async fn the_event_is_made(host: &mut Page) -> String {
     let begins = in_hours(24 * 90);
     let details = [
@@ -100,7 +100,7 @@ async fn the_event_is_made(host: &mut Page) -> String {
     text(&host.eval("location.pathname.split('/')[2]").await).to_owned()
 }
 
-/// What only the other has changed stays; what both have is shown before it is overwritten.
+/// Concurrent edits: a field that only the other editor changed is kept, and a conflict is shown before it is overwritten.
 async fn two_edit_at_once(grid: &Grid, host: &mut Page, (user, event): (Uuid, &str)) {
     choose_file(host, "field-pictures", "new Uint8Array(50e6)").await;
     sees(host, "org-parts", "Pictures can be up to 25 MB").await;
@@ -111,7 +111,7 @@ async fn two_edit_at_once(grid: &Grid, host: &mut Page, (user, event): (Uuid, &s
     sees(host, "details-theirs", "DescriptionTheirs").await;
     click(host, "#details-save").await;
     sees(host, "details-said", "Saved").await;
-    // Unless it had heard of theirs in time, the page learnt of it from a refusal.
+    // Unless the other edit's notification arrived in time, the page learnt of the conflict from a rejection.
     host.forgive("/v1/shows/edit");
     let path = format!("/v1/shows/one?event_id={event}");
     let about = &grid.get(&path, user).await["about"];
@@ -144,7 +144,7 @@ async fn select_in_gallery(host: &mut Page, rows: &str, seats: &str) {
     sees(host, "hall-selection", &format!("row {rows}")).await;
 }
 
-/// Buys the best seats of the gallery, and confirms the address. Returns where the sandbox is.
+/// Buys the best seats of the gallery, and confirms the email address. Returns the sandbox's URL.
 async fn buy(phone: &mut Page, count: usize, address: &str) -> String {
     the_sale_is_shown(phone).await;
     enter(phone, "section", "Gallery").await;
@@ -172,7 +172,7 @@ async fn the_front_row_is_taken_out(host: &mut Page) {
     click(host, "#seats-take-out").await;
     sees(host, "hall-effect", "Seats removed").await;
     let figures = "[...document.querySelectorAll('#hall-effect dd')].map(one => one.textContent)";
-    // Seats, people, tickets, their money, and equal seats that are free.
+    // The affected seats, buyers and tickets, the tickets' value, and the equivalent seats that are free.
     let right = json!(["14", "2", "5", "€225.00", "2"]);
     assert_eq!(host.eval(figures).await, right);
     host.picture("organiser-2-asked.png").await;
@@ -236,7 +236,7 @@ async fn an_event_is_made_from_a_chart_sold_cleared_of_a_row_and_closed() {
     agree(&mut host).await;
     sees(&mut host, "org-stage", "Sales closed").await;
     click(&mut host, "#org-back").await;
-    // Of 222 places, 4 were held back by the chart and 8 by hand, and 14 are taken out.
+    // Of 222 places, the chart blocks 4, the host has blocked 8, and 14 are removed.
     sees(&mut host, "coming-events", "4 of 196 sold€129.00").await;
     host.until(&shows("#coming-events > li", 1)).await;
     host.picture("organiser-3-closed.png").await;

@@ -11,7 +11,7 @@ use crate::support::{person, text, wait_for};
 
 const NAME: &str = "Harbour </script> \"Lights\"";
 
-/// A show with two dates, an artist, and all that can be told.
+/// A show with two dates, an artist, and every optional detail.
 pub(crate) struct Evening {
     pub(crate) event: String,
     pub(crate) artist: String,

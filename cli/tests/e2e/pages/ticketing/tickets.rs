@@ -1,5 +1,5 @@
-//! The whole way of a ticket on a phone: seats chosen, changed and paid, one transferred and let in once, the other
-//! returned; and what those who run the sale see of it.
+//! A ticket's life cycle on a phone: seats are chosen, changed and paid for, one ticket is transferred and checked in once, and the
+//! other is returned. Also the organiser's view of these steps.
 
 use serde_json::{Value, json};
 
@@ -25,7 +25,7 @@ pub(crate) async fn press(page: &mut Page, text: &str) {
     page.eval(&format!("{found}.click()")).await;
 }
 
-/// Puts a text in the place of what a field has, as a password manager does.
+/// Replaces a field's value, as a password manager does.
 pub(crate) async fn fill(page: &mut Page, field: &str, text: &str) {
     let field = format!("document.getElementById({field:?})");
     page.until(&format!("{field}.checkVisibility()")).await;
@@ -34,7 +34,7 @@ pub(crate) async fn fill(page: &mut Page, field: &str, text: &str) {
         .await;
 }
 
-/// Says in the dialog where a transfer is to go. Returns what the sender is told of whom it reaches.
+/// Enters the recipient in the transfer dialog. Returns the dialog's description of that recipient.
 pub(crate) async fn address_transfer(page: &mut Page, to: &str) -> String {
     fill(page, "transfer-to", to).await;
     click(page, "#transfer-next").await;
@@ -45,7 +45,7 @@ pub(crate) async fn address_transfer(page: &mut Page, to: &str) -> String {
 
 pub(crate) const MAIL: &str = "ann@example.com";
 
-/// The newest mail that the sandbox was sent with that in its subject.
+/// The newest email in the sandbox whose subject contains `subject`.
 pub(crate) async fn mail(sandbox: &str, subject: &str) -> Value {
     wait_for("a mail", async || {
         let mails = reqwest::get(format!("{sandbox}/mail.json")).await;
@@ -58,7 +58,7 @@ pub(crate) async fn mail(sandbox: &str, subject: &str) -> Value {
     .await
 }
 
-/// Types the code that the new address was sent.
+/// Types the code that was sent to the new email address.
 async fn confirm_address(page: &mut Page, sandbox: &str) {
     let code = mail(sandbox, "is your code").await;
     let code = text(&code["subject"])[..6].to_owned();
@@ -74,7 +74,7 @@ async fn confirm_address(page: &mut Page, sandbox: &str) {
         .await;
 }
 
-/// Chooses so many seats on the map and holds them.
+/// Selects `count` seats on the map, and holds them.
 pub(crate) async fn hold_seats(page: &mut Page, count: usize) {
     an_event_is_listed(page).await;
     click(page, "#events a.card").await;
@@ -91,7 +91,7 @@ pub(crate) async fn hold_seats(page: &mut Page, count: usize) {
     page.until(&shows("#held li", count)).await;
 }
 
-/// Goes to the payment page, which asks for the sum that stood on the button.
+/// Goes to the payment page, which must charge the amount that the button showed.
 pub(crate) async fn go_to_pay(page: &mut Page, button: &str) {
     let digits = "textContent.replace(/[^0-9.]/g, '')";
     let sum = page
@@ -106,13 +106,13 @@ pub(crate) async fn go_to_pay(page: &mut Page, button: &str) {
     assert_eq!(asked, sum);
 }
 
-/// Buys two seats; the pictures are of what the buyer sees. Returns where the sandbox is.
+/// Buys two seats, with screenshots of the buyer's view. Returns the sandbox's URL.
 async fn buy_two(page: &mut Page) -> String {
     hold_seats(page, 2).await;
     pay_for_two(page).await
 }
 
-/// Says who buys, and pays for the two seats on hold. Returns where the sandbox is.
+/// Enters the buyer's details, and pays for the two held seats. Returns the sandbox's URL.
 async fn pay_for_two(page: &mut Page) -> String {
     for (field, typed) in [("buyer-name", "Ann Lee"), ("buyer-mail", MAIL)] {
         page.eval(&format!(
@@ -142,7 +142,7 @@ pub(crate) async fn pay_there(page: &mut Page) {
     click(page, "a.button").await;
 }
 
-/// Wants one seat fewer once the payment page is open, and has the card declined; the seats are there for another try.
+/// Drops one seat after the payment page has opened, and pays with a declined card. The seats stay held for another attempt.
 async fn change_and_be_declined(page: &mut Page) {
     hold_seats(page, 3).await;
     go_to_pay(page, "#confirm").await;
@@ -165,7 +165,7 @@ async fn change_and_be_declined(page: &mut Page) {
     page.until(&says("confirm", "Try again")).await;
 }
 
-/// What the door says to a code.
+/// Scans a code, and checks the result on the check-in page.
 async fn scan(door: &mut Page, code: &str, expected: &str) {
     let scanned = format!(
         "(() => {{ document.getElementById('code').value = {code:?};
@@ -238,14 +238,14 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
         .eval("document.getElementById('number').textContent")
         .await;
     press(&mut ann, "Transfer").await;
-    // A slip keeps the dialog, and what was typed.
+    // After a typo, the dialog stays open and keeps the input.
     let slip = &text(&number)[1..];
     fill(&mut ann, "transfer-to", slip).await;
     click(&mut ann, "#transfer-next").await;
     ann.until(&says("transfer-message", "Please enter")).await;
     let typed = "document.querySelector('dialog[open] #transfer-to').value";
     assert_eq!(ann.eval(typed).await, slip);
-    // Ben has done nothing here yet.
+    // Ben has not used the grid yet, so his user ID is unknown.
     let whom = address_transfer(&mut ann, text(&number)).await;
     assert!(whom.starts_with("We do not know the user ID"), "{whom}");
     ann.picture("ticket-4-unknown-number.png").await;
@@ -265,7 +265,7 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     scan(&mut door, ended.as_str().expect("a code"), "Not valid").await;
     scan(&mut door, good.as_str().expect("a code"), "Welcome").await;
     door.picture("ticket-5-welcome.png").await;
-    // Held before the camera again a little later, or at another door.
+    // The code is scanned again a little later, or at another door.
     let mut other = browser.tab(&door, &address).await;
     other
         .until("document.getElementById('about').textContent !== ''")
@@ -292,7 +292,7 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     click(&mut ann, "#back-dialog button[value=yes]").await;
     ann.until(&says("past", "refunded")).await;
     ann.until(&shows("ul.tickets > li", 0)).await;
-    // This grid has no database to ask: the page says so, and keeps its button.
+    // This grid has no database. The page reports that, and keeps its button.
     click(&mut ann, "#show-earlier").await;
     ann.until("!document.getElementById('earlier-said').hidden")
         .await;
@@ -308,7 +308,7 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     grid.stop().await;
 }
 
-/// Has the sandbox refuse to send money back, or not any more.
+/// Sets whether the sandbox rejects refunds.
 async fn refuses_refunds(provider: &str, refuses: bool) {
     let told = reqwest::Client::new()
         .post(format!("{provider}/behaviour"))
@@ -356,7 +356,7 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
 
     host.until(&says("deeds", "Refunded manually")).await;
 
-    // One field alone is a mistake, not a rule.
+    // A rule with only one of its two fields is an error.
     click(&mut host, "#tab-rules").await;
     host.until("document.getElementById('percent-0')").await;
     host.eval("document.getElementById('percent-0').value = ''")
@@ -368,10 +368,10 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
     click(&mut host, "#returns button[type=submit]").await;
     host.until(&says("said", "Saved")).await;
 
-    // Where nothing is changed, nobody is written to.
+    // Without a change, no email is sent.
     click(&mut host, "#move button").await;
     host.until(&says("said", "No emails were sent")).await;
-    // Moved: whoever cannot come gets everything back, whatever the rules say.
+    // After a rescheduling, buyers get a full refund regardless of the return rules.
     host.eval("document.getElementById('new-start').value = '2031-05-06T19:30'")
         .await;
     host.eval("document.getElementById('new-venue').value = 'City Hall'")

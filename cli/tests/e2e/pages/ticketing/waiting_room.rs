@@ -1,4 +1,4 @@
-//! The waiting room on an event's page: gathering, the line, the turn, and what keeps the place.
+//! The waiting room on an event's page: the pre-queue, the queue, admission, and keeping one's position.
 
 use serde_json::{Value, json};
 
@@ -9,7 +9,7 @@ use crate::pages::{
 use crate::support::browser::Page;
 use crate::support::{Grid, kill_at_once, person, text};
 
-/// A small sale whose room opens in an hour, or by order.
+/// A small event whose waiting room opens in an hour, or when the host opens it.
 async fn sale_with_a_room(grid: &Grid, room: Value) -> String {
     let body = json!({
         "name": "The small night", "artist": "Few", "venue": "Cellar", "currency": "EUR",
@@ -23,7 +23,7 @@ async fn sale_with_a_room(grid: &Grid, room: Value) -> String {
     event
 }
 
-/// The host pauses, opens, … the room.
+/// Sends a waiting room command as the host, such as pause or open.
 async fn order(grid: &Grid, event: &str, step: &str, body: Value) {
     let path = format!("/v1/events/{event}/waiting-room/{step}");
     let (status, answer) = grid
@@ -32,7 +32,7 @@ async fn order(grid: &Grid, event: &str, step: &str, body: Value) {
     assert_eq!(status, 200, "{answer}");
 }
 
-/// Opens the page of somebody who is not in the room yet.
+/// Opens the page of a visitor who has not joined the waiting room yet.
 async fn arrive(page: &mut Page) {
     the_sale_is_shown(page).await;
     page.until(&says("queue-state", "drawn at random")).await;
@@ -48,7 +48,7 @@ fn is_shown(id: &str) -> String {
     format!("!{}", is_hidden(id))
 }
 
-/// Has the page check the draw, then shows it one that was tampered with.
+/// Verifies the draw on the page, and then gives the page a tampered draw.
 async fn check_the_draw(page: &mut Page, event: &str, name: &str) {
     page.eval("document.querySelector('#proof > summary').click()")
         .await;
@@ -110,7 +110,7 @@ async fn a_visitor_gathers_waits_is_admitted_and_buys() {
         assert_usable(page).await;
         page.picture(&format!("queue-{name}-early.png")).await;
     }
-    // The map can be looked at, and nothing more.
+    // The seat map is read-only.
     phone.tab_to("seats").await;
     for key in ["PageDown", "Enter"] {
         phone.press(key).await;
@@ -179,7 +179,7 @@ async fn a_reload_and_a_lost_gateway_keep_the_place_in_line() {
     kill_at_once(grid.node_pid(1));
     page.until(&is_shown("connection")).await;
     page.until(&is_hidden("connection")).await;
-    // Only a connection that has joined again is told.
+    // The notification arrives only if the new connection has rejoined the room.
     order(&grid, &event, "resume", json!({})).await;
     page.until(&says("queue-state", "It is your turn")).await;
     assert_eq!(number(&mut page).await, "30");

@@ -1,4 +1,4 @@
-//! Files that are not what was written.
+//! Corrupted files.
 
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -20,7 +20,7 @@ fn flip(path: &Path, offset: u64) {
     file.write_all_at(&byte, offset).expect("written");
 }
 
-/// The first file with an ending in a directory.
+/// The first file in a directory with this suffix.
 fn oldest(directory: &Path, ending: &str) -> Option<PathBuf> {
     let files = std::fs::read_dir(directory).ok()?.flatten();
     let paths = files.map(|file| file.path());
@@ -36,7 +36,7 @@ fn segment(nodes: &Nodes, node: u64) -> PathBuf {
 /// In the second record of a log's first segment: after the header of 64 bytes and an empty checkpoint.
 const IN_A_RECORD: u64 = 64 + 32 + 8;
 
-/// Waits until a node has found a file damaged, and until it needs it no more.
+/// Waits until a node has detected a damaged file, and no longer needs it.
 async fn is_found_and_repaired(nodes: &Nodes, node: u64, path: &Path) {
     let file = path.display().to_string();
     let found = async || {
@@ -102,7 +102,7 @@ async fn damage_on_a_running_node_is_found_and_repaired() {
     std::fs::remove_file(&lost).expect("ours");
     is_found_and_repaired(&nodes, 2, &lost).await;
 
-    // What is there now is sound: they start with it.
+    // The repaired files are intact: the nodes restart with them.
     for node in [2, 3] {
         nodes.kill(node);
         nodes.run_node(node);
@@ -136,7 +136,7 @@ async fn damage_is_found_at_the_start_and_the_node_does_not_vote_with_it() {
     assert_eq!(nodes.ends(3).await, Some(7));
     assert!(nodes.log(3).contains("the end of the file is missing"));
 
-    // Another one in its place does not hide that it is lost.
+    // A segment with another number does not hide the missing one.
     std::fs::rename(&path, path.with_file_name("wal-0000000000000002.seg")).expect("renamed");
     nodes.run_node(3);
     assert_eq!(nodes.ends(3).await, Some(7));

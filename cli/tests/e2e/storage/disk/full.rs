@@ -1,4 +1,4 @@
-//! Disks without room.
+//! Full disks.
 
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -22,13 +22,13 @@ async fn on_small_disks(folder: &Path) -> Option<(Vec<SmallDisk>, Nodes)> {
         test_support::skip!("full disks, because nothing can be mounted here");
         return None;
     };
-    // Two segments of the log, and a reserve of 64 MiB, of which a half is the last resort.
+    // Room for two log segments and a reserve of 64 MiB, half of which is kept for emergencies.
     let reserve = [("SPACEGRID_NODE__DISK_RESERVE_BYTES", "67108864")];
     let nodes = Nodes::start_with(folder, "--no-database", &reserve).await;
     Some((disks, nodes))
 }
 
-/// Takes all the room there is on a node's disk.
+/// Fills a node's disk.
 fn fill(nodes: &Nodes, node: u64) -> PathBuf {
     let path = nodes.node_directory(node).join("something-else");
     let file = std::fs::File::create(&path).expect("made");
@@ -67,7 +67,7 @@ async fn full_disks_refuse_lose_nothing_and_recover_by_themselves() {
     let buyer = Buyer::start(&nodes, other, &event_id, 1);
     buyer.holds(3).await;
 
-    // One of three: others lead, and the sale goes on without it.
+    // One disk of three is full: the other nodes lead, and sales continue.
     let eaten = fill(&nodes, full);
     let began = Instant::now();
     becomes_writable(&nodes, full, false).await;
@@ -84,7 +84,7 @@ async fn full_disks_refuse_lose_nothing_and_recover_by_themselves() {
     buyer.holds(50).await;
     assert!(nodes.runs(full), "{}", nodes.log(full));
 
-    // All of them: new work is refused, with a time to come back.
+    // All disks are full: new commands are rejected with a retry delay.
     let rest: Vec<PathBuf> = ALL
         .into_iter()
         .filter(|node| *node != full)

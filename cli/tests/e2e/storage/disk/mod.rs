@@ -18,7 +18,7 @@ use crate::support::nodes::Nodes;
 use crate::support::{person, sample, text, wait_for};
 
 const ALL: [u64; 3] = [1, 2, 3];
-/// Between two holds: often enough for a disk to be judged by its syncs, and the seats last.
+/// The pause between two holds: short enough to sample the disk's sync latency, and long enough not to sell out.
 const BUYER_PAUSE: Duration = Duration::from_millis(30);
 fn import(nodes: &Nodes) -> String {
     let event = nodes.run(&ALL, &["import", "venue", &sample("arena.json")]);
@@ -31,7 +31,7 @@ fn partition_of(event_id: &str) -> u64 {
     u64::from(layout.partition_of(id).0)
 }
 
-/// What a node says of itself.
+/// A node's own status.
 fn status(nodes: &Nodes, node: u64) -> Option<Value> {
     let answer = nodes.run(&[node], &["status"]).json;
     let all = answer["nodes"].as_array()?;
@@ -67,14 +67,14 @@ fn terms(nodes: &Nodes, node: u64) -> Option<BTreeMap<u64, u64>> {
     Some(replicas(&status).filter_map(term).collect())
 }
 
-/// Somebody who holds seats, one after another; ends when it is dropped.
+/// A buyer that holds seats one after another, until it is dropped.
 struct Buyer {
     held: Arc<AtomicU64>,
     task: tokio::task::JoinHandle<()>,
 }
 
 impl Buyer {
-    /// Begins at the gateway of a node. Refusals are asked again under the same key.
+    /// Starts at a node's gateway. Rejected requests are retried with the same idempotency key.
     fn start(nodes: &Nodes, node: u64, event_id: &str, first_person: u128) -> Self {
         let url = format!("{}/v1/events/{event_id}/holds", nodes.url(node));
         let held = Arc::new(AtomicU64::new(0));
@@ -91,7 +91,7 @@ impl Buyer {
         Self { held, task }
     }
 
-    /// Waits for so many more holds.
+    /// Waits for `more` further holds.
     async fn holds(&self, more: u64) {
         let before = self.held.load(Ordering::Relaxed);
         wait_for("seats are held", async || {

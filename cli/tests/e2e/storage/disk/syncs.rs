@@ -1,4 +1,4 @@
-//! Syncs that fail or take long.
+//! Failing and slow syncs.
 
 use std::path::Path;
 use std::time::Instant;
@@ -11,7 +11,7 @@ use crate::support::{text, wait_for};
 /// Input/output error.
 const EIO: i32 = 5;
 
-/// A directory whose syncs cost nothing, so that only what a test makes slow is slow.
+/// A directory in memory, so that the only sync delays are the injected ones.
 fn quick_directory() -> tempfile::TempDir {
     tempfile::tempdir_in("/dev/shm")
         .or_else(|_| tempfile::tempdir())

@@ -224,7 +224,7 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// The steps that are no calls of the grid.
+    /// Runs the steps that are not calls to the grid.
     async fn outside(&self, name: &str, body: Value) -> Answer {
         let request = match name {
             "let" => return Ok(body),

@@ -50,7 +50,7 @@ fn is_selected(case: &Case) -> bool {
     true
 }
 
-/// A webhook that gets this answer is given up at once, and can be sent again.
+/// A webhook that gets this response fails permanently at once, and can be retried manually.
 async fn start_server_that_is_gone() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let url = format!("http://{}", listener.local_addr().expect("bound"));

@@ -11,7 +11,7 @@ const MODEL: &str = concat!(
     "/tests/e2e/ticketing/best_available/model/sell.py"
 );
 const SALES: u64 = 300;
-/// What must have been among them.
+/// The cases that the random sales must cover.
 const CASES: [&str; 12] = [
     "apart",
     "halls sold out",

@@ -1,4 +1,4 @@
-//! The live part of the story: a floor bidder and an online bidder compete for one lot.
+//! The live part of the scenario: a floor bidder and an online bidder compete for one lot.
 
 use grid_config::{VideoOrigins, VideoSettings};
 use serde_json::json;

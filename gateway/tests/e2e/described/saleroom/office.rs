@@ -1,4 +1,4 @@
-//! The office's part of the story: an import, corrections, a bank transfer, a statement, a payout, and an erasure.
+//! The back-office part of the scenario: an import, corrections, a bank transfer, a statement, a payout, and an erasure.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -68,7 +68,7 @@ impl Story<'_> {
         .await;
     }
 
-    /// A bidder who is erased with a mark, and comes back under the same address.
+    /// A bidder with a mark on their record is erased, and registers again with the same email address.
     async fn comes_back(&mut self) {
         let login = self.post.enter(GUEST).await;
         let first = number(&login);

@@ -1,5 +1,5 @@
-//! An account's life on its pages: what a guest bought moves in, ways to log in change, a phone is lost, roles are given, money is
-//! offered, and all is erased.
+//! An account's life cycle on the pages: merging a guest's purchases, changing login methods, losing a phone, granting roles,
+//! offering money, and erasure.
 
 use credentials::testing::totp_code;
 use serde_json::json;
@@ -15,7 +15,8 @@ const ANN_LATER: &str = "ann@example.org";
 const BEN: &str = "ben@example.com";
 const OTHER_PASSWORD: &str = "a lantern under snow";
 
-/// A login is fresh for ten minutes, which no test waits for: the next change is answered as it would be after them.
+/// A login counts as recent for ten minutes. Instead of waiting, this script makes the next account change fail as it would after
+/// that time.
 const LOGIN_IS_OLD: &str = "{
     const real = fetch;
     fetch = async (address, request) => {
@@ -25,7 +26,7 @@ const LOGIN_IS_OLD: &str = "{
     };
 }";
 
-/// Ann has bought a ticket without logging in, on a phone of its own, before she logs in there.
+/// Ann buys a ticket as a guest on a separate phone, and then logs in there.
 async fn a_guests_tickets_move_in<'a>(site: &'a DemoSite, ben: &mut Phone<'_>) -> Phone<'a> {
     let mut other = site.phone("en").await;
     other.open("/person").await;
@@ -160,7 +161,7 @@ async fn a_forgotten_password_is_replaced(site: &DemoSite, phone: &mut Phone<'_>
     phone.reads("#visitor", "Ann Lee-Roy").await;
 }
 
-/// On `localhost`: passkeys are for names.
+/// Uses `localhost`, because passkeys need a host name.
 async fn a_passkey_logs_in(site: &DemoSite) {
     let origin = site.origin.replace("127.0.0.1", "localhost");
     let mut phone = site.phone("en").await;

@@ -1,4 +1,4 @@
-//! The demo with its mails and a push service of the test's own, and people's phones before it.
+//! The demo grid with its emails and a local push service, and simulated phones that use it.
 
 use axum::body::Bytes;
 use axum::http::StatusCode;
@@ -15,14 +15,14 @@ use crate::pages::{PHONE, assert_usable};
 use crate::support::browser::{Browser, Page, chromium};
 use crate::support::{Grid, PATIENCE, text, wait_for};
 
-/// Pushes that nobody has looked at; further ones are refused.
+/// The capacity for unread pushes. Further ones are rejected.
 const PUSHES_MAX: usize = 64;
 const IS_SHOWN: &str = "!globalThis.isLeft && !document.getElementById('visitor').hidden
     && document.getElementById('main').ariaBusy !== 'true'";
 
 pub(crate) struct DemoSite {
     pub(crate) browser: Browser,
-    /// Where the pages are.
+    /// The origin of the pages.
     pub(crate) origin: String,
     mails: String,
     push_service: String,
@@ -31,7 +31,7 @@ pub(crate) struct DemoSite {
 }
 
 impl DemoSite {
-    /// Nothing where there is no browser.
+    /// Returns `None` if the machine has no browser.
     pub(crate) async fn open() -> Option<(Self, Grid)> {
         let program = chromium()?;
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
@@ -63,7 +63,7 @@ impl DemoSite {
         Some((site, grid))
     }
 
-    /// One that has never been here.
+    /// A phone that has never visited the site.
     pub(crate) async fn phone(&self, language: &'static str) -> Phone<'_> {
         let mut page = self.browser.page("about:blank", PHONE).await;
         page.speak(language).await;
@@ -87,7 +87,7 @@ impl DemoSite {
         last.map_or(0, |number| number + 1)
     }
 
-    /// Waits for a mail from that number on with a link that has that in it.
+    /// Waits for an email numbered `from` or higher, with a link that contains `link_part`.
     pub(crate) async fn mail(&self, to: &str, from: u64, link_part: &str) -> Mail {
         wait_for(&format!("a mail to {to} with {link_part}"), async || {
             self.mails().await.iter().find_map(|mail| {
@@ -104,7 +104,7 @@ impl DemoSite {
         .await
     }
 
-    /// Waits for a code in a mail from that number on.
+    /// Waits for a code in an email numbered `from` or higher.
     pub(crate) async fn code(&self, to: &str, from: u64) -> String {
         wait_for(&format!("a code for {to}"), async || {
             let mails = self.mails().await;
@@ -119,7 +119,7 @@ impl DemoSite {
         .await
     }
 
-    /// Waits for a push to that browser which leads to a page.
+    /// Waits for a push to this browser that links to `path`.
     pub(crate) async fn push(&self, keys: &credentials::testing::Browser, path: &str) -> Value {
         let mut pushes = self.pushes.lock().await;
         loop {
@@ -140,7 +140,7 @@ pub(crate) struct Mail {
     pub(crate) link: String,
 }
 
-/// A browser that keeps what it is given, with its one tab.
+/// A browser with persistent storage and one tab.
 pub(crate) struct Phone<'a> {
     site: &'a DemoSite,
     pub(crate) page: Page,
@@ -148,7 +148,7 @@ pub(crate) struct Phone<'a> {
 }
 
 impl Phone<'_> {
-    /// Opens a path of the house, or a whole address.
+    /// Opens a path of the site, or a full URL.
     pub(crate) async fn open(&mut self, address: &str) {
         let address = match address.starts_with('/') {
             true => format!("{}{address}", self.site.origin),
@@ -159,20 +159,20 @@ impl Phone<'_> {
         self.page.until(IS_SHOWN).await;
     }
 
-    /// Waits until a page has led to another one.
+    /// Waits until the browser has navigated to `path`.
     pub(crate) async fn arrives_at(&mut self, path: &str) {
         let is_there = format!("location.pathname === {path:?} && {IS_SHOWN}");
         self.page.until(&is_there).await;
     }
 
-    /// Closes the tab, and has an empty one.
+    /// Replaces the tab with an empty one.
     pub(crate) async fn close_tab(&mut self) {
         let mut empty = self.site.browser.tab(&self.page, "about:blank").await;
         empty.speak(self.language).await;
         std::mem::replace(&mut self.page, empty).close().await;
     }
 
-    /// Clicks something once it can be seen.
+    /// Clicks an element once it is visible.
     pub(crate) async fn tap(&mut self, selector: &str) {
         self.sees(selector).await;
         click(&mut self.page, selector).await;
@@ -183,7 +183,7 @@ impl Phone<'_> {
         self.page.until(&is_seen).await;
     }
 
-    /// Waits until something that can be seen has these words.
+    /// Waits until a visible element contains these words.
     pub(crate) async fn reads(&mut self, selector: &str, words: &str) {
         let all = format!("[...document.querySelectorAll({selector:?})]");
         let has_them = format!("one.checkVisibility() && one.textContent.includes({words:?})");
@@ -202,14 +202,14 @@ impl Phone<'_> {
         fill(&mut self.page, field, text).await;
     }
 
-    /// Sees that the page can be used as it is now, and keeps a picture of it.
+    /// Checks that the page is usable, and takes a screenshot.
     pub(crate) async fn step(&mut self, name: &str) {
         assert_usable(&mut self.page).await;
         let name = format!("people-{}-{name}.png", self.language);
         self.page.picture(&name).await;
     }
 
-    /// Has a code sent for a new account, on the page for logging in. Returns the number that its mail has at least.
+    /// Requests a code for a new account on the login page. Returns the lowest number that its email can have.
     pub(crate) async fn begin_to_register(&mut self, name: &str, mail: &str) -> u64 {
         self.tap("#way-new").await;
         self.fill("new-name", name).await;
@@ -222,7 +222,7 @@ impl Phone<'_> {
         from
     }
 
-    /// Registers there by the code; the password may be empty.
+    /// Registers with an emailed code. The password may be empty.
     pub(crate) async fn register(&mut self, name: &str, mail: &str, password: &str) {
         let from = self.begin_to_register(name, mail).await;
         let code = self.site.code(mail, from).await;
@@ -232,14 +232,14 @@ impl Phone<'_> {
         self.reads("#visitor", name).await;
     }
 
-    /// Tries a password there.
+    /// Submits a password on the login page.
     pub(crate) async fn log_in(&mut self, who: &str, password: &str) {
         self.fill("who", who).await;
         self.fill("password", password).await;
         self.tap("#log-in").await;
     }
 
-    /// Turns push on. The browser would ask its maker's service for an address, so it is given one of the test's.
+    /// Enables push. The browser would get its endpoint from its vendor's service, so the test supplies a local one.
     pub(crate) async fn turn_push_on(&mut self, keys: &credentials::testing::Browser) {
         self.page.allow_notifications().await;
         let [p256dh, auth] = [keys.p256dh(), keys.auth()].map(|key| STANDARD.encode(key));
